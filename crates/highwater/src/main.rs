@@ -1,6 +1,8 @@
 //! Highwater: broker, controller and command line in one binary.
 //!
-//! This crate decides nothing: it reads arguments and settings, puts the other crates together and lets them run.
+//! This crate contains no broker logic. `cli` parses the arguments and implements the commands,
+//! most of them on top of the `client` crate. `server` connects a node to the operating system and
+//! runs it.
 
 mod cli;
 mod server;

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use tls::RevocationLists;
 use tls::rustls::pki_types::CertificateDer;
 
-/// The certificates that this machine trusts. They replace the JVM's default trust store.
+/// Returns the certificates of the system trust store, which takes the place of the JVM's default
+/// trust store.
+// RENAME machine_certificates system_certificates
 pub(crate) fn machine_certificates() -> Result<Vec<CertificateDer<'static>>, String> {
     let found = rustls_native_certs::load_native_certs();
     match found.certs.is_empty() {
@@ -17,7 +19,7 @@ pub(crate) fn machine_certificates() -> Result<Vec<CertificateDer<'static>>, Str
     }
 }
 
-/// Reads the file that `highwater.ssl.crl.location` names.
+/// Reads the revocation lists from the file at `highwater.ssl.crl.location`.
 pub(crate) fn revocation_lists(path: &Path) -> Result<Arc<RevocationLists>, String> {
     let setting = format!("highwater.ssl.crl.location={}", path.display());
     let bytes = std::fs::read(path);
@@ -27,5 +29,5 @@ pub(crate) fn revocation_lists(path: &Path) -> Result<Arc<RevocationLists>, Stri
     let lists = RevocationLists::parse(&bytes);
     lists
         .map(Arc::new)
-        .map_err(|why| format!("{setting} cannot be used: {why}. Replace the file"))
+        .map_err(|reason| format!("{setting} cannot be used: {reason}. Replace the file"))
 }

@@ -11,7 +11,7 @@ const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule req
 
 /// A directory with `server.properties`, a JAAS file and certificates.
 struct Deployment {
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
     root: String,
     client_address: String,
 }
@@ -19,8 +19,8 @@ struct Deployment {
 impl Deployment {
     /// Adapts only the hosts, ports and paths of `properties`. All key stores are PEM, which is detected from their content.
     fn new(properties: &str) -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
-        let root = folder.path().display().to_string();
+        let dir = tempfile::tempdir().expect("a directory");
+        let root = dir.path().display().to_string();
         let client_port = free_port();
         let mut text = properties
             .replace("kafka-1.example.com", "127.0.0.1")
@@ -39,7 +39,7 @@ impl Deployment {
         let store = signed(&authority, &["127.0.0.1"], 2100);
         let (key, certificate) =
             store.split_at(store.find("-----BEGIN CERT").expect("a certificate"));
-        fs::create_dir(folder.path().join("init")).expect("created");
+        fs::create_dir(dir.path().join("init")).expect("created");
         for (name, content) in [
             ("node.keystore", store.as_str()),
             ("node.key", key),
@@ -48,22 +48,22 @@ impl Deployment {
             ("init/rack.id", "zone-a\n"),
             ("jaas.conf", include_str!("secured/jaas.conf")),
         ] {
-            fs::write(folder.path().join(name), content).expect("written");
+            fs::write(dir.path().join(name), content).expect("written");
             text = text.replace(
                 &format!("<{name}>"),
                 &content.trim_end().replace('\n', "\\n\\\n"),
             );
         }
-        fs::write(folder.path().join("server.properties"), text).expect("written");
+        fs::write(dir.path().join("server.properties"), text).expect("written");
         Self {
-            folder,
+            dir,
             root,
             client_address: format!("127.0.0.1:{client_port}"),
         }
     }
 
     fn start(self, variables: &[(&str, &str)]) -> Node {
-        let mut node = Node::run_with_variables(self.folder, variables);
+        let mut node = Node::run_with_variables(self.dir, variables);
         node.wait_for("is ready for clients");
         node.address = self.client_address;
         node
@@ -162,14 +162,14 @@ fn revocation_option_without_a_crl_fails_the_check_and_the_start() {
         report.contains(expected) && report.contains("highwater.ssl.crl.location"),
         "{report}"
     );
-    Node::run_with_variables(deployment.folder, &variables).wait_for(expected);
+    Node::run_with_variables(deployment.dir, &variables).wait_for(expected);
 }
 
 #[test]
 fn syntax_error_in_the_jaas_file_is_the_only_error_of_the_check() {
     let deployment = Deployment::new(include_str!("secured/jaas.properties"));
     let jaas = include_str!("secured/jaas.conf").replacen("};", "}", 1);
-    fs::write(deployment.folder.path().join("jaas.conf"), jaas).expect("written");
+    fs::write(deployment.dir.path().join("jaas.conf"), jaas).expect("written");
     let file = format!("{}/server.properties", deployment.root);
     let check = highwater(
         &["config", "check", &file],

@@ -18,7 +18,7 @@ fn node_key(ca: &Ca) -> String {
     signed(ca, &["127.0.0.1"], 2100)
 }
 
-/// Writes a file into the node's folder, and returns its path.
+/// Writes a file into the node's directory, and returns its path.
 fn write(node: &Node, name: &str, content: &str) -> String {
     let path = node.path(name);
     fs::write(&path, content).expect("written");
@@ -65,22 +65,19 @@ fn highwater(arguments: &[&str]) -> (Option<i32>, String) {
 }
 
 #[test]
-fn unusable_stores_are_rejected_with_the_reason() {
+fn unusable_store_is_rejected_with_reason() {
     let ca = ca("Known");
     let node = Node::start(&node_key(&ca), "");
     let client = trusting(&node, "ca.pem", &ca.pem());
     let text = write(&node, "text", "not a key store");
-    let folder = node.path("data").display().to_string();
+    let dir = node.path("data").display().to_string();
     for (setting, reason) in [
         (
             format!("ssl.keystore.location={text}.missing"),
             "cannot be read",
         ),
         (format!("ssl.keystore.location={text}"), "cannot be used"),
-        (
-            format!("ssl.keystore.location={folder}"),
-            "not a regular file",
-        ),
+        (format!("ssl.keystore.location={dir}"), "not a regular file"),
         ("ssl.keystore.key=half".to_owned(), "must not both be set"),
         (
             "ssl.principal.mapping.rules=DEFAULT".to_owned(),
@@ -95,7 +92,7 @@ fn unusable_stores_are_rejected_with_the_reason() {
 }
 
 #[test]
-fn setting_the_same_path_again_reloads_the_store_before_the_response() {
+fn setting_same_path_again_reloads_store_before_response() {
     let (first, second) = (ca("First"), ca("Second"));
     let node = Node::start(&node_key(&first), "");
     let old = trusting(&node, "first.pem", &first.pem());
@@ -110,7 +107,7 @@ fn setting_the_same_path_again_reloads_the_store_before_the_response() {
 }
 
 #[test]
-fn connections_wait_for_the_stored_settings_after_a_restart() {
+fn connections_wait_for_stored_settings_after_restart() {
     let (server, trusted, stranger) = (ca("Server"), ca("Trusted"), ca("Stranger"));
     let port = free_port();
     let quorum = format!(
@@ -212,7 +209,7 @@ fn trust_store_cannot_be_deleted_while_clients_are_authenticated() {
 }
 
 #[test]
-fn node_listeners_use_the_file_if_stored_settings_were_never_applied() {
+fn node_listeners_use_file_if_stored_settings_were_never_applied() {
     let ca = ca("Known");
     let (clients, controller) = (free_port(), free_port());
     let trust = tempfile::NamedTempFile::new().expect("a file");
@@ -239,7 +236,8 @@ fn node_listeners_use_the_file_if_stored_settings_were_never_applied() {
     let error = node.wait_for("cannot be used");
     assert!(error.contains(SAVED), "{error}");
 
-    // The remedy of that error. It is also the state after an upgrade from a release that stored settings without validation.
+    // Follow the remedy in that error. The result is also the state after an upgrade from a release
+    // that stored settings without validation.
     node.kill();
     fs::remove_file(node.path(SAVED)).expect("removed");
     for _ in 0..2 {
@@ -264,7 +262,7 @@ fn node_listeners_use_the_file_if_stored_settings_were_never_applied() {
 }
 
 #[test]
-fn controller_connections_use_the_stored_settings_after_a_restart() {
+fn controller_connections_use_stored_settings_after_restart() {
     let (known, stranger) = (ca("Known"), ca("Stranger"));
     let trust = tempfile::NamedTempFile::new().expect("a file");
     fs::write(trust.path(), known.pem()).expect("written");

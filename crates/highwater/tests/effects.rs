@@ -1,4 +1,5 @@
-//! Settings whose effect is seen from outside of a node: on its connections, and on the ensemble that generates its id.
+//! Tests settings whose effect is visible outside the process: on client connections, and in
+//! requests to ZooKeeper.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -7,7 +8,8 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
 
-/// A running process, ended when this is dropped.
+/// A child process that is killed on drop.
+// RENAME Running ChildGuard
 struct Running(Child);
 
 impl Drop for Running {
@@ -26,7 +28,7 @@ fn highwater() -> Command {
     Command::new(env!("CARGO_BIN_EXE_highwater"))
 }
 
-/// A broker with settings, and its address.
+/// Starts a single broker with the given settings, and returns it with its address.
 fn dev(directory: &Path, settings: &[&str]) -> (Running, String) {
     let mut command = highwater();
     command.args(["dev", "--brokers", "1", "--port", "0", "-o", "json"]);
@@ -44,7 +46,8 @@ fn dev(directory: &Path, settings: &[&str]) -> (Running, String) {
     (running, address)
 }
 
-/// Whether a request of about 1,500 bytes is answered: for the versions of the API, by a client with a long name.
+/// Returns whether the broker responds to an ApiVersions request of about 1,500 bytes.
+// RENAME answers responds_to_large_request
 fn answers(address: &str) -> bool {
     let mut stream = TcpStream::connect(address).expect("it listens");
     let client = [b'c'; 1500];
@@ -59,7 +62,7 @@ fn answers(address: &str) -> bool {
 }
 
 #[test]
-fn a_request_above_the_limit_of_the_file_is_refused() {
+fn request_above_max_bytes_is_rejected() {
     for (settings, is_answered) in [(&[][..], true), (&["socket.request.max.bytes=1000"], false)] {
         let directory = tempfile::tempdir().expect("a directory");
         let (_running, address) = dev(directory.path(), settings);
@@ -68,15 +71,16 @@ fn a_request_above_the_limit_of_the_file_is_refused() {
 }
 
 #[test]
-fn an_idle_connection_is_closed_after_the_time_of_the_file() {
+fn idle_connection_is_closed_after_max_idle_time() {
     let directory = tempfile::tempdir().expect("a directory");
     let (_running, address) = dev(directory.path(), &["connections.max.idle.ms=300"]);
     let mut stream = TcpStream::connect(&address).expect("it listens");
-    // By default this takes ten minutes.
-    assert_eq!(stream.read(&mut [0; 1]).expect("closed in order"), 0);
+    // The default idle timeout is ten minutes.
+    assert_eq!(stream.read(&mut [0; 1]).expect("closed cleanly"), 0);
 }
 
-/// The version of the znode that the ensemble counts brokers with.
+/// The version that the fake ZooKeeper reports for `/brokers/seqid`.
+// RENAME VERSION SEQUENCE_VERSION
 const VERSION: i32 = 5;
 
 fn read_frame(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
@@ -87,7 +91,7 @@ fn read_frame(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
     Ok(frame)
 }
 
-/// Answers as an empty ensemble does whose znode for ids was written before.
+/// Acts as a ZooKeeper server on which only setting `/brokers/seqid` succeeds.
 fn serve(mut stream: TcpStream) -> std::io::Result<()> {
     const MULTI: i32 = 14;
     const SET: i32 = 5;
@@ -101,7 +105,7 @@ fn serve(mut stream: TcpStream) -> std::io::Result<()> {
         stream.write_all(&[&length[..], &frame].concat())
     };
     read_frame(&mut stream)?;
-    // Version, time-out, session, password.
+    // The connect response: protocol version, timeout, session ID and password.
     let session = [[0, 0, 0, 0], [0, 0, 0x17, 0x70], [0; 4], [0, 0, 0, 77]];
     let password = [&16_u32.to_be_bytes()[..], &[1; 16]].concat();
     send(&mut stream, [session.concat(), password].concat())?;
@@ -113,21 +117,21 @@ fn serve(mut stream: TcpStream) -> std::io::Result<()> {
             number(&request, 8),
         );
         let is_set = kind == MULTI && first == SET;
-        let mut answer = [&xid.to_be_bytes()[..], &[0; 8]].concat();
-        answer.extend(if is_set { 0 } else { NO_NODE }.to_be_bytes());
+        let mut response = [&xid.to_be_bytes()[..], &[0; 8]].concat();
+        response.extend(if is_set { 0 } else { NO_NODE }.to_be_bytes());
         if is_set {
-            answer.extend([0, 0, 0, 5, 0, 0, 0, 0, 0]);
-            answer.extend([0; 32]);
-            answer.extend(VERSION.to_be_bytes());
-            answer.extend([0; 32]);
-            answer.extend([255, 255, 255, 255, 1, 255, 255, 255, 255]);
+            response.extend([0, 0, 0, 5, 0, 0, 0, 0, 0]);
+            response.extend([0; 32]);
+            response.extend(VERSION.to_be_bytes());
+            response.extend([0; 32]);
+            response.extend([255, 255, 255, 255, 1, 255, 255, 255, 255]);
         }
-        send(&mut stream, answer)?;
+        send(&mut stream, response)?;
     }
 }
 
 #[test]
-fn an_ensemble_generates_ids_above_the_reserved_ones() {
+fn generated_broker_id_is_above_reserved_range() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("bound");
     let address = listener.local_addr().expect("bound");
     std::thread::spawn(move || {
@@ -135,9 +139,9 @@ fn an_ensemble_generates_ids_above_the_reserved_ones() {
             std::thread::spawn(move || serve(stream));
         }
     });
-    for (line, said) in [
-        ("", "the id 1005"),
-        ("reserved.broker.max.id=2000", "the id 2005"),
+    for (line, message) in [
+        ("", "broker ID 1005"),
+        ("reserved.broker.max.id=2000", "broker ID 2005"),
         ("broker.id.generation.enable=false", "broker.id is missing"),
     ] {
         let directory = tempfile::tempdir().expect("a directory");
@@ -151,11 +155,15 @@ fn an_ensemble_generates_ids_above_the_reserved_ones() {
         let mut running = start(highwater().arg("server").arg(&file));
         let stderr = running.0.stderr.take().expect("piped");
         let mut lines = BufReader::new(stderr).lines().map_while(Result::ok);
-        assert!(lines.any(|line| line.contains(said)), "{line}: {said}");
+        assert!(
+            lines.any(|line| line.contains(message)),
+            "{line}: {message}"
+        );
     }
 }
 
-/// A certificate that signs others.
+/// A CA certificate.
+// RENAME AUTHORITY CA_CERTIFICATE
 const AUTHORITY: &str = "\
 -----BEGIN CERTIFICATE-----
 MIIBfzCCASWgAwIBAgIUVV3gKJmfRkVHy1rOK9krN08QEJ0wCgYIKoZIzj0EAwIw
@@ -171,7 +179,7 @@ HP+d
 ";
 
 #[test]
-fn the_versions_of_tls_that_the_file_allows_are_offered_to_an_ensemble() {
+fn zookeeper_client_offers_only_enabled_tls_versions() {
     const TLS_1_2: [u8; 2] = [3, 3];
     const TLS_1_3: [u8; 2] = [3, 4];
     for (line, versions) in [
@@ -196,13 +204,13 @@ fn the_versions_of_tls_that_the_file_allows_are_offered_to_an_ensemble() {
         command.arg("server").arg(&file);
         let _running = Running(command.stdin(Stdio::null()).spawn().expect("a process"));
         let (mut stream, _) = listener.accept().expect("it connects");
-        // A record begins with its type, a version and its length.
+        // A TLS record header has a type, a version and a length.
         let mut header = [0; 5];
         stream.read_exact(&mut header).expect("a record");
         let length = u16::from_be_bytes([header[3], header[4]]);
         let mut hello = vec![0; usize::from(length)];
-        stream.read_exact(&mut hello).expect("a greeting");
-        // The extension `supported_versions` (43): its length, that of the list, the list.
+        stream.read_exact(&mut hello).expect("a ClientHello");
+        // The `supported_versions` extension (43): its length, the list length, and the list.
         let bytes = u8::try_from(versions.len() * 2).expect("few");
         let extension = [&[0, 43, 0, bytes + 1, bytes][..], &versions.concat()].concat();
         let has = hello.windows(extension.len()).any(|it| it == extension);

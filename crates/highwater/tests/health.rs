@@ -10,14 +10,15 @@ use std::process::{Command, Stdio};
 use nodes::{Node, free_port};
 use rustix::process::Signal;
 
-/// How often a command is repeated while the cluster changes.
+/// Maximum number of times that a command is repeated while the cluster changes.
 const ATTEMPTS: usize = 3000;
 
+// RENAME begin spawn_node
 fn begin(settings: &str, data: &Path) -> Node {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a directory");
     let text = format!("{settings}\nlog.dirs={}\n", data.display());
-    fs::write(folder.path().join("server.properties"), text).expect("written");
-    Node::run_in(folder)
+    fs::write(dir.path().join("server.properties"), text).expect("written");
+    Node::run_in(dir)
 }
 
 fn wait_until_ready(mut node: Node) -> Node {
@@ -76,7 +77,7 @@ fn three_segments(data: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn dead_controllers_are_reported() {
-    let data = tempfile::tempdir().expect("a folder");
+    let data = tempfile::tempdir().expect("a directory");
     let ports = [free_port(), free_port(), free_port()];
     let voters = (1..).zip(ports);
     let voters: Vec<String> = voters
@@ -120,7 +121,7 @@ fn dead_controllers_are_reported() {
 
 #[test]
 fn lost_segment_of_the_only_replica_is_reported() {
-    let data = tempfile::tempdir().expect("a folder");
+    let data = tempfile::tempdir().expect("a directory");
     fs::remove_file(&three_segments(data.path())[1]).expect("removed");
     let node = single_node(data.path());
     let (code, text) = run(&node, "cluster health", "");
@@ -128,14 +129,17 @@ fn lost_segment_of_the_only_replica_is_reported() {
     assert!(text.contains(finding), "{text}");
     assert_eq!(code, 1, "{text}");
     let (_, text) = run(&node, "cluster describe", "");
-    assert!(text.contains(finding) && !text.contains("good"), "{text}");
+    assert!(
+        text.contains(finding) && !text.contains("healthy"),
+        "{text}"
+    );
     let (_, text) = run(&node, "explain orders-0", "");
     assert!(text.starts_with("orders-0: corrupt"), "{text}");
 }
 
 #[test]
 fn leader_that_rejects_writes_is_reported() {
-    let data = tempfile::tempdir().expect("a folder");
+    let data = tempfile::tempdir().expect("a directory");
     let active = &three_segments(data.path())[2];
     let mut bytes = fs::read(active).expect("read");
     // The magic byte. A cleanly closed log is not read until the first append.

@@ -1,4 +1,4 @@
-//! A node that has more partitions than it may open files.
+//! Tests a node that has more partitions than available file descriptors.
 
 mod nodes;
 
@@ -15,14 +15,14 @@ use types::{Offset, Timestamp};
 
 const PARTITIONS: i32 = 400;
 const OPEN_FILES: u64 = 200;
-/// Of Produce and Fetch: the last that names topics.
+/// The last version of Produce and Fetch that identifies topics by name.
 const VERSION: i16 = 12;
 
 fn call<R: Request>(node: &Node, request: &R) -> R::Response {
     read_answer::<R>(send(node, request))
 }
 
-/// Returns when the answer begins, with its length.
+/// Sends a request and reads only the length of the response.
 fn send<R: Request>(node: &Node, request: &R) -> (TcpStream, u32) {
     let frame = encode_request(VERSION, 1, None, request).expect("a frame");
     let bytes = frame.into_bytes().expect("in memory");
@@ -31,28 +31,29 @@ fn send<R: Request>(node: &Node, request: &R) -> (TcpStream, u32) {
     stream
         .write_all(&[&length, &bytes[..]].concat())
         .expect("sent");
-    stream.read_exact(&mut length).expect("an answer");
+    stream.read_exact(&mut length).expect("a response");
     (stream, u32::from_be_bytes(length))
 }
 
+// RENAME read_answer read_response
 fn read_answer<R: Request>((mut stream, length): (TcpStream, u32)) -> R::Response {
-    let mut answer = vec![0; usize::try_from(length).expect("a length")];
-    stream.read_exact(&mut answer).expect("an answer");
-    decode_response::<R>(VERSION, answer.into())
+    let mut response = vec![0; usize::try_from(length).expect("a length")];
+    stream.read_exact(&mut response).expect("a response");
+    decode_response::<R>(VERSION, response.into())
         .expect("valid")
         .1
 }
 
 fn node_with_partitions() -> Node {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a directory");
     let address = format!("127.0.0.1:{}", free_port());
     let settings = format!(
         "node.id=1\nlisteners=PLAINTEXT://{address}\nlog.dirs={}/data\nhighwater.open.files.max=64\nnum.io.threads=2\n\
          socket.send.buffer.bytes=32768\n",
-        folder.path().display()
+        dir.path().display()
     );
-    std::fs::write(folder.path().join("server.properties"), settings).expect("written");
-    let mut node = Node::run_in(folder);
+    std::fs::write(dir.path().join("server.properties"), settings).expect("written");
+    let mut node = Node::run_in(dir);
     node.wait_for("is ready for clients");
     node.address = address;
     let create = [
@@ -113,12 +114,12 @@ fn write_to_all(node: &Node, value_bytes: usize) -> Vec<u8> {
 }
 
 #[test]
-fn a_fetch_of_all_partitions_does_not_use_up_the_file_descriptors() {
+fn fetch_of_all_partitions_does_not_exhaust_file_descriptors() {
     let node = node_with_partitions();
     let record = write_to_all(&node, 5000);
     node.limit_open_files(OPEN_FILES);
     let mut left: BTreeSet<i32> = (0..PARTITIONS).collect();
-    // The records are 2 MB, and one answer copies 1 MiB.
+    // The records total 2 MB, and one response copies at most 1 MiB.
     for is_last in [false, true] {
         for read in call(&node, &fetch_of(&left)).responses.remove(0).partitions {
             assert_eq!(read.error_code, 0, "partition {}", read.partition_index);
@@ -136,15 +137,15 @@ fn a_fetch_of_all_partitions_does_not_use_up_the_file_descriptors() {
 }
 
 #[test]
-fn consumers_that_do_not_read_their_answers_do_not_use_up_the_file_descriptors() {
+fn stalled_consumers_do_not_exhaust_file_descriptors() {
     let node = node_with_partitions();
     let record = write_to_all(&node, 80_000);
     let fetch_eight = |first| send(&node, &fetch_of(&(first..first + 8).collect()));
     let stalled: Vec<_> = (0..PARTITIONS).step_by(8).map(fetch_eight).collect();
     let open = node.open_files();
     assert!(open < OPEN_FILES, "{open} files are open");
-    for answer in stalled {
-        let partitions = read_answer::<FetchRequest>(answer)
+    for response in stalled {
+        let partitions = read_answer::<FetchRequest>(response)
             .responses
             .remove(0)
             .partitions;

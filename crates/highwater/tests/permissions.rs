@@ -1,4 +1,4 @@
-//! Permissions, as clients meet them who show a certificate.
+//! Tests ACLs and the audit log with clients that authenticate by certificate.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
@@ -20,7 +20,7 @@ fn ca() -> Ca {
     CertifiedIssuer::self_signed(params, key).expect("a certificate")
 }
 
-/// A key and its certificate, for who is called so.
+/// Returns a PEM key and certificate with the common name `name`.
 fn signed(ca: &Ca, name: &str) -> String {
     let hosts = vec!["127.0.0.1".to_owned()];
     let mut params = CertificateParams::new(hosts).expect("parameters");
@@ -31,13 +31,13 @@ fn signed(ca: &Ca, name: &str) -> String {
     format!("{}{}", key.serialize_pem(), certificate.pem())
 }
 
-/// A node with an authorizer, ended when this is dropped.
+/// A node with an authorizer, which is killed on drop.
 struct Node {
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
     ca: Ca,
     process: Child,
     address: String,
-    /// The lines of its log after the start.
+    /// The log lines after startup.
     log: IntoIter<String>,
 }
 
@@ -50,9 +50,9 @@ impl Drop for Node {
 
 impl Node {
     fn start(more: &str) -> Self {
-        let (folder, ca) = (tempfile::tempdir().expect("a folder"), ca());
+        let (dir, ca) = (tempfile::tempdir().expect("a directory"), ca());
         let write = |name: &str, text: &str| {
-            let path = folder.path().join(name);
+            let path = dir.path().join(name);
             fs::write(&path, text).expect("written");
             path.display().to_string()
         };
@@ -65,8 +65,8 @@ impl Node {
              ssl.keystore.location={own}\nssl.truststore.location={trust}\nssl.client.auth=required\n\
              authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
              highwater.audit.log={}/audit.log\n{more}\n",
-            folder.path().display(),
-            folder.path().display(),
+            dir.path().display(),
+            dir.path().display(),
         );
         let file = write("server.properties", &text);
         let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
@@ -85,7 +85,7 @@ impl Node {
         let (_, address) = ready.split_once("CLIENTS://").expect("an address");
         let address = address.split(',').next().expect("an address").to_owned();
         Self {
-            folder,
+            dir,
             ca,
             process,
             address,
@@ -93,9 +93,9 @@ impl Node {
         }
     }
 
-    /// Runs a command as the user of a certificate: what it prints, or what went wrong.
+    /// Runs a command as `user`. Returns its standard output, or all output if it fails.
     fn run(&self, user: &str, command: &str) -> Result<String, String> {
-        let path = |name: &str| self.folder.path().join(name);
+        let path = |name: &str| self.dir.path().join(name);
         let keys = path(&format!("{user}.pem"));
         if !keys.exists() {
             fs::write(&keys, signed(&self.ca, user)).expect("written");
@@ -119,7 +119,9 @@ impl Node {
         }
     }
 
-    /// Polls an audit log, which a thread writes, between further requests.
+    /// Polls the audit log for a line that contains `expected`, since the log is written
+    /// asynchronously.
+    // RENAME what expected
     fn has_line(&self, path: &Path, what: &str) -> bool {
         (0..1_000).any(|_| {
             let listed = self.run("admin", "acl list");
@@ -129,68 +131,72 @@ impl Node {
         })
     }
 
+    // RENAME refuses assert_denied
     fn refuses(&self, user: &str, command: &str) {
-        let said = self.run(user, command).expect_err(command);
-        assert!(said.contains("AUTHORIZATION_FAILED"), "{command}: {said}");
+        let message = self.run(user, command).expect_err(command);
+        assert!(
+            message.contains("AUTHORIZATION_FAILED"),
+            "{command}: {message}"
+        );
     }
 }
 
 #[test]
-fn a_client_does_what_its_permissions_allow() {
+fn acls_allow_and_deny_client_operations() {
     let node = Node::start("super.users=User:CN=admin");
-    let said = |user, command| node.run(user, command).expect(command);
+    let output_of = |user, command| node.run(user, command).expect(command);
     node.refuses("alice", "topic create orders");
     node.refuses("alice", "acl add CN=alice all topic:orders");
     let refused = r#","event":"denied","principal":"User:CN=alice","host":"127.0.0.1""#;
-    assert!(node.has_line(&node.folder.path().join("audit.log"), refused));
+    assert!(node.has_line(&node.dir.path().join("audit.log"), refused));
     let explain = "acl explain User:CN=alice create topic:orders";
-    assert!(said("admin", explain).starts_with("denied: no ACL is about the resource"));
+    assert!(output_of("admin", explain).starts_with("denied: no ACL is about the resource"));
 
-    said("admin", "acl add User:CN=alice all topic:orders");
+    output_of("admin", "acl add User:CN=alice all topic:orders");
     assert_eq!(
-        said("admin", explain),
+        output_of("admin", explain),
         "allowed: allow User:CN=alice all topic:orders"
     );
-    said("alice", "topic create orders");
+    output_of("alice", "topic create orders");
     node.refuses("alice", "topic create payments");
-    said("admin", "topic create payments");
-    let listed = said("alice", "topic list");
+    output_of("admin", "topic create payments");
+    let listed = output_of("alice", "topic list");
     assert!(
         listed.contains("orders") && !listed.contains("payments"),
         "{listed}"
     );
 
-    said(
+    output_of(
         "admin",
         "acl add User:CN=alice delete topic:ord --prefixed --deny",
     );
     node.refuses("alice", "topic delete orders");
-    assert_eq!(said("admin", "acl list").lines().count(), 3);
-    said(
+    assert_eq!(output_of("admin", "acl list").lines().count(), 3);
+    output_of(
         "admin",
         "acl remove User:CN=alice delete topic:ord --prefixed --deny",
     );
-    said("alice", "topic delete orders");
+    output_of("alice", "topic delete orders");
     let again = node.run("admin", "acl remove User:CN=alice read topic:orders");
     assert!(again.expect_err("gone").contains("there is no such ACL"));
 }
 
 #[test]
-fn without_acls_everybody_may_do_everything_if_the_file_says_so() {
+fn allow_everyone_applies_only_to_resources_without_acls() {
     let node = Node::start("super.users=User:CN=admin\nallow.everyone.if.no.acl.found=true");
-    let said = |user, command| node.run(user, command).expect(command);
-    said("alice", "topic create orders");
-    said("admin", "acl add User:CN=bob read topic:orders");
+    let output_of = |user, command| node.run(user, command).expect(command);
+    output_of("alice", "topic create orders");
+    output_of("admin", "acl add User:CN=bob read topic:orders");
     let read = "consume orders --from-beginning --exit-at-end";
     node.refuses("alice", read);
-    said("bob", read);
+    output_of("bob", read);
 }
 
 #[test]
-fn the_controller_logs_a_principal_without_permission_once() {
+fn controller_logs_unauthorized_principal_once() {
     let mut node = Node::start("super.users=User:CN=admin");
     for user in ["alice", "alice", "alice", "bob"] {
-        // The command asks for the quorum, and does without it.
+        // The command sends DescribeQuorum, and tolerates its denial.
         let _ = node.run(user, "cluster describe");
     }
     let rejections = node
@@ -242,20 +248,20 @@ fn denials_and_changes_are_logged_and_repeated_denials_are_counted() {
 
 #[test]
 fn audit_log_is_opened_late_and_follows_rotation() {
-    let volume = tempfile::tempdir().expect("a folder");
-    let folder = volume.path().join("mounted-later");
-    let path = folder.join("audit.log");
+    let volume = tempfile::tempdir().expect("a directory");
+    let dir = volume.path().join("mounted-later");
+    let path = dir.join("audit.log");
     let node = Node::start(&format!(
         "super.users=User:CN=admin\nhighwater.audit.log={}",
         path.display()
     ));
     node.run("admin", "topic create orders").expect("allowed");
-    fs::create_dir(&folder).expect("a folder");
+    fs::create_dir(&dir).expect("a directory");
     assert!(node.has_line(
         &path,
         r#""action":"create_topic","resource":"TOPIC orders""#
     ));
-    fs::rename(&path, folder.join("audit.log.1")).expect("renamed");
+    fs::rename(&path, dir.join("audit.log.1")).expect("renamed");
     node.run("admin", "topic delete orders").expect("allowed");
     assert!(node.has_line(
         &path,

@@ -1,4 +1,5 @@
-//! What `highwater server` says of bad input: the binary as an operator runs it. Nothing on the disk changes.
+//! Tests that `highwater server` rejects bad input with a helpful message and leaves the disk
+//! unchanged.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
@@ -9,58 +10,61 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::SystemTime;
 
-/// A user without permissions, for tests that run as root.
+/// The unprivileged user that runs the binary if the tests run as root.
 const NOBODY: u32 = 65534;
 
-/// A folder with a properties file and whatever a case needs.
+/// A temporary directory with a properties file and the other files of a test case.
+// RENAME Scene Fixture
 struct Scene {
-    folder: tempfile::TempDir,
-    /// What has to stay open while the binary runs.
+    dir: tempfile::TempDir,
+    /// Locks and sockets that must stay open while the binary runs.
     held: Vec<Box<dyn std::any::Any>>,
 }
 
-/// Everything below a path with its content, permissions and time of the last change.
+/// The content, permissions and modification time of every file below a directory.
 type Tree = BTreeMap<PathBuf, (Vec<u8>, u32, SystemTime)>;
 
 impl Scene {
     fn new() -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
-        let scene = Self {
-            folder,
+        let dir = tempfile::tempdir().expect("a directory");
+        let fixture = Self {
+            dir,
             held: Vec::new(),
         };
-        scene.allow("", 0o777);
-        scene
+        fixture.allow("", 0o777);
+        fixture
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.dir.path().join(name)
     }
 
     fn write(&self, name: &str, content: &str) {
         let path = self.path(name);
-        let parent = path.parent().expect("below the folder");
+        let parent = path.parent().expect("below the directory");
         fs::create_dir_all(parent).expect("created");
         fs::set_permissions(parent, Permissions::from_mode(0o777)).expect("set");
         fs::write(&path, content).expect("written");
         fs::set_permissions(path, Permissions::from_mode(0o666)).expect("set");
     }
 
+    // RENAME allow chmod
     fn allow(&self, name: &str, mode: u32) {
         fs::set_permissions(self.path(name), Permissions::from_mode(mode)).expect("set");
     }
 
-    /// Writes the properties of a node that could start, and more lines, which replace them. `DIR` is the folder.
+    /// Writes a valid properties file, followed by the overrides in `more`. `DIR` stands for the
+    /// fixture's directory.
     fn configure(&self, more: &str) {
         let text =
             format!("node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs=DIR/data\n{more}\n");
-        let folder = self.folder.path().display().to_string();
-        self.write("server.properties", &text.replace("DIR", &folder));
+        let dir = self.dir.path().display().to_string();
+        self.write("server.properties", &text.replace("DIR", &dir));
     }
 
     fn tree(&self) -> Tree {
         let mut tree = Tree::new();
-        let mut left = vec![self.folder.path().to_owned()];
+        let mut left = vec![self.dir.path().to_owned()];
         while let Some(path) = left.pop() {
             let metadata = fs::metadata(&path).expect("there");
             let content = match metadata.is_dir() {
@@ -77,13 +81,13 @@ impl Scene {
         tree
     }
 
-    /// Runs the binary without privileges. Its exit code and all that it printed.
+    /// Runs the binary without privileges, and returns its exit code and all output.
     fn run(&self, command: &[&str]) -> (Option<i32>, String) {
-        // A node that starts although it should not must end.
+        // Use a timeout in case the node starts unexpectedly.
         let mut process = Command::new("timeout");
         process.args(["30", env!("CARGO_BIN_EXE_highwater")]);
         process.args(command).stdin(Stdio::null());
-        if fs::metadata(self.folder.path()).expect("there").uid() == 0 {
+        if fs::metadata(self.dir.path()).expect("there").uid() == 0 {
             process.uid(NOBODY).gid(NOBODY);
         }
         let output = process.output().expect("it runs");
@@ -93,13 +97,16 @@ impl Scene {
     }
 }
 
-/// Bad input, and what an operator has to read.
+/// A bad input, with the expected exit code and message fragments.
 struct Case {
     name: &'static str,
     prepare: fn(&mut Scene),
     code: i32,
+    // RENAME says expected
     says: &'static [&'static str],
-    /// Whether `config check` finds it, too: it does not depend on the other processes of the moment.
+    /// Whether `config check` also reports the error. It does not for conflicts with other running
+    /// processes.
+    // RENAME is_lasting fails_config_check
     is_lasting: bool,
 }
 
@@ -107,6 +114,7 @@ const fn case(
     name: &'static str,
     code: i32,
     prepare: fn(&mut Scene),
+    // RENAME says expected
     says: &'static [&'static str],
 ) -> Case {
     Case {
@@ -128,22 +136,22 @@ const CASES: &[Case] = &[
     case(
         "a directory instead of the file",
         2,
-        |scene| scene.write("server.properties/server.properties", ""),
+        |fixture| fixture.write("server.properties/server.properties", ""),
         &["it is a directory", "server.properties/server.properties"],
     ),
     case(
         "a file that may not be read",
         2,
-        |scene| {
-            scene.configure("");
-            scene.allow("server.properties", 0o200);
+        |fixture| {
+            fixture.configure("");
+            fixture.allow("server.properties", 0o200);
         },
         &["permission denied", "read access"],
     ),
     case(
         "a listener without a protocol",
         2,
-        |scene| scene.configure("listeners=INTERNAL://127.0.0.1:9092"),
+        |fixture| fixture.configure("listeners=INTERNAL://127.0.0.1:9092"),
         &[
             "INTERNAL",
             "INTERNAL:PLAINTEXT",
@@ -153,7 +161,7 @@ const CASES: &[Case] = &[
     case(
         "an address without a name",
         2,
-        |scene| scene.configure("listeners=127.0.0.1:9092"),
+        |fixture| fixture.configure("listeners=127.0.0.1:9092"),
         &[
             "Invalid value 127.0.0.1:9092 for configuration listeners",
             "NAME://host:port",
@@ -162,15 +170,15 @@ const CASES: &[Case] = &[
     case(
         "two listeners on one port",
         2,
-        |scene| {
-            scene.configure("listeners=PLAINTEXT://:9092,CONTROLLER://:9092\ncontroller.listener.names=CONTROLLER")
+        |fixture| {
+            fixture.configure("listeners=PLAINTEXT://:9092,CONTROLLER://:9092\ncontroller.listener.names=CONTROLLER")
         },
         &["CONTROLLER://:9092", "different port"],
     ),
     case(
         "a misspelt key without which the node would start another cluster",
         2,
-        |scene| scene.configure("zookeper.connect=127.0.0.1:2181"),
+        |fixture| fixture.configure("zookeper.connect=127.0.0.1:2181"),
         &[
             "no setting zookeper.connect",
             "Did you mean zookeeper.connect?",
@@ -179,7 +187,7 @@ const CASES: &[Case] = &[
     case(
         "an address of another machine",
         1,
-        |scene| scene.configure("listeners=PLAINTEXT://192.0.2.1:9092"),
+        |fixture| fixture.configure("listeners=PLAINTEXT://192.0.2.1:9092"),
         &[
             "192.0.2.1 is not an address of this machine",
             "Set listeners",
@@ -188,9 +196,9 @@ const CASES: &[Case] = &[
     case(
         "a directory of another node",
         1,
-        |scene| {
-            scene.configure("log.dirs=DIR/new,DIR/data");
-            scene.write(
+        |fixture| {
+            fixture.configure("log.dirs=DIR/new,DIR/data");
+            fixture.write(
                 "data/meta.properties",
                 "version=1\nnode.id=2\ncluster.id=one\n",
             );
@@ -203,13 +211,13 @@ const CASES: &[Case] = &[
     case(
         "directories of two clusters",
         1,
-        |scene| {
-            scene.configure("log.dirs=DIR/data,DIR/more");
-            scene.write(
+        |fixture| {
+            fixture.configure("log.dirs=DIR/data,DIR/more");
+            fixture.write(
                 "data/meta.properties",
                 "version=1\nnode.id=1\ncluster.id=one\n",
             );
-            scene.write(
+            fixture.write(
                 "more/meta.properties",
                 "version=1\nnode.id=1\ncluster.id=two\n",
             );
@@ -219,45 +227,45 @@ const CASES: &[Case] = &[
     case(
         "partitions of an unknown cluster",
         1,
-        |scene| {
-            scene.configure("");
-            scene.write("data/orders-0/00000000000000000000.log", "");
-            scene.allow("data", 0o777);
+        |fixture| {
+            fixture.configure("");
+            fixture.write("data/orders-0/00000000000000000000.log", "");
+            fixture.allow("data", 0o777);
         },
         &["no meta.properties", "restore the file"],
     ),
     case(
         "a directory that may not be read",
         1,
-        |scene| {
-            scene.configure("");
-            scene.write(
+        |fixture| {
+            fixture.configure("");
+            fixture.write(
                 "data/meta.properties",
                 "version=1\nnode.id=1\ncluster.id=one\n",
             );
-            scene.allow("data", 0o000);
+            fixture.allow("data", 0o000);
         },
         &["data", "Permission denied", "read and write access"],
     ),
     case(
         "a directory that may not be written",
         1,
-        |scene| {
-            scene.configure("");
-            scene.write(
+        |fixture| {
+            fixture.configure("");
+            fixture.write(
                 "data/meta.properties",
                 "version=1\nnode.id=1\ncluster.id=one\n",
             );
-            scene.allow("data", 0o555);
+            fixture.allow("data", 0o555);
         },
         &["data", "Permission denied", "read and write access"],
     ),
     case(
         "a file instead of the directory",
         1,
-        |scene| {
-            scene.configure("");
-            scene.write("data", "");
+        |fixture| {
+            fixture.configure("");
+            fixture.write("data", "");
         },
         &["data", "Set log.dirs to a directory"],
     ),
@@ -266,12 +274,12 @@ const CASES: &[Case] = &[
         ..case(
             "a directory that another process uses",
             1,
-            |scene| {
-                scene.configure("");
-                scene.write("data/.lock", "");
-                let lock = File::open(scene.path("data/.lock")).expect("there");
+            |fixture| {
+                fixture.configure("");
+                fixture.write("data/.lock", "");
+                let lock = File::open(fixture.path("data/.lock")).expect("there");
                 lock.lock().expect("free");
-                scene.held.push(Box::new(lock));
+                fixture.held.push(Box::new(lock));
             },
             &["data is in use: it is held by process", "Stop that process"],
         )
@@ -281,21 +289,21 @@ const CASES: &[Case] = &[
         ..case(
             "a port that another process uses",
             1,
-            |scene| {
+            |fixture| {
                 let other = TcpListener::bind("127.0.0.1:0").expect("a free port");
                 let port = other.local_addr().expect("known").port();
-                scene.configure(&format!("listeners=PLAINTEXT://127.0.0.1:{port}"));
-                scene.held.push(Box::new(other));
+                fixture.configure(&format!("listeners=PLAINTEXT://127.0.0.1:{port}"));
+                fixture.held.push(Box::new(other));
             },
             &["another process uses this port", "ss -ltnp", "listeners"],
         )
     },
 ];
 
-/// Runs a command in a scene; what is wrong with its exit code, with what it prints, or with the disk after it.
-fn problems(scene: &Scene, case: &Case, command: &[&str], code: i32) -> Vec<String> {
-    let before = scene.tree();
-    let (found, printed) = scene.run(command);
+/// Runs a command, and returns any mismatches in its exit code or output, and any changes on disk.
+fn problems(fixture: &Scene, case: &Case, command: &[&str], code: i32) -> Vec<String> {
+    let before = fixture.tree();
+    let (found, printed) = fixture.run(command);
     let missing = case.says.iter().filter(|text| !printed.contains(**text));
     let mut problems: Vec<String> = missing.map(|text| format!("{text:?} is missing")).collect();
     let noise = ["Some(", "panicked", "Error {"];
@@ -304,7 +312,7 @@ fn problems(scene: &Scene, case: &Case, command: &[&str], code: i32) -> Vec<Stri
     if found != Some(code) {
         problems.push(format!("the exit code is {found:?} instead of {code}"));
     }
-    if scene.tree() != before {
+    if fixture.tree() != before {
         problems.push("the disk has changed".to_owned());
     }
     match problems.is_empty() {
@@ -317,36 +325,37 @@ fn problems(scene: &Scene, case: &Case, command: &[&str], code: i32) -> Vec<Stri
 }
 
 #[test]
-fn a_start_that_fails_says_why_and_changes_nothing() {
+fn failed_start_reports_cause_and_changes_nothing() {
     let mut found = Vec::new();
     for case in CASES {
-        let mut scene = Scene::new();
-        (case.prepare)(&mut scene);
-        let file = scene.path("server.properties").display().to_string();
-        found.extend(problems(&scene, case, &["server", &file], case.code));
+        let mut fixture = Scene::new();
+        (case.prepare)(&mut fixture);
+        let file = fixture.path("server.properties").display().to_string();
+        found.extend(problems(&fixture, case, &["server", &file], case.code));
         if case.is_lasting {
-            found.extend(problems(&scene, case, &["config", "check", &file], 2));
+            found.extend(problems(&fixture, case, &["config", "check", &file], 2));
         }
-        // So that the folder can be removed.
-        if scene.path("data").is_dir() {
-            scene.allow("data", 0o755);
+        // Restore the permissions so that the directory can be removed.
+        if fixture.path("data").is_dir() {
+            fixture.allow("data", 0o755);
         }
     }
     assert!(found.is_empty(), "{}", found.join("\n"));
 }
 
-/// Mounts a small volume for the binary in a namespace of its own, fills it, and shows what is on it before and after a start.
+/// A script that mounts and fills a small tmpfs, and lists its content before and after starting
+/// the node.
 const ON_A_FULL_VOLUME: &str = "mount -t tmpfs -o size=64k tmpfs \"$2\" && { dd if=/dev/zero of=\"$2/file\" 2>/dev/null; \
                                 ls -lA \"$2\"; \"$0\" server \"$1\" 2>&1; echo \"exit code $?\"; ls -lA \"$2\"; }";
 
 #[test]
 #[ignore = "needs unprivileged mount namespaces"]
-fn a_start_on_a_full_volume_says_so_and_writes_nothing() {
-    let scene = Scene::new();
-    scene.configure("");
-    fs::create_dir(scene.path("data")).expect("created");
+fn start_on_full_volume_reports_it_and_writes_nothing() {
+    let fixture = Scene::new();
+    fixture.configure("");
+    fs::create_dir(fixture.path("data")).expect("created");
     let [file, data] =
-        ["server.properties", "data"].map(|name| scene.path(name).display().to_string());
+        ["server.properties", "data"].map(|name| fixture.path(name).display().to_string());
     let binary = env!("CARGO_BIN_EXE_highwater");
     let output = Command::new("unshare")
         .args(["--user", "--map-root-user", "--mount"])

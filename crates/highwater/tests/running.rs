@@ -1,4 +1,4 @@
-//! The binary as users run it: a cluster of one broker whose terminal, pipe or reader goes away, and what commands return.
+//! End-to-end tests of the binary with one broker: signals, closed pipes, exit codes and metrics.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::path::{Path, PathBuf};
@@ -7,9 +7,11 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
+// RENAME CLEAN CLEAN_SHUTDOWN_FILE
 const CLEAN: &str = "broker-1/data/.kafka_cleanshutdown";
 
-/// The binary, to which a closed terminal means something even where these tests run under `nohup`.
+/// Returns a command for the binary with the default SIGHUP action, even if the tests run under
+/// `nohup`.
 fn highwater() -> Command {
     let mut command = Command::new("env");
     command.arg("--default-signal=HUP");
@@ -17,7 +19,8 @@ fn highwater() -> Command {
     command
 }
 
-/// A running process, ended when this is dropped.
+/// A child process that is killed on drop.
+// RENAME Running ChildGuard
 struct Running(Child);
 
 impl Drop for Running {
@@ -32,7 +35,7 @@ impl Running {
         Self(command.spawn().expect("a process"))
     }
 
-    /// Closes its terminal, and waits for its end.
+    /// Sends SIGHUP and waits for the process to exit.
     fn hang_up(mut self) -> ExitStatus {
         let pid = Pid::from_child(&self.0);
         kill_process(pid, Signal::HUP).expect("it runs");
@@ -40,7 +43,7 @@ impl Running {
     }
 }
 
-/// The cluster of a directory: of `highwater dev` first, then of `highwater server` with the same file.
+/// The data directory and address of a cluster, which outlive a restart of its broker.
 struct Cluster {
     directory: PathBuf,
     bootstrap: String,
@@ -72,7 +75,7 @@ impl Cluster {
     }
 }
 
-/// Starts `highwater dev` for a program that reads one line of it, and then no more.
+/// Starts `highwater dev`, reads its first line of output, and closes the pipe.
 fn dev(directory: &Path, more: &[&str]) -> (Running, Cluster) {
     let mut command = highwater();
     command.args(["dev", "--brokers", "1", "--port", "0", "-o", "json"]);
@@ -93,14 +96,14 @@ fn dev(directory: &Path, more: &[&str]) -> (Running, Cluster) {
 }
 
 #[test]
-fn a_cluster_outlives_its_readers_and_stops_in_order_with_its_terminal() {
+fn node_survives_closed_pipes_and_shuts_down_cleanly_on_sighup() {
     let directory = tempfile::tempdir().expect("a directory");
     let (dev, cluster) = dev(directory.path(), &[]);
     assert_eq!(cluster.code("topic create orders"), Some(0));
     assert_eq!(dev.hang_up().code(), Some(0));
     assert!(cluster.is_clean());
 
-    // A node whose log nobody reads.
+    // Restart the node with its standard error closed.
     let mut command = highwater();
     command.arg("server");
     command.arg(directory.path().join("broker-1/server.properties"));
@@ -116,7 +119,7 @@ fn a_cluster_outlives_its_readers_and_stops_in_order_with_its_terminal() {
 }
 
 #[test]
-fn a_node_says_once_that_clients_can_use_it_and_has_nothing_to_warn_of() {
+fn normal_start_and_stop_log_each_step_once_without_warnings() {
     let directory = tempfile::tempdir().expect("a directory");
     let (data, file) = (directory.path().join("data"), directory.path().join("file"));
     let text = format!(
@@ -159,7 +162,7 @@ fn a_node_says_once_that_clients_can_use_it_and_has_nothing_to_warn_of() {
 }
 
 #[test]
-fn commands_say_what_they_did_whichever_program_reads_them() {
+fn unknown_topic_exits_with_3_and_consumer_commits_only_printed_records() {
     let directory = tempfile::tempdir().expect("a directory");
     let (_dev, cluster) = dev(directory.path(), &[]);
     assert_eq!(cluster.code("topic create orders --partitions 1"), Some(0));
@@ -183,12 +186,12 @@ fn commands_say_what_they_did_whichever_program_reads_them() {
         "group reset-offsets billing --topic orders --partition 7 --to earliest",
     ] {
         let output = cluster.run(unknown);
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(3), "{unknown}: {said}");
-        assert!(!said.contains("does not host"), "{unknown}: {said}");
+        let message = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(3), "{unknown}: {message}");
+        assert!(!message.contains("does not host"), "{unknown}: {message}");
     }
 
-    // A consumer that nobody reads any more commits what was printed, and no more.
+    // A consumer whose output is closed commits only the records that it has printed.
     let lines: String = (0..100_000)
         .map(|number| format!("{number:09}\n"))
         .collect();
@@ -208,11 +211,11 @@ fn commands_say_what_they_did_whichever_program_reads_them() {
         .parse()
         .expect("a number");
     // A pipe holds 64 KB.
-    assert!((100..7000).contains(&next), "it goes on at {next}");
+    assert!((100..7000).contains(&next), "the group resumes at {next}");
 }
 
 #[test]
-fn metrics_are_those_that_dashboards_for_kafka_ask_for() {
+fn metrics_use_names_of_kafka_dashboards() {
     let directory = tempfile::tempdir().expect("a directory");
     let metrics = ["--override", "highwater.metrics.listener=127.0.0.1:0"];
     let (_dev, cluster) = dev(directory.path(), &metrics);
@@ -225,14 +228,14 @@ fn metrics_are_those_that_dashboards_for_kafka_ask_for() {
     let log = std::fs::read_to_string(directory.path().join("broker-1/log")).expect("a log");
     let (_, address) = log
         .split_once("metrics are at http://")
-        .expect("it says so");
+        .expect("the metrics address is logged");
     let (address, _) = address.split_once('/').expect("a path");
     let mut stream = std::net::TcpStream::connect(address).expect("it listens");
     stream
         .write_all(b"GET /metrics HTTP/1.1\r\n\r\n")
         .expect("asked");
     let mut text = String::new();
-    stream.read_to_string(&mut text).expect("an answer");
+    stream.read_to_string(&mut text).expect("a response");
     let value = |series: &str| -> f64 {
         let mut values = text.lines().filter_map(|it| it.strip_prefix(series));
         let value = values.next().unwrap_or_else(|| panic!("{series}: {text}"));
@@ -263,7 +266,7 @@ fn metrics_are_those_that_dashboards_for_kafka_ask_for() {
 }
 
 #[test]
-fn a_test_cluster_that_fails_leaves_its_logs_until_the_next_start() {
+fn failed_dev_cluster_keeps_logs_until_next_start() {
     let temporary = tempfile::tempdir().expect("a directory");
     for _ in 0..2 {
         let mut command = highwater();

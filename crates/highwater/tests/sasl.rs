@@ -1,4 +1,4 @@
-//! Listeners with SASL, as clients and other nodes meet them: who comes in, who does not, and why.
+//! Tests SASL authentication of clients and nodes, and the errors that it reports.
 
 mod nodes;
 
@@ -15,7 +15,7 @@ use protocol::{Request, decode_response, encode_request};
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 
-/// The settings of a client that logs in with a name and a password.
+/// Returns the settings of a client that authenticates with a password.
 fn login(encryption: &str, mechanism: &str, password: &str) -> String {
     let (module, user) = match mechanism {
         "PLAIN" => (PLAIN, "alice"),
@@ -28,7 +28,7 @@ fn login(encryption: &str, mechanism: &str, password: &str) -> String {
 }
 
 #[test]
-fn who_has_a_user_and_its_password_comes_in_and_nobody_else() {
+fn plain_accepts_only_valid_credentials() {
     let known = ca("Known");
     let users = format!(
         "listener.security.protocol.map=CLIENTS:SASL_SSL\nsasl.enabled.mechanisms=PLAIN\n\
@@ -40,8 +40,11 @@ fn who_has_a_user_and_its_password_comes_in_and_nobody_else() {
     assert_eq!(node.list(&login(&trusts, "PLAIN", "hunter2")), Ok(()));
     let wrong = login(&trusts, "PLAIN", "hunter3");
     assert_refused(node.list(&wrong), "Invalid username or password");
-    let said = node.wait_for("login failed");
-    assert!(said.contains("alice") && !said.contains("hunter"), "{said}");
+    let message = node.wait_for("login failed");
+    assert!(
+        message.contains("alice") && !message.contains("hunter"),
+        "{message}"
+    );
     let scram = login(&trusts, "SCRAM-SHA-512", "hunter2");
     assert_refused(node.list(&scram), "the listener has PLAIN");
     assert!(node.list(&trusts).is_err(), "without a login");
@@ -52,7 +55,7 @@ fn who_has_a_user_and_its_password_comes_in_and_nobody_else() {
 }
 
 #[test]
-fn nodes_log_in_at_each_other() {
+fn nodes_authenticate_to_each_other_with_scram() {
     let known = ca("Known");
     let trust = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(trust.path(), known.pem()).expect("written");
@@ -83,13 +86,13 @@ fn nodes_log_in_at_each_other() {
     assert_eq!(first.run(&client, &["cluster", "health"]), Ok(()));
 
     let mut stranger = Node::begin(&own, &node(3, "broker", "", "hunter3"));
-    let said = stranger.wait_for("cannot log in at node");
-    assert!(said.contains("invalid credentials"), "{said}");
-    assert!(!said.contains("hunter"), "{said}");
+    let message = stranger.wait_for("cannot log in at node");
+    assert!(message.contains("invalid credentials"), "{message}");
+    assert!(!message.contains("hunter"), "{message}");
 }
 
 #[test]
-fn names_in_certificates_and_values_elsewhere_are_followed() {
+fn principal_mapping_rules_and_config_providers_are_applied() {
     let known = ca("Known");
     let trust = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(trust.path(), known.pem()).expect("written");
@@ -118,9 +121,9 @@ fn names_in_certificates_and_values_elsewhere_are_followed() {
     node.wait_for("no rule of ssl.principal.mapping.rules applies");
 }
 
-/// Files as people write them for Kafka. Only hosts, ports and folders are those of this machine.
+/// Uses typical Kafka properties files, with only the hosts, ports and paths adapted.
 #[test]
-fn files_of_secured_kafka_brokers_start_unchanged() {
+fn secured_kafka_properties_files_start_unchanged() {
     let known = ca("Known");
     let files = [
         include_str!("secured/scram.properties"),
@@ -128,8 +131,8 @@ fn files_of_secured_kafka_brokers_start_unchanged() {
         include_str!("secured/certificates.properties"),
     ];
     for file in files {
-        let folder = tempfile::tempdir().expect("a folder");
-        let secrets = folder.path().join("etc/kafka/secrets");
+        let dir = tempfile::tempdir().expect("a directory");
+        let secrets = dir.path().join("etc/kafka/secrets");
         std::fs::create_dir_all(&secrets).expect("created");
         for (name, text) in [
             ("kafka-1.keystore.jks", signed(&known, &["127.0.0.1"], 2100)),
@@ -141,7 +144,7 @@ fn files_of_secured_kafka_brokers_start_unchanged() {
         ] {
             std::fs::write(secrets.join(name), text).expect("written");
         }
-        let root = folder.path().display().to_string();
+        let root = dir.path().display().to_string();
         let mut text = file.replace("kafka-1.example.com", "127.0.0.1");
         for path in ["/etc/kafka", "/var/lib/kafka"] {
             text = text.replace(path, &format!("{root}{path}"));
@@ -149,8 +152,8 @@ fn files_of_secured_kafka_brokers_start_unchanged() {
         for port in ["9092", "9093", "9094"] {
             text = text.replace(&format!(":{port}"), &format!(":{}", free_port()));
         }
-        std::fs::write(folder.path().join("server.properties"), text).expect("written");
-        Node::run_in(folder).wait_for("is ready for clients");
+        std::fs::write(dir.path().join("server.properties"), text).expect("written");
+        Node::run_in(dir).wait_for("is ready for clients");
     }
 }
 
@@ -161,10 +164,10 @@ fn call<R: Request>(stream: &mut TcpStream, version: i16, request: &R) -> R::Res
     stream
         .write_all(&[&length[..], &frame].concat())
         .expect("sent");
-    stream.read_exact(&mut length).expect("an answer");
-    let mut answer = vec![0; u32::from_be_bytes(length) as usize];
-    stream.read_exact(&mut answer).expect("an answer");
-    decode_response::<R>(version, answer.into())
+    stream.read_exact(&mut length).expect("a response");
+    let mut response = vec![0; u32::from_be_bytes(length) as usize];
+    stream.read_exact(&mut response).expect("a response");
+    decode_response::<R>(version, response.into())
         .expect("a response")
         .1
 }

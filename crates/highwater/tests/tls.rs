@@ -1,4 +1,4 @@
-//! Listeners with TLS, as clients meet them: who comes in, who does not, and why.
+//! Tests TLS listeners: handshakes, certificate validation, reloads and dynamic changes.
 
 mod nodes;
 
@@ -14,7 +14,7 @@ use rcgen::{
 use rustix::fs::{CWD, FileType, Mode, mknodat};
 
 #[test]
-fn a_client_comes_in_if_it_trusts_the_listener_and_both_say_why_if_not() {
+fn client_must_trust_listener_certificate_which_can_be_replaced() {
     let (known, other) = (ca("Known"), ca("Other"));
     let mut node = Node::start(&signed(&known, &["127.0.0.1"], 2100), "");
     let trusts = trusting(&node, "known.pem", &known.pem());
@@ -28,9 +28,9 @@ fn a_client_comes_in_if_it_trusts_the_listener_and_both_say_why_if_not() {
         "If the listener has TLS",
     );
     node.wait_for("does not speak TLS");
-    assert_eq!(node.list(&trusts), Ok(()), "others are not disturbed");
+    assert_eq!(node.list(&trusts), Ok(()), "other clients are unaffected");
 
-    // New certificates are used without a restart; those that cannot be used change nothing.
+    // A new certificate applies without a restart. An unusable file is ignored.
     fs::write(node.path("node.pem"), "nothing").expect("written");
     node.wait_for("keeps the previous content of a store");
     assert_eq!(node.list(&trusts), Ok(()));
@@ -39,7 +39,7 @@ fn a_client_comes_in_if_it_trusts_the_listener_and_both_say_why_if_not() {
     assert_eq!(node.list(&distrusts), Ok(()));
     assert_refused(node.list(&trusts), "is not trusted");
 
-    // So are those that a changed setting names.
+    // A certificate from a dynamic setting also applies without a restart.
     let changed = node.path("changed.pem");
     fs::write(&changed, signed(&known, &["127.0.0.1"], 2100)).expect("written");
     let setting = format!("ssl.keystore.location={}", changed.display());
@@ -52,7 +52,7 @@ fn a_client_comes_in_if_it_trusts_the_listener_and_both_say_why_if_not() {
 }
 
 #[test]
-fn a_client_with_tls_and_a_listener_without_it_say_so() {
+fn tls_client_on_plaintext_listener_is_diagnosed_by_both_sides() {
     let known = ca("Known");
     let plain = "listener.security.protocol.map=CLIENTS:PLAINTEXT";
     let mut node = Node::start(&signed(&known, &["127.0.0.1"], 2100), plain);
@@ -63,7 +63,7 @@ fn a_client_with_tls_and_a_listener_without_it_say_so() {
 }
 
 #[test]
-fn names_and_dates_of_certificates_count() {
+fn certificate_host_name_and_expiry_are_verified() {
     let ca = ca("Known");
     let elsewhere = Node::start(&signed(&ca, &["elsewhere.example"], 2100), "");
     let trusts = trusting(&elsewhere, "ca.pem", &ca.pem());
@@ -77,12 +77,12 @@ fn names_and_dates_of_certificates_count() {
 }
 
 #[test]
-fn clients_need_a_trusted_certificate_if_the_listener_requires_one() {
+fn required_client_auth_accepts_only_trusted_certificates() {
     let (known, other) = (ca("Known"), ca("Other"));
     let own = signed(&known, &["127.0.0.1"], 2100);
     let trust = tempfile::NamedTempFile::new().expect("a file");
     fs::write(trust.path(), known.pem()).expect("written");
-    // The listener's own setting goes before that of all listeners.
+    // The listener-specific setting overrides the global one.
     let required = format!(
         "ssl.client.auth=none\nlistener.name.clients.ssl.client.auth=required\nssl.truststore.location={}\n",
         trust.path().display()
@@ -109,7 +109,7 @@ fn nodes_connect_to_each_other_over_tls() {
     let trust = tempfile::NamedTempFile::new().expect("a file");
     fs::write(trust.path(), known.pem()).expect("written");
     let controller = free_port();
-    // A client that has no certificate of the nodes' authority is let in nowhere.
+    // Every listener requires a client certificate from the nodes' CA.
     let node = |id: u16, roles: &str, listener: &str| {
         format!(
             "node.id={id}\nprocess.roles={roles}\ncontroller.quorum.voters=1@127.0.0.1:{controller}\n\
@@ -141,7 +141,7 @@ fn nodes_connect_to_each_other_over_tls() {
     stranger.wait_for("cannot connect to node");
 }
 
-/// A revocation list of `ca` with these serial numbers.
+/// Returns a revocation list from `ca` that revokes the given serial numbers.
 fn revocation_list(ca: &Ca, revoked: &[u64]) -> String {
     let entry = |serial_number: &u64| RevokedCertParams {
         serial_number: (*serial_number).into(),
@@ -163,7 +163,7 @@ fn revocation_list(ca: &Ca, revoked: &[u64]) -> String {
         .expect("a list")
 }
 
-/// A key and its certificate for 127.0.0.1, with the changes that `adjust` makes.
+/// Returns a key and certificate for 127.0.0.1, with parameters modified by `adjust`.
 fn issue(ca: &Ca, adjust: impl FnOnce(&mut CertificateParams)) -> String {
     let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("parameters");
     adjust(&mut params);
@@ -173,8 +173,8 @@ fn issue(ca: &Ca, adjust: impl FnOnce(&mut CertificateParams)) -> String {
 }
 
 /// Writes a file atomically, and returns its path.
-fn write(folder: &Path, name: &str, text: &str) -> String {
-    let (temporary, path) = (folder.join("temporary"), folder.join(name));
+fn write(dir: &Path, name: &str, text: &str) -> String {
+    let (temporary, path) = (dir.join("temporary"), dir.join(name));
     fs::write(&temporary, text).expect("written");
     fs::rename(temporary, &path).expect("renamed");
     path.display().to_string()
@@ -184,8 +184,8 @@ fn write(folder: &Path, name: &str, text: &str) -> String {
 fn changed_revocation_list_applies_without_a_restart() {
     let ca = ca("Known");
     let numbered = |number: u64| issue(&ca, |params| params.serial_number = Some(number.into()));
-    let folder = tempfile::tempdir().expect("a folder");
-    let write = |name: &str, text: &str| write(folder.path(), name, text);
+    let dir = tempfile::tempdir().expect("a directory");
+    let write = |name: &str, text: &str| write(dir.path(), name, text);
     let trust = format!("ssl.truststore.location={}\n", write("ca.pem", &ca.pem()));
     let crl = format!(
         "highwater.ssl.crl.location={}\n",
@@ -212,20 +212,21 @@ fn changed_revocation_list_applies_without_a_restart() {
     assert_eq!(node.list(&bob), Ok(()));
 }
 
-/// A folder with the `server.properties` of a node that has TLS between nodes and no trust store.
+/// Creates a directory with the `server.properties` of a node that has inter-node TLS and no trust
+/// store.
 fn cluster_node(own: &str, more: &str) -> tempfile::TempDir {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a directory");
     let port = free_port();
     let text = format!(
         "node.id=1\nprocess.roles=broker,controller\ncontroller.quorum.voters=1@127.0.0.1:{port}\ncontroller.listener.names=CONTROLLER\n\
          listeners=CLIENTS://127.0.0.1:{},CONTROLLER://127.0.0.1:{port}\nlistener.security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\n\
          inter.broker.listener.name=CLIENTS\nlog.dirs={}\nssl.keystore.location={}\n{more}\n",
         free_port(),
-        folder.path().join("data").display(),
-        write(folder.path(), "node.pem", own),
+        dir.path().join("data").display(),
+        write(dir.path(), "node.pem", own),
     );
-    write(folder.path(), "server.properties", &text);
-    folder
+    write(dir.path(), "server.properties", &text);
+    dir
 }
 
 #[test]
@@ -245,12 +246,12 @@ fn config_check_rejects_a_certificate_that_other_nodes_cannot_accept() {
             Some("contains no"),
         ),
     ] {
-        let folder = cluster_node(own, settings);
-        let trust = write(folder.path(), "ca.pem", &ca.pem());
+        let dir = cluster_node(own, settings);
+        let trust = write(dir.path(), "ca.pem", &ca.pem());
         let mut check = Command::new(env!("CARGO_BIN_EXE_highwater"));
         check
             .args(["config", "check"])
-            .arg(folder.path().join("server.properties"));
+            .arg(dir.path().join("server.properties"));
         check.env("KAFKA_OPTS", format!("-Djavax.net.ssl.trustStore={trust}"));
         let output = check.output().expect("it runs");
         let report = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
@@ -260,7 +261,7 @@ fn config_check_rejects_a_certificate_that_other_nodes_cannot_accept() {
 }
 
 #[test]
-fn node_without_a_trust_store_trusts_the_machine_only_for_its_own_connections() {
+fn system_trust_store_applies_only_to_outgoing_connections() {
     let known = ca("Known");
     let own = signed(&known, &["127.0.0.1"], 2100);
     let required = cluster_node(&own, "ssl.client.auth=required");
@@ -285,7 +286,7 @@ fn node_without_a_trust_store_trusts_the_machine_only_for_its_own_connections() 
 /// A controller and a broker with mutual TLS on the listeners `INSIDE` and `CONTROLLER`. Clients need no TLS.
 struct Cluster {
     ca: Ca,
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
     broker: Node,
     _controller: Node,
 }
@@ -293,13 +294,13 @@ struct Cluster {
 impl Cluster {
     fn start(broker_settings: &str) -> Self {
         let ca = ca("Known");
-        let folder = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a directory");
         let port = free_port();
         let shared = format!(
             "controller.quorum.voters=2@127.0.0.1:{port}\ncontroller.listener.names=CONTROLLER\n\
              listener.security.protocol.map=CLIENTS:PLAINTEXT,INSIDE:SSL,CONTROLLER:SSL\nssl.client.auth=required\n\
              ssl.truststore.location={}\n",
-            write(folder.path(), "ca.pem", &ca.pem())
+            write(dir.path(), "ca.pem", &ca.pem())
         );
         let controller = format!(
             "{shared}node.id=2\nprocess.roles=controller\nlisteners=CONTROLLER://127.0.0.1:{port}"
@@ -313,19 +314,19 @@ impl Cluster {
             broker: Node::start(&issue(&ca, |_| ()), &broker),
             _controller: controller,
             ca,
-            folder,
+            dir,
         }
     }
 
     /// Writes each content to a new file, and sets the listener's settings to those files in one request.
     fn set_files(&self, listener: &str, files: &[(&str, &str)]) -> Result<(), String> {
-        let folder = tempfile::tempdir_in(&self.folder).expect("a folder").keep();
+        let dir = tempfile::tempdir_in(&self.dir).expect("a directory").keep();
         let settings: Vec<_> = files
             .iter()
             .map(|(key, content)| {
                 format!(
                     "listener.name.{listener}.{key}={}",
-                    write(&folder, key, content)
+                    write(&dir, key, content)
                 )
             })
             .collect();
@@ -431,8 +432,8 @@ fn dynamic_change_can_replace_an_expired_certificate() {
 #[test]
 fn failed_reload_is_retried_and_does_not_block_other_stores() {
     let ca = ca("Known");
-    let folder = tempfile::tempdir().expect("a folder");
-    let write = |name: &str, text: &str| write(folder.path(), name, text);
+    let dir = tempfile::tempdir().expect("a directory");
+    let write = |name: &str, text: &str| write(dir.path(), name, text);
     let trust = format!("{TRUST_STORE}={}\n", write("ca.pem", &ca.pem()));
     let crl = write("ca.crl", &revocation_list(&ca, &[]));
     let mut node = Node::start(

@@ -1,4 +1,4 @@
-//! `highwater acl`.
+//! `highwater acl`: lists, adds, removes and explains ACLs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use super::Failure;
 use super::arguments::{AclArguments, AclCommand, AclWord, ResourceName, written};
 use super::output::Output;
 
-/// An address that only rules for all hosts apply to.
+/// A placeholder address that matches only ACLs for all hosts.
 const ANY_ADDRESS: &str = "any other address";
 
 pub(crate) fn run(
@@ -41,8 +41,8 @@ pub(crate) fn run(
             match cluster.delete_acls(&entries)? {
                 0 => {
                     let reported = entries.iter().map(reported).collect::<Vec<_>>();
-                    let why = format!("there is no such ACL: {}", reported.join("; "));
-                    Err(Failure::new(super::failure::REFUSED, why, ""))
+                    let reason = format!("there is no such ACL: {}", reported.join("; "));
+                    Err(Failure::new(super::failure::REFUSED, reason, ""))
                 }
                 count => {
                     let text = format!("removed {count}");
@@ -66,7 +66,7 @@ pub(crate) fn run(
     }
 }
 
-/// `alice` is the user of this name.
+/// Normalizes a principal. A bare name such as `alice` becomes `User:alice`.
 fn principal(text: &str) -> String {
     match text.parse::<Principal>() {
         Ok(principal) => principal.to_string(),
@@ -77,7 +77,7 @@ fn principal(text: &str) -> String {
 fn operations_and_resource(words: &[AclWord]) -> Result<(Vec<Operation>, &ResourceName), Failure> {
     let misplaced = || {
         Failure::usage(
-            "name exactly one resource, such as topic:orders, after the operations".to_owned(),
+            "specify exactly one resource, such as topic:orders, after the operations".to_owned(),
         )
     };
     let [before @ .., AclWord::Resource(resource)] = words else {
@@ -106,7 +106,7 @@ fn actions(arguments: &AclArguments) -> Result<Vec<(Operation, Resource<'_>)>, F
     ) = operations_and_resource(&arguments.words)?;
     let operations: &[Operation] = match (arguments.producer, arguments.consumer) {
         (false, false) if named.is_empty() => {
-            return Err(Failure::usage("name operations such as read,write before the resource, or use --producer or --consumer".to_owned()));
+            return Err(Failure::usage("specify operations such as read,write before the resource, or use --producer or --consumer".to_owned()));
         }
         (false, false) => &named,
         _ if !named.is_empty() => {
@@ -174,7 +174,7 @@ fn entries(arguments: &AclArguments) -> Result<Vec<AccessControlEntryRecord>, Fa
     Ok(entries.collect())
 }
 
-/// One entry in the columns of the list.
+/// Formats an ACL as a row of `acl list`.
 fn columns(entry: &AccessControlEntryRecord) -> [String; 5] {
     let number = |number: i8| format!("unknown ({number})");
     let named = |name: Option<&'static str>, code: i8| name.map_or_else(|| number(code), written);
@@ -197,6 +197,7 @@ fn columns(entry: &AccessControlEntryRecord) -> [String; 5] {
     ]
 }
 
+// RENAME reported describe_acl
 fn reported(entry: &AccessControlEntryRecord) -> String {
     let [principal, permission, operation, resource, host] = columns(entry);
     match host.as_str() {
@@ -230,6 +231,7 @@ fn list(
     )
 }
 
+// RENAME affects applies_to
 fn affects(entry: &AccessControlEntryRecord, resource: &ResourceName) -> bool {
     let own = &*entry.resource_name;
     let is_named = match PatternType::from_number(entry.pattern_type) {
@@ -239,7 +241,7 @@ fn affects(entry: &AccessControlEntryRecord, resource: &ResourceName) -> bool {
     is_named && entry.resource_type == resource.resource_type.number()
 }
 
-/// Decides here as a broker does, by the cluster's entries and the settings of a broker.
+/// Runs the broker's authorizer locally, with the cluster's ACLs and one broker's settings.
 fn explain(
     text: &str,
     host: Option<&str>,
@@ -302,7 +304,8 @@ struct AuthorizerSettings {
     allow_everyone: bool,
 }
 
-/// `super.users` and `allow.everyone.if.no.acl.found` of a broker.
+/// Reads `super.users` and `allow.everyone.if.no.acl.found` from the first broker.
+// RENAME settings authorizer_settings
 fn settings(cluster: &mut Cluster) -> Result<AuthorizerSettings, Failure> {
     let broker = cluster.brokers().map(|broker| broker.id).next();
     let configs = match broker {
@@ -342,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn roles_expand_to_the_acls_of_kafkas_tool() {
+    fn producer_and_consumer_flags_expand_as_in_kafka_acls() {
         for (words, expected) in [
             (
                 "alice --producer topic:t",

@@ -1,4 +1,4 @@
-//! `highwater cluster`: its brokers and controllers, and whether it is well.
+//! `highwater cluster`: description, health check, leader elections and broker removal.
 
 mod certificate_expiry;
 mod describe;
@@ -26,12 +26,13 @@ pub(crate) fn run(
         ClusterCommand::Health => health::run(cluster, output),
         ClusterCommand::ElectLeaders(command) => elect::run(command, cluster, output),
         ClusterCommand::Unregister { broker } => unregister(*broker, cluster, output),
-        // No broker runs then.
+        // Not reached: `dispatch` runs the import without connecting, because the brokers are
+        // stopped.
         ClusterCommand::ImportZookeeper(command) => super::import::run(command, output),
     }
 }
 
-/// Removes a broker that is stopped and has no replicas.
+/// Unregisters a broker that is stopped and has no replicas.
 fn unregister(broker: i32, cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
     let topics = cluster.describe_topics(None)?;
     if let Some(failure) = still_needed(broker, &topics, &cluster.members()?) {
@@ -39,23 +40,24 @@ fn unregister(broker: i32, cluster: &mut Cluster, output: &Output) -> Result<(),
     }
     cluster.unregister(broker)?;
     output.done(
-        &format!("removed the registration of broker {broker}"),
+        &format!("unregistered broker {broker}"),
         &json!({"unregistered": broker}),
     )
 }
 
-/// Why a broker cannot be removed yet, and what to do first.
+/// Returns an error if the broker still has replicas or is running.
+// RENAME still_needed unregister_error
 fn still_needed(broker: i32, topics: &[TopicState], members: &[Member]) -> Option<Failure> {
-    let rejected = |why, remedy| Failure::new(failure::REFUSED, why, remedy);
+    let rejected = |reason, remedy| Failure::new(failure::REFUSED, reason, remedy);
     let partitions = topics.iter().flat_map(|topic| &topic.partitions);
     let kept = partitions.filter(|partition| partition.replicas.contains(&broker));
     let kept = kept.count();
     let is_running = |member: &Member| member.broker.id == broker && !member.fenced;
     if kept > 0 {
         let kept = humanize::count(kept, "partition");
-        let why = format!("broker {broker} has replicas of {kept}");
+        let reason = format!("broker {broker} has replicas of {kept}");
         return Some(rejected(
-            why,
+            reason,
             "Move them to other brokers first: `highwater topic reassign TOPIC --brokers IDS`.",
         ));
     }
@@ -63,6 +65,7 @@ fn still_needed(broker: i32, topics: &[TopicState], members: &[Member]) -> Optio
     is_running.then(|| rejected(format!("broker {broker} is running"), "Stop it first."))
 }
 
+// RENAME merge merge_json
 fn merge(into: &mut Value, from: Value) {
     if let (Value::Object(into), Value::Object(from)) = (into, from) {
         into.extend(from);
@@ -104,15 +107,15 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_is_removed_only_when_it_is_stopped_and_empty() {
+    fn only_stopped_broker_without_replicas_can_be_unregistered() {
         let members = [member(3, true), member(4, false), member(5, true)];
-        let why =
+        let reason =
             |broker| still_needed(broker, &topics(), &members).map(|failure| failure.to_string());
         assert_eq!(
-            why(3).as_deref(),
+            reason(3).as_deref(),
             Some("broker 3 has replicas of 3 partitions")
         );
-        assert_eq!(why(4).as_deref(), Some("broker 4 is running"));
-        assert_eq!(why(5), None);
+        assert_eq!(reason(4).as_deref(), Some("broker 4 is running"));
+        assert_eq!(reason(5), None);
     }
 }

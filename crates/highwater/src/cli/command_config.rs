@@ -1,4 +1,5 @@
-//! `--command-config`: the security settings of a client, in the file that Kafka's tools read too.
+//! `--command-config`: reads TLS and SASL settings from a client properties file, as Kafka's tools
+//! do.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -12,28 +13,28 @@ use super::Failure;
 use super::failure::USAGE;
 use super::server::Machine;
 
-/// What keeps a file from being used, as the end of a sentence that begins with its name.
+/// An error message, which is printed after the file name.
+// RENAME Why ErrorMessage
 type Why = String;
 
-/// How a client connects: by default neither encrypted nor with a login.
+/// The client's security settings. The default is plaintext without authentication.
 #[derive(Debug, Default)]
 pub(super) struct Security {
     pub(super) encryption: Option<Arc<ClientConfig>>,
     pub(super) login: Option<Credentials>,
 }
 
-/// Reads the file.
 pub(super) fn read(path: &Path) -> Result<Security, Failure> {
     let read = environment_os::read_text(path).map_err(|error| error.to_string());
     let parsed = read.and_then(|text| Properties::parse(&text).map_err(|error| error.to_string()));
     parsed
         .and_then(|properties| resolve(&properties))
         .and_then(|properties| security(&properties))
-        .map_err(|why| {
+        .map_err(|reason| {
             Failure::new(
                 USAGE,
-                format!("--command-config {}: {why}", path.display()),
-                "The file has settings of Kafka's clients, such as security.protocol=SSL and ssl.truststore.location.",
+                format!("--command-config {}: {reason}", path.display()),
+                "The file must contain Kafka client settings, such as security.protocol=SSL and ssl.truststore.location.",
             )
         })
 }
@@ -45,6 +46,7 @@ fn resolve(properties: &Properties) -> Result<Properties, Why> {
     })
 }
 
+// RENAME set non_empty
 fn set<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
     let text = properties.get(key).map(str::trim);
     text.filter(|text| !text.is_empty())
@@ -62,6 +64,7 @@ fn security(properties: &Properties) -> Result<Security, Why> {
     })
 }
 
+// RENAME login credentials
 fn login(properties: &Properties) -> Result<Credentials, Why> {
     let name = set(properties, "sasl.mechanism").unwrap_or("GSSAPI");
     let mechanism = Mechanism::of(name)
@@ -72,11 +75,11 @@ fn login(properties: &Properties) -> Result<Credentials, Why> {
         })?;
     LoginModule::check_allowed(mechanism, |key| properties.get(key))?;
     let text = set(properties, "sasl.jaas.config").ok_or(
-        "sasl.jaas.config is missing. Set it to a login module with username and password, or name a JAAS file with a KafkaClient \
+        "sasl.jaas.config is missing. Set it to a login module with username and password, or specify a JAAS file with a KafkaClient \
          section in KAFKA_OPTS=-Djava.security.auth.login.config=PATH",
     )?;
     let module = LoginModule::parse(text)
-        .map_err(|why| format!("sasl.jaas.config cannot be read: {why}"))?;
+        .map_err(|reason| format!("sasl.jaas.config cannot be read: {reason}"))?;
     if !module.is_for(mechanism) {
         let class = module.class();
         return Err(format!(
@@ -108,9 +111,9 @@ fn encryption(properties: &Properties) -> Result<Arc<ClientConfig>, Why> {
         file("ssl.truststore.location"),
     ) {
         (Some(text), _) => tls::trusted(text.as_bytes(), None)
-            .map_err(|why| format!("ssl.truststore.certificates cannot be used: {why}"))?,
+            .map_err(|reason| format!("ssl.truststore.certificates cannot be used: {reason}"))?,
         (None, Some(bytes)) => tls::trusted(&bytes?, set("ssl.truststore.password"))
-            .map_err(|why| format!("ssl.truststore.location cannot be used: {why}"))?,
+            .map_err(|reason| format!("ssl.truststore.location cannot be used: {reason}"))?,
         (None, None) => crate::trust::machine_certificates()?,
     };
     let key_password = set("ssl.key.password");
@@ -118,17 +121,17 @@ fn encryption(properties: &Properties) -> Result<Arc<ClientConfig>, Why> {
     let identity = match (texts, file("ssl.keystore.location")) {
         (Some((key, chain)), _) => Some(
             tls::identity_of_texts(key, chain, key_password)
-                .map_err(|why| format!("ssl.keystore.key cannot be used: {why}"))?,
+                .map_err(|reason| format!("ssl.keystore.key cannot be used: {reason}"))?,
         ),
         (None, Some(bytes)) => Some(
             tls::identity(&bytes?, set("ssl.keystore.password"), key_password)
-                .map_err(|why| format!("ssl.keystore.location cannot be used: {why}"))?,
+                .map_err(|reason| format!("ssl.keystore.location cannot be used: {reason}"))?,
         ),
         (None, None) => None,
     };
     let lists = set("highwater.ssl.crl.location").map(Path::new);
     let lists = lists.map(crate::trust::revocation_lists);
-    // Set to nothing it means something else than not set at all.
+    // An empty value disables hostname verification, whereas an unset one enables it.
     let algorithm = properties.get("ssl.endpoint.identification.algorithm");
     client_config(ClientTls {
         trusted,

@@ -1,4 +1,4 @@
-//! `highwater config`, and the settings of `highwater topic config`.
+//! `highwater config` and `highwater topic config`.
 
 use client::{ChangeMode, Cluster, ConfigChange, ConfigEntry, Resource};
 use serde_json::{Value, json};
@@ -54,7 +54,8 @@ pub(crate) fn run(
     }
 }
 
-/// Reads `topic NAME`, `broker ID` or `brokers` off the front.
+/// Parses a leading `topic NAME`, `broker ID` or `brokers`, and returns the remaining arguments.
+// RENAME resource parse_resource
 fn resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
     let words: (&str, &[String]) = match words {
         [kind, rest @ ..] => (kind.as_str(), rest),
@@ -66,14 +67,14 @@ fn resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
         ("broker", [id, rest @ ..]) => {
             let id = id
                 .parse()
-                .map_err(|_| Failure::usage(format!("invalid broker id: {id}")))?;
+                .map_err(|_| Failure::usage(format!("invalid broker ID: {id}")))?;
             Ok((Resource::Broker(id), rest))
         }
         _ => Err(Failure::usage("expected topic NAME, broker ID or brokers")),
     }
 }
 
-/// The optional parts of a description of settings.
+/// The optional parts of `config describe` output.
 #[derive(Clone, Copy)]
 pub(crate) struct Detail {
     /// Whether to include the settings that have their default value.
@@ -125,13 +126,14 @@ pub(crate) fn describe(
     text.push_str(&notes.concat());
     if hidden > 0 {
         text.push_str(&format!(
-            "{hidden} more are at their default; --all shows them\n"
+            "{hidden} more settings have their default value; --all shows them\n"
         ));
     }
     output::text(&text)
 }
 
-/// What must be said of a value, when the broker is Highwater's: it documents the setting in our words.
+/// Returns a remark about a config value, but only for Highwater brokers, which are recognized by
+/// the config's documentation text.
 fn note(entry: &ConfigEntry) -> Option<&'static str> {
     let ours = settings::topic_setting(&entry.name)
         .is_some_and(|setting| entry.documentation.as_deref() == Some(setting.doc));

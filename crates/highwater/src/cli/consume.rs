@@ -1,4 +1,7 @@
-//! `highwater consume`: records in, lines out.
+//! `highwater consume`: prints the records of a topic.
+//!
+//! A group member commits an offset only after the record has been written to standard output.
+//! Writes have a timeout, so a slow reader does not block heartbeats or signal handling.
 
 mod format;
 mod printer;
@@ -19,9 +22,10 @@ use super::progress::Progress;
 use super::signals::Stop;
 use printer::{Printer, StandardOutput};
 
-/// How long one look for records waits, and one attempt to print them.
+/// Timeout for one fetch, and for one attempt to print.
+// RENAME WAIT POLL_TIMEOUT
 const WAIT: Duration = Duration::from_millis(250);
-/// How often offsets are committed.
+/// Interval between offset commits.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) fn run(
@@ -65,14 +69,16 @@ pub(crate) fn run(
     outcome
 }
 
-/// One run of the command.
+/// The state of a running `consume` command.
+// RENAME Reading Consumer
 struct Reading<'c> {
     command: &'c ConsumeCommand,
     start: OffsetSpec,
     printer: Printer<'c, StandardOutput>,
-    /// False once nobody reads what is printed.
+    /// `false` once standard output has been closed by its reader.
     has_reader: bool,
-    /// Whether the printer took all that was fetched last.
+    /// Whether the printer accepted all records of the last fetch.
+    // RENAME took_all accepted_all
     took_all: bool,
     stop: Stop,
     progress: Progress,
@@ -81,6 +87,7 @@ struct Reading<'c> {
 }
 
 impl Reading<'_> {
+    // RENAME alone run_standalone
     fn alone(&mut self, cluster: &mut Cluster) -> Result<(), Failure> {
         let count = cluster.find_topic(&self.command.topic)?;
         let all: Vec<i32> = (0..).take(count).collect();
@@ -94,6 +101,7 @@ impl Reading<'_> {
         Ok(())
     }
 
+    // RENAME as_member run_in_group
     fn as_member(&mut self, cluster: &mut Cluster, group: &str) -> Result<(), Failure> {
         cluster.find_topic(&self.command.topic)?;
         let mut membership = Membership::join(cluster, group, &self.command.topic)?;
@@ -113,7 +121,7 @@ impl Reading<'_> {
                 is_member = membership.commit(cluster, &printed)?;
             }
             if !is_member {
-                // While the group is being rebalanced this generation may still commit.
+                // The old generation may still commit during the rebalance.
                 let _ = membership.commit(cluster, &printed);
                 self.printer.give_up();
                 membership.rejoin(cluster)?;
@@ -121,7 +129,8 @@ impl Reading<'_> {
                 printed = fetcher.positions();
             }
         };
-        // Records that were printed and not committed would come again; the first failure is the one to report.
+        // Commit even after a failure, so that printed records are not redelivered. Report the
+        // first error.
         let commit = membership.commit(cluster, &printed);
         let leave = membership.leave(cluster);
         outcome?;
@@ -129,7 +138,7 @@ impl Reading<'_> {
         Ok(leave?)
     }
 
-    /// Reads the assigned partitions from where the group stands.
+    /// Creates a fetcher for the assigned partitions, starting at the committed offsets.
     fn resume(
         &self,
         cluster: &mut Cluster,
@@ -153,7 +162,9 @@ impl Reading<'_> {
         Ok(Fetcher::new(topic, from, self.reset()))
     }
 
-    /// Where to go on when an offset is out of range: a number that is out of range stays so.
+    /// Returns the reset position for an out-of-range offset. Resetting to the same absolute offset
+    /// would fail again.
+    // RENAME reset reset_position
     fn reset(&self) -> OffsetSpec {
         match self.start {
             OffsetSpec::Latest | OffsetSpec::BeforeEnd(_) => OffsetSpec::Latest,
@@ -163,6 +174,7 @@ impl Reading<'_> {
         }
     }
 
+    // RENAME is_over is_finished
     fn is_over(&self, fetcher: &Fetcher) -> bool {
         let timeout = self.command.timeout.map(Duration::from_secs_f64);
         let is_done = || {
@@ -173,6 +185,7 @@ impl Reading<'_> {
         self.stop.is_asked() || !self.has_reader || (!self.printer.is_behind() && is_done())
     }
 
+    // RENAME read_some poll
     fn read_some(
         &mut self,
         cluster: &mut Cluster,
@@ -201,7 +214,7 @@ impl Reading<'_> {
             }
             Err(error) if self.may_pass(&error, cluster) => {
                 thread::sleep(Duration::from_millis(100));
-                // What cannot be asked now is asked again after the next failure.
+                // If the refresh fails, the next failed fetch repeats it.
                 let _ = cluster.refresh(&self.command.topic);
                 Ok(())
             }
@@ -209,7 +222,8 @@ impl Reading<'_> {
         }
     }
 
-    /// Prints what was taken, for a while. Records count as printed when standard output has taken them.
+    /// Prints buffered records for up to `POLL_TIMEOUT`, and advances `printed` past those written
+    /// to standard output.
     fn print(
         &mut self,
         fetcher: &Fetcher,
@@ -226,19 +240,21 @@ impl Reading<'_> {
         }
         self.has_reader &= self.printer.has_reader();
         if self.took_all {
-            // Behind the last record may be offsets that no record has.
+            // Skip any trailing offsets without records, such as transaction markers.
             *printed = fetcher.positions();
         }
         self.progress.show(self.printer.records, self.printer.bytes);
         Ok(())
     }
 
+    // RENAME may_pass should_retry
     fn may_pass(&self, error: &ClientError, cluster: &Cluster) -> bool {
         error.is_retriable() && self.last_success.elapsed() < cluster.timeout()
     }
 }
 
-/// Reads what an option says of an offset.
+/// Parses the value of an offset option.
+// RENAME offset parse_offset
 pub(crate) fn offset(text: &str) -> Result<OffsetSpec, Failure> {
     let number = |text: &str| text.parse::<i64>().ok().filter(|&number| number >= 0);
     let spec = match text {
@@ -257,7 +273,10 @@ pub(crate) fn offset(text: &str) -> Result<OffsetSpec, Failure> {
     })
 }
 
-/// The partitions that were asked for, all when none was; one that the topic lacks is an error.
+/// Returns the requested partitions, or all partitions if none is requested. Fails if one does not
+/// exist.
+// RENAME chosen select_partitions
+// RENAME asked requested
 pub(crate) fn chosen(topic: &str, all: &[i32], asked: &[i32]) -> Result<Vec<i32>, Failure> {
     match asked.iter().find(|index| !all.contains(index)) {
         Some(missing) => Err(partition_names::no_partition(topic, missing, all.len())),
@@ -271,7 +290,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn offsets_are_numbers_words_or_distances() {
+    fn offset_parses_absolute_relative_time_and_keyword_forms() {
         assert_eq!(offset("7").expect("number"), OffsetSpec::At(7));
         assert_eq!(offset("-7").expect("distance"), OffsetSpec::BeforeEnd(7));
         assert_eq!(offset("@7").expect("time"), OffsetSpec::AtTime(7));

@@ -1,4 +1,5 @@
-//! `highwater docs`: documents that are generated from the tables of settings and metrics, and from the commands themselves.
+//! `highwater docs`: generates the settings and metrics references, man pages and shell
+//! completions.
 
 use clap::CommandFactory as _;
 

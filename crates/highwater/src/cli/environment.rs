@@ -1,4 +1,4 @@
-//! Settings from environment variables, as Kafka's container image takes them.
+//! Reads settings from environment variables, following the conventions of Kafka's container image.
 
 use std::path::Path;
 
@@ -13,10 +13,11 @@ use super::{Failure, broker_id, log, server};
 use crate::server::wiring;
 
 const PREFIX: &str = "KAFKA_";
-/// The id that a new cluster gets.
+/// The variable that sets the ID of a new cluster.
 const CLUSTER_ID: &str = "CLUSTER_ID";
 
-/// Variables of Kafka's image for Java and its logs. They are no settings of a node.
+/// Variables that configure the JVM and logging in Kafka's image. They are not broker settings.
+// RENAME NOT_SETTINGS IGNORED_VARIABLES
 const NOT_SETTINGS: [&str; 13] = [
     "KAFKA_GC_LOG_OPTS",
     "KAFKA_HEAP_OPTS",
@@ -33,7 +34,8 @@ const NOT_SETTINGS: [&str; 13] = [
     "KAFKA_VERSION",
 ];
 
-/// The directory with the files that [`SECRET_FILES`] name.
+/// The directory that contains the files named by [`SECRET_FILES`].
+// RENAME SECRETS SECRETS_DIRECTORY
 const SECRETS: &str = "/etc/kafka/secrets";
 
 const TRUST_STORE: &str = "ssl.truststore.location";
@@ -51,7 +53,8 @@ const SECRET_FILES: [(&str, &str); 5] = [
     ),
 ];
 
-/// The settings of a container that gets none: one node for clients on the machine that runs the container.
+/// Defaults for a container without any settings: a single node that serves clients on the
+/// container's host.
 const SINGLE_NODE: [(&str, &str); 6] = [
     ("process.roles", "broker,controller"),
     ("node.id", "1"),
@@ -61,10 +64,12 @@ const SINGLE_NODE: [(&str, &str); 6] = [
     ("advertised.listeners", "PLAINTEXT://localhost:9092"),
 ];
 
-/// Where the package and the image keep data.
+/// The default data directory of the package and the container image.
+// RENAME DATA DATA_DIRECTORY
 const DATA: &str = "/var/lib/highwater";
 
-/// Runs a node with the settings of its file, if there is one, and those of the environment, which win.
+/// Runs a node with the settings from its optional file and from the environment, which takes
+/// precedence.
 pub(super) fn run(command: &ServerCommand) -> Result<(), Failure> {
     let _finish = log::start("info");
     server::log_start("variables");
@@ -89,7 +94,7 @@ pub(super) fn run(command: &ServerCommand) -> Result<(), Failure> {
     wiring::run(config).map_err(Failure::failed)
 }
 
-/// All variables that are text.
+/// Returns all environment variables that are valid UTF-8.
 fn variables() -> impl Iterator<Item = (String, String)> {
     let text = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
         Some((name.into_string().ok()?, value.into_string().ok()?))
@@ -107,7 +112,7 @@ fn merge(
         }
     }
     if properties.iter().next().is_none() {
-        tracing::info!("no settings are given: a cluster of one node starts");
+        tracing::info!("no configuration given; starting a single-node cluster");
         for (key, value) in SINGLE_NODE {
             properties.set(key, value);
         }
@@ -149,7 +154,7 @@ fn add_secrets(
             continue;
         }
         if !overrides && !path.exists() {
-            tracing::warn!("{name} names no file in {}", directory.display());
+            tracing::warn!("{name} does not name a file in {}", directory.display());
             // A location would conflict with PEM text.
             let is_text = |(key, _): (&str, &str)| key.ends_with("ssl.truststore.certificates");
             if key != TRUST_STORE || properties.iter().any(is_text) {
@@ -174,7 +179,9 @@ fn add_secrets(
     Ok(())
 }
 
-/// The setting of a variable: `_` stands for a dot, `__` for an underscore and `___` for a dash.
+/// Converts a variable name to a setting name: `_` becomes a dot, `__` an underscore and `___` a
+/// dash.
+// RENAME key setting_name
 fn key(variable: &str) -> Option<String> {
     let name = variable.strip_prefix(PREFIX)?;
     let names_file = SECRET_FILES.iter().any(|(name, _)| *name == variable);
@@ -185,7 +192,8 @@ fn key(variable: &str) -> Option<String> {
     Some(dots.replace("...", "-").replace("..", "_"))
 }
 
-/// Listeners for advertised ones: the same ports on all addresses of this machine.
+/// Derives `listeners` from `advertised.listeners`: the same names and ports, bound to all
+/// interfaces.
 fn on_all_addresses(advertised: &str) -> String {
     let listener = |listener: &str| {
         let parts = listener.trim().split_once("://");
@@ -199,7 +207,9 @@ fn on_all_addresses(advertised: &str) -> String {
     listeners.join(",")
 }
 
-/// Gives a new node the cluster id of the environment, as `kafka-storage format` does. A node that has an id keeps it.
+/// Writes the cluster ID to a new node's directories, as `kafka-storage format` does. An existing
+/// node keeps its ID.
+// RENAME format format_storage
 fn format(config: &BrokerConfig, id: &str) -> Result<(), Failure> {
     let is_valid = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     if !id.chars().all(is_valid) {
@@ -228,7 +238,7 @@ fn format(config: &BrokerConfig, id: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Whether a log directory does not exist or is empty, but for what a new file system has.
+/// Returns whether a log directory is missing or empty, ignoring `lost+found`.
 fn is_new(directory: &Path) -> bool {
     std::fs::read_dir(directory).map_or(true, |entries| {
         entries
@@ -259,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn variables_are_named_as_in_kafkas_image() {
+    fn variable_names_map_to_settings_as_in_kafka_image() {
         for (variable, expected) in [
             ("KAFKA_ABC_DEF", Some("abc.def")),
             ("KAFKA_ABC__DEF", Some("abc_def")),
@@ -277,13 +287,13 @@ mod tests {
 
     #[test]
     fn tls_variables_name_files_in_the_secrets_directory() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a directory");
         for (name, text) in [
             ("keys.jks", ""),
             ("trust.jks", ""),
             ("creds", "hunter2\r\n"),
         ] {
-            std::fs::write(folder.path().join(name), text).expect("written");
+            std::fs::write(dir.path().join(name), text).expect("written");
         }
         let apply = |file: &str, more: &[(&str, &str)]| {
             let files = SECRET_FILES.map(|(name, _)| name).into_iter();
@@ -294,12 +304,12 @@ mod tests {
                 found.map(|(_, value)| (*value).to_owned())
             };
             let mut properties = Properties::parse(file).expect("well formed");
-            add_secrets(&mut properties, folder.path(), variable).map_err(|it| it.to_string())?;
+            add_secrets(&mut properties, dir.path(), variable).map_err(|it| it.to_string())?;
             let values = SECRET_FILES.map(|(_, key)| properties.get(key).unwrap_or("-"));
             Ok::<_, String>(
                 values
                     .join(" ")
-                    .replace(&folder.path().display().to_string(), ""),
+                    .replace(&dir.path().display().to_string(), ""),
             )
         };
         let all = Ok("/keys.jks hunter2 hunter2 /trust.jks hunter2".to_owned());
@@ -342,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn a_container_without_settings_is_a_cluster_of_one_node() {
+    fn container_without_settings_runs_single_node_cluster() {
         let properties = merged("", &[("KAFKA_HEAP_OPTS", "-Xmx1G"), ("PATH", "/bin")]);
         let config = config(&properties);
         assert!(config.roles.broker && config.roles.controller);
@@ -352,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn variables_replace_lines_of_the_file_and_turn_the_defaults_off() {
+    fn variables_override_file_and_disable_single_node_defaults() {
         let variables = [("KAFKA_NODE_ID", "7"), ("KAFKA_LOG_DIRS", "/data")];
         assert_eq!(
             merged("node.id=1\nbroker.rack=a\n", &variables),
@@ -362,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn listeners_follow_the_advertised_ones_where_none_are_given() {
+    fn listeners_default_to_advertised_ports() {
         let value = "A://host:9092,B://[::1]:19092";
         let variables = [("KAFKA_ADVERTISED_LISTENERS", value)];
         let merged = |file| merged(file, &variables).join("\n");
@@ -371,9 +381,9 @@ mod tests {
     }
 
     #[test]
-    fn a_new_node_gets_the_cluster_id_and_another_keeps_its_own() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("new");
+    fn cluster_id_variable_applies_only_to_new_node() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("new");
         let config = config(&[format!("log.dirs={}", path.display())]);
         let stored = || LogDirectory::cluster_id_at(&OsDisk, &path);
         format(&config, "").expect("nothing to do");

@@ -1,19 +1,20 @@
-//! How a command fails: what went wrong, what to do next, and the exit code.
+//! Command failures, each with a message, a suggested remedy and an exit code.
 
 use std::io::{self, IsTerminal as _, Write as _};
 
 use client::ClientError;
 
-/// Something went wrong.
+/// Exit code for a general failure.
 pub(crate) const FAILED: u8 = 1;
-/// The arguments make no sense.
+/// Exit code for invalid arguments or settings.
 pub(crate) const USAGE: u8 = 2;
-/// The cluster understood and says no.
+/// Exit code for a request that the cluster rejected.
+// RENAME REFUSED REJECTED
 pub(crate) const REFUSED: u8 = 3;
-/// Some of it was done.
+/// Exit code for partial success.
 pub(crate) const PARTIAL: u8 = 4;
 
-/// Why a command ends without success.
+/// The error type of all commands.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct Failure {
@@ -39,12 +40,14 @@ impl Failure {
         Self::new(USAGE, message, "See --help.")
     }
 
-    /// A failure of which everything has been said.
+    /// Returns a failure that only sets the exit code, for commands that have already printed the
+    /// details.
     pub(crate) fn silent(code: u8) -> Self {
         Self::new(code, "", "")
     }
 
-    /// Some of several things were done, and this is how the others failed.
+    /// Combines the failures of a batch in which `done` operations succeeded. Returns `Ok` if there
+    /// are no failures.
     pub(crate) fn partial(done: usize, failures: Vec<Self>) -> Result<(), Self> {
         let Some(worst) = failures.iter().map(|failure| failure.code).max() else {
             return Ok(());
@@ -65,20 +68,21 @@ impl Failure {
         })
     }
 
-    /// The same failure after something was done.
+    /// Replaces the exit code, and appends a note about the work completed before the failure.
+    // RENAME after with_progress
     pub(crate) fn after(mut self, code: u8, done: &str) -> Self {
         self.code = code;
         self.message = format!("{}; {done}", self.message);
         self
     }
 
-    /// What to do next; empty when that is not known.
+    /// Returns the suggested remedy, which may be empty.
     #[cfg(test)]
     pub(crate) fn remedy(&self) -> &str {
         &self.remedy
     }
 
-    /// Says what went wrong on standard error, and returns the exit code.
+    /// Prints the failure to standard error, and returns the exit code.
     pub(crate) fn report(&self) -> u8 {
         if self.message.is_empty() {
             return self.code;
@@ -88,7 +92,7 @@ impl Failure {
             true => ("\x1b[31m", "\x1b[0m"),
             false => ("", ""),
         };
-        // Without standard error there is nobody to tell.
+        // A failure to write to standard error cannot be reported.
         let _ = writeln!(out, "{red}error{plain}: {}", self.message);
         if !self.remedy.is_empty() {
             let _ = writeln!(out, "       {}", self.remedy);

@@ -1,4 +1,4 @@
-//! `highwater group`.
+//! `highwater group`: lists, describes and deletes consumer groups, and resets their offsets.
 
 use std::collections::BTreeMap;
 
@@ -119,6 +119,7 @@ fn member_row(member: &GroupMember) -> Vec<Value> {
     ]
 }
 
+// RENAME reader assigned_member
 fn reader<'g>(group: &'g GroupState, at: &GroupOffset) -> Option<&'g GroupMember> {
     group.members.iter().find(|member| {
         let mut topics = member.assigned.iter();

@@ -1,8 +1,8 @@
-//! How numbers and moments are written for people.
+//! Formats counts, sizes and timestamps for display.
 
 use serde_json::Value;
 
-/// A number with its noun.
+/// Formats a count with its noun, in singular or plural.
 pub(crate) fn count(number: usize, noun: &str) -> String {
     match number {
         1 => format!("1 {noun}"),
@@ -10,12 +10,12 @@ pub(crate) fn count(number: usize, noun: &str) -> String {
     }
 }
 
-/// A broker's id; null for none.
+/// Converts a broker ID to JSON. A negative ID becomes null.
 pub(crate) fn broker(id: i32) -> Value {
     if id < 0 { Value::Null } else { id.into() }
 }
 
-/// Ids in a list, as in `1, 2 and 3`.
+/// Formats IDs as `1, 2 and 3`.
 pub(crate) fn list(ids: &[i32]) -> String {
     match ids {
         [] => "none".to_owned(),
@@ -27,10 +27,10 @@ pub(crate) fn list(ids: &[i32]) -> String {
     }
 }
 
-/// Bytes with a unit, to three digits.
+/// Formats a size with a decimal unit, such as `1.2 GB`.
 #[expect(
     clippy::cast_precision_loss,
-    reason = "shown with one digit behind the point"
+    reason = "displayed with one decimal place"
 )]
 pub(crate) fn bytes(bytes: u64) -> String {
     const UNITS: [&str; 5] = ["KB", "MB", "GB", "TB", "PB"];
@@ -46,7 +46,8 @@ pub(crate) fn bytes(bytes: u64) -> String {
     format!("{value:.1} {}", UNITS.get(unit).unwrap_or(&"PB"))
 }
 
-/// A moment in milliseconds of 1970, as RFC 3339 in UTC.
+/// Formats Unix milliseconds as an RFC 3339 timestamp in UTC.
+// RENAME moment timestamp
 pub(crate) fn moment(milliseconds: i64) -> String {
     let (seconds, millis) = (milliseconds.div_euclid(1000), milliseconds.rem_euclid(1000));
     let (days, second) = (seconds.div_euclid(86400), seconds.rem_euclid(86400));
@@ -55,7 +56,8 @@ pub(crate) fn moment(milliseconds: i64) -> String {
     format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{millis:03}Z")
 }
 
-/// The date that is so many days after 1970-01-01, counted in eras of 400 years that begin in March.
+/// Converts days since 1970-01-01 to year, month and day. The calculation uses 400-year eras that
+/// start in March.
 fn date(days: i64) -> (i64, i64, i64) {
     let days = days + 719_468;
     let (era, day_of_era) = (days.div_euclid(146_097), days.rem_euclid(146_097));
@@ -78,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moments_are_dates_of_utc() {
+    fn timestamps_are_formatted_in_utc() {
         assert_eq!(moment(0), "1970-01-01T00:00:00.000Z");
         assert_eq!(moment(951_782_400_123), "2000-02-29T00:00:00.123Z");
         assert_eq!(moment(1_767_225_599_999), "2025-12-31T23:59:59.999Z");
@@ -86,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_have_the_largest_unit_that_fits() {
+    fn sizes_use_largest_fitting_unit() {
         assert_eq!(bytes(999), "999 bytes");
         assert_eq!(bytes(1000), "1.0 KB");
         assert_eq!(bytes(999_999), "1.0 MB");
@@ -94,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_read_as_sentences() {
+    fn lists_and_counts_are_formatted_as_prose() {
         assert_eq!(list(&[]), "none");
         assert_eq!(list(&[4]), "4");
         assert_eq!(list(&[1, 2, 3]), "1, 2 and 3");

@@ -1,5 +1,6 @@
-//! `highwater cluster import-zookeeper`: a stopped Kafka 3 cluster becomes one of Highwater, with the same ZooKeeper and log
-//! directories. It checks first, and only adds znodes.
+//! `highwater cluster import-zookeeper`: converts a stopped Kafka 3 cluster to Highwater, keeping
+//! its ZooKeeper data and log directories. The command validates everything first, and only adds
+//! znodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -17,7 +18,8 @@ use super::output::{self, Output};
 use super::zookeeper_client::Ensemble;
 use super::{Failure, humanize, server};
 
-/// How long an ensemble may take to answer.
+/// Timeout for ZooKeeper requests.
+// RENAME LIMIT ZOOKEEPER_TIMEOUT
 const LIMIT: Duration = Duration::from_secs(30);
 
 pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failure> {
@@ -69,6 +71,7 @@ pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failur
     tell(command.dry_run, &survey, &held, notes, output)
 }
 
+// RENAME one_ensemble common_zookeeper_config
 fn one_ensemble(configs: &[BrokerConfig]) -> Result<&settings::ZookeeperConfig, Failure> {
     let mut found = configs
         .iter()
@@ -77,7 +80,7 @@ fn one_ensemble(configs: &[BrokerConfig]) -> Result<&settings::ZookeeperConfig, 
         .next()
         .filter(|_| configs.iter().all(|config| config.zookeeper.is_some()));
     let Some(first) = first else {
-        let remedy = "Name the unchanged properties files of the stopped brokers.";
+        let remedy = "Specify the unchanged properties files of the stopped brokers.";
         return Err(Failure::new(
             USAGE,
             "a file has no zookeeper.connect",
@@ -89,12 +92,13 @@ fn one_ensemble(configs: &[BrokerConfig]) -> Result<&settings::ZookeeperConfig, 
         return Err(Failure::new(
             USAGE,
             message,
-            "Name the files of one cluster.",
+            "Specify the files of a single cluster.",
         ));
     }
     Ok(first)
 }
 
+// RENAME refused import_rejected
 fn refused(obstacles: &[Obstacle]) -> Failure {
     let lines: Vec<String> = obstacles.iter().map(ToString::to_string).collect();
     let message = format!(
@@ -104,18 +108,19 @@ fn refused(obstacles: &[Obstacle]) -> Failure {
     Failure::new(REFUSED, message, "Correct this and run the command again.")
 }
 
-/// A log directory of a stopped broker.
+/// The result of inspecting a stopped broker's log directory.
 struct Directory {
     path: PathBuf,
     broker: BrokerId,
     is_clean: bool,
     partitions: usize,
-    /// Partitions that the tree does not have here.
+    /// Partitions that ZooKeeper does not assign to this broker.
     strays: Vec<String>,
     obstacles: Vec<Obstacle>,
 }
 
 impl Directory {
+    // RENAME look inspect
     fn look(path: &Path, broker: BrokerId, survey: Option<&Survey>) -> Self {
         let mut directory = Self {
             path: path.to_owned(),
@@ -130,6 +135,7 @@ impl Directory {
         directory
     }
 
+    // RENAME refuse add_obstacle
     fn refuse(&mut self, file: &str, why: String) {
         let path = self.path.join(file).display().to_string();
         self.obstacles.push(Obstacle { path, why });
@@ -195,7 +201,7 @@ impl Directory {
                 continue;
             };
             let Ok(index) = index.parse::<i32>() else {
-                // Of a topic that was removed, or moved away.
+                // A log of a deleted or reassigned partition, which has a suffix such as `-delete`.
                 continue;
             };
             self.partitions += 1;
@@ -230,7 +236,8 @@ impl Directory {
     }
 }
 
-/// Keys of settings that have no effect with us, by topic.
+/// Returns the config keys that Highwater does not know, by topic.
+// RENAME without_effect unknown_config_keys
 fn without_effect(survey: &Survey) -> BTreeMap<String, BTreeSet<String>> {
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for topic in survey.image.topics().iter() {
@@ -247,7 +254,8 @@ fn without_effect(survey: &Survey) -> BTreeMap<String, BTreeSet<String>> {
     found
 }
 
-/// Values that Kafka 3 accepted and that are out of range today.
+/// Returns a note for each config value that Kafka 3 accepted but that is now out of range.
+// RENAME corrected out_of_range_notes
 fn corrected(survey: &Survey) -> Vec<String> {
     let mut notes = Vec::new();
     for topic in survey.image.topics().iter() {
@@ -336,7 +344,8 @@ fn partition_rows(survey: &Survey) -> Vec<Vec<Value>> {
     rows
 }
 
-/// What the cluster knows of its clients.
+/// Returns notes about the imported ACLs, SCRAM users and quotas.
+// RENAME of_clients security_notes
 fn of_clients(survey: &Survey, has_authorizer: bool) -> Vec<String> {
     let kept = survey.image.security_and_quotas();
     let acls = kept.access_control_entries.len();
@@ -361,6 +370,7 @@ fn of_clients(survey: &Survey, has_authorizer: bool) -> Vec<String> {
     notes
 }
 
+// RENAME held directories
 fn notes(survey: &Survey, held: &[Directory], has_authorizer: bool) -> Vec<String> {
     let mut notes = of_clients(survey, has_authorizer);
     for left in &survey.left_behind {
@@ -417,9 +427,11 @@ fn notes(survey: &Survey, held: &[Directory], has_authorizer: bool) -> Vec<Strin
     notes
 }
 
+// RENAME tell print_report
 fn tell(
     dry_run: bool,
     survey: &Survey,
+    // RENAME held directories
     held: &[Directory],
     notes: Vec<String>,
     output: &Output,

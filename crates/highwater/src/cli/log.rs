@@ -1,7 +1,7 @@
-//! What a node says while it runs, on standard error.
+//! Writes the node's log to standard error.
 //!
-//! A thread of its own writes the lines. Where they cannot be written, as to a closed pipe, a full volume or a paused
-//! terminal, that costs log lines and nothing else.
+//! Lines are queued for a writer thread. If they cannot be written, for example to a closed pipe, a
+//! full volume or a paused terminal, lines are dropped but the node never blocks.
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::collections::VecDeque;
@@ -23,15 +23,18 @@ use super::log_filter;
 use super::log_format::{MESSAGE_BYTES_MAX, RawAudit, escaped_fields};
 use crate::server::audit;
 
-/// Which lines are wanted, such as `info` or `warn,broker=debug`.
+/// The variable with the log filter, such as `info` or `warn,broker=debug`.
+// RENAME VARIABLE FILTER_VARIABLE
 const VARIABLE: &str = "HIGHWATER_LOG";
-/// Lines that wait for a slow reader; further ones are lost.
+/// Maximum number of queued lines. Further lines are dropped.
+// RENAME WAITING_MAX QUEUED_LINES_MAX
 const WAITING_MAX: usize = 10_000;
-/// How long the end of a command waits for the last lines to be written.
+/// Timeout for flushing the queue on exit.
+// RENAME FINISH_MAX FLUSH_TIMEOUT
 const FINISH_MAX: Duration = Duration::from_secs(1);
 
-/// Begins to write log lines: those of `level`, unless the environment variable names others. When the returned value is
-/// dropped, all lines before are written, if they can be.
+/// Starts logging at `level`, unless `HIGHWATER_LOG` sets a filter. Dropping the returned guard
+/// flushes the queued lines.
 pub(crate) fn start(level: &str) -> Finish {
     let named = std::env::var(VARIABLE).ok();
     let named = named.and_then(|filter| log_filter::parse(&filter));
@@ -49,7 +52,7 @@ pub(crate) fn start(level: &str) -> Finish {
         .log_internal_errors(false)
         .fmt_fields(escaped_fields());
     let limit = audit::DenialRateLimit::default();
-    // A second start in one process changes nothing.
+    // Ignore a second call in the same process.
     let started = match is_journal {
         true => subscriber
             .without_time()
@@ -68,7 +71,7 @@ pub(crate) fn start(level: &str) -> Finish {
     if started.is_ok() {
         let written = Arc::clone(&lines);
         let writing = thread::Builder::new().name("log".to_owned());
-        // Without a thread no line is written, and the node works all the same.
+        // If the thread cannot be started, the node runs without a log.
         let _ = writing.spawn(move || written.write_all(&mut io::stderr()));
         let reported = Arc::clone(&lines);
         panic::set_hook(Box::new(move |panic| reported.push(describe(panic))));
@@ -76,7 +79,8 @@ pub(crate) fn start(level: &str) -> Finish {
     Finish(lines)
 }
 
-/// Whether standard error goes to systemd's journal. It adds the time to each line, and reads the level from a number before it.
+/// Returns whether standard error is connected to the systemd journal, which adds its own
+/// timestamps and reads the level from a `<N>` prefix.
 fn is_journal() -> bool {
     let Ok(stream) = std::env::var("JOURNAL_STREAM") else {
         return false;
@@ -85,7 +89,8 @@ fn is_journal() -> bool {
         .is_ok_and(|file| stream == format!("{}:{}", file.st_dev, file.st_ino))
 }
 
-/// Waits for the last lines when it is dropped.
+/// Flushes the queued lines on drop.
+// RENAME Finish FlushGuard
 pub(crate) struct Finish(Arc<Lines>);
 
 impl Drop for Finish {
@@ -94,10 +99,12 @@ impl Drop for Finish {
     }
 }
 
-/// A panic in the words of the standard library, whose own hook would wait for a slow reader.
+/// Formats a panic like the default hook, which is not used because it could block on standard
+/// error.
+// RENAME describe format_panic
 fn describe(panic: &PanicHookInfo<'_>) -> Vec<u8> {
     let thread = thread::current();
-    let thread = thread.name().unwrap_or("without a name");
+    let thread = thread.name().unwrap_or("<unnamed>");
     let backtrace = Backtrace::capture();
     let backtrace = match backtrace.status() {
         BacktraceStatus::Captured => format!("{backtrace}"),
@@ -107,17 +114,19 @@ fn describe(panic: &PanicHookInfo<'_>) -> Vec<u8> {
     format!("thread '{thread}' {panic}\n{backtrace}").into_bytes()
 }
 
-/// Lines on their way from the threads that log to the one that writes.
+/// The queue between the logging threads and the writer thread.
 #[derive(Default)]
+// RENAME Lines LineQueue
 struct Lines {
     state: Mutex<Waiting>,
     changed: Condvar,
 }
 
 #[derive(Default)]
+// RENAME Waiting QueueState
 struct Waiting {
     lines: VecDeque<Vec<u8>>,
-    /// How many were dropped because too many waited.
+    /// Number of lines dropped because the queue was full.
     lost: u64,
     /// Whether a line is being written.
     busy: bool,
@@ -128,7 +137,7 @@ impl Lines {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Never waits for the program that reads the log.
+    /// Queues a line, or drops it if the queue is full. Never waits for the log's reader.
     fn push(&self, line: Vec<u8>) {
         let mut waiting = self.lock();
         if waiting.lines.len() < WAITING_MAX {
@@ -140,7 +149,8 @@ impl Lines {
         self.changed.notify_all();
     }
 
-    /// The next line, and how many were lost since the last one. Waits for it.
+    /// Waits for the next line. Returns it with the number of lines dropped since the previous
+    /// call.
     fn next(&self) -> (Vec<u8>, u64) {
         let mut waiting = self.lock();
         waiting.busy = false;
@@ -163,16 +173,19 @@ impl Lines {
         }
     }
 
+    // RENAME finish flush
+    // RENAME most timeout
     fn finish(&self, most: Duration) {
         let unwritten = |waiting: &mut Waiting| waiting.busy || !waiting.lines.is_empty();
-        // What is not written by then has no reader.
+        // After the timeout, assume that the log has no reader.
         let _ = self
             .changed
             .wait_timeout_while(self.lock(), most, unwritten);
     }
 }
 
-/// Writes one line, after saying how many were lost before it. Returns how many are lost now and not yet spoken of.
+/// Writes a line, preceded by a notice if `lost` lines were dropped. Returns the number of lost
+/// lines that remain unreported.
 fn write(out: &mut dyn Write, line: &[u8], lost: u64) -> u64 {
     if lost > 0 && writeln!(out, "({lost} log lines could not be written)").is_err() {
         return lost + 1;
@@ -183,18 +196,18 @@ fn write(out: &mut dyn Write, line: &[u8], lost: u64) -> u64 {
     }
 }
 
-/// Gives the log's lines to the thread that writes them.
+/// Creates a [`LineWriter`] for each log event.
 struct Writer {
     lines: Arc<Lines>,
     is_journal: bool,
 }
 
-/// Takes one line.
+/// Queues one formatted log line.
 struct LineWriter<'a> {
     lines: &'a Lines,
-    /// The level for the journal.
+    /// The journal's level prefix, or an empty string.
     prefix: &'static str,
-    /// Whether the line belongs into the audit log alone.
+    /// Whether the line goes only to the audit log.
     is_audit: bool,
 }
 
@@ -233,7 +246,7 @@ impl Write for LineWriter<'_> {
         }
         let text = match self.prefix {
             "" => line,
-            // Levels are aligned with a space.
+            // The formatter pads short level names with a space.
             _ => line.trim_ascii_start(),
         };
         self.lines.push([self.prefix.as_bytes(), text].concat());
@@ -249,7 +262,7 @@ impl Write for LineWriter<'_> {
 mod tests {
     use super::*;
 
-    /// A volume with so many bytes of space.
+    /// A fake volume with `space` free bytes.
     struct Volume {
         text: Vec<u8>,
         space: usize,
@@ -272,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_volume_costs_lines_which_are_counted_when_there_is_space_again() {
+    fn lines_lost_on_full_volume_are_reported_later() {
         let mut volume = Volume {
             text: Vec::new(),
             space: 4,
@@ -290,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn the_journal_gets_the_level_of_a_line_as_a_number() {
+    fn journal_lines_have_numeric_level_prefix() {
         let lines = Lines::default();
         for prefix in ["<4>", ""] {
             let lines = &lines;
@@ -307,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn who_logs_never_waits_for_who_reads() {
+    fn full_queue_drops_lines_instead_of_blocking() {
         let lines = Lines::default();
         for number in 0..WAITING_MAX + 5 {
             lines.push(number.to_string().into_bytes());

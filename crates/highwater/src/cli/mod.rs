@@ -1,4 +1,4 @@
-//! The command line: what can be asked, and who does it.
+//! The command line: parses the arguments and dispatches to one module per command.
 
 mod acl;
 mod arguments;
@@ -43,12 +43,13 @@ use command_config::Security;
 pub(crate) use failure::Failure;
 use output::Output;
 
-/// Reads the arguments and does what they say. Returns the exit code.
+/// Runs the command given on the command line, and returns the exit code.
 pub(crate) fn run() -> u8 {
     let arguments = match Arguments::try_parse() {
         Ok(arguments) => arguments,
         Err(error) => {
-            // Help and version go to stdout and are no failure; what cannot be printed has no reader.
+            // Clap also returns `--help` and `--version` as errors, which go to stdout. A failure
+            // to print cannot be reported.
             let _ = error.print();
             return if error.use_stderr() {
                 failure::USAGE

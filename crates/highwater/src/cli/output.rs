@@ -1,4 +1,4 @@
-//! Results as columns for people or as JSON for programs.
+//! Prints results as tables or as JSON.
 
 use std::io;
 
@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use super::Failure;
 use super::arguments::OutputFormat;
 
-/// How results are printed.
+/// Prints results in the format selected by `--output`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Output {
     format: OutputFormat,
@@ -22,7 +22,7 @@ impl Output {
         self.format == OutputFormat::Json
     }
 
-    /// Prints rows under columns; in JSON each row is an object with the columns as keys.
+    /// Prints rows as a table, or as JSON objects keyed by column name.
     pub(crate) fn listing(self, columns: &[&str], rows: Vec<Vec<Value>>) -> Result<(), Failure> {
         match self.format {
             OutputFormat::Json => self.object(&Value::Array(objects(columns, rows))),
@@ -35,7 +35,8 @@ impl Output {
         text(&format!("{value:#}\n"))
     }
 
-    /// Says what was done: a sentence for people, an object for programs.
+    /// Prints the result of an operation: `sentence` in table format, or `value` in JSON format.
+    // RENAME done print_result
     pub(crate) fn done(self, sentence: &str, value: &Value) -> Result<(), Failure> {
         match self.format {
             OutputFormat::Json => self.object(value),
@@ -44,8 +45,8 @@ impl Output {
     }
 }
 
-/// Prints text as it is. A reader that has closed the pipe has read enough: the command goes on, and its exit code says what
-/// it did.
+/// Prints text unchanged. A closed pipe is not an error, so the command continues and its exit code
+/// reflects its own result.
 pub(crate) fn text(text: &str) -> Result<(), Failure> {
     write(&mut io::stdout().lock(), text)
 }
@@ -57,12 +58,13 @@ fn write(out: &mut dyn io::Write, text: &str) -> Result<(), Failure> {
     }
 }
 
-/// What to say when standard output takes no more.
+/// Returns the failure for a write error on standard output.
+// RENAME unwritten write_failure
 pub(crate) fn unwritten(error: &io::Error) -> Failure {
     Failure::failed(format!("cannot write to standard output: {error}"))
 }
 
-/// Rows as JSON objects.
+/// Converts rows to JSON objects keyed by column name.
 pub(crate) fn objects(columns: &[&str], rows: Vec<Vec<Value>>) -> Vec<Value> {
     let object = |row: Vec<Value>| {
         let keys = columns
@@ -73,7 +75,7 @@ pub(crate) fn objects(columns: &[&str], rows: Vec<Vec<Value>>) -> Vec<Value> {
     rows.into_iter().map(object).collect()
 }
 
-/// Rows as columns of text, two spaces apart.
+/// Formats rows as aligned columns, two spaces apart.
 pub(crate) fn table(columns: &[&str], rows: &[Vec<Value>]) -> String {
     let head = columns.iter().map(|column| column.to_uppercase()).collect();
     let cells: Vec<Vec<String>> = std::iter::once(head)
@@ -117,7 +119,8 @@ fn cell(value: &Value) -> String {
 mod tests {
     use super::*;
 
-    /// Refuses every write for one reason.
+    /// A writer that fails every write with the given error.
+    // RENAME Refusing FailingWriter
     struct Refusing(io::ErrorKind);
 
     impl io::Write for Refusing {
@@ -131,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_closed_pipe_is_no_failure_and_a_full_volume_is_one() {
+    fn closed_pipe_is_ignored_but_full_disk_fails() {
         let written = |kind| write(&mut Refusing(kind), "text");
         assert!(written(io::ErrorKind::BrokenPipe).is_ok());
         let failure = written(io::ErrorKind::StorageFull).expect_err("nothing was written");
@@ -139,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn columns_line_up_and_objects_have_keys() {
+    fn table_columns_are_aligned_and_json_keys_are_snake_case() {
         let rows = vec![
             vec![Value::from("a"), Value::from(vec![1, 2])],
             vec!["long".into(), Value::Null],

@@ -1,4 +1,5 @@
-//! Topics and partitions as people name them: `orders` for all partitions of a topic, `orders-3` for one.
+//! Parses partition arguments: `orders` selects all partitions of a topic, and `orders-3` selects
+//! one.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -8,7 +9,8 @@ use client::{PartitionName, TopicState};
 use super::failure::REFUSED;
 use super::{Failure, humanize};
 
-/// The partitions that are meant. A topic that is there goes before a partition of another one.
+/// Resolves arguments to partitions. An existing topic name takes precedence over
+/// `TOPIC-PARTITION`.
 pub(crate) fn partitions(
     words: &[String],
     topics: &[TopicState],
@@ -24,7 +26,6 @@ pub(crate) fn partitions(
     Ok(found)
 }
 
-/// All partitions of a topic.
 pub(crate) fn all(topic: &TopicState) -> impl Iterator<Item = PartitionName> {
     topic.partitions.iter().map(|partition| PartitionName {
         topic: topic.name.clone(),
@@ -32,7 +33,7 @@ pub(crate) fn all(topic: &TopicState) -> impl Iterator<Item = PartitionName> {
     })
 }
 
-/// The one partition that is meant by `TOPIC-PARTITION`.
+/// Resolves `TOPIC-PARTITION` to an existing partition.
 pub(crate) fn partition(word: &str, topics: &[TopicState]) -> Result<PartitionName, Failure> {
     let unknown = |name: &str| {
         Failure::new(
@@ -57,19 +58,19 @@ pub(crate) fn partition(word: &str, topics: &[TopicState]) -> Result<PartitionNa
     ))
 }
 
-/// What to say of a partition that a topic does not have.
+/// Returns the failure for a partition index that is out of range.
 pub(crate) fn no_partition(topic: &str, index: impl Display, count: usize) -> Failure {
     Failure::new(
         REFUSED,
         format!(
-            "topic {topic} has no partition {index}: it has {}, counted from 0",
+            "topic {topic} has no partition {index}: it has {}, numbered from 0",
             humanize::count(count, "partition")
         ),
         format!("`highwater topic describe {topic}` shows them."),
     )
 }
 
-/// Takes `TOPIC-PARTITION` apart.
+/// Parses `TOPIC-PARTITION` or `TOPIC:PARTITION`.
 pub(crate) fn split(word: &str) -> Option<PartitionName> {
     let (topic, index) = word.rsplit_once(['-', ':'])?;
     let index: i32 = index.parse().ok().filter(|index| *index >= 0)?;
@@ -108,20 +109,20 @@ mod tests {
     }
 
     #[test]
-    fn a_word_is_a_topic_or_one_partition_of_it() {
+    fn argument_selects_topic_or_single_partition() {
         assert_eq!(named(&["a"]), ["a-0", "a-1"]);
         assert_eq!(named(&["a-0", "a:1", "a-0"]), ["a-0", "a-1"]);
-        // There is a topic of this name.
+        // `a-1` is also a topic name, which takes precedence.
         assert_eq!(named(&["a-1"]), ["a-1-0"]);
     }
 
     #[test]
-    fn what_is_not_there_is_said_and_where_to_look() {
+    fn unknown_topic_or_partition_is_reported() {
         assert_eq!(named(&["b"]), ["topic b does not exist"]);
         assert_eq!(named(&["b-2"]), ["topic b does not exist"]);
         assert_eq!(
             named(&["a-7"]),
-            ["topic a has no partition 7: it has 2 partitions, counted from 0"]
+            ["topic a has no partition 7: it has 2 partitions, numbered from 0"]
         );
     }
 }

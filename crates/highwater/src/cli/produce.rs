@@ -1,4 +1,4 @@
-//! `highwater produce`: lines in, records out.
+//! `highwater produce`: sends each line of standard input as a record.
 
 use std::io::{self, BufRead as _, BufReader};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
@@ -16,9 +16,9 @@ use super::output::Output;
 use super::partition_names;
 use super::progress::Progress;
 
-/// How long records are gathered while no more come.
+/// Time to wait for more input before flushing.
 const LINGER: Duration = Duration::from_millis(5);
-/// Lines passed on at once at most.
+/// Maximum number of lines per chunk from the reader thread.
 const LINES_MAX: usize = 4096;
 
 pub(crate) fn run(
@@ -59,7 +59,7 @@ pub(crate) fn run(
     let Delivered { records, bytes } = producer.delivered();
     progress.finish(records, bytes);
     if let Err(failed) = outcome {
-        let done = format!("{records} records were acknowledged before");
+        let done = format!("{records} records were acknowledged before the failure");
         return Err(if records > 0 {
             failed.after(PARTIAL, &done)
         } else {
@@ -102,7 +102,7 @@ fn send_all(
     Ok(producer.flush()?)
 }
 
-/// Reads standard input on a thread of its own, so that what is gathered is sent while no line comes.
+/// Reads standard input on a separate thread, so that batches can be flushed while input is idle.
 fn read_lines() -> Receiver<io::Result<Vec<Vec<u8>>>> {
     let (sender, receiver) = sync_channel(16);
     thread::spawn(move || {
@@ -120,7 +120,7 @@ fn read_lines() -> Receiver<io::Result<Vec<Vec<u8>>>> {
                     true
                 }
                 Err(error) => {
-                    // The receiver is gone only when sending has failed already.
+                    // The receiver is dropped only if producing has already failed.
                     let _ = sender.send(Err(error));
                     return;
                 }
@@ -137,7 +137,7 @@ fn read_lines() -> Receiver<io::Result<Vec<Vec<u8>>>> {
     receiver
 }
 
-/// The key and the value of a line.
+/// Splits a line into key and value.
 fn split<'l>(line: &'l [u8], command: &ProduceCommand) -> (Option<&'l [u8]>, Option<&'l [u8]>) {
     let separator = command
         .key_separator

@@ -1,11 +1,12 @@
-//! A line on the terminal that says how far a long command is.
+//! A progress line for long-running commands.
 
 use std::io::{self, IsTerminal as _, Write as _};
 use std::time::{Duration, Instant};
 
+// RENAME EVERY UPDATE_INTERVAL
 const EVERY: Duration = Duration::from_millis(250);
 
-/// Records and bytes so far; silent where standard error is no terminal.
+/// Shows record and byte counts on standard error, if it is a terminal.
 #[derive(Debug)]
 pub(crate) struct Progress {
     verb: &'static str,
@@ -18,7 +19,7 @@ pub(crate) struct Progress {
 impl Progress {
     pub(crate) fn new(verb: &'static str) -> Self {
         let now = Instant::now();
-        // Records printed to the same terminal are progress enough.
+        // Omit the progress line if consumed records are printed to the terminal.
         let terminal =
             io::stderr().is_terminal() && (verb == "sent" || !io::stdout().is_terminal());
         Self {
@@ -30,18 +31,18 @@ impl Progress {
         }
     }
 
-    /// Shows the numbers when it is time to.
+    /// Updates the progress line, at most once per interval.
     pub(crate) fn show(&mut self, records: u64, bytes: u64) {
         let now = Instant::now();
         if self.terminal && now >= self.next {
             self.next = now + EVERY;
             self.shown = true;
-            // Progress that cannot be shown is not worth a failure.
+            // A failure to show progress must not fail the command.
             let _ = write!(io::stderr(), "\r{}\x1b[K", self.line(records, bytes));
         }
     }
 
-    /// Shows the last numbers, where standard error is a terminal.
+    /// Prints the final totals if the progress line is enabled.
     pub(crate) fn finish(&self, records: u64, bytes: u64) {
         if self.terminal {
             let start = if self.shown { "\r" } else { "" };
@@ -51,7 +52,7 @@ impl Progress {
 
     #[expect(
         clippy::cast_precision_loss,
-        reason = "shown with one digit behind the point"
+        reason = "displayed with one decimal place"
     )]
     fn line(&self, records: u64, bytes: u64) -> String {
         let seconds = self.since.elapsed().as_secs_f64().max(0.001);

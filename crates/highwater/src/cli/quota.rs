@@ -1,4 +1,4 @@
-//! `highwater quota`.
+//! `highwater quota`: lists, sets and removes client quotas.
 
 use client::{Cluster, EntityPart, QuotaChange};
 use serde_json::{Value, json};
@@ -54,16 +54,17 @@ pub(crate) fn run(
     }
 }
 
-/// Most quotas are whole numbers, and are shown as such.
+/// Converts a quota value to JSON, as an integer if it is a whole number.
 fn number(value: f64) -> Value {
-    #[allow(clippy::cast_possible_truncation, reason = "it was checked")]
+    #[allow(clippy::cast_possible_truncation, reason = "the range is checked")]
     match value.fract() == 0.0 && value.abs() < 1e15 {
         true => (value as i64).into(),
         false => value.into(),
     }
 }
 
-/// An entity as it is written on the command line, the user first.
+/// Formats an entity in command-line syntax, with the user first.
+// RENAME written format_entity
 fn written(entity: &[EntityPart]) -> String {
     let mut entity: Vec<_> = entity.iter().collect();
     entity.sort_by(|one, other| other.entity_type.cmp(&one.entity_type));

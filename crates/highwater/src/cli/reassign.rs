@@ -1,4 +1,5 @@
-//! `highwater topic reassign`: partitions on other brokers, more of them, or fewer.
+//! `highwater topic reassign`: moves partitions to other brokers, or changes their replication
+//! factor.
 
 mod plan;
 
@@ -18,7 +19,8 @@ use super::failure::{REFUSED, USAGE};
 use super::output::Output;
 use super::{Failure, humanize, partition_names};
 
-/// How often progress is looked at.
+/// Interval between progress checks.
+// RENAME LOOK_EVERY POLL_INTERVAL
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 pub(crate) fn run(
@@ -42,7 +44,7 @@ pub(crate) fn run(
         .collect();
     if moves.is_empty() && !command.dry_run {
         return output.done(
-            "nothing to move: all partitions have these replicas",
+            "nothing to move: all partitions already have these replicas",
             &plan::to_json(&moves),
         );
     }
@@ -52,7 +54,8 @@ pub(crate) fn run(
     begin(command, &moves, &current, cluster, output)
 }
 
-/// The replicas of all partitions.
+/// Returns the current replicas of all partitions.
+// RENAME current current_assignment
 fn current(topics: &[TopicState]) -> Plan {
     let of = |topic: &TopicState| -> Vec<(PartitionName, Vec<i32>)> {
         let replicas = topic.partitions.iter().map(|it| it.replicas.clone());
@@ -61,7 +64,7 @@ fn current(topics: &[TopicState]) -> Plan {
     topics.iter().flat_map(of).collect()
 }
 
-/// What is wanted, from a file or from the options.
+/// Returns the target assignment, from the plan file or from the options.
 fn plan(
     command: &ReassignCommand,
     named: &BTreeSet<PartitionName>,
@@ -76,7 +79,7 @@ fn plan(
             Failure::new(USAGE, format!("cannot read {shown}: {error}"), advice)
         })?;
         let plan = plan::from_json(&text)
-            .map_err(|why| Failure::new(USAGE, format!("{shown} {why}"), advice))?;
+            .map_err(|reason| Failure::new(USAGE, format!("{shown} {reason}"), advice))?;
         return match plan.keys().find(|name| !current.contains_key(name)) {
             None => Ok(plan),
             Some(name) => Err(Failure::new(
@@ -93,21 +96,22 @@ fn plan(
         .collect();
     if !command.replicas.is_empty() {
         plan::check_replicas(&command.replicas)
-            .map_err(|why| Failure::usage(format!("--replicas {why}")))?;
+            .map_err(|reason| Failure::usage(format!("--replicas {reason}")))?;
         let names = mine.into_keys();
         return Ok(names.map(|name| (name, command.replicas.clone())).collect());
     }
     let places = places(&command.brokers, cluster)?;
-    plan::place(&mine, &places, command.replication_factor).map_err(|why| {
+    plan::place(&mine, &places, command.replication_factor).map_err(|reason| {
         Failure::new(
             REFUSED,
-            why,
+            reason,
             "`highwater cluster describe` shows the brokers.",
         )
     })
 }
 
-/// The brokers that are named, all of which must live.
+/// Looks up the racks of the given brokers. Fails if one of them is not running.
+// RENAME places target_brokers
 fn places(brokers: &[i32], cluster: &mut Cluster) -> Result<Vec<Place>, Failure> {
     let live: BTreeMap<i32, Option<String>> = cluster
         .members()?
@@ -159,21 +163,23 @@ const COLUMNS: [&str; 6] = [
     "topic",
     "partition",
     "replicas",
-    "then",
+    "target",
     "adding",
     "removing",
 ];
 
-/// The plan for `--plan` on standard output, and for people what it changes on standard error.
+/// Prints the plan in `--plan` format to standard output. If standard error is a terminal, also
+/// prints a table of the changes there.
 fn dry_run(moves: &Plan, current: &Plan, output: &Output) -> Result<(), Failure> {
     if !output.is_json() && io::stderr().is_terminal() {
-        // Without standard error the plan alone is what was asked for.
+        // The table is optional, so a write error is ignored.
         let table = super::output::table(&COLUMNS, &rows(moves, current));
         let _ = writeln!(io::stderr(), "{table}");
     }
     output.object(&plan::to_json(moves))
 }
 
+// RENAME begin start_reassignment
 fn begin(
     command: &ReassignCommand,
     moves: &Plan,
@@ -184,8 +190,8 @@ fn begin(
     let wanted = moves
         .iter()
         .map(|(name, replicas)| (name.clone(), Some(replicas.clone())));
-    let answers = cluster.reassign(&wanted.collect())?;
-    let (begun, failures) = parted(answers);
+    let results = cluster.reassign(&wanted.collect())?;
+    let (begun, failures) = parted(results);
     let moves: Plan = moves
         .iter()
         .filter(|(name, _)| begun.contains(name))
@@ -214,11 +220,12 @@ fn begin(
     Failure::partial(moves.len(), failures)
 }
 
-fn parted(answers: Answers) -> (BTreeSet<PartitionName>, Vec<Failure>) {
+// RENAME parted split_results
+fn parted(results: Answers) -> (BTreeSet<PartitionName>, Vec<Failure>) {
     let mut done = BTreeSet::new();
     let mut failures = Vec::new();
-    for (name, answer) in answers {
-        match answer {
+    for (name, result) in results {
+        match result {
             Ok(()) => {
                 done.insert(name);
             }
@@ -228,14 +235,14 @@ fn parted(answers: Answers) -> (BTreeSet<PartitionName>, Vec<Failure>) {
     (done, failures)
 }
 
-/// Waits until nothing of the plan moves any more, and checks that everything is where it should be.
+/// Waits until the reassignments finish, and verifies that each partition has its target replicas.
 fn wait(moves: &Plan, cluster: &mut Cluster) -> Result<(), Failure> {
     let names: BTreeSet<PartitionName> = moves.keys().cloned().collect();
     let terminal = io::stderr().is_terminal();
     loop {
         let left = cluster.reassignments(Some(&names))?.len();
         if terminal {
-            // Progress that cannot be shown is not worth a failure.
+            // A failure to show progress must not fail the command.
             let done = moves.len().saturating_sub(left);
             let end = if left == 0 { "\n" } else { "" };
             let _ = write!(io::stderr(), "\rmoved {done} of {}\x1b[K{end}", moves.len());
@@ -258,7 +265,7 @@ fn wait(moves: &Plan, cluster: &mut Cluster) -> Result<(), Failure> {
         false => Err(Failure::new(
             super::failure::FAILED,
             format!("not on the requested brokers: {}", other.join(", ")),
-            "The reassignment was cancelled or changed meanwhile; `highwater topic describe` shows the replicas.",
+            "The reassignment was cancelled or changed in the meantime; `highwater topic describe` shows the replicas.",
         )),
     }
 }
@@ -277,17 +284,17 @@ fn cancel(
     if names.is_empty() {
         return output.done("nothing is being moved", &json!({"cancelled": []}));
     }
-    let mut answers = cluster.reassign(&names)?;
-    // What ended meanwhile needs no cancelling.
-    answers.retain(|_, answer| {
-        let code = answer.as_ref().err().and_then(client::ClientError::code);
+    let mut results = cluster.reassign(&names)?;
+    // Ignore reassignments that finished in the meantime.
+    results.retain(|_, result| {
+        let code = result.as_ref().err().and_then(client::ClientError::code);
         code != Some(ErrorCode::NoReassignmentInProgress)
     });
-    let (done, failures) = parted(answers);
+    let (done, failures) = parted(results);
     let reported: Vec<String> = done.iter().map(ToString::to_string).collect();
     if !done.is_empty() || failures.is_empty() {
         let sentence = match reported.is_empty() {
-            true => "all moves ended before they could be cancelled".to_owned(),
+            true => "all reassignments finished before they could be cancelled".to_owned(),
             false => format!("cancelled: {}", reported.join(", ")),
         };
         output.done(&sentence, &json!({"cancelled": reported}))?;
@@ -334,7 +341,9 @@ fn list(
     output.listing(&columns, rows)
 }
 
-/// How much of the leader's log the slowest new replica has, in percent; none when it cannot be found out.
+/// Returns the size of the smallest new replica as a percentage of the leader's, or `None` if a
+/// size is unknown.
+// RENAME copied percent_copied
 fn copied(reassignment: &Reassignment, leader: i32, cluster: &mut Cluster) -> Option<i64> {
     let name = &reassignment.partition;
     let mut size = |broker: i32| {

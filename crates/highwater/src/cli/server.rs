@@ -1,4 +1,4 @@
-//! `highwater server`: a node from its properties file.
+//! `highwater server`: runs a node from a properties file.
 
 pub(super) mod check;
 
@@ -29,7 +29,7 @@ pub(crate) fn run(command: &ServerCommand) -> Result<(), Failure> {
     wiring::run(config).map_err(Failure::failed)
 }
 
-/// Says which release starts, and where it reads its settings.
+/// Logs the version and the source of the settings.
 pub(super) fn log_start(origin: &str) {
     let version = env!("HIGHWATER_VERSION");
     tracing::info!("Highwater {version} starts with {origin}");
@@ -42,7 +42,8 @@ pub(super) fn read(file: &Path) -> Result<Properties, Failure> {
         .map_err(|error| Failure::new(USAGE, format!("{shown}, {error}"), "Correct that line."))
 }
 
-/// Reads a file of which `overrides` replace lines.
+/// Reads a properties file and applies `overrides`.
+// RENAME read_with read_with_overrides
 fn read_with(file: &Path, overrides: &[(String, String)]) -> Result<Properties, Failure> {
     let mut properties = read(file)?;
     for (key, value) in overrides {
@@ -51,7 +52,7 @@ fn read_with(file: &Path, overrides: &[(String, String)]) -> Result<Properties, 
     Ok(properties)
 }
 
-/// The files and environment variables of this process.
+/// Gives config providers access to this process's files and environment variables.
 pub(super) struct Machine;
 
 impl Elsewhere for Machine {
@@ -107,6 +108,7 @@ fn finish(applied: Applied, origin: &str) -> Result<Properties, Failure> {
     }
 }
 
+// RENAME unusable invalid_config
 fn unusable(origin: &str, errors: &[ConfigError]) -> Failure {
     let lines: Vec<String> = errors.iter().map(ToString::to_string).collect();
     let message = format!(
@@ -117,17 +119,18 @@ fn unusable(origin: &str, errors: &[ConfigError]) -> Failure {
     Failure::new(USAGE, message, remedy)
 }
 
+// RENAME unreadable read_failure
 fn unreadable(file: &Path, error: &Error) -> Failure {
     let shown = file.display();
-    let (why, remedy) = match error.kind() {
+    let (reason, remedy) = match error.kind() {
         ErrorKind::NotFound => (
             "there is no such file".to_owned(),
-            "Name a Kafka server.properties, or try `highwater dev`.".to_owned(),
+            "Specify a Kafka server.properties file, or try `highwater dev`.".to_owned(),
         ),
         ErrorKind::IsADirectory => (
             "it is a directory".to_owned(),
             format!(
-                "Name the file in it, such as {}.",
+                "Specify a file, such as {}.",
                 file.join("server.properties").display()
             ),
         ),
@@ -137,10 +140,10 @@ fn unreadable(file: &Path, error: &Error) -> Failure {
         ),
         _ => (error.to_string(), String::new()),
     };
-    Failure::new(USAGE, format!("cannot read {shown}: {why}"), remedy)
+    Failure::new(USAGE, format!("cannot read {shown}: {reason}"), remedy)
 }
 
-/// Makes values of properties. Reports all errors at once, and warns of settings without effect.
+/// Parses the properties. Reports all errors at once, and logs warnings such as ignored settings.
 pub(super) fn config(properties: &Properties, origin: &str) -> Result<BrokerConfig, Failure> {
     let Checked {
         config,
@@ -153,7 +156,8 @@ pub(super) fn config(properties: &Properties, origin: &str) -> Result<BrokerConf
     config.ok_or_else(|| unusable(origin, &errors))
 }
 
-/// Checks properties. The log directories say whose they are; the file need not.
+/// Validates the properties. A node ID or voters that are missing from the file are read from the
+/// log directories.
 fn check_settings(properties: &Properties) -> Checked {
     let mut properties = properties.clone();
     broker_id::add_known(&mut properties);
@@ -177,8 +181,8 @@ mod tests {
 
     #[test]
     fn provider_follows_links_only_within_its_allowed_paths() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let volume = folder.path().join("volume");
+        let dir = tempfile::tempdir().expect("a directory");
+        let volume = dir.path().join("volume");
         std::fs::create_dir_all(volume.join("..1")).expect("created");
         for file in ["..1/secret", "../other"] {
             std::fs::write(volume.join(file), "key=hunter2").expect("written");
@@ -206,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_secret_stops_a_node_but_not_a_command_that_reads_its_file() {
+    fn missing_secret_fails_node_but_not_read_only_command() {
         let text = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
                     ssl.key.password=${env:HIGHWATER_TEST_UNSET}";
         let properties = Properties::parse(text).expect("well formed");

@@ -1,4 +1,4 @@
-//! Ctrl-C, SIGTERM and SIGHUP, for commands that run until they are stopped.
+//! Handles Ctrl-C, SIGTERM and SIGHUP for long-running commands.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,18 +10,22 @@ use environment_os::Ended;
 use super::Failure;
 use super::arguments::WithParentCommand;
 
-/// A signal that follows so soon was not sent by somebody who has lost patience.
+/// A second signal within this time counts as a duplicate of the first.
+// RENAME SAME_SIGNAL DUPLICATE_SIGNAL_WINDOW
 const SAME_SIGNAL: Duration = Duration::from_millis(300);
 
-/// Whether the user wants an end.
+/// Records whether the user has asked the command to stop.
 #[derive(Clone, Debug, Default)]
+// RENAME Stop StopSignal
 pub(crate) struct Stop {
+    // RENAME asked requested
     asked: Arc<AtomicBool>,
 }
 
 impl Stop {
-    /// Begins to listen. The first signal is noted; a second ends the process at once, unless it is the same one that came
-    /// twice, as to a process and to its group.
+    /// Installs the signal handlers. The first signal requests a stop, and a second one exits
+    /// immediately. A duplicate is ignored, such as a signal sent to both the process and its
+    /// group.
     pub(crate) fn listen() -> Self {
         let stop = Self::default();
         let asked = Arc::clone(&stop.asked);
@@ -29,11 +33,11 @@ impl Stop {
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_all()
                 .build();
-            // Without a runtime signals keep their usual meaning: they end the process.
+            // Without a runtime, signals keep their default action and terminate the process.
             let Ok(runtime) = runtime else { return };
             runtime.block_on(async {
                 loop {
-                    // Without a handler the signals end the process by themselves.
+                    // If the handlers cannot be installed, the default action applies.
                     if Ended::by_signal().await.is_err() {
                         return;
                     }
@@ -47,22 +51,25 @@ impl Stop {
         stop
     }
 
-    /// Whether a signal came.
+    /// Returns whether a signal has been received.
+    // RENAME is_asked is_requested
     pub(crate) fn is_asked(&self) -> bool {
         self.asked.load(Ordering::Relaxed)
     }
 }
 
-/// Has this process stopped when its parent ends, however that ends. Whether the parent still runs.
+/// Arranges for this process to receive SIGTERM when its parent exits. Returns `false` if the
+/// parent has already exited.
 pub(crate) fn stop_with_parent(parent: u32) -> bool {
     use rustix::process::{Signal, getppid, set_parent_process_death_signal};
-    // Without it the process outlives its parent, and a signal stops it as any other.
+    // If this fails, the process merely outlives its parent and can still be stopped with a signal.
     let _ = set_parent_process_death_signal(Some(Signal::TERM));
     let present = getppid().map(rustix::process::Pid::as_raw_nonzero);
     present.is_some_and(|present| u32::try_from(present.get()) == Ok(parent))
 }
 
-/// Becomes another program that ends when its parent does. Ctrl-C in the terminal is for the parent alone.
+/// Replaces this process with a program that is terminated when the parent exits. The program runs
+/// in a new session, so Ctrl-C reaches only the parent.
 pub(crate) fn run_with_parent(command: &WithParentCommand) -> Result<(), Failure> {
     use std::os::unix::process::CommandExt as _;
     let _ = rustix::process::setsid();

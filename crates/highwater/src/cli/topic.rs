@@ -1,4 +1,4 @@
-//! `highwater topic`.
+//! `highwater topic`: creates, lists, alters and deletes topics.
 
 mod describe;
 
@@ -136,7 +136,8 @@ fn list(internal: bool, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
     )
 }
 
-/// What is wrong with a topic, in a few words.
+/// Returns the `health` column of `topic list`.
+// RENAME troubles health_summary
 fn troubles(topic: &TopicState) -> String {
     let count = |wrong: fn(&PartitionState) -> bool| {
         topic

@@ -1,4 +1,4 @@
-//! `highwater transaction`.
+//! `highwater transaction`: lists, describes and aborts transactions.
 
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -10,7 +10,8 @@ use super::Failure;
 use super::arguments::TransactionCommand;
 use super::output::{self, Output};
 
-/// The committed offsets of groups, by topic and partition.
+/// Committed offsets by group, topic and partition.
+// RENAME Committed CommittedOffsets
 type Committed = BTreeMap<String, BTreeMap<String, BTreeMap<i32, i64>>>;
 
 pub(crate) fn run(
@@ -41,7 +42,7 @@ pub(crate) fn run(
         }
         TransactionCommand::Describe { name } => describe(name, cluster, output),
         TransactionCommand::Abort { name } => {
-            // A transactional id that nobody knows is a mistake, and must not be created.
+            // Fail for an unknown transactional ID, which InitProducerId would otherwise create.
             cluster.transaction(name)?;
             cluster.abort_transaction(name)?;
             let sentence = format!("aborted the transaction of {name} and fenced its producer");
@@ -50,7 +51,7 @@ pub(crate) fn run(
     }
 }
 
-/// For how long the transaction is open; none where there is none.
+/// Returns the age of the open transaction in seconds, or `None` if there is none.
 fn open_seconds(transaction: &TransactionState) -> Option<i64> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.map_or(0, |now| i64::try_from(now.as_millis()).unwrap_or(i64::MAX));
@@ -93,7 +94,10 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
         }));
     }
     let open = match open_seconds(&transaction) {
-        Some(seconds) => format!(" for {seconds} s of {} s", transaction.timeout_ms / 1000),
+        Some(seconds) => format!(
+            " for {seconds} s (timeout {} s)",
+            transaction.timeout_ms / 1000
+        ),
         None => String::new(),
     };
     let mut text = format!(
@@ -109,7 +113,7 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
     output::text(&text)
 }
 
-/// What the transaction keeps from readers of one partition.
+/// Returns the table row that shows how the transaction blocks consumers of one partition.
 fn row(
     cluster: &mut Cluster,
     transaction: &TransactionState,
@@ -136,7 +140,7 @@ fn row(
     ])
 }
 
-/// Groups that have read a partition up to this offset.
+/// Returns the groups whose committed offset in the partition equals `offset`.
 fn groups_at(committed: &Committed, topic: &str, partition: i32, offset: i64) -> Vec<String> {
     let waiting = committed.iter().filter(|(_, topics)| {
         let offsets = topics.get(topic);

@@ -1,4 +1,4 @@
-//! `highwater user`.
+//! `highwater user`: lists, adds and removes SCRAM users.
 
 use std::io::{self, BufRead as _};
 use std::num::NonZeroU32;
@@ -40,8 +40,8 @@ pub(crate) fn run(
             let own = users.filter(|user| user.name == *name);
             let mechanisms: Vec<i8> = own.map(|user| user.mechanism).collect();
             if mechanisms.is_empty() {
-                let why = format!("there is no such user: {name}");
-                return Err(Failure::new(super::failure::REFUSED, why, ""));
+                let reason = format!("there is no such user: {name}");
+                return Err(Failure::new(super::failure::REFUSED, reason, ""));
             }
             cluster.remove_user(name, &mechanisms)?;
             output.done(&format!("removed: {name}"), &json!({"removed": name}))
@@ -49,19 +49,22 @@ pub(crate) fn run(
     }
 }
 
-/// The password never is an argument: other users of the machine could read it.
+/// Reads the password from standard input. A command-line argument would be visible to other users
+/// of the machine.
+// RENAME password read_password
 fn password() -> Result<String, Failure> {
     let mut line = String::new();
     io::stdin().lock().read_line(&mut line)?;
     let password = line.trim_end_matches(['\r', '\n']);
     match password {
         "" => Err(Failure::usage(
-            "the standard input has no password in its first line",
+            "expected a password on the first line of standard input",
         )),
         password => Ok(password.to_owned()),
     }
 }
 
+// RENAME salted salt_password
 fn salted(hash: Hash, password: &str) -> SaltedPassword {
     let mut salt = [0; 16];
     OsEntropy.fill(&mut salt);

@@ -1,5 +1,6 @@
-//! The voters of a controller whose file names only addresses, as files of Kafka 4 do: `kafka-storage.sh format` and Kafka's
-//! controllers store them in the directory of the metadata log.
+//! Finds the voters for a controller that is configured with bootstrap addresses only, as is usual
+//! in Kafka 4. `kafka-storage.sh format` and Kafka's controllers store the voters in the metadata
+//! log directory.
 
 use std::path::Path;
 
@@ -8,11 +9,12 @@ use settings::{Properties, broker_setting};
 
 const VOTERS: &str = "controller.quorum.voters";
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
-/// Where the metadata log is, in the order in which the settings count.
+/// The settings that locate the metadata log, in order of precedence.
+// RENAME DIRECTORIES DIRECTORY_SETTINGS
 const DIRECTORIES: [&str; 3] = ["metadata.log.dir", "log.dirs", "log.dir"];
 
-/// Adds the voters that the directory of the metadata log has, if the file has none and these are several. A controller that votes
-/// alone needs none.
+/// Sets `controller.quorum.voters` from the metadata log directory if the file does not set it. A
+/// single voter does not need the setting, so it is left unset in that case.
 pub(super) fn add_stored(properties: &mut Properties) {
     let text = |key: &str| properties.get(key).map_or("", str::trim);
     let mut roles = text("process.roles").split(',');
@@ -29,7 +31,7 @@ pub(super) fn add_stored(properties: &mut Properties) {
     let stored = match metadata_store::stored_voters(&OsDisk, &directory) {
         Ok(stored) => stored,
         Err(error) => {
-            tracing::warn!("cannot read who votes: {error}");
+            tracing::warn!("cannot read the stored controller voters: {error}");
             return;
         }
     };
@@ -74,10 +76,10 @@ mod tests {
     }
 
     #[test]
-    fn a_formatted_directory_says_who_votes() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let log = folder.path().join("__cluster_metadata-0");
-        fs::create_dir(&log).expect("a folder");
+    fn voters_are_read_from_formatted_metadata_directory() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let log = dir.path().join("__cluster_metadata-0");
+        fs::create_dir(&log).expect("a directory");
         let write = |name: &str, ids: &[i32]| {
             let value = voters(ids).to_bytes(0).expect("encoded");
             let mut batch = BatchBuilder::new(Offset(1)).control();
@@ -86,7 +88,7 @@ mod tests {
             fs::write(log.join(name), batch.build()).expect("written");
         };
         let read = |more: &str| {
-            let path = folder.path().display();
+            let path = dir.path().display();
             let text = format!("process.roles=controller\nlog.dirs={path},/other\n{more}");
             let mut properties = Properties::parse(&text).expect("properties");
             add_stored(&mut properties);
@@ -104,7 +106,7 @@ mod tests {
         write("00000000000000000000.log", &[1, 2, 3]);
         let three = format!("{two},3@host3:9093");
         assert_eq!(read(bootstrap), Some(three));
-        // The file has the last word.
+        // The setting in the file takes precedence.
         let named = format!("{bootstrap}{VOTERS}=7@host7:9093\n");
         assert_eq!(read(&named).as_deref(), Some("7@host7:9093"));
     }

@@ -1,4 +1,4 @@
-//! A blocking client of a ZooKeeper ensemble, over the session that brokers have.
+//! A blocking ZooKeeper client for commands, built on the same session driver as the broker.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
@@ -12,23 +12,26 @@ use environment::{
 use environment_os::{Driver, DriverSettings, Hosted, OsClock};
 use types::Now;
 
-/// How many operations are on their way at once.
+/// Maximum number of in-flight operations.
+// RENAME AT_ONCE IN_FLIGHT_MAX
 const AT_ONCE: usize = 500;
 
 type Outcome = Result<Answer, EnsembleError>;
 
-/// Why an operation failed, for people.
+/// Returns the error message for a failed operation.
+// RENAME why error_message
 fn why(error: Option<&EnsembleError>) -> String {
     error.map_or_else(
-        || "ZooKeeper sent an unexpected answer".to_owned(),
+        || "ZooKeeper sent an unexpected response".to_owned(),
         ToString::to_string,
     )
 }
 
-/// What the session has said.
+/// The session state and the results received so far.
 #[derive(Default)]
+// RENAME Reported SessionStatus
 struct Reported {
-    /// The time-out that the ensemble has given, while the session is connected.
+    /// The negotiated session timeout, or `None` while disconnected.
     connected: Option<Duration>,
     failed: Option<String>,
     done: BTreeMap<u64, Outcome>,
@@ -36,12 +39,15 @@ struct Reported {
 
 /// Stores events and wakes the waiting thread.
 #[derive(Default)]
+// RENAME Listener EventCollector
 struct Listener {
+    // RENAME reported status
     reported: Mutex<Reported>,
     changed: Condvar,
 }
 
 impl Listener {
+    // RENAME reported lock
     fn reported(&self) -> MutexGuard<'_, Reported> {
         self.reported
             .lock()
@@ -65,7 +71,7 @@ impl Listener {
             let left = end.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 return Err(format!(
-                    "no server of zookeeper.connect has answered within {} s",
+                    "no server in zookeeper.connect responded within {} s",
                     limit.as_secs()
                 ));
             }
@@ -111,18 +117,21 @@ impl Node for Listener {
     fn tick(&self, _: Now, _: &mut Vec<Output>) {}
 }
 
-/// A session.
+/// An open ZooKeeper session.
+// RENAME Ensemble ZookeeperClient
 pub(crate) struct Ensemble {
     driver: Driver,
     listener: Arc<Listener>,
     chroot: String,
     session_timeout: Duration,
+    // RENAME limit request_timeout
     limit: Duration,
+    // RENAME next last_operation_id
     next: u64,
 }
 
 impl Ensemble {
-    /// Opens a session, and waits for a server to answer.
+    /// Opens a session and waits until it is connected.
     pub(crate) fn connect(
         config: &settings::ZookeeperConfig,
         limit: Duration,
@@ -154,12 +163,13 @@ impl Ensemble {
         })
     }
 
-    /// The session's time-out, as the ensemble has given it.
+    /// Returns the negotiated session timeout.
     pub(crate) fn session_timeout(&self) -> Duration {
         self.session_timeout
     }
 
-    /// Asks for operations on paths below the chroot, many at once: what came of each, in their order.
+    /// Runs the operations with pipelining, and returns their results in order.
+    // RENAME ask execute
     fn ask(&mut self, operations: Vec<Operation>) -> Result<Vec<Outcome>, String> {
         let mut outcomes = Vec::with_capacity(operations.len());
         let mut operations = operations.into_iter().peekable();
@@ -184,7 +194,8 @@ impl Ensemble {
         Ok(outcomes)
     }
 
-    /// Everything below the chroot.
+    /// Reads all znodes below the chroot. The returned paths are relative to it.
+    // RENAME tree read_tree
     pub(crate) fn tree(&mut self) -> Result<BTreeMap<String, (Bytes, Stat)>, String> {
         self.ask(vec![Operation::Sync])?;
         let mut tree = BTreeMap::new();
@@ -202,7 +213,7 @@ impl Ensemble {
             for (path, answers) in level.iter().zip(answers.chunks(2)) {
                 match answers {
                     [Ok(Answer::Node(data, stat)), Ok(Answer::Children(names))] => {
-                        // ZooKeeper's own part is none of a cluster's.
+                        // `/zookeeper` belongs to ZooKeeper itself.
                         let names = names
                             .iter()
                             .filter(|name| !path.is_empty() || *name != "zookeeper");
@@ -217,7 +228,7 @@ impl Ensemble {
                             self.chroot
                         ));
                     }
-                    // It went while it was looked at.
+                    // The znode was deleted during the traversal.
                     [Err(EnsembleError::NoNode), ..] | [_, Err(EnsembleError::NoNode)] => {}
                     other => {
                         let error = other.iter().find_map(|answer| answer.as_ref().err());
@@ -231,7 +242,7 @@ impl Ensemble {
         Ok(tree)
     }
 
-    /// Makes one write.
+    /// Applies the writes in one transaction.
     pub(crate) fn write(&mut self, mut writes: Vec<Write>) -> Result<(), String> {
         for write in &mut writes {
             write.move_below(&self.chroot);
@@ -240,11 +251,12 @@ impl Ensemble {
         match answers.into_iter().next() {
             Some(Ok(_)) => Ok(()),
             Some(Err(error)) => Err(error.to_string()),
-            None => Err("ZooKeeper sent no answer".to_owned()),
+            None => Err("ZooKeeper sent no response".to_owned()),
         }
     }
 
-    /// A number that nobody else gets: the version of a znode, which each call writes, as Kafka does.
+    /// Returns a unique sequence number. As in Kafka, it is the version of `/brokers/seqid`, which
+    /// each call increments.
     pub(crate) fn generate_broker_id(&mut self) -> Result<i32, String> {
         let below = |path: &str| format!("{}{path}", self.chroot);
         let path = below("/brokers/seqid");
@@ -265,7 +277,7 @@ impl Ensemble {
                        import-zookeeper` first";
             return Err(why.to_owned());
         }
-        // Those that exist are left as they are.
+        // Creating a znode that already exists fails, which is harmless.
         self.ask(creations)?;
         let set = Write::Set {
             path,
@@ -284,7 +296,7 @@ impl Ensemble {
         }
     }
 
-    /// Ends the session.
+    /// Closes the session.
     pub(crate) fn close(self) {
         let close = EnsembleRequest::Close(SessionNumber(1));
         self.driver.execute(0, vec![Output::Ensemble(close)]);

@@ -18,7 +18,8 @@ use file::AuditFile;
 
 /// Maximum size of the queue.
 const QUEUED_BYTES_MAX: usize = 32 << 20;
-/// Maximum size of the queue for logins and denials. Any client can cause those, so the rest is reserved for changes.
+/// Maximum size of the queue for authentication and denial events. Any client can cause those, so
+/// the rest is reserved for changes.
 const UNRESERVED_BYTES_MAX: usize = 8 << 20;
 /// The start of `changed` and `change_unconfirmed` lines after their opening brace.
 const CHANGE_PREFIX: &[u8] = b"\"event\":\"change";
@@ -30,9 +31,10 @@ const FLUSH_POLL_INTERVAL: Duration = Duration::from_millis(5);
 static QUEUE: OnceLock<Queue> = OnceLock::new();
 
 /// Starts the thread that appends to the file at `path`.
+// RENAME begin start
 pub(crate) fn begin(path: &str) {
     let (queue, lines) = Queue::new();
-    // A second start in one process changes nothing.
+    // Ignore a second call in the same process.
     let (Ok(()), Some(queue)) = (QUEUE.set(queue), QUEUE.get()) else {
         return;
     };
@@ -71,7 +73,7 @@ pub(crate) fn flush() {
     let bytes = queue.bytes.load(Ordering::Relaxed);
     if bytes > 0 {
         tracing::error!(
-            "the node stops with {bytes} bytes of audit lines that could not be written; they are lost"
+            "stopping with {bytes} bytes of audit lines that could not be written; they are lost"
         );
     }
 }
@@ -87,7 +89,7 @@ fn timestamped(fields: &[u8]) -> Vec<u8> {
 struct Queue {
     lines: Sender<Vec<u8>>,
     bytes: AtomicUsize,
-    /// Dropped lines that the file does not report yet.
+    /// Number of dropped lines that have not been reported in the file yet.
     lost: AtomicU64,
 }
 

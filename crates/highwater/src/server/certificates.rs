@@ -1,4 +1,5 @@
-//! Keys and certificates of listeners: read at the start, and again when their files or settings change.
+//! Loads the keys and certificates of each listener at startup, and reloads them when their files
+//! or settings change.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,7 +17,7 @@ mod compatibility;
 mod rules;
 mod stores;
 
-/// What keeps a node from using its keys and certificates.
+/// Returns the error that would prevent the node from loading its keys and certificates, if any.
 pub(crate) fn check(config: &BrokerConfig) -> Option<String> {
     Certificates::open(config).err()
 }
@@ -26,15 +27,17 @@ pub(crate) fn validate(config: &TlsConfig) -> Result<(), String> {
     rules::load(config).map(drop)
 }
 
-/// When the certificate of each listener expires, in seconds since 1970.
+/// The expiry of each listener's certificate, in Unix seconds.
 #[derive(Clone, Default)]
 pub(crate) struct Expiries(Arc<Mutex<BTreeMap<String, u64>>>);
 
 impl Expiries {
+    // RENAME known lock
     fn known(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    // RENAME learn update
     fn learn(&self, listener: &str, rules: &Rules) {
         if let Some(expiry) = rules.expires_at {
             self.known().insert(listener.to_owned(), expiry);
@@ -51,7 +54,7 @@ impl Expiries {
     }
 }
 
-/// The certificates and rules of a node, by listener.
+/// The TLS state of all listeners of a node.
 pub(crate) struct Certificates {
     listeners: BTreeMap<String, OfListener>,
     pub(crate) expiries: Expiries,
@@ -59,6 +62,7 @@ pub(crate) struct Certificates {
 
 /// The settings and stores that a listener uses.
 #[derive(Clone)]
+// RENAME Loaded LoadedStores
 struct Loaded {
     config: TlsConfig,
     stores: Stores,
@@ -79,6 +83,7 @@ impl Loaded {
     }
 }
 
+// RENAME OfListener ListenerTls
 struct OfListener {
     /// Never held while files are read: a read can hang, and the metadata applier takes this lock.
     loaded: Mutex<Arc<Loaded>>,
@@ -92,8 +97,8 @@ impl Certificates {
     pub(crate) fn open(node: &BrokerConfig) -> Result<Self, String> {
         let (mut listeners, expiries) = (BTreeMap::new(), Expiries::default());
         for (name, config) in &node.tls {
-            let (stores, rules) =
-                rules::load(config).map_err(|why| format!("TLS of listener {name}: {why}"))?;
+            let (stores, rules) = rules::load(config)
+                .map_err(|reason| format!("TLS of listener {name}: {reason}"))?;
             expiries.learn(name, &rules);
             let of_listener = OfListener {
                 loaded: Mutex::new(Loaded::new(config, stores)),
@@ -111,12 +116,14 @@ impl Certificates {
         })
     }
 
-    /// For connections to a listener of this node.
+    /// Returns the TLS configuration for incoming connections on a listener.
+    // RENAME accepting server_config
     pub(crate) fn accepting(&self, listener: &str) -> Option<TlsRules<ServerConfig>> {
         self.listeners.get(listener)?.server.clone()
     }
 
-    /// For connections to the listeners of this name at other nodes.
+    /// Returns the TLS configuration for outgoing connections to this listener on other nodes.
+    // RENAME connecting client_config
     pub(crate) fn connecting(&self, listener: &str) -> Option<TlsRules<ClientConfig>> {
         self.listeners.get(listener)?.client.clone()
     }
@@ -192,7 +199,7 @@ impl OfListener {
             if next.stores.is_outdated(store, &next.config) {
                 match rules::reload(&next.config, &next.stores, store) {
                     Ok((stores, rules)) => (next.stores, new_rules) = (stores, Some(rules)),
-                    Err(why) => next.errors.push(why),
+                    Err(reason) => next.errors.push(reason),
                 }
             }
         }
@@ -209,13 +216,13 @@ impl OfListener {
                 tracing::warn!("listener {name} has reloaded only some of its changed files");
             }
         }
-        for why in next
+        for reason in next
             .errors
             .iter()
-            .filter(|why| !before.errors.contains(why))
+            .filter(|reason| !before.errors.contains(reason))
         {
             tracing::error!(
-                "listener {name} keeps the previous content of a store until its file is corrected: {why}"
+                "listener {name} keeps the previous content of a store until its file is corrected: {reason}"
             );
         }
         *loaded = Arc::new(next);
@@ -244,7 +251,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn metrics_tell_the_days_for_which_a_certificate_is_valid() {
+    fn metric_reports_days_until_certificate_expiry() {
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let now = now.expect("after 1970").as_secs();
         let expiries = Expiries::default();

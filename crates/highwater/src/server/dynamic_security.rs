@@ -18,10 +18,11 @@ use crate::server::wiring::check_token_keys;
 
 /// How often files are checked for changes, and unusable settings are retried.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
-/// The largest file that a dynamic setting may name.
+/// Maximum size of a file that a dynamic setting refers to.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
 /// The dynamic settings of the previous run.
+// RENAME Restored RestoredSettings
 pub(crate) struct Restored {
     pub(crate) saved: SavedSettings,
     /// One warning for each client listener whose settings are unusable.
@@ -30,10 +31,9 @@ pub(crate) struct Restored {
 
 /// Applies the dynamic settings of the previous run to `config`.
 ///
-/// A node needs them before it has any metadata: for its connections to other nodes, and for its controller listeners.
-///
-/// # Errors
-/// If they are unusable for a listener between nodes. Client listeners wait for the metadata.
+/// A node needs them before it has any metadata: for its connections to other nodes, and for its
+/// controller listeners. Fails if they are unusable for an inter-node listener. Client listeners
+/// wait for the metadata instead.
 pub(crate) fn restore(config: &mut BrokerConfig) -> Result<Restored, String> {
     let saved = SavedSettings::load(config)?;
     let path = saved.path.display();
@@ -106,7 +106,8 @@ fn check_tls_files(tls: &TlsConfig) -> Result<(), String> {
     tls.crl_location.as_deref().map_or(Ok(()), check_file)
 }
 
-/// The values of config providers.
+/// Gives config providers access to environment variables and to size-checked files.
+// RENAME Sources ProviderSources
 struct Sources;
 
 impl Elsewhere for Sources {

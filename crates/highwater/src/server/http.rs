@@ -1,7 +1,7 @@
-//! Tells Prometheus what the node has counted: the smallest HTTP/1.1 that does, on a thread of its own.
+//! A minimal HTTP/1.1 server for Prometheus metrics, running on its own thread.
 //!
-//! A connection is served once and closed. When the connection limit is reached, the oldest connection is closed, so idle
-//! connections cannot block a scrape.
+//! Each connection serves one request and is then closed. When the connection limit is reached, the
+//! oldest connection is closed, so idle connections cannot block a scrape.
 
 use std::collections::VecDeque;
 use std::io;
@@ -24,23 +24,27 @@ use crate::server::process::Process;
 use crate::server::request_metrics::Watch;
 use crate::server::wiring::unbound;
 
-/// Longest head of a request.
+/// Maximum size of the request line and headers.
 const HEAD_BYTES_MAX: usize = 8 << 10;
-/// How long one connection may take.
+/// Timeout for serving one connection.
+// RENAME PATIENCE CONNECTION_TIMEOUT
 const PATIENCE: Duration = Duration::from_secs(5);
 /// Maximum number of open connections.
 const CONNECTIONS_MAX: usize = 32;
 const PATH: &str = "/metrics";
 
-/// Who tells.
+/// The components that provide metrics.
+// RENAME Sources MetricSources
 pub(crate) struct Sources {
     pub(crate) broker: Option<Arc<Broker>>,
     pub(crate) controller: Option<Arc<Controller>>,
+    // RENAME watch requests
     pub(crate) watch: Arc<Watch>,
     pub(crate) certificates: Expiries,
 }
 
 impl Sources {
+    // RENAME text render
     fn text(&self, process: &Process) -> String {
         let mut text = Exposition::default();
         if let Some(broker) = &self.broker {
@@ -57,7 +61,7 @@ impl Sources {
     }
 }
 
-/// Opens the address of `highwater.metrics.listener`.
+/// Binds the address of `highwater.metrics.listener`.
 pub(crate) fn bind(host: &str, port: u16) -> Result<TcpListener, String> {
     bind_listener(host, port).map_err(|error| {
         unbound(
@@ -68,7 +72,7 @@ pub(crate) fn bind(host: &str, port: u16) -> Result<TcpListener, String> {
     })
 }
 
-/// Answers until the process ends.
+/// Starts the thread that serves metrics until the process exits.
 pub(crate) fn serve(listener: TcpListener, sources: Sources) -> io::Result<SocketAddr> {
     let address = listener.local_addr()?;
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -83,6 +87,7 @@ pub(crate) fn serve(listener: TcpListener, sources: Sources) -> io::Result<Socke
     Ok(address)
 }
 
+// RENAME reported sources
 async fn accept(listener: TcpListener, reported: Arc<(Sources, Process)>) {
     let listener = match tokio::net::TcpListener::from_std(listener) {
         Ok(listener) => listener,
@@ -95,8 +100,8 @@ async fn accept(listener: TcpListener, reported: Arc<(Sources, Process)>) {
         let stream = match listener.accept().await {
             Ok((stream, _)) => stream,
             Err(error) => {
-                // Out of files, most likely: others must end first.
-                tracing::debug!(%error, "a connection for metrics was not accepted");
+                // Most likely out of file descriptors. Wait for other connections to close.
+                tracing::debug!(%error, "cannot accept a metrics connection");
                 tokio::time::sleep(Duration::from_millis(100)).await;
                 continue;
             }
@@ -109,7 +114,7 @@ async fn accept(listener: TcpListener, reported: Arc<(Sources, Process)>) {
         }
         let reported = Arc::clone(&reported);
         connections.push_back(tokio::spawn(async move {
-            // Who does not take the answer has gone; there is nobody to tell.
+            // An error or a timeout affects only this client.
             let _ = tokio::time::timeout(PATIENCE, answer(stream, &reported)).await;
         }));
         // Lets the connection start before a burst of later ones can evict it.
@@ -117,6 +122,7 @@ async fn accept(listener: TcpListener, reported: Arc<(Sources, Process)>) {
     }
 }
 
+// RENAME answer serve_connection
 async fn answer(mut stream: TcpStream, (sources, process): &(Sources, Process)) -> io::Result<()> {
     let mut head = Vec::new();
     let mut part = [0; 1024];
@@ -131,11 +137,12 @@ async fn answer(mut stream: TcpStream, (sources, process): &(Sources, Process)) 
     stream.shutdown().await
 }
 
+// RENAME is_whole is_complete
 fn is_whole(head: &[u8]) -> bool {
     head.windows(4).any(|four| four == b"\r\n\r\n")
 }
 
-/// The response to a request's head. Only the first line matters.
+/// Returns the response for a request head. Only the request line is interpreted.
 fn respond(head: &[u8], metrics: impl FnOnce() -> String) -> Vec<u8> {
     let line = head.split(|byte| *byte == b'\r').next().unwrap_or_default();
     let line = std::str::from_utf8(line).unwrap_or_default();
@@ -146,12 +153,12 @@ fn respond(head: &[u8], metrics: impl FnOnce() -> String) -> Vec<u8> {
     };
     if !is_whole(head) {
         let status = "431 Request Header Fields Too Large";
-        return response(status, "The head is longer than 8 KB.\n");
+        return response(status, "The request headers exceed 8 KB.\n");
     }
     let response = match method {
         "GET" => response,
         "HEAD" => response_head,
-        _ => return response("405 Method Not Allowed", "Metrics are only read.\n"),
+        _ => return response("405 Method Not Allowed", "Only GET and HEAD are allowed.\n"),
     };
     match target.split('?').next() {
         Some(PATH) => response("200 OK", &metrics()),
@@ -180,13 +187,14 @@ mod tests {
 
     use super::*;
 
+    // RENAME answered response_to
     fn answered(request: &str) -> String {
         let response = respond(request.as_bytes(), || "up 1\n".to_owned());
         String::from_utf8(response).expect("text")
     }
 
     #[test]
-    fn metrics_are_read_at_their_path_and_nowhere_else() {
+    fn metrics_are_served_only_at_metrics_path() {
         let reported = answered("GET /metrics?x=1 HTTP/1.1\r\nHost: h\r\n\r\n");
         assert!(
             reported.starts_with("HTTP/1.1 200 OK\r\n") && reported.ends_with("\r\n\r\nup 1\n")
@@ -200,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_request_is_informed_so() {
+    fn malformed_request_returns_4xx() {
         assert!(answered("\u{0}\u{0}\u{0}\u{9}\r\n\r\n").starts_with("HTTP/1.1 400 "));
         assert!(answered("GET /metrics HTTP/2\r\n\r\n").starts_with("HTTP/1.1 400 "));
         let endless = format!("GET /metrics HTTP/1.1\r\n{}", "x".repeat(HEAD_BYTES_MAX));
@@ -229,7 +237,7 @@ mod tests {
         let mut reported = String::new();
         stream
             .read_to_string(&mut reported)
-            .expect("it answers and closes");
+            .expect("a complete response");
         reported
     }
 
@@ -243,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_without_roles_still_tells_of_its_process() {
+    fn node_without_roles_reports_process_metrics() {
         let address = serve_without_roles();
         let reported = scrape(connect(address));
         assert!(

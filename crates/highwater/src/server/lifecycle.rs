@@ -1,4 +1,4 @@
-//! What a node reports of its start and its stop.
+//! Reports a node's startup and shutdown to the log and to the service manager.
 
 mod service_manager;
 
@@ -12,7 +12,7 @@ use tracing::{info, warn};
 use crate::server::audit;
 use service_manager::Progress;
 
-/// The node begins to start: nothing is opened yet.
+/// Called first during startup. Starts the audit log and logs the node's roles.
 pub(crate) fn on_start(config: &BrokerConfig) {
     if let Some(path) = config.set_value("highwater.audit.log") {
         audit::begin(path);
@@ -20,7 +20,7 @@ pub(crate) fn on_start(config: &BrokerConfig) {
     info!("Node {} is a {}", config.node_id.0, roles(config));
 }
 
-/// A listener is bound; it accepts connections when the node runs.
+/// Logs a bound listener, which does not accept connections yet.
 pub(crate) fn on_bound(listener: &Listener, advertised: &[Listener], bound: &Bound) {
     let advertised = advertised.iter().find(|it| it.name == listener.name);
     let advertised = advertised.map_or_else(String::new, |it| format!(", advertised as {it}"));
@@ -31,14 +31,14 @@ pub(crate) fn on_bound(listener: &Listener, advertised: &[Listener], bound: &Bou
     );
 }
 
-/// The log directories are opened.
+/// Logs the number of partitions in each opened log directory.
 pub(crate) fn on_directories(found: &[FoundDirectory]) {
     for FoundDirectory { path, partitions } in found {
         let path = path.display();
         match partitions {
             Ok(1) => info!("Log directory {path} has the log of 1 partition"),
             Ok(count) => info!("Log directory {path} has the logs of {count} partitions"),
-            // The broker says why.
+            // The broker logs the error.
             Err(_) => {}
         }
     }
@@ -74,20 +74,21 @@ pub(crate) fn describe_ready(config: &BrokerConfig, closed: &BTreeSet<String>) -
     }
 }
 
-/// The node does its work from now on: the controller has unfenced the broker, or a controller without a broker can vote, and
-/// the listeners accept connections. Called once, and not at all if the node stops before.
+/// Reports that the node is ready: its broker is unfenced, or it is a dedicated controller that can
+/// vote, and its listeners accept connections. Called at most once.
 pub(crate) fn on_ready(description: &str) {
     info!("{description}");
     service_manager::report(Progress::Ready);
 }
 
-/// The node begins to stop. Called once.
+/// Reports that the shutdown has begun. Called once.
 pub(crate) fn on_stopping() {
     info!("stopping");
     service_manager::report(Progress::Stopping);
 }
 
-/// The node has stopped after a signal. `is_clean` says whether it closed all logs in time.
+/// Reports the end of a shutdown caused by a signal. `is_clean` is whether all logs were closed in
+/// time.
 pub(crate) fn on_stopped(is_clean: bool) {
     audit::flush();
     match is_clean {

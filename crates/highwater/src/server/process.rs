@@ -1,21 +1,24 @@
-//! What the system tells of this process, under the names that all Prometheus clients use.
+//! Process metrics from `/proc`, under the standard Prometheus names.
 
 use std::fs;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use metrics::{Exposition, metric};
 
-/// Linux counts the processor time of processes in hundredths of a second, whatever its clock does.
+/// Linux reports CPU time in hundredths of a second (`USER_HZ`), regardless of the kernel's tick
+/// rate.
 const TICKS_PER_SECOND: f64 = 100.0;
 
-/// This process.
+// RENAME Process ProcessMetrics
 pub(crate) struct Process {
-    /// In seconds of 1970.
+    /// The start time, in Unix seconds.
+    // RENAME begun start_time
     begun: f64,
 }
 
 impl Process {
-    /// It begins now, near enough.
+    /// Uses the current time as an approximation of the process's start time.
+    // RENAME begun_now new
     pub(crate) fn begun_now() -> Self {
         let since = SystemTime::now().duration_since(UNIX_EPOCH);
         Self {
@@ -23,7 +26,7 @@ impl Process {
         }
     }
 
-    /// Writes down what can be found out; what cannot is left out.
+    /// Writes the metrics, omitting any that cannot be read.
     pub(crate) fn expose(&self, text: &mut Exposition) {
         text.value(&metric::START_TIME, self.begun);
         let read = |name: &str| fs::read_to_string(format!("/proc/self/{name}")).ok();
@@ -51,7 +54,8 @@ impl Process {
     }
 }
 
-/// User and system time, the 14th and 15th word of `stat`. The second is the name in brackets, which may have blanks.
+/// Returns the sum of user and system time, fields 14 and 15 of `stat`. Field 2 is the command name
+/// in parentheses, which may contain spaces.
 fn cpu_seconds(stat: &str) -> Option<f64> {
     let (_, rest) = stat.rsplit_once(')')?;
     let mut words = rest.split_whitespace().skip(11);
@@ -68,7 +72,7 @@ fn resident_bytes(status: &str) -> Option<u64> {
     Some(kilobytes * 1024)
 }
 
-/// What the process had disks read or write, without what was in memory already.
+/// Parses a byte counter from `/proc/self/io`. The disk counters exclude page cache hits.
 fn io_bytes(io: &str, name: &str) -> Option<u64> {
     let line = io.lines().find_map(|line| line.strip_prefix(name))?;
     line.trim().parse().ok()
@@ -86,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_found_where_linux_writes_them() {
+    fn proc_files_are_parsed() {
         let stat = "7 (a ) b) S 1 7 7 0 -1 4194560 9 0 0 0 150 50 0 0 20 0 1 0 5 0 0";
         assert_eq!(cpu_seconds(stat), Some(2.0));
         assert_eq!(cpu_seconds("7"), None);
@@ -101,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn this_process_has_them_all() {
+    fn all_process_metrics_are_exposed() {
         let mut text = Exposition::default();
         Process::begun_now().expose(&mut text);
         let text = text.finish();

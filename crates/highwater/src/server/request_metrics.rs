@@ -1,7 +1,9 @@
-//! A node with a watch around it: who is connected, how long requests take, and how busy the threads are that handle them.
+//! Wraps a node to measure connections, request latencies and request thread utilization.
 //!
-//! A request costs two looks at the clock and a few atomic additions, and one that waits for its answer a lock that no other
-//! connection's thread wants.
+//! Each request costs two clock reads and a few atomic additions. A request with a deferred
+//! response also takes the lock of its connection's shard, which is rarely contended. Rates and
+//! quantiles are computed at scrape time, as the difference from an earlier snapshot of the
+//! counters.
 
 mod software;
 
@@ -17,15 +19,18 @@ use types::Now;
 
 use software::{Clients, Software};
 
-/// More than there are kinds of requests.
+/// Upper bound for API keys.
+// RENAME KINDS API_KEYS_MAX
 const KINDS: usize = 128;
-/// Connections are kept apart so that their threads seldom wait for each other.
+/// Number of shards in the connection table, to reduce lock contention.
 const SHARDS: u64 = 64;
-/// Requests of one connection that wait for an answer at a time, at most.
+/// Maximum number of pending requests tracked per connection.
+// RENAME WAITING_MAX PENDING_MAX
 const WAITING_MAX: u64 = 1000;
-/// Gauges tell of this time, or up to twice as much.
+/// Gauges cover between one and two such windows.
+// RENAME RECENTLY WINDOW
 const RECENTLY: Duration = Duration::from_secs(60);
-/// The names of Kafka's percentiles in dashboards, and what they mean.
+/// The quantile labels that Kafka dashboards use, and their values.
 const QUANTILES: [(&str, f64); 6] = [
     ("0.50", 0.5),
     ("0.75", 0.75),
@@ -35,9 +40,11 @@ const QUANTILES: [(&str, f64); 6] = [
     ("0.999", 0.999),
 ];
 
-/// A node that is watched.
+/// A node whose requests are measured.
+// RENAME Watched MeteredNode
 pub(crate) struct Watched {
     pub(crate) node: Arc<dyn Node>,
+    // RENAME watch metrics
     pub(crate) watch: Arc<Watch>,
 }
 
@@ -100,60 +107,78 @@ impl Node for Watched {
     }
 }
 
-/// A connection that has sent a request.
+/// A connection that has sent at least one request.
+// RENAME Connected ConnectionState
 struct Connected {
     listener: Arc<str>,
     software: Option<Software>,
+    // RENAME waiting pending
     waiting: Vec<Waiting>,
 }
 
-/// A request that is answered later.
+/// A request whose response is deferred.
+// RENAME Waiting PendingRequest
 struct Waiting {
     sequence: u64,
+    // RENAME kind api_key
     kind: i16,
+    // RENAME since started
     since: Instant,
-    /// How long a thread has worked on it.
+    /// Time spent in the request handler.
+    // RENAME worked local_time
     worked: Duration,
 }
 
-/// How long requests of a kind took: until their answer, and which part of it threads worked on them and they waited.
+/// Latency histograms for one API: total time, time in the handler, and time waiting for a deferred
+/// response.
 #[derive(Default)]
+// RENAME Times Latencies
 struct Times {
     total: Durations,
+    // RENAME worked local
     worked: Durations,
+    // RENAME waited waiting
     waited: Durations,
 }
 
-/// How many connections of a listener began and ended.
+/// Connection counters of one listener.
 #[derive(Default)]
+// RENAME Turnover ListenerCounters
 struct Turnover {
+    // RENAME began opened
     began: Counter,
+    // RENAME ended closed
     ended: Counter,
     failed_authentications: Counter,
 }
 
 type Connections = HashMap<ConnectionId, Connected>;
 
-/// What is seen of all nodes of this process.
+/// Connection and request metrics for all nodes in this process.
+// RENAME Watch RequestMetrics
 pub(crate) struct Watch {
     listeners: BTreeMap<String, Turnover>,
-    /// How many handle requests.
+    /// Number of request handler threads.
     threads: usize,
     connections: Vec<Mutex<Connections>>,
     times: Vec<OnceLock<Box<Times>>>,
-    /// Nanoseconds that threads have spent on requests.
+    /// Total time spent in request handlers, in nanoseconds.
+    // RENAME worked busy_nanos
     worked: Counter,
+    // RENAME past snapshots
     past: Mutex<[Moment; 2]>,
 }
 
-/// What was counted at some moment.
+/// A snapshot of the counters.
 #[derive(Clone)]
+// RENAME Moment Snapshot
 struct Moment {
     at: Instant,
+    // RENAME worked busy_nanos
     worked: u64,
-    /// How many connections began and ended, by listener.
+    /// Opened and closed connections, by listener.
     turnover: BTreeMap<String, [u64; 2]>,
-    /// As [`Times`] has them.
+    /// The histograms of [`Latencies`], by API key.
     times: BTreeMap<usize, [Counted; 3]>,
 }
 
@@ -176,6 +201,7 @@ impl Watch {
         }
     }
 
+    // RENAME connections_near lock_shard
     fn connections_near(&self, id: ConnectionId) -> Option<MutexGuard<'_, Connections>> {
         let place = usize::try_from(id.0 % SHARDS).unwrap_or(0);
         self.connections.get(place).map(lock)
@@ -195,7 +221,8 @@ impl Watch {
         }
     }
 
-    /// A client has said what it is.
+    /// Records the software that a client reported.
+    // RENAME says set_software
     fn says(&self, id: ConnectionId, software: Option<Software>) {
         let mut near = self.connections_near(id);
         if let Some(connected) = near.as_mut().and_then(|it| it.get_mut(&id)) {
@@ -221,10 +248,12 @@ impl Watch {
         }
     }
 
+    // RENAME worked add_busy_time
     fn worked(&self, took: Duration) {
         self.worked.add(u64::try_from(took.as_nanos()).unwrap_or(0));
     }
 
+    // RENAME answered record_latency
     fn answered(&self, kind: i16, worked: Duration, waited: Duration) {
         let times = usize::try_from(kind).ok().and_then(|it| self.times.get(it));
         if let Some(times) = times {
@@ -235,11 +264,13 @@ impl Watch {
         }
     }
 
+    // RENAME waits add_pending
     fn waits(&self, id: RequestId, kind: i16, since: Instant, worked: Duration) {
         let mut near = self.connections_near(id.connection);
         let connected = near.as_mut().and_then(|it| it.get_mut(&id.connection));
         if let Some(Connected { waiting, .. }) = connected {
-            // An answer that another thread gave before this one came here is not looked for again.
+            // Drop stale entries. An entry is never removed if another thread responded before it
+            // was added.
             waiting.retain(|it| it.sequence + WAITING_MAX > id.sequence);
             waiting.push(Waiting {
                 sequence: id.sequence,
@@ -250,7 +281,8 @@ impl Watch {
         }
     }
 
-    /// Takes note of the answers to requests that waited.
+    /// Records the latencies and authentication failures of deferred responses.
+    // RENAME look_through record_responses
     fn look_through(&self, outputs: &[Output]) {
         for output in outputs {
             if let Output::Reply(id, Reply::Refused(..)) = output {
@@ -265,6 +297,7 @@ impl Watch {
         }
     }
 
+    // RENAME take_waiting take_pending
     fn take_waiting(&self, id: RequestId) -> Option<Waiting> {
         let mut near = self.connections_near(id.connection)?;
         let waiting = &mut near.get_mut(&id.connection)?.waiting;
@@ -272,7 +305,7 @@ impl Watch {
         Some(waiting.swap_remove(place))
     }
 
-    /// Writes down what was seen.
+    /// Writes all metrics.
     pub(crate) fn expose(&self, text: &mut Exposition) {
         self.expose_connections(text);
         for (listener, turnover) in &self.listeners {
@@ -313,6 +346,7 @@ impl Watch {
         }
     }
 
+    // RENAME moment snapshot
     fn moment(&self) -> Moment {
         let times = self.times.iter().enumerate();
         let times = times.filter_map(|(kind, times)| {
@@ -336,7 +370,8 @@ impl Watch {
     }
 }
 
-/// How many connections began and ended a second between two moments.
+/// Writes the rates of opened and closed connections between two snapshots.
+// RENAME expose_turnover expose_connection_rates
 fn expose_turnover(text: &mut Exposition, from: &Moment, to: &Moment) {
     let seconds = to.at.duration_since(from.at).as_secs_f64().max(1.0);
     let mut rates = |metric, of: fn(&[u64; 2]) -> u64| {
@@ -350,7 +385,8 @@ fn expose_turnover(text: &mut Exposition, from: &Moment, to: &Moment) {
     rates(&metric::CONNECTIONS_ENDED, |[_, ended]| *ended);
 }
 
-/// How long requests took between two moments.
+/// Writes the latency quantiles of the requests between two snapshots.
+// RENAME expose_times expose_latencies
 fn expose_times(text: &mut Exposition, from: &Moment, to: &Moment) {
     let mut quantiles = |metric, of: fn(&[Counted; 3]) -> &Counted| {
         for (kind, counted) in &to.times {
@@ -371,7 +407,8 @@ fn expose_times(text: &mut Exposition, from: &Moment, to: &Moment) {
     quantiles(&metric::REQUEST_TIMES_WAITED, |[.., waited]| waited);
 }
 
-/// The share of their time that threads had nothing to handle.
+/// Returns the fraction of time that the handler threads were idle between two snapshots.
+// RENAME idle idle_ratio
 fn idle(from: &Moment, to: &Moment, threads: usize) -> f64 {
     let worked = Duration::from_nanos(to.worked.wrapping_sub(from.worked)).as_secs_f64();
     let threads = u32::try_from(threads).unwrap_or(u32::MAX).max(1);
@@ -397,8 +434,9 @@ mod tests {
         wall: Timestamp(0),
     };
 
-    /// Answers every request with the next tick.
+    /// A node that responds to every request on the next tick.
     #[derive(Default)]
+    // RENAME Slow DeferringNode
     struct Slow(Mutex<Vec<RequestId>>);
 
     impl Node for Slow {
@@ -426,6 +464,7 @@ mod tests {
         }
     }
 
+    // RENAME reported scrape
     fn reported(watch: &Watch) -> String {
         let mut text = Exposition::default();
         watch.expose(&mut text);
@@ -433,7 +472,7 @@ mod tests {
     }
 
     #[test]
-    fn connections_and_times_are_reported_by_listener_and_kind() {
+    fn connections_and_latencies_are_reported_by_listener_and_api() {
         let watch = Arc::new(Watch::new(vec!["CONTROLLER".to_owned()], 4));
         let node = Watched {
             node: Arc::new(Slow::default()),
@@ -492,7 +531,7 @@ mod tests {
     }
 
     #[test]
-    fn threads_are_idle_while_they_have_nothing_to_handle() {
+    fn idle_ratio_is_averaged_over_threads() {
         let from = Moment {
             at: Instant::now(),
             worked: 5,

@@ -27,10 +27,10 @@ mod own_address;
 use check::check;
 pub(crate) use check::{check_all, check_token_keys};
 
-/// How long a stop may take before the rest is cut off.
+/// Timeout for a graceful shutdown.
 const STOP_GRACE: Duration = Duration::from_secs(30);
 
-/// Name of this machine, as others may resolve it.
+/// Returns the host name of this machine, or `localhost` if it is unknown.
 pub(crate) fn host_name() -> String {
     let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     match name.trim() {
@@ -39,7 +39,8 @@ pub(crate) fn host_name() -> String {
     }
 }
 
-/// The node that the log directories belong to already.
+/// Returns the node ID stored in the log directories, if any.
+// RENAME known_node stored_node_id
 pub(crate) fn known_node(config: &BrokerConfig) -> Option<String> {
     config.log_dirs.iter().find_map(|directory| {
         let text = std::fs::read_to_string(directory.join("meta.properties")).ok()?;
@@ -51,7 +52,7 @@ pub(crate) fn known_node(config: &BrokerConfig) -> Option<String> {
     })
 }
 
-/// Runs a node until it gets a signal to stop.
+/// Runs a node until it receives a stop signal or fails.
 pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     lifecycle::on_start(&config);
     let clock = OsClock::new();
@@ -122,6 +123,7 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
 }
 
 /// Supplies the credentials for outgoing connections. They follow the dynamic settings if the node has a broker.
+// RENAME own_logins outgoing_credentials
 fn own_logins(
     at_startup: Arc<BrokerConfig>,
     security: Option<Arc<ListenerSecurity>>,
@@ -136,7 +138,8 @@ fn own_logins(
     })
 }
 
-/// Leaves half of the file descriptors that this process may have to connections.
+/// Limits open log files to half of the process's file descriptors, leaving the rest for
+/// connections.
 fn limit_open_logs(config: &mut BrokerConfig, descriptors: u64) {
     let half = u32::try_from(descriptors / 2).unwrap_or(u32::MAX);
     let wanted = config.log.open_files_max;
@@ -151,13 +154,13 @@ fn limit_open_logs(config: &mut BrokerConfig, descriptors: u64) {
     );
 }
 
-/// Opened listeners, by whose they are.
+/// Bound listeners, by role.
 struct BoundListeners {
     broker: Vec<Bound>,
     controller: Vec<Bound>,
 }
 
-/// Opens all listeners, and notes the ports that they got.
+/// Binds all listeners, and records their actual ports in `config`.
 fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundListeners, String> {
     let mut bound_listeners = BoundListeners {
         broker: Vec::new(),
@@ -216,7 +219,8 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
     Ok(bound_listeners)
 }
 
-/// How the node connects to others. In ZooKeeper mode the controller is reached like a broker.
+/// Returns the TLS configuration for outgoing connections. In ZooKeeper mode, the controller is
+/// reached through the inter-broker listener.
 fn node_tls(config: &BrokerConfig, certificates: &Certificates) -> NodeTls {
     let brokers = certificates.connecting(&config.inter_broker_listener_name);
     let named = config.controller_listener_names.first();
@@ -229,7 +233,8 @@ fn node_tls(config: &BrokerConfig, certificates: &Certificates) -> NodeTls {
     }
 }
 
-/// What to say of an address in the setting `key` on which this process cannot listen.
+/// Returns the error message for a failure to bind `address`, which comes from the setting `key`.
+// RENAME unbound bind_error_message
 pub(crate) fn unbound(key: &str, address: &str, error: &std::io::Error) -> String {
     let (why, remedy) = match error.kind() {
         ErrorKind::AddrInUse => (
@@ -275,7 +280,8 @@ fn driver_settings(config: &BrokerConfig) -> DriverSettings {
     }
 }
 
-/// Puts the watch around all nodes.
+/// Wraps each node to collect request metrics.
+// RENAME watch_all add_request_metrics
 fn watch_all(hosted: &mut [Hosted], watch: &Arc<Watch>) {
     for hosted in hosted {
         hosted.node = Arc::new(Watched {
@@ -285,10 +291,12 @@ fn watch_all(hosted: &mut [Hosted], watch: &Arc<Watch>) {
     }
 }
 
-/// What belongs to the process and to none of its nodes: it is let go of last.
+/// Log directories that belong to the process instead of one node. They are dropped last.
+// RENAME Kept SharedDirectories
 type Kept = Vec<LogDirectory>;
 
-/// The listeners of a controller have the address of its vote too. One without any is reached in memory.
+/// Makes the controller's listeners also known by its voter address. A controller without a
+/// listener gets an in-memory one.
 fn complete_controller_listeners(config: &BrokerConfig, listeners: &mut Vec<Bound>) {
     if let Some(endpoint) = node::in_memory_controller(config) {
         listeners.push(Bound::in_memory("CONTROLLER".into(), endpoint));
@@ -304,7 +312,8 @@ fn complete_controller_listeners(config: &BrokerConfig, listeners: &mut Vec<Boun
     }
 }
 
-/// Puts the node together and gives each of its parts its listeners.
+/// Assembles the broker and the controller, and gives each its listeners.
+// RENAME host assemble_nodes
 fn host(
     config: BrokerConfig,
     ports: &node::Ports,
@@ -341,7 +350,8 @@ fn host(
         return Ok((vec![hosted], sources, assembled.kept));
     }
     let mut hosted = Vec::new();
-    // The broker stops first: it hands its leaderships over to a controller.
+    // List the broker first so that it stops first. It needs a controller to hand over its
+    // leaderships.
     hosted.extend(assembled.broker.as_ref().map(|broker| Hosted {
         name: "broker",
         node: node::guard_broker(broker.clone(), broker, ports),
@@ -372,7 +382,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_driver_gets_the_settings_of_the_file() {
+    fn network_settings_are_passed_to_driver() {
         let text = "socket.send.buffer.bytes=30000\nsocket.receive.buffer.bytes=40000\nsocket.listen.backlog.size=7\n\
                     socket.connection.setup.timeout.ms=2500\nqueued.max.request.bytes=200000000\nhighwater.flush.parallelism=3\n";
         let properties = Properties::parse(text).expect("properties");

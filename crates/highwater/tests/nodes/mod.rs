@@ -1,4 +1,4 @@
-//! A node as a process of its own, and the certificates of an authority of its own.
+//! Test helpers that run a node as a child process and issue certificates from a test CA.
 
 #![allow(dead_code, reason = "each test file uses a part of it")]
 
@@ -21,7 +21,7 @@ pub(crate) fn ca(name: &str) -> Ca {
     CertifiedIssuer::self_signed(params, key).expect("a certificate")
 }
 
-/// A key and its certificate for these hosts, valid until a year.
+/// Returns a PEM key and certificate for `hosts` that expires at the start of the year `until`.
 pub(crate) fn signed(ca: &Ca, hosts: &[&str], until: i32) -> String {
     let hosts = hosts
         .iter()
@@ -35,7 +35,7 @@ pub(crate) fn signed(ca: &Ca, hosts: &[&str], until: i32) -> String {
     format!("{}{}", key.serialize_pem(), certificate.pem())
 }
 
-/// A key and a certificate that has a name and nothing else.
+/// Returns a PEM key and certificate whose subject has only the common name `name`.
 pub(crate) fn named(ca: &Ca, name: &str) -> String {
     let mut params = CertificateParams::new(vec!["client".to_owned()]).expect("parameters");
     let common_name = rcgen::DnType::CommonName;
@@ -46,9 +46,9 @@ pub(crate) fn named(ca: &Ca, name: &str) -> String {
     format!("{}{}", key.serialize_pem(), certificate.pem())
 }
 
-/// A node with the files of its certificates, ended when this is dropped.
+/// A node process and its directory. The process is killed on drop.
 pub(crate) struct Node {
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
     process: Child,
     log: Lines<BufReader<ChildStderr>>,
     pub(crate) address: String,
@@ -62,7 +62,9 @@ impl Drop for Node {
 }
 
 impl Node {
-    /// Starts a node whose listener has the certificate `own`.
+    /// Starts a node with the PEM key store `key_store` and extra settings, and waits until it is
+    /// ready.
+    // RENAME own key_store
     pub(crate) fn start(own: &str, more: &str) -> Self {
         let mut node = Self::begin(own, more);
         let ready = node.wait_for("is ready for clients on CLIENTS://");
@@ -71,11 +73,13 @@ impl Node {
         node
     }
 
-    /// A node with certificates, before it is ready.
+    /// Like [`Node::start`], but does not wait until the node is ready.
+    // RENAME begin spawn
+    // RENAME own key_store
     pub(crate) fn begin(own: &str, more: &str) -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a directory");
         let write = |name: &str, text: &str| {
-            let path = folder.path().join(name);
+            let path = dir.path().join(name);
             fs::write(&path, text).expect("written");
             path
         };
@@ -83,32 +87,29 @@ impl Node {
         let text = format!(
             "node.id=1\nlisteners=CLIENTS://127.0.0.1:0\nlistener.security.protocol.map=CLIENTS:SSL\nlog.dirs={}\n\
              ssl.keystore.location={}\n{}\n",
-            folder.path().join("data").display(),
+            dir.path().join("data").display(),
             keys.display(),
-            more.replace("DIR", &folder.path().display().to_string()),
+            more.replace("DIR", &dir.path().display().to_string()),
         );
         write("server.properties", &text);
-        Self::run_in(folder)
+        Self::run_in(dir)
     }
 
-    /// A node with the `server.properties` of a folder, before it is ready.
-    pub(crate) fn run_in(folder: tempfile::TempDir) -> Self {
-        Self::run_with_variables(folder, &[])
+    /// Spawns a node with the `server.properties` in `dir`, without waiting until it is ready.
+    pub(crate) fn run_in(dir: tempfile::TempDir) -> Self {
+        Self::run_with_variables(dir, &[])
     }
 
     /// Like [`Node::run_in`], with additional environment variables.
-    pub(crate) fn run_with_variables(
-        folder: tempfile::TempDir,
-        variables: &[(&str, &str)],
-    ) -> Self {
-        let file = folder.path().join("server.properties");
+    pub(crate) fn run_with_variables(dir: tempfile::TempDir, variables: &[(&str, &str)]) -> Self {
+        let file = dir.path().join("server.properties");
         let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
         command.arg("server").arg(file).stdin(Stdio::null());
         command.envs(variables.iter().copied());
         let mut process = command.stderr(Stdio::piped()).spawn().expect("a process");
         let log = BufReader::new(process.stderr.take().expect("piped")).lines();
         Self {
-            folder,
+            dir,
             process,
             log,
             address: String::new(),
@@ -123,13 +124,13 @@ impl Node {
 
     /// Starts a killed node again, without waiting until it is ready.
     pub(crate) fn restart(&mut self) {
-        let placeholder = tempfile::tempdir().expect("a folder");
-        let mut restarted = Self::run_in(std::mem::replace(&mut self.folder, placeholder));
+        let placeholder = tempfile::tempdir().expect("a directory");
+        let mut restarted = Self::run_in(std::mem::replace(&mut self.dir, placeholder));
         restarted.address.clone_from(&self.address);
         *self = restarted;
     }
 
-    /// The next line of the log that has this text.
+    /// Returns the next log line that contains `text`. Panics if the log ends first.
     pub(crate) fn wait_for(&mut self, text: &str) -> String {
         let mut seen = Vec::new();
         for line in self.log.by_ref() {
@@ -167,10 +168,10 @@ impl Node {
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.dir.path().join(name)
     }
 
-    /// Lists the topics as a client with these settings: what went wrong, or nothing.
+    /// Runs `topic list` with the given client settings. Returns standard error on failure.
     pub(crate) fn list(&self, client: &str) -> Result<(), String> {
         self.run(client, &["topic", "list"])
     }
@@ -189,7 +190,7 @@ impl Node {
     }
 }
 
-/// A client that trusts these certificates.
+/// Returns the settings of a TLS client that trusts `certificates`.
 pub(crate) fn trusting(node: &Node, name: &str, certificates: &str) -> String {
     let path = node.path(name);
     fs::write(&path, certificates).expect("written");
@@ -199,12 +200,13 @@ pub(crate) fn trusting(node: &Node, name: &str, certificates: &str) -> String {
     )
 }
 
+// RENAME assert_refused assert_rejected
 pub(crate) fn assert_refused(outcome: Result<(), String>, why: &str) {
-    let said = outcome.expect_err("refused");
-    assert!(said.contains(why), "{said}");
+    let message = outcome.expect_err("refused");
+    assert!(message.contains(why), "{message}");
 }
 
-/// A port that is free now.
+/// Returns a port that is currently free.
 pub(crate) fn free_port() -> u16 {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     listener.local_addr().expect("an address").port()

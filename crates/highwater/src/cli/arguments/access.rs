@@ -134,6 +134,7 @@ fn resource(text: &str) -> Result<ResourceName, String> {
 }
 
 /// Converts one of Kafka's constant names to its command-line form, such as `transactional-id`.
+// RENAME written to_kebab_case
 pub(crate) fn written(name: &str) -> String {
     name.to_lowercase().replace('_', "-")
 }

@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_entity_is_one_kind_or_a_user_and_a_client_id() {
+    fn entity_is_one_type_or_user_with_client_id() {
         let read = |text| entity(text).map(|EntityName(parts)| parts);
         let part = |kind: &str, name: Option<&str>| EntityPart {
             entity_type: kind.to_owned(),

@@ -1,14 +1,15 @@
-//! Certificates of brokers that expire soon.
+//! Reports broker certificates that expire soon.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use client::BrokerReports;
 
-/// From so many days on an operator should act.
+/// A certificate is reported if it expires in fewer than this many days.
+// RENAME SOON_DAYS WARNING_DAYS
 const SOON_DAYS: u64 = 30;
 const DAY: u64 = 24 * 60 * 60;
 
-/// What is wrong with the certificates of the brokers that run, each with what to do.
+/// Returns a finding for each responding broker whose certificate expires soon.
 pub(super) fn findings(reports: &BrokerReports) -> Vec<String> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.unwrap_or_default().as_secs();
@@ -18,6 +19,7 @@ pub(super) fn findings(reports: &BrokerReports) -> Vec<String> {
     findings.collect()
 }
 
+// RENAME reported expiry_finding
 fn reported(broker: i32, expiry: u64, now: u64) -> Option<String> {
     let days = expiry.saturating_sub(now) / DAY;
     (days < SOON_DAYS).then(|| {
@@ -30,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_certificate_is_named_in_its_last_month() {
+    fn certificate_is_reported_in_its_last_30_days() {
         let now = 1_000 * DAY;
         assert_eq!(reported(2, now + SOON_DAYS * DAY, now), None);
         let finding = reported(2, now + 12 * DAY + 5, now).expect("soon");

@@ -54,7 +54,7 @@ fn as_text(cluster_id: &str, status: &Status, ensemble: Option<&Ensemble>) -> St
         Some(active) => format!("the active controller is node {active}"),
     };
     let mut text = format!(
-        "cluster {cluster_id}: {}, {}\nmetadata is kept by {}; {controller}\n",
+        "cluster {cluster_id}: {}, {}\nmetadata is stored in {}; {controller}\n",
         humanize::count(status.tally.topics, "topic"),
         humanize::count(status.tally.partitions, "partition"),
         store(status, ensemble),
@@ -63,7 +63,7 @@ fn as_text(cluster_id: &str, status: &Status, ensemble: Option<&Ensemble>) -> St
     if !troubles.is_empty() {
         text.push_str(&format!("{}\n", troubles.join(", ")));
     } else if findings.verdict() == Verdict::Healthy {
-        text.push_str("all partitions are good\n");
+        text.push_str("all partitions are healthy\n");
     }
     text.push_str(&findings.as_text());
     text.push('\n');
@@ -104,7 +104,7 @@ const QUORUM_COLUMNS: [&str; 6] = ["node", "role", "address", "end offset", "lag
 fn quorum_rows(quorum: &Quorum) -> Vec<Vec<Value>> {
     let is_leader = |it: &&QuorumReplica| it.id == quorum.leader;
     let leader = quorum.voters.iter().find(is_leader);
-    // A leader whose disk hangs reports less than is committed.
+    // A leader with a stalled disk can report a log end offset below the high watermark.
     let end = leader.map(|leader| leader.log_end_offset.max(quorum.high_watermark));
     let row = |replica: &QuorumReplica, role: &str| {
         let known = replica.log_end_offset >= 0;
@@ -141,7 +141,8 @@ fn quorum_as_text(quorum: &Quorum) -> String {
     )
 }
 
-/// The nodes of a cluster in ZooKeeper: who is named has a session with the ensemble.
+/// Formats the quorum of a ZooKeeper-mode cluster, which lists the nodes that have a ZooKeeper
+/// session.
 fn sessions_as_text(quorum: &Quorum) -> String {
     format!(
         "controller epoch {}, metadata up to {}; nodes with a session:\n{}",
@@ -184,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn the_quorum_is_shown_with_the_lag_behind_its_leader() {
+    fn quorum_table_shows_lag_behind_leader() {
         assert_eq!(
             quorum_as_text(&quorum()),
             "metadata log: epoch 5, committed up to 90\n\

@@ -1,4 +1,4 @@
-//! `highwater cluster elect-leaders`: the preferred leaders again, or any leader where there is none.
+//! `highwater cluster elect-leaders`: runs preferred and unclean leader elections.
 
 use std::collections::BTreeSet;
 
@@ -26,12 +26,12 @@ pub(crate) fn run(
         .filter(|name| state(name, &topics).is_some_and(|state| needs(command.kind, state)))
         .collect();
     if needed.is_empty() {
-        let why = match command.kind {
+        let reason = match command.kind {
             ElectionKind::Preferred => "every partition is led by its preferred leader",
             ElectionKind::Unclean => "every partition has a leader",
         };
         return output.done(
-            &format!("no election is needed: {why}"),
+            &format!("no election is needed: {reason}"),
             &json!({"elections": []}),
         );
     }
@@ -48,19 +48,21 @@ pub(crate) fn run(
             Some(most) => check_loss(&needed, most, cluster)?,
         }
     }
-    let answers = cluster.elect_leaders(election, Some(&needed))?;
-    let names: BTreeSet<&str> = answers.keys().map(|name| name.topic.as_str()).collect();
+    let results = cluster.elect_leaders(election, Some(&needed))?;
+    let names: BTreeSet<&str> = results.keys().map(|name| name.topic.as_str()).collect();
     let names: Vec<String> = names.into_iter().map(str::to_owned).collect();
     let after = cluster.describe_topics(Some(&names))?;
-    report(&answers, &after, output)
+    report(&results, &after, output)
 }
 
-/// What the cluster says of a partition.
+/// Looks up a partition in the topic descriptions.
+// RENAME state find_partition
 fn state<'a>(name: &PartitionName, topics: &'a [TopicState]) -> Option<&'a PartitionState> {
     let topic = topics.iter().find(|topic| topic.name == name.topic)?;
     topic.partitions.iter().find(|it| it.index == name.index)
 }
 
+// RENAME needs needs_election
 fn needs(kind: ElectionKind, state: &PartitionState) -> bool {
     match kind {
         ElectionKind::Preferred => state.replicas.first() != Some(&state.leader),
@@ -68,6 +70,7 @@ fn needs(kind: ElectionKind, state: &PartitionState) -> bool {
     }
 }
 
+// RENAME unsafe_without_consent loss_not_accepted
 fn unsafe_without_consent(needed: &BTreeSet<PartitionName>) -> Failure {
     let names: Vec<String> = needed.iter().take(3).map(ToString::to_string).collect();
     let more = if needed.len() > 3 { ", …" } else { "" };
@@ -75,7 +78,7 @@ fn unsafe_without_consent(needed: &BTreeSet<PartitionName>) -> Failure {
     Failure::new(
         REFUSED,
         format!(
-            "an unclean election of {} ({}{more}) may lose acknowledged records for good",
+            "an unclean election of {} ({}{more}) may permanently lose acknowledged records",
             humanize::count(needed.len(), "partition"),
             names.join(", ")
         ),
@@ -86,9 +89,10 @@ fn unsafe_without_consent(needed: &BTreeSet<PartitionName>) -> Failure {
     )
 }
 
-/// Refuses when some partition would lose more than was agreed to, or when that is not known.
+/// Fails if a partition would lose more than `loss_max` records, or an unknown number of records.
 fn check_loss(
     needed: &BTreeSet<PartitionName>,
+    // RENAME most loss_max
     most: i64,
     cluster: &mut Cluster,
 ) -> Result<(), Failure> {
@@ -100,7 +104,7 @@ fn check_loss(
         if lost < 0 || (loss.is_exact && lost <= most) {
             continue;
         }
-        let why = if loss.is_exact {
+        let reason = if loss.is_exact {
             format!("{name} would lose {lost} records, more than {most}")
         } else {
             format!(
@@ -109,7 +113,7 @@ fn check_loss(
         };
         return Err(Failure::new(
             REFUSED,
-            format!("{why}; no leader was elected"),
+            format!("{reason}; no leader was elected"),
             format!(
                 "`highwater explain {name}` shows which records. To elect a leader anyway, add --accept-loss."
             ),
@@ -137,7 +141,8 @@ fn dry_run(
     output.listing(&columns, rows.collect())
 }
 
-/// Whom an election would choose, as far as the cluster tells of what it is made of.
+/// Predicts the leader that an election would choose, based on the metadata.
+// RENAME would_lead predicted_leader
 fn would_lead(kind: ElectionKind, state: &PartitionState) -> Option<i32> {
     let is_up = |id: &i32| !state.offline.contains(id);
     let in_sync = |id: &i32| state.in_sync.contains(id);
@@ -155,12 +160,12 @@ fn would_lead(kind: ElectionKind, state: &PartitionState) -> Option<i32> {
     }
 }
 
-fn report(answers: &Answers, after: &[TopicState], output: &Output) -> Result<(), Failure> {
+fn report(results: &Answers, after: &[TopicState], output: &Output) -> Result<(), Failure> {
     let leader = |name: &PartitionName| state(name, after).map_or(-1, |state| state.leader);
     let mut failures = Vec::new();
     let mut rows = Vec::new();
-    for (name, answer) in answers {
-        let outcome = match answer {
+    for (name, result) in results {
+        let outcome = match result {
             Ok(()) => "elected".to_owned(),
             Err(error) if error.code() == Some(ErrorCode::ElectionNotNeeded) => {
                 "not needed".to_owned()
@@ -192,14 +197,14 @@ mod tests {
     use crate::cli::fixtures::partition;
 
     #[test]
-    fn a_preferred_leader_must_be_up_and_in_sync() {
+    fn preferred_leader_must_be_online_and_in_sync() {
         let chosen = |state| would_lead(ElectionKind::Preferred, &state);
         assert_eq!(chosen(partition(2, &[1, 2], &[])), Some(1));
         assert_eq!(chosen(partition(2, &[2, 3], &[])), None);
     }
 
     #[test]
-    fn an_unclean_election_takes_who_has_everything_before_who_is_first() {
+    fn unclean_election_prefers_eligible_replica_over_first_replica() {
         let chosen = |state| would_lead(ElectionKind::Unclean, &state);
         let mut state = partition(-1, &[], &[3]);
         state.offline = vec![2];
@@ -211,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn who_leads_already_needs_no_election() {
+    fn election_is_needed_only_without_suitable_leader() {
         assert!(!needs(ElectionKind::Preferred, &partition(1, &[1], &[])));
         assert!(needs(ElectionKind::Preferred, &partition(2, &[1, 2], &[])));
         assert!(!needs(ElectionKind::Unclean, &partition(2, &[2], &[])));
@@ -219,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn loss_is_refused_without_consent_and_the_way_on_is_named() {
+    fn unaccepted_loss_fails_and_suggests_explain() {
         let name = PartitionName {
             topic: "orders".to_owned(),
             index: 3,

@@ -25,8 +25,8 @@ pub(super) fn is_controller_unreachable(error: &ClientError) -> bool {
 }
 
 impl QuorumStatus {
-    /// `metadata_controller` is the controller id of a Metadata response, which is an arbitrary
-    /// broker in a cluster that has a quorum.
+    /// Combines the brokers' reports. `metadata_controller` is the controller ID from a Metadata
+    /// response, which is an arbitrary broker in KRaft mode.
     pub(super) fn of(reports: &BrokerReports, metadata_controller: i32) -> Self {
         let results = || reports.values().flatten().map(|report| &report.quorum);
         // A deposed leader may not know of its successor yet.
@@ -47,7 +47,7 @@ impl QuorumStatus {
         match other.or_else(|| reports.values().find_map(|report| report.as_ref().err())) {
             Some(error) => Self::Unknown(error.clone()),
             None => Self::Unknown(ClientError::Protocol {
-                what: "DescribeQuorum".to_owned(),
+                context: "DescribeQuorum".to_owned(),
                 reason: "all brokers are fenced".to_owned(),
             }),
         }
@@ -99,13 +99,13 @@ impl QuorumStatus {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum VoterState {
     Current,
-    /// It does not fetch from the leader.
+    /// Not fetching from the leader.
     Silent,
-    /// It fetches, but lacks committed records.
+    /// Fetching, but missing committed records.
     Lagging,
 }
 
-/// Returns the ids of the voters in `state`.
+/// Returns the IDs of the voters in `state`.
 pub(super) fn voters_in(quorum: &Quorum, state: VoterState) -> Vec<i32> {
     let now = leader_time(quorum);
     let is_old = |time: i64| now.is_some_and(|now| time < now.saturating_sub(VOTER_TIMEOUT_MS));

@@ -115,6 +115,7 @@ impl Status {
     }
 
     /// The broker failures that all partitions tolerate, if that is known.
+    // RENAME survives failure_tolerance
     pub(super) fn survives(&self) -> Option<Survives> {
         let is_known = self.min_in_sync_error.is_none();
         self.tally.survives.filter(|_| is_known)
@@ -253,12 +254,14 @@ fn mark_fenced(members: &mut [Member], reports: &BrokerReports) {
     }
 }
 
-/// Formats ids as "broker 1" or "brokers 1 and 2".
+/// Formats IDs as "broker 1" or "brokers 1 and 2".
+// RENAME nodes format_nodes
 fn nodes(noun: &str, ids: &[i32]) -> String {
     let plural = if ids.len() == 1 { "" } else { "s" };
     format!("{noun}{plural} {}", humanize::list(ids))
 }
 
+// RENAME directory directory_finding
 fn directory(directory: &LogDirectoryState) -> Option<String> {
     let (broker, path) = (directory.broker, &directory.path);
     if directory.is_offline {

@@ -9,6 +9,7 @@ use crate::cli::humanize;
 
 /// The number of partitions in each state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Tally PartitionCounts
 pub(super) struct Tally {
     pub(super) topics: usize,
     pub(super) partitions: usize,
@@ -16,6 +17,7 @@ pub(super) struct Tally {
     pub(super) under_replicated: usize,
     pub(super) under_min_in_sync: usize,
     at_min_in_sync: usize,
+    // RENAME survives failure_tolerance
     pub(super) survives: Option<Survives>,
 }
 
@@ -40,7 +42,8 @@ impl Tally {
             offline: count(&|it| it.is_offline()),
             under_replicated: count(&|it| it.is_under_replicated()),
             under_min_in_sync: count(&|it| it.is_under_min_in_sync()),
-            // With one replica the next failure always is the last.
+            // Exclude fully replicated partitions, such as those with one replica, which are always
+            // at min ISR.
             at_min_in_sync: count(&|it| it.is_at_min_in_sync() && it.is_under_replicated()),
             survives: Survives::of_all(all.iter().map(|it| it.survives())),
         }
@@ -59,6 +62,7 @@ impl Tally {
 }
 
 /// Returns a phrase for each degraded state that has partitions.
+// RENAME troubles degraded_states
 pub(super) fn troubles(tally: Tally) -> Vec<String> {
     let counts = [
         (tally.offline, "without a leader"),
@@ -79,7 +83,7 @@ mod tests {
     use crate::cli::cluster::tests::topics;
 
     #[test]
-    fn partitions_are_counted_by_trouble() {
+    fn partitions_are_counted_by_state() {
         let minima = BTreeMap::from([("a".to_owned(), 2), ("b".to_owned(), 2)]);
         let tally = Tally::of(&topics(), &minima);
         assert_eq!((tally.topics, tally.partitions), (2, 3));

@@ -1,4 +1,4 @@
-//! The ZooKeeper ensemble that keeps the metadata, as `highwater cluster describe` shows it.
+//! The ZooKeeper details that `highwater cluster describe` shows.
 
 use std::fmt;
 use std::time::Duration;
@@ -9,22 +9,27 @@ use settings::{BrokerConfig, Properties};
 
 use crate::cli::zookeeper_client;
 
-/// How long it may take to answer.
+/// Timeout for connecting to ZooKeeper.
+// RENAME LIMIT CONNECT_TIMEOUT
 const LIMIT: Duration = Duration::from_secs(3);
 const CONNECT: &str = "zookeeper.connect";
 const SESSION_TIMEOUT: &str = "zookeeper.session.timeout.ms";
 
-/// The ensemble.
+/// The ZooKeeper address and session timeouts of a cluster.
+// RENAME Ensemble ZookeeperInfo
 pub(super) struct Ensemble {
     connect: String,
-    /// What the brokers ask for, in milliseconds; the ensemble has the last word.
+    /// The session timeout that the brokers request, in milliseconds. ZooKeeper may grant a
+    /// different one.
+    // RENAME asked requested_timeout
     asked: String,
-    /// What it gives who asks for that; none where it is not reached from here.
+    /// The negotiated session timeout, or `None` if ZooKeeper is unreachable from this machine.
+    // RENAME given negotiated_timeout
     given: Option<Duration>,
 }
 
 impl Ensemble {
-    /// The one that a live broker's settings name, if they name one.
+    /// Reads the ZooKeeper settings of a live broker. Returns `None` in KRaft mode.
     pub(super) fn of(members: &[Member], cluster: &mut Cluster) -> Option<Self> {
         let live = members.iter().find(|member| !member.fenced);
         let configs = live.and_then(|member| {
@@ -55,7 +60,8 @@ impl Ensemble {
     }
 }
 
-/// The time-out that the ensemble gives a session of its own.
+/// Opens a session to find out which timeout ZooKeeper grants.
+// RENAME given negotiate_timeout
 fn given(connect: &str, asked: &str) -> Option<Duration> {
     let lines = format!("broker.id=0\n{CONNECT}={connect}\n{SESSION_TIMEOUT}={asked}\n");
     let properties = Properties::parse(&lines).ok()?;

@@ -1,4 +1,4 @@
-//! How a record is printed: a format as in kcat, or a line of JSON.
+//! Record output formats: kcat-style format strings and JSON lines.
 
 use std::io::{self, Write};
 
@@ -7,16 +7,16 @@ use serde_json::{Map, Value, json};
 
 use crate::cli::Failure;
 
-/// A format, taken apart.
+/// A parsed output format.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Format {
-    /// A line of JSON for each record.
+    /// One JSON object per line.
     Json,
-    /// Parts one after the other.
+    /// The parts of a format string, in order.
     Parts(Vec<Part>),
 }
 
-/// A part of a format.
+/// Literal text or a placeholder.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Part {
     Text(Vec<u8>),
@@ -32,7 +32,8 @@ pub(crate) enum Part {
 }
 
 impl Format {
-    /// Takes a format apart: `%` and a letter, `\n`, `\t`, `\r`, `\0`, `\\`, and text.
+    /// Parses a format string with `%` placeholders and the escapes `\n`, `\t`, `\r`, `\0` and
+    /// `\\`.
     pub(crate) fn parse(format: &str) -> Result<Self, Failure> {
         let mut parts = Vec::new();
         let mut text = Vec::new();
@@ -131,10 +132,11 @@ impl Part {
     }
 }
 
+// RENAME unknown unknown_sequence
 fn unknown(before: char, letter: Option<char>) -> Failure {
     let shown = letter.map_or_else(String::new, String::from);
     Failure::usage(format!(
-        "the format contains {before}{shown}, which is not defined"
+        "unknown sequence {before}{shown} in the format string"
     ))
 }
 
@@ -159,7 +161,8 @@ fn as_json(topic: &str, read: &Fetched) -> Value {
     Value::Object(object)
 }
 
-/// Bytes that are no text go under another name, as hexadecimal digits.
+/// Inserts `bytes` as a string, or as hexadecimal under `{name}_hex` if they are not valid UTF-8.
+// RENAME put insert_bytes
 fn put(object: &mut Map<String, Value>, name: &str, bytes: Option<&[u8]>) {
     match bytes.map(std::str::from_utf8) {
         None => object.insert(name.to_owned(), Value::Null),
@@ -209,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn formats_print_what_they_name() {
+    fn placeholders_and_escapes_are_expanded() {
         let format = Format::parse("%t-%p@%o %T [%k|%s] %K %S %h 100%%\\t\\\\\\n").expect("known");
         assert_eq!(
             printed(&format, b"v"),
@@ -219,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_text_are_digits_in_json() {
+    fn invalid_utf8_is_hex_encoded_in_json() {
         let line = printed(&Format::Json, &[0xff, 0x00]);
         let value: Value = serde_json::from_str(&line).expect("JSON");
         assert_eq!(value["value_hex"], "ff00");

@@ -1,4 +1,4 @@
-//! Prints records, and knows of each whether its reader has taken it.
+//! Prints records without blocking, and tracks which of them have been written completely.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
@@ -11,19 +11,21 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::format::Format;
 
-/// A pipe that has space takes as much without waiting.
+/// Maximum size of one write. A writable pipe accepts this much without blocking (`PIPE_BUF`).
 const WRITE_MAX: usize = 4096;
 
-/// Where records are printed to.
+/// An output that can be polled.
 pub(super) trait Sink: Write {
-    /// Waits until a write of a few bytes does not wait. False when the time is over first.
+    /// Waits until the output is writable. Returns `false` on timeout.
+    // RENAME most timeout
     fn wait(&mut self, most: Duration) -> io::Result<bool>;
 
-    /// Whether somebody may still read what is written: false for a pipe whose other end is closed.
+    /// Returns `false` if the output is a pipe whose read end is closed.
     fn has_reader(&self) -> bool;
 }
 
-/// Standard output without a buffer: what it takes has been printed.
+/// Unbuffered standard output, so that a completed write means that the bytes have left the
+/// process.
 pub(super) struct StandardOutput(File);
 
 impl StandardOutput {
@@ -52,7 +54,7 @@ impl Sink for StandardOutput {
 
     fn has_reader(&self) -> bool {
         let mut state = [PollFd::new(&self.0, PollFlags::empty())];
-        // What cannot be asked shows when it is written to.
+        // If polling fails, the next write reports the problem.
         let _ = poll(&mut state, Some(&Timespec::default()));
         state
             .iter()
@@ -60,30 +62,34 @@ impl Sink for StandardOutput {
     }
 }
 
-/// A record that was taken and is not printed yet.
+/// A buffered record that has not been written completely.
+// RENAME Mark PendingRecord
 struct Mark {
-    /// Where its text ends.
+    /// The end of the record's text in the buffer.
     end: usize,
     partition: i32,
-    /// The offset after it.
+    /// The offset that follows the record.
     next: i64,
     bytes: u64,
 }
 
-/// Prints records and counts them.
+/// Buffers, prints and counts records.
 pub(super) struct Printer<'c, S> {
     topic: &'c str,
     format: Format,
     out: S,
     text: Vec<u8>,
-    /// How much of the text is written.
+    /// Number of bytes of `text` that have been written.
     written: usize,
-    /// How much of it is that of whole records that are written.
+    /// The end of the last completely written record in `text`.
+    // RENAME whole complete_end
     whole: usize,
+    // RENAME marks pending
     marks: VecDeque<Mark>,
     pub(super) records: u64,
     pub(super) bytes: u64,
-    /// How many more records are wanted.
+    /// Number of records left until `--max` is reached.
+    // RENAME wanted remaining
     wanted: u64,
 }
 
@@ -103,22 +109,24 @@ impl<'c, S: Sink> Printer<'c, S> {
         }
     }
 
-    /// Whether somebody may still read what is printed.
     pub(super) fn has_reader(&self) -> bool {
         self.out.has_reader()
     }
 
-    /// Whether as many records were taken as are wanted.
+    /// Returns whether the record limit has been reached.
     pub(super) fn is_full(&self) -> bool {
         self.wanted == 0
     }
 
-    /// Whether something that was taken is not printed yet.
+    /// Returns whether any buffered output has not been written yet.
+    // RENAME is_behind has_pending
     pub(super) fn is_behind(&self) -> bool {
         self.written < self.text.len() || !self.marks.is_empty()
     }
 
-    /// Takes records, up to the most that is wanted, after all before were printed. Returns whether it took all.
+    /// Formats records into the buffer, up to the record limit, and returns whether all were
+    /// accepted. The previous records must have been printed.
+    // RENAME take buffer
     pub(super) fn take(&mut self, fetched: &[Fetched]) -> io::Result<bool> {
         self.text.clear();
         (self.written, self.whole) = (0, 0);
@@ -138,10 +146,12 @@ impl<'c, S: Sink> Printer<'c, S> {
         Ok(true)
     }
 
-    /// Prints what it can in the given time, and notes in `next` which offset follows what was printed.
+    /// Writes buffered output until `timeout`, and stores the offset after each printed record in
+    /// `next`.
     pub(super) fn print(
         &mut self,
         next: &mut BTreeMap<i32, i64>,
+        // RENAME most timeout
         most: Duration,
     ) -> io::Result<()> {
         let deadline = Instant::now() + most;
@@ -159,7 +169,8 @@ impl<'c, S: Sink> Printer<'c, S> {
         Ok(())
     }
 
-    /// Up to where the next write goes: to the end of a record, where records are short.
+    /// Returns the end of the next write, which is a record boundary if one is within `WRITE_MAX`
+    /// bytes.
     fn next_end(&self) -> usize {
         let most = self.text.len().min(self.written + WRITE_MAX);
         let ends = self.marks.iter().map(|mark| mark.end);
@@ -176,7 +187,8 @@ impl<'c, S: Sink> Printer<'c, S> {
         }
     }
 
-    /// Gives up what was taken and not printed. Of a record whose text was begun the rest is still printed.
+    /// Discards the unprinted records. A partially written record is still completed.
+    // RENAME give_up discard_pending
     pub(super) fn give_up(&mut self) {
         let begun = self.marks.front().filter(|_| self.written > self.whole);
         let end = begun.map_or(self.written, |mark| mark.end);
@@ -186,7 +198,9 @@ impl<'c, S: Sink> Printer<'c, S> {
     }
 }
 
-/// A write that was only interrupted, or would have waited, has done nothing yet.
+/// Maps `Interrupted` and `WouldBlock` errors to `fallback`, so that the caller retries.
+// RENAME passing ignore_transient
+// RENAME nothing fallback
 fn passing<T>(outcome: io::Result<T>, nothing: T) -> io::Result<T> {
     match outcome {
         Err(error)
@@ -208,7 +222,7 @@ mod tests {
 
     use super::*;
 
-    /// A pipe with so many bytes of space; without a reader once that is said.
+    /// A fake pipe that accepts `space` more bytes, and has no reader once `closed` is set.
     #[derive(Default)]
     struct Pipe {
         text: Vec<u8>,
@@ -268,12 +282,12 @@ mod tests {
     }
 
     #[test]
-    fn only_what_the_reader_took_is_followed_by_an_offset() {
+    fn offset_advances_only_past_completely_written_records() {
         let mut pipe = Pipe::default();
         let mut printer = printer(&mut pipe, u64::MAX);
         assert!(printer.take(&fetched(&["a", "b", "c"])).expect("taken"));
         assert_eq!(print(&mut printer), (None, true));
-        // All of the first and half of the second.
+        // Room for the first record and half of the second.
         printer.out.space = 3;
         assert_eq!(print(&mut printer), (Some(1), true));
         assert!(printer.is_behind());
@@ -283,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_is_printed_than_is_wanted() {
+    fn printing_stops_at_record_limit() {
         let mut pipe = Pipe {
             space: 100,
             ..Pipe::default()
@@ -296,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_that_was_begun_is_printed_to_its_end() {
+    fn partially_written_record_is_completed_after_discard() {
         let mut pipe = Pipe {
             space: 3,
             ..Pipe::default()
@@ -306,7 +320,7 @@ mod tests {
         assert_eq!(print(&mut printer), (Some(1), true));
         printer.give_up();
         printer.out.space = 100;
-        // It counts as not printed, and comes again.
+        // The record counts as unprinted, so it will be redelivered.
         assert_eq!(print(&mut printer), (None, true));
         assert!(!printer.is_behind() && !printer.is_full());
         assert_eq!(pipe.text, b"a\nb\n");

@@ -1,4 +1,4 @@
-//! Where the cluster of `highwater dev` listens and keeps its data, and the settings of each of its brokers.
+//! Chooses the ports and directories for `highwater dev`, and writes each broker's properties file.
 
 use std::fs;
 use std::net::TcpListener;
@@ -13,16 +13,19 @@ use crate::cli::failure::FAILED;
 use super::secure::Secure;
 use super::temporary::Temporary;
 
-/// The port that clients try first.
+/// The default port of Kafka clients.
+// RENAME USUAL_PORT DEFAULT_PORT
 pub(super) const USUAL_PORT: u16 = 9092;
-/// How many brokers there are, unless the user or the data says otherwise.
+/// Number of brokers if neither `--brokers` nor an existing data directory determines it.
+// RENAME USUAL_BROKERS DEFAULT_BROKERS
 const USUAL_BROKERS: u16 = 3;
-/// With fewer brokers than that, one controller is as good as two.
+/// Number of voters. Smaller clusters use a single voter, because two tolerate no failure either.
 const VOTERS: u16 = 3;
 const SETTINGS: &str = "server.properties";
 
-/// One broker: its place among the others, from one on, is its id.
+/// The ID, port and directory of one broker. IDs start at 1.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Place BrokerLayout
 pub(super) struct Place {
     pub(super) id: u16,
     pub(super) port: u16,
@@ -30,32 +33,36 @@ pub(super) struct Place {
 }
 
 impl Place {
-    /// Its properties file.
+    /// Returns the path of the properties file.
+    // RENAME settings properties_file
     pub(super) fn settings(&self) -> PathBuf {
         self.directory.join(SETTINGS)
     }
 
-    /// What it says while it runs.
+    /// Returns the path of the file that captures the broker's output.
+    // RENAME log log_file
     pub(super) fn log(&self) -> PathBuf {
         self.directory.join("log")
     }
 }
 
-/// All brokers, with their files written.
+/// The ports, directories and files of a development cluster.
 #[derive(Debug)]
 pub(super) struct Layout {
     directory: PathBuf,
-    /// None where the data are kept.
+    /// `None` if the data directory is kept on exit.
     temporary: Option<Temporary>,
-    /// The port of the ZooKeeper that the cluster is kept in.
+    /// The ZooKeeper port, or `None` in KRaft mode.
     pub(super) zookeeper: Option<u16>,
-    /// Where clients log in.
+    /// Set if the cluster uses TLS and SASL.
     pub(super) secure: Option<Secure>,
+    // RENAME places brokers
     pub(super) places: Vec<Place>,
 }
 
 impl Layout {
-    /// Decides where everything goes, and writes the properties files.
+    /// Chooses ports and directories, and writes the properties files.
+    // RENAME make create
     pub(super) fn make(command: &DevCommand) -> Result<Self, Failure> {
         let (directory, temporary) = directory(command.data.as_deref())?;
         let there = Existing::find(&directory);
@@ -68,7 +75,7 @@ impl Layout {
                     directory.display(),
                     there.brokers(0)
                 ),
-                "Omit --brokers, or name another directory with --data.",
+                "Omit --brokers, or choose another directory with --data.",
             ));
         }
         let on_zookeeper = command.zookeeper || there.on_zookeeper;
@@ -79,7 +86,7 @@ impl Layout {
                     "{} contains a cluster in KRaft mode, without ZooKeeper",
                     directory.display()
                 ),
-                "Omit --zookeeper, or name another directory with --data.",
+                "Omit --zookeeper, or choose another directory with --data.",
             ));
         }
         let usual = if brokers < VOTERS { 1 } else { VOTERS };
@@ -94,7 +101,9 @@ impl Layout {
         for id in 1..=brokers {
             let port = match first {
                 Some(first) => first.checked_add(id - 1).ok_or_else(|| {
-                    Failure::usage(format!("{brokers} ports from {first} on exceed 65535"))
+                    Failure::usage(format!(
+                        "{brokers} ports starting at {first} would exceed 65535"
+                    ))
                 })?,
                 None => free.any()?,
             };
@@ -127,7 +136,7 @@ impl Layout {
         })
     }
 
-    /// Where all of it is.
+    /// Returns the root directory of the cluster.
     pub(super) fn directory(&self) -> &Path {
         &self.directory
     }
@@ -136,12 +145,11 @@ impl Layout {
         self.temporary.is_none()
     }
 
-    /// The ports of the brokers.
     pub(super) fn ports(&self) -> impl Iterator<Item = u16> {
         self.places.iter().map(|place| place.port)
     }
 
-    /// What clients are given.
+    /// Returns the value for `bootstrap.servers`.
     pub(super) fn bootstrap(&self) -> String {
         let addresses: Vec<_> = self
             .ports()
@@ -150,14 +158,14 @@ impl Layout {
         addresses.join(",")
     }
 
-    /// The files that the brokers write their logs to.
+    /// Returns the brokers' log files as a comma-separated list.
     pub(super) fn logs(&self) -> String {
         let logs: Vec<_> = self.places.iter().map(Place::log).collect();
         let logs: Vec<_> = logs.iter().map(|log| log.display().to_string()).collect();
         logs.join(", ")
     }
 
-    /// Removes what is not to be kept.
+    /// Deletes the directory if it is temporary.
     pub(super) fn clean_up(&self) {
         if let Some(temporary) = &self.temporary {
             temporary.remove();
@@ -165,7 +173,7 @@ impl Layout {
     }
 }
 
-/// The files of a secure cluster, where one is asked for or the directory has one.
+/// Returns the directory's existing security files, or creates them if `--secure` is set.
 fn secure(
     command: &DevCommand,
     directory: &Path,
@@ -180,23 +188,25 @@ fn secure(
                 "{} contains a cluster without security",
                 directory.display()
             ),
-            "Omit --secure, or name another directory with --data.",
+            "Omit --secure, or choose another directory with --data.",
         )),
         None => Secure::make(directory).map(Some),
     }
 }
 
-/// The properties of a node on SASL_SSL. What the user sets comes last, and so holds.
+/// Switches a node's properties to SASL_SSL. The security settings come first, so that the user's
+/// overrides take precedence.
 fn with_security(properties: &str, security: &str) -> String {
     let properties = properties.replace("PLAINTEXT://", "SASL_SSL://");
     format!("{security}{properties}")
 }
 
-/// What a directory holds from before.
+/// The cluster that an earlier run left in the directory.
+// RENAME Existing ExistingCluster
 struct Existing {
     brokers: u16,
     on_zookeeper: bool,
-    /// Who votes is decided at the first start, for good.
+    /// The number of voters, which is fixed at the first start.
     voters: Option<u16>,
 }
 
@@ -233,7 +243,7 @@ impl Existing {
 fn directory(data: Option<&Path>) -> Result<(PathBuf, Option<Temporary>), Failure> {
     let refused = |path: &Path, error: &dyn std::fmt::Display| {
         let message = format!("cannot create a directory in {}: {error}", path.display());
-        Failure::new(FAILED, message, "Name another directory with --data.")
+        Failure::new(FAILED, message, "Choose another directory with --data.")
     };
     match data {
         Some(path) => {
@@ -248,8 +258,10 @@ fn directory(data: Option<&Path>) -> Result<(PathBuf, Option<Temporary>), Failur
     }
 }
 
-/// Ports that nobody has. Those that were given out stay taken until all are known, so that no two are the same.
+/// Allocates free ports. Each stays bound until this value is dropped, so no port is returned
+/// twice.
 #[derive(Default)]
+// RENAME Ports PortAllocator
 struct Ports(Vec<TcpListener>);
 
 impl Ports {
@@ -270,7 +282,7 @@ impl Ports {
     }
 }
 
-/// The properties file of one broker.
+/// Returns the content of one broker's properties file.
 fn properties(
     command: &DevCommand,
     place: &Place,
@@ -351,11 +363,11 @@ mod tests {
         let text = fs::read_to_string(place.settings()).expect("written");
         let properties = Properties::parse(&text).expect("a properties file");
         let parsed = BrokerConfig::from_properties(&properties, "localhost");
-        parsed.expect("settings that hold").0
+        parsed.expect("valid settings").0
     }
 
     #[test]
-    fn three_brokers_vote_and_a_fourth_only_keeps_partitions() {
+    fn first_three_brokers_are_voters() {
         let directory = tempfile::tempdir().expect("a directory");
         let layout = Layout::make(&command(Some(4), directory.path())).expect("a layout");
         let configs: Vec<_> = layout.places.iter().map(config).collect();
@@ -373,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn port_zero_is_any_free_port() {
+    fn port_zero_selects_free_ports() {
         let directory = tempfile::tempdir().expect("a directory");
         let mut wanted = command(Some(3), directory.path());
         wanted.port = Some(0);
@@ -384,7 +396,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_in_zookeeper_stays_there() {
+    fn metadata_mode_is_fixed_at_first_start() {
         let directory = tempfile::tempdir().expect("a directory");
         let mut wanted = command(Some(2), directory.path());
         wanted.zookeeper = true;
@@ -404,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secure_cluster_stays_secure() {
+    fn security_mode_is_fixed_at_first_start() {
         let directory = tempfile::tempdir().expect("a directory");
         let mut wanted = command(Some(3), directory.path());
         wanted.secure = true;
@@ -426,13 +438,13 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_keeps_its_cluster() {
+    fn existing_cluster_can_grow_but_not_shrink() {
         let directory = tempfile::tempdir().expect("a directory");
         let lone = Layout::make(&command(Some(1), directory.path())).expect("a layout");
         assert_eq!(config(&lone.places[0]).quorum.voters.len(), 1);
         let again = Layout::make(&command(None, directory.path())).expect("a layout");
         assert_eq!(again.places.len(), 1);
-        // Another broker may join; the voters stay who they were.
+        // Brokers can be added, but the voters stay the same.
         let grown = Layout::make(&command(Some(3), directory.path())).expect("a layout");
         let configs: Vec<_> = grown.places.iter().map(config).collect();
         assert!(configs.iter().all(|it| it.quorum.voters.len() == 1));

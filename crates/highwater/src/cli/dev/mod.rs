@@ -1,5 +1,5 @@
-//! `highwater dev`: a cluster to try things with, ready at once. Each broker is a process of its own, so that one can be
-//! killed and the others seen to go on.
+//! `highwater dev`: runs a local development cluster. Each broker is a separate process, so the
+//! user can kill one and watch the failover.
 
 mod layout;
 mod nodes;
@@ -24,16 +24,20 @@ use nodes::{Nodes, RunningBroker};
 use serde_json::{Value, json};
 use zookeeper::Zookeeper;
 
-/// How long a cluster may take until all its brokers are in service.
+/// Timeout for all brokers to become ready.
+// RENAME READY_MAX STARTUP_TIMEOUT
 const READY_MAX: Duration = Duration::from_secs(15);
-/// Between two looks for what has happened.
+/// Interval between checks for signals, input and exited brokers.
+// RENAME LOOK_EVERY POLL_INTERVAL
 const LOOK_EVERY: Duration = Duration::from_millis(50);
+// RENAME LOOK_EVERY_AT_FIRST STARTUP_POLL_INTERVAL
 const LOOK_EVERY_AT_FIRST: Duration = Duration::from_millis(5);
 
 pub(crate) fn run(command: &DevCommand, output: &Output) -> Result<(), Failure> {
     let stop = Stop::listen();
     let layout = Layout::make(command)?;
-    // An error may name logs. The next start removes them.
+    // Keep the directory after an error, whose message may refer to log files in it. The next start
+    // removes it.
     run_all(command, &layout, &stop, output)?;
     layout.clean_up();
     Ok(())
@@ -60,7 +64,7 @@ fn run_all(
                 true => format!("{}\n", as_json(layout, &nodes, zookeeper.as_ref())),
                 false => greeting(layout, &nodes, zookeeper.as_ref()),
             };
-            // The cluster runs whether or not somebody reads this.
+            // Keep running even if standard output is closed.
             let _ = output::text(&text);
             look_after(&mut nodes, stop, output)?;
         }
@@ -75,7 +79,7 @@ fn run_all(
     outcome
 }
 
-/// Waits until every broker is in service; whether all are, rather than that the user has had enough.
+/// Waits until all brokers are ready. Returns `false` if the user interrupts the wait.
 fn wait_until_ready(layout: &Layout, nodes: &mut Nodes, stop: &Stop) -> Result<bool, Failure> {
     let deadline = Instant::now() + READY_MAX;
     let bootstrap = layout.bootstrap();
@@ -114,10 +118,13 @@ fn wait_until_ready(layout: &Layout, nodes: &mut Nodes, stop: &Stop) -> Result<b
     }
 }
 
-/// Tells of brokers that end, and starts them again when asked to, until the user stops all.
+/// Reports brokers that exit, and restarts them when the user presses Enter. Runs until a stop
+/// signal.
+// RENAME look_after supervise
 fn look_after(nodes: &mut Nodes, stop: &Stop, output: &Output) -> Result<(), Failure> {
     let say = |text: String| {
-        // Programs read one line of standard output; and nobody has to read any of it.
+        // In JSON mode, standard output has exactly one line, so notices go to standard error.
+        // Write errors are ignored.
         let _ = match output.is_json() {
             true => io::stderr()
                 .write_all(text.as_bytes())
@@ -143,7 +150,8 @@ fn look_after(nodes: &mut Nodes, stop: &Stop, output: &Output) -> Result<(), Fai
     Ok(())
 }
 
-/// Each line that the user enters.
+/// Returns a channel that receives a message for each line of standard input.
+// RENAME enters enter_presses
 fn enters() -> Receiver<()> {
     let (sender, receiver) = channel();
     thread::spawn(move || {
@@ -156,7 +164,7 @@ fn enters() -> Receiver<()> {
     receiver
 }
 
-/// What a program needs to use the cluster.
+/// Returns the connection details for scripts.
 fn as_json(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> Value {
     let brokers = nodes.running().map(|RunningBroker { id, port, process }| {
         json!({"id": id, "address": format!("127.0.0.1:{port}"), "process": process})
@@ -172,6 +180,7 @@ fn as_json(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> Val
     })
 }
 
+// RENAME greeting startup_message
 fn greeting(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> String {
     let mut option = match layout.ports().next() {
         Some(USUAL_PORT) => String::new(),
@@ -184,7 +193,7 @@ fn greeting(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> St
     let kept = if layout.keeps_data() {
         "kept"
     } else {
-        "removed at the end"
+        "deleted on exit"
     };
     let mut text = format!(
         "Highwater is ready: bootstrap.servers={}\n\n",
@@ -199,7 +208,7 @@ fn greeting(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> St
     }
     if let Some(secure) = &layout.secure {
         let client = secure.client.display();
-        let _ = writeln!(text, "  clients log in with the settings in {client}");
+        let _ = writeln!(text, "  clients authenticate with the settings in {client}");
     }
     let _ = write!(
         text,

@@ -1,4 +1,4 @@
-//! The processes of `highwater dev`.
+//! Starts, monitors and stops the broker processes of `highwater dev`.
 
 use std::fmt;
 use std::fs::File;
@@ -14,13 +14,16 @@ use super::layout::{Layout, Place};
 use crate::cli::Failure;
 use crate::cli::failure::FAILED;
 
-/// How long brokers may take to stop in order before they are killed.
+/// Time allowed for a graceful shutdown before the brokers are killed.
+// RENAME STOP_MAX SHUTDOWN_TIMEOUT
 const STOP_MAX: Duration = Duration::from_secs(10);
+// RENAME LOOK_EVERY POLL_INTERVAL
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 
-/// A broker, and its process while it runs.
+/// A broker and its process, which is `None` after it has exited.
 #[derive(Debug)]
 struct Node {
+    // RENAME place layout
     place: Place,
     process: Option<Child>,
 }
@@ -42,13 +45,14 @@ impl Node {
     }
 }
 
-/// All brokers.
 #[derive(Debug)]
 pub(super) struct Nodes(Vec<Node>);
 
-/// How a process ended that was not asked to.
+/// A broker process that has exited.
 #[derive(Debug)]
+// RENAME Ended ExitedBroker
 pub(super) struct Ended {
+    // RENAME place layout
     place: Place,
     process: u32,
     status: ExitStatus,
@@ -79,7 +83,8 @@ fn spawn(place: &Place) -> Result<Child, Failure> {
         .stdin(Stdio::null())
         .stdout(log.try_clone()?)
         .stderr(log)
-        // Ctrl-C in the terminal is for the parent alone, which stops the others in its own way.
+        // Use a new process group, so that Ctrl-C reaches only the parent, which then stops the
+        // brokers.
         .process_group(0)
         .spawn();
     Ok(process?)
@@ -88,7 +93,7 @@ fn spawn(place: &Place) -> Result<Child, Failure> {
 fn signal(process: &Child, signal: Signal) {
     let pid = i32::try_from(process.id()).ok().and_then(Pid::from_raw);
     if let Some(pid) = pid {
-        // It may have ended by itself in this moment.
+        // The process may have just exited.
         let _ = kill_process(pid, signal);
     }
 }
@@ -111,7 +116,7 @@ impl Nodes {
         Ok(nodes)
     }
 
-    /// How many there are, running or not.
+    /// Returns the number of brokers, including stopped ones.
     pub(super) fn count(&self) -> usize {
         self.0.len()
     }
@@ -120,7 +125,8 @@ impl Nodes {
         self.0.iter().filter_map(Node::running)
     }
 
-    /// Those that have ended since the last look.
+    /// Returns the brokers that have exited since the last call.
+    // RENAME take_ended take_exited
     pub(super) fn take_ended(&mut self) -> Vec<Ended> {
         let mut ended = Vec::new();
         for node in &mut self.0 {
@@ -140,6 +146,7 @@ impl Nodes {
     }
 
     /// Restarts the brokers that have exited, and returns them.
+    // RENAME restart_ended restart_exited
     pub(super) fn restart_ended(&mut self) -> Result<Vec<RunningBroker>, Failure> {
         let mut restarted = Vec::new();
         for node in self.0.iter_mut().filter(|node| node.process.is_none()) {
@@ -149,6 +156,7 @@ impl Nodes {
         Ok(restarted)
     }
 
+    // RENAME how_to_restart restart_hint
     pub(super) fn how_to_restart(&self, ended: &Ended, by_key: bool) -> String {
         if by_key {
             return "Press Enter to start it again.".to_owned();
@@ -157,7 +165,8 @@ impl Nodes {
         format!("To start it again: highwater server {}", settings.display())
     }
 
-    /// What to say of a broker that ended before the cluster was ready: the end of its log.
+    /// Returns the failure for a broker that exited during startup, with the last lines of its log.
+    // RENAME failure startup_failure
     pub(super) fn failure(&self, ended: &Ended) -> Failure {
         let log = std::fs::read_to_string(ended.place.log()).unwrap_or_default();
         let lines: Vec<&str> = log.lines().collect();
@@ -171,7 +180,7 @@ impl Nodes {
         running().for_each(|process| signal(process, Signal::KILL));
         for node in &mut self.0 {
             if let Some(mut process) = node.process.take() {
-                // Nothing can be done about a process that does not end even so.
+                // Nothing more can be done if waiting fails after SIGKILL.
                 let _: io::Result<_> = process.wait();
             }
         }

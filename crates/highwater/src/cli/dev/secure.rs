@@ -1,4 +1,5 @@
-//! `highwater dev --secure`: certificates and users of a cluster on SASL_SSL, and a file with which clients come in.
+//! `highwater dev --secure`: generates the certificates, credentials and properties files for a
+//! SASL_SSL cluster.
 
 use std::fs::{self, OpenOptions};
 use std::io::Write as _;
@@ -11,18 +12,21 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, 
 
 use crate::cli::Failure;
 
-/// Who clients are, and who nodes are to each other.
+/// The user names for clients and for inter-node connections.
+// RENAME CLIENT CLIENT_USER
 const CLIENT: &str = "admin";
+// RENAME NODE NODE_USER
 const NODE: &str = "node";
-/// Hosts that the certificate of the nodes names.
+/// The subject alternative names of the node certificate.
 const HOSTS: [&str; 2] = ["localhost", "127.0.0.1"];
 
-/// The files of a secure cluster, in the directory of its data.
+/// The generated properties files of a secure cluster.
 #[derive(Clone, Debug)]
+// RENAME Secure SecurityFiles
 pub(super) struct Secure {
-    /// For `--command-config` and Kafka's clients.
+    /// Client properties for `--command-config` and Kafka clients.
     pub(super) client: PathBuf,
-    /// Settings of every node.
+    /// Security settings shared by all nodes.
     nodes: PathBuf,
 }
 
@@ -34,18 +38,19 @@ impl Secure {
         }
     }
 
-    /// The files that an earlier start has made.
+    /// Returns the files of an earlier run, if they exist.
     pub(super) fn find(directory: &Path) -> Option<Self> {
         let found = Self::at(directory);
         found.nodes.exists().then_some(found)
     }
 
-    /// Makes new ones.
+    /// Generates new certificates, passwords and properties files.
+    // RENAME make generate
     pub(super) fn make(directory: &Path) -> Result<Self, Failure> {
         let made = Self::at(directory);
         let (authority, node) = (directory.join("ca.pem"), directory.join("node.pem"));
         let certificates = certificates()
-            .map_err(|error| Failure::failed(format!("cannot make certificates: {error}")))?;
+            .map_err(|error| Failure::failed(format!("cannot generate certificates: {error}")))?;
         write(&authority, &certificates.authority)?;
         write(&node, &certificates.node)?;
         let (of_client, of_nodes) = (password(), password());
@@ -79,16 +84,16 @@ impl Secure {
         Ok(made)
     }
 
-    /// The settings that every node has besides its own.
+    /// Reads the security settings shared by all nodes.
     pub(super) fn settings(&self) -> Result<String, Failure> {
         Ok(fs::read_to_string(&self.nodes)?)
     }
 }
 
-/// Texts in PEM.
+/// PEM-encoded certificates.
 struct Certificates {
     authority: String,
-    /// The key of the nodes and its certificate.
+    /// The private key and certificate shared by all nodes.
     node: String,
 }
 

@@ -1,4 +1,4 @@
-//! Temporary directories of `highwater dev`, and those that an earlier one could not remove.
+//! Creates the temporary directory of `highwater dev`, and removes those abandoned by earlier runs.
 
 use std::fs::{self, File};
 use std::io;
@@ -8,24 +8,26 @@ use std::path::{Path, PathBuf};
 use rustix::io::FdFlags;
 
 const PREFIX: &str = "highwater-dev-";
-/// A file that the process, and all that it starts, keep locked while they run.
+/// A file that stays locked while the process or any of its children is running.
 const LOCK: &str = "lock";
 
-/// A directory that is removed at the end.
+/// A locked temporary directory.
 #[derive(Debug)]
+// RENAME Temporary TemporaryDirectory
 pub(super) struct Temporary {
     path: PathBuf,
     _lock: File,
 }
 
 impl Temporary {
-    /// Removes what processes that are gone have left behind, and makes a directory for this one.
+    /// Removes abandoned directories, and creates one for this process.
+    // RENAME make create
     pub(super) fn make(parent: &Path) -> io::Result<Self> {
         remove_abandoned(parent);
         let process = std::process::id();
         let mut path = parent.join(format!("{PREFIX}{process}"));
         let mut more = 1;
-        // A process in another container may have the same number.
+        // A process in another container may have the same process ID.
         while let Err(error) = fs::create_dir(&path) {
             if error.kind() != io::ErrorKind::AlreadyExists {
                 return Err(error);
@@ -33,7 +35,7 @@ impl Temporary {
             more += 1;
             path = parent.join(format!("{PREFIX}{process}-{more}"));
         }
-        // A process that finds the file under its name finds it locked.
+        // Lock the file before renaming it, so that no other process can see it unlocked.
         let unnamed = path.join("lock.new");
         let lock = File::create_new(&unnamed)?;
         lock.lock()?;
@@ -47,7 +49,7 @@ impl Temporary {
     }
 
     pub(super) fn remove(&self) {
-        // The next start tries again.
+        // On failure, the next run removes the directory.
         let _ = fs::remove_dir_all(&self.path);
     }
 }
@@ -56,13 +58,13 @@ fn remove_abandoned(parent: &Path) {
     for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
         let is_named = entry.file_name().to_string_lossy().starts_with(PREFIX);
         if is_named && is_abandoned(&entry.path()) {
-            // What cannot be removed does no harm.
+            // A leftover directory is harmless.
             let _ = fs::remove_dir_all(entry.path());
         }
     }
 }
 
-/// Whether a directory is this user's and was made by a `highwater dev` of which no process is left.
+/// Returns whether the directory belongs to this user and its lock is no longer held.
 fn is_abandoned(path: &Path) -> bool {
     let own = rustix::process::geteuid().as_raw();
     let is_own = |path: &Path| fs::symlink_metadata(path).is_ok_and(|it| it.uid() == own);
@@ -76,19 +78,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_directories_whose_process_is_gone_are_removed() {
+    fn only_abandoned_directories_are_removed() {
         let parent = tempfile::tempdir().expect("a directory");
         let running = Temporary::make(parent.path()).expect("a directory");
         let gone = Temporary::make(parent.path()).expect("another name");
         let (gone, lock) = (gone.path.clone(), gone._lock);
         assert!(running.path != gone);
-        // Not known to be that of a process that is gone.
+        // Has no lock file, so it is not known to be abandoned.
         let other = parent.path().join("highwater-dev-data");
         fs::create_dir(&other).expect("made");
         drop(lock);
         let last = Temporary::make(parent.path()).expect("a directory");
         assert!(running.path().exists() && other.exists());
-        // The name is free again.
+        // The abandoned directory was removed, so its name is reused.
         assert_eq!(last.path(), gone);
         assert!(!gone.join("broker-1").exists());
         last.remove();

@@ -1,4 +1,5 @@
-//! The ZooKeeper of `highwater dev --zookeeper`: one server, whose jars are looked for beside the binary or fetched once.
+//! Runs a single ZooKeeper server for `highwater dev --zookeeper`. Its jars are downloaded with
+//! Maven and cached.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -12,21 +13,24 @@ use crate::cli::Failure;
 use crate::cli::failure::FAILED;
 use crate::cli::signals::Stop;
 
-/// The release that the tests run too.
+/// The ZooKeeper version, which the tests also use.
 const VERSION: &str = "3.9.4";
-/// What a server needs beside its own jar.
+/// Maven coordinates of the server's additional runtime dependencies.
+// RENAME BESIDE EXTRA_DEPENDENCIES
 const BESIDE: [[&str; 3]; 3] = [
     ["org.xerial.snappy", "snappy-java", "1.1.10.5"],
     ["io.dropwizard.metrics", "metrics-core", "4.1.12.1"],
     ["commons-cli", "commons-cli", "1.5.0"],
 ];
+// RENAME SERVER MAIN_CLASS
 const SERVER: &str = "org.apache.zookeeper.server.ZooKeeperServerMain";
+// RENAME READY_MAX STARTUP_TIMEOUT
 const READY_MAX: Duration = Duration::from_secs(30);
+// RENAME LOOK_EVERY POLL_INTERVAL
 const LOOK_EVERY: Duration = Duration::from_millis(20);
-const JAVA_REMEDY: &str = "Install a Java runtime (17 or later) and put `java` on the path, or run `highwater dev` without --zookeeper: it \
-     needs nothing else.";
+const JAVA_REMEDY: &str = "Install a Java runtime (17 or later) and add `java` to PATH, or run `highwater dev` without --zookeeper, which does not need Java.";
 
-/// One server, ended when this is dropped.
+/// A ZooKeeper process, which is killed on drop.
 #[derive(Debug)]
 pub(super) struct Zookeeper {
     process: Child,
@@ -35,14 +39,15 @@ pub(super) struct Zookeeper {
 
 impl Drop for Zookeeper {
     fn drop(&mut self) {
-        // It keeps a log of every change, and has nothing to put in order.
+        // ZooKeeper logs every change, so it needs no graceful shutdown.
         let _: io::Result<()> = self.process.kill();
         let _: io::Result<_> = self.process.wait();
     }
 }
 
 impl Zookeeper {
-    /// Starts a server that keeps its data in a directory, and waits until it serves; none if the user has had enough.
+    /// Starts a server under `directory` and waits until it accepts connections. Returns `None` if
+    /// the user interrupts the wait.
     pub(super) fn start(
         directory: &Path,
         port: u16,
@@ -52,7 +57,7 @@ impl Zookeeper {
         if !runs("java") {
             return Err(Failure::new(
                 FAILED,
-                "ZooKeeper needs `java`, which is not on the path",
+                "ZooKeeper needs `java`, which is not on PATH",
                 JAVA_REMEDY,
             ));
         }
@@ -60,7 +65,7 @@ impl Zookeeper {
             Some(named) => has_server(named).then(|| named.to_owned()).ok_or_else(|| {
                 let message = format!("{} has no zookeeper-*.jar", named.display());
                 let remedy =
-                    "Name the folder `lib` of a ZooKeeper 3.6 or later, or omit --zookeeper-jars.";
+                    "Specify the `lib` directory of ZooKeeper 3.6 or later, or omit --zookeeper-jars.";
                 Failure::new(FAILED, message, remedy)
             })?,
             None => find_or_fetch()?,
@@ -100,7 +105,7 @@ impl Zookeeper {
             let ended = self.process.try_wait()?.is_some();
             if ended || Instant::now() >= deadline {
                 let how = if ended {
-                    "has ended"
+                    "has exited"
                 } else {
                     "does not accept connections"
                 };
@@ -112,19 +117,20 @@ impl Zookeeper {
         Ok(true)
     }
 
-    /// As programs read it.
     pub(super) fn as_json(&self) -> serde_json::Value {
         let address = format!("127.0.0.1:{}", self.port);
         serde_json::json!({"address": address, "process": self.process.id()})
     }
 
-    /// The line of the greeting.
+    /// Returns the line for the startup message.
+    // RENAME shown summary
     pub(super) fn shown(&self) -> String {
         let (port, process) = (self.port, self.process.id());
         format!("  ZooKeeper  127.0.0.1:{port}   process {process}")
     }
 }
 
+// RENAME runs is_installed
 fn runs(program: &str) -> bool {
     let mut version = Command::new(program);
     version.arg("-version");
@@ -132,14 +138,16 @@ fn runs(program: &str) -> bool {
     quiet.stderr(Stdio::null()).status().is_ok()
 }
 
-fn has_server(folder: &Path) -> bool {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+// RENAME has_server has_server_jar
+fn has_server(dir: &Path) -> bool {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let names = entries.map(|entry| entry.file_name().to_string_lossy().into_owned());
     let is_server = |name: String| name.starts_with("zookeeper-") && name.ends_with(".jar");
     names.into_iter().any(is_server)
 }
 
-/// Where the tests keep them too, when the binary lies in cargo's target folder; else in the user's cache.
+/// Returns the jar directory, downloading the jars if necessary. A binary in Cargo's target
+/// directory shares them with the tests. Otherwise they are in the user's cache directory.
 fn find_or_fetch() -> Result<PathBuf, Failure> {
     let program = std::env::current_exe()?;
     let target = program.parent().and_then(Path::parent);
@@ -152,25 +160,24 @@ fn find_or_fetch() -> Result<PathBuf, Failure> {
     };
     let tools = target.map(|target| target.join("tools")).or_else(cache);
     let tools = tools.unwrap_or_else(std::env::temp_dir);
-    let folder = tools.join(format!("zookeeper-{VERSION}"));
-    let jars = folder.join("lib");
-    if folder.join("ready").exists() && has_server(&jars) {
+    let dir = tools.join(format!("zookeeper-{VERSION}"));
+    let jars = dir.join("lib");
+    if dir.join("ready").exists() && has_server(&jars) {
         return Ok(jars);
     }
-    fetch(&folder).map_err(|why| {
-        let remedy = "Install Maven and let it reach Maven Central, or name a folder that has the jars of a ZooKeeper 3.6 or \
-                      later with --zookeeper-jars.";
-        Failure::new(FAILED, format!("ZooKeeper's jars cannot be fetched: {why}"), remedy)
+    fetch(&dir).map_err(|reason| {
+        let remedy = "Install Maven and give it access to Maven Central, or use --zookeeper-jars with the jars of ZooKeeper 3.6 or later.";
+        Failure::new(FAILED, format!("cannot download the ZooKeeper jars: {reason}"), remedy)
     })?;
     Ok(jars)
 }
 
-fn fetch(folder: &Path) -> Result<(), String> {
+fn fetch(dir: &Path) -> Result<(), String> {
     let text = |error: io::Error| error.to_string();
     if !runs("mvn") {
-        return Err("`mvn` is not on the path".to_owned());
+        return Err("`mvn` is not on PATH".to_owned());
     }
-    fs::create_dir_all(folder).map_err(text)?;
+    fs::create_dir_all(dir).map_err(text)?;
     let server = [["org.apache.zookeeper", "zookeeper", VERSION]];
     let dependencies = server.iter().chain(&BESIDE).map(|[group, artifact, version]| {
         format!("<dependency><groupId>{group}</groupId><artifactId>{artifact}</artifactId><version>{version}</version></dependency>")
@@ -180,12 +187,12 @@ fn fetch(folder: &Path) -> Result<(), String> {
         "<project><modelVersion>4.0.0</modelVersion><groupId>highwater</groupId><artifactId>jars</artifactId>\
          <version>1</version><dependencies>{dependencies}</dependencies></project>\n"
     );
-    fs::write(folder.join("pom.xml"), project).map_err(text)?;
-    // Progress that cannot be shown is not worth a failure.
+    fs::write(dir.join("pom.xml"), project).map_err(text)?;
+    // A failure to show progress must not fail the command.
     let _ = writeln!(
         io::stderr(),
-        "fetching ZooKeeper {VERSION} into {}, once",
-        folder.display()
+        "downloading ZooKeeper {VERSION} to {} (first run only)",
+        dir.display()
     );
     let fetched = Command::new("mvn")
         .args([
@@ -194,7 +201,7 @@ fn fetch(folder: &Path) -> Result<(), String> {
             "dependency:copy-dependencies",
             "-DoutputDirectory=lib",
         ])
-        .current_dir(folder)
+        .current_dir(dir)
         .stdin(Stdio::null())
         .output()
         .map_err(text)?;
@@ -203,5 +210,5 @@ fn fetch(folder: &Path) -> Result<(), String> {
         let first = said.lines().find(|line| line.contains("ERROR"));
         return Err(first.unwrap_or("mvn failed").to_owned());
     }
-    fs::write(folder.join("ready"), "").map_err(text)
+    fs::write(dir.join("ready"), "").map_err(text)
 }

@@ -1,26 +1,26 @@
-//! What is known of a partition, as it was asked of the cluster and of each replica's broker.
+//! The state of a partition, as collected from the cluster metadata and from each replica's broker.
 
 use std::collections::BTreeMap;
 
 use client::{EpochEnd, Loss, PartitionName, PartitionState, ReplicaLog, ReplicaProblem};
 
-/// All that an explanation is made of.
+/// The input for an explanation.
 #[derive(Clone, Debug)]
 pub(crate) struct Facts {
     pub(crate) partition: PartitionName,
     pub(crate) state: PartitionState,
-    /// What `min.insync.replicas` says.
+    /// The topic's `min.insync.replicas`.
     pub(crate) min_in_sync: usize,
-    /// What `unclean.leader.election.enable` says.
+    /// The topic's `unclean.leader.election.enable`.
     pub(crate) unclean_enabled: bool,
-    /// Replicas that a reassignment adds and removes.
+    /// The replicas that an ongoing reassignment is adding and removing.
     pub(crate) adding: Vec<i32>,
     pub(crate) removing: Vec<i32>,
-    /// One for each replica, by broker.
+    /// Keyed by broker ID.
     pub(crate) replicas: BTreeMap<i32, ReplicaFacts>,
 }
 
-/// What is known of one replica.
+/// The collected state of one replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct ReplicaFacts {
     pub(crate) status: BrokerStatus,
@@ -29,7 +29,7 @@ pub(crate) struct ReplicaFacts {
     pub(crate) problems: Vec<ReplicaProblem>,
 }
 
-/// How the controller sees a broker.
+/// A broker's registration state according to the controller.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum BrokerStatus {
     Live,
@@ -37,23 +37,26 @@ pub(crate) enum BrokerStatus {
     Unregistered,
 }
 
-/// Why nothing is known of a replica's log.
+/// The reason why a replica's log could not be queried.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Silence ProbeError
 pub(crate) enum Silence {
-    /// The broker does not answer, and why.
+    /// The broker does not respond.
     Unreachable(String),
     /// The log directory has failed.
     DirectoryFailed(String),
-    /// The broker keeps no such replica (yet).
+    /// The broker has no such replica, or not yet.
+    // RENAME NotKept NoReplica
     NotKept,
-    /// The broker answers, but not to this.
+    /// The broker responds, but rejects the query.
+    // RENAME Refused Rejected
     Refused(String),
     /// The ACLs do not allow the query.
     Denied(String),
 }
 
 impl Facts {
-    /// The log of a replica whose broker answered.
+    /// Returns a replica's log, or `None` if it could not be queried.
     pub(crate) fn log(&self, broker: i32) -> Option<&ReplicaLog> {
         self.replicas.get(&broker)?.log.as_ref().ok()
     }
@@ -76,7 +79,7 @@ impl Facts {
         has_log && self.is_live(broker) && self.state.offline.contains(&broker)
     }
 
-    /// What replicas had to give up, each with its broker, newest first.
+    /// Returns the recorded losses of all replicas with their broker IDs, newest first.
     pub(crate) fn losses(&self) -> Vec<(i32, &Loss)> {
         let logs = self
             .replicas
@@ -88,28 +91,28 @@ impl Facts {
         losses
     }
 
-    /// Whether the partition has no records, by the log of its leader.
+    /// Returns whether the leader's log is known to be empty.
     pub(crate) fn is_empty(&self) -> bool {
         let leader = self.log(self.state.leader);
         leader.is_some_and(|log| log.start >= log.end)
     }
 
-    /// Whether a broker and the directory of its replica are up, as far as the cluster tells.
+    /// Returns whether the broker is live and its replica is online, according to the metadata.
     pub(crate) fn is_up(&self, broker: i32) -> bool {
         self.is_live(broker) && !self.state.offline.contains(&broker)
     }
 
-    /// Whether a replica has everything that is committed, by what the controller has recorded.
+    /// Returns whether a replica is in the ISR or ELR, and therefore has all committed records.
     pub(crate) fn is_complete(&self, broker: i32) -> bool {
         self.state.in_sync.contains(&broker) || self.state.eligible.contains(&broker)
     }
 }
 
-/// How far two logs are the same: up to where the newest epoch that both have ends in one of them. None when they have no
-/// known epoch in common.
+/// Returns the offset up to which two logs are identical: the smaller end offset of their newest
+/// common epoch. Returns `None` if they have no known epoch in common.
 pub(crate) fn common_prefix(a: &ReplicaLog, b: &ReplicaLog) -> Option<i64> {
     if a.epochs.is_empty() || b.epochs.is_empty() {
-        // Without epochs the best guess is that one is the beginning of the other.
+        // Without epochs, assume that one log is a prefix of the other.
         return Some(a.end.min(b.end));
     }
     let end_in_b = |epoch: &EpochEnd| b.epochs.iter().find(|it| it.epoch == epoch.epoch);
@@ -124,7 +127,7 @@ pub(crate) fn common_prefix(a: &ReplicaLog, b: &ReplicaLog) -> Option<i64> {
 pub(crate) mod tests {
     use super::*;
 
-    /// The log that holds records of these epochs, one record each, from offset 0.
+    /// Returns a log that starts at offset 0 and has one record for each entry of `epochs`.
     pub(crate) fn log(epochs: &[i32]) -> ReplicaLog {
         let mut ends: Vec<EpochEnd> = Vec::new();
         for (place, &epoch) in epochs.iter().enumerate() {
@@ -147,13 +150,14 @@ pub(crate) mod tests {
         }
     }
 
+    // RENAME same common_length
     fn same(a: &[i32], b: &[i32]) -> i64 {
         let same = a.iter().zip(b).take_while(|(a, b)| a == b).count();
         i64::try_from(same).expect("small")
     }
 
     #[test]
-    fn a_log_that_was_left_behind_is_the_same_up_to_where_it_was_left() {
+    fn common_prefix_ends_where_logs_diverge() {
         let leader = log(&[1, 1, 1, 3, 3, 3]);
         assert_eq!(common_prefix(&log(&[1, 1]), &leader), Some(2));
         assert_eq!(common_prefix(&log(&[1, 1, 1, 1, 1]), &leader), Some(3));
@@ -161,9 +165,10 @@ pub(crate) mod tests {
         assert_eq!(common_prefix(&log(&[2]), &leader), None);
     }
 
-    /// Logs as histories make them: leaders append under epochs of their own, and followers copy a part of a leader's log.
+    /// Uses random logs, in which each leader appends in its own epoch and followers copy part of
+    /// its log.
     #[test]
-    fn epochs_tell_what_record_by_record_comparison_would_tell() {
+    fn common_prefix_matches_record_by_record_comparison() {
         let mut seed = 11_u64;
         let mut below = |limit: usize| {
             seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
@@ -178,7 +183,7 @@ pub(crate) mod tests {
                 }
                 for follower in 0..3 {
                     if follower != leader && below(2) == 0 {
-                        // It cuts what differs, and copies some of the rest.
+                        // The follower truncates its divergent suffix and copies part of the rest.
                         let shared = same(&logs[follower], &logs[leader]);
                         let shared = usize::try_from(shared).expect("small");
                         let rest = logs[leader].len() - shared;

@@ -1,6 +1,8 @@
-//! `highwater explain`: why a partition is as it is, who could lead it, and what that would cost.
+//! `highwater explain`: diagnoses a partition, lists its leader candidates, and estimates the
+//! records that each would lose.
 //!
-//! [`collect`] asks, [`reasons::explain`] concludes, [`text`] and [`json`] say it.
+//! [`collect`] queries the cluster, [`reasons::explain`] analyzes the results, and [`text`] formats
+//! them as text or JSON.
 
 mod facts;
 mod problems;
@@ -20,7 +22,8 @@ use super::output::{self, Output};
 use super::{Failure, partition_names};
 use facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
 
-/// How long one broker may take to say what its replica has.
+/// Timeout for querying one replica.
+// RENAME PATIENCE_MAX PROBE_TIMEOUT
 const PATIENCE_MAX: Duration = Duration::from_secs(3);
 
 pub(crate) fn run(
@@ -30,7 +33,7 @@ pub(crate) fn run(
 ) -> Result<(), Failure> {
     let topics = cluster.describe_topics(None)?;
     let name = match topics.iter().find(|it| it.name == command.partition) {
-        // One partition needs no number.
+        // The index is optional for a topic with one partition.
         Some(topic) if topic.partitions.len() == 1 => partition_names::all(topic).next(),
         Some(_) | None => None,
     };
@@ -73,7 +76,7 @@ pub(crate) fn unclean_loss(
     }))
 }
 
-/// Asks the cluster of a partition, and each replica's broker of its log.
+/// Collects the partition's metadata, and the log state of each replica from its broker.
 fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<Facts, Failure> {
     let topics = cluster.describe_topics(Some(std::slice::from_ref(&name.topic)))?;
     let mut partitions = topics.into_iter().flat_map(|topic| topic.partitions);
@@ -82,7 +85,7 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<Facts, Failure
     let topic = [name.topic.as_str()];
     let min_in_sync = cluster.min_in_sync(&topic)?.into_values().next();
     let unclean = cluster.topic_setting(&topic, "unclean.leader.election.enable")?;
-    // A cluster that does not tell of moves is explained without.
+    // Continue without reassignment details if the cluster does not return them.
     let moves = cluster.reassignments(Some(&BTreeSet::from([name.clone()])));
     let moved = moves.unwrap_or_default().into_iter().next();
     let members: BTreeMap<i32, Member> = cluster
@@ -156,6 +159,7 @@ fn probe(
         .ok_or(Silence::NotKept)
 }
 
+// RENAME silence to_probe_error
 fn silence(error: &ClientError) -> Silence {
     match error {
         ClientError::Disconnected { reason, .. } => Silence::Unreachable(reason.clone()),

@@ -1,4 +1,7 @@
-//! From what is known of a partition to why it is as it is, who could lead it, and at what price. Nothing here asks anybody.
+//! Analyzes the collected state of a partition: the causes of its condition, its leader candidates,
+//! and the records that each would lose. This module performs no I/O.
+//!
+//! The reasons and the advice are also values in the JSON output.
 
 use client::{PartitionHealth, ReplicaLog};
 
@@ -6,77 +9,81 @@ use super::facts::{BrokerStatus, Facts, Silence, common_prefix};
 use super::problems;
 use crate::cli::humanize;
 
-/// What can be said of a partition.
+/// The diagnosis of a partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Explanation {
-    /// The worst that is wrong, in a few words.
+    /// A label for the most severe condition.
     pub(crate) verdict: &'static str,
-    /// Why, one sentence each.
+    /// The causes of the condition.
     pub(crate) reasons: Vec<String>,
-    /// Who could lead, best first.
+    /// The leader candidates, best first.
     pub(crate) candidates: Vec<Candidate>,
-    /// What to do, best first.
+    /// Suggested actions, best first.
     pub(crate) advice: Vec<String>,
 }
 
-/// A replica that leads or could lead.
+/// A replica, evaluated as a leader candidate.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Candidate {
     pub(crate) broker: i32,
+    // RENAME claim eligibility
     pub(crate) claim: Claim,
-    /// What would be lost with it; none where nothing would.
+    /// The records lost if this replica is elected. `None` if no loss is known.
     pub(crate) loss: Option<Loss>,
 }
 
-/// By what right a replica could lead. Better rights come first.
+/// A replica's eligibility for leadership, ordered from best to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+// RENAME Claim Eligibility
 pub(crate) enum Claim {
-    /// It leads.
+    /// The current leader.
+    // RENAME Leads Leader
     Leads,
-    /// It is up and has everything: it follows the leader in office, or the next election takes it.
+    /// Online and in the ISR or ELR, so a clean election can choose it.
+    // RENAME Next Ready
     Next,
-    /// It has everything, and is down.
+    /// In the ISR or ELR, but offline.
     OnReturn,
-    /// It led last before all replicas stopped uncleanly, so the election waits for it (KIP-966).
+    /// The last leader before all replicas shut down uncleanly. The election waits for it
+    /// (KIP-966).
     LastKnown,
-    /// It is up, and lacks records.
+    /// Online, but may be missing committed records.
     Unclean,
-    /// It is down, and lacks records.
+    /// Offline, and may be missing committed records.
     Absent,
 }
 
-/// What the election of a replica would throw away, as far as the logs tell that can be asked.
+/// The records that electing a replica would discard, estimated from the reachable logs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Loss {
-    /// The first offset that is lost, and the first one behind: of the log that has most that the candidate lacks.
+    /// The lost offsets, `from..to`, in the log with the most records that the candidate lacks.
     pub(crate) from: i64,
     pub(crate) to: i64,
-    /// Whose log that is; none when no log that can be asked has more.
+    /// The broker with that log, or `None` if no reachable log has more records.
     pub(crate) held_by: Option<i32>,
-    /// How many of them are known to be committed.
+    /// Number of lost records that are known to be committed.
     pub(crate) committed: i64,
-    /// About how many bytes that is.
+    /// Estimated size of the lost records.
     pub(crate) bytes: Option<u64>,
-    /// Times of the records, in milliseconds of 1970: after the first, up to the second.
+    /// The lost records have timestamps after `after` and up to `until`, in Unix milliseconds.
     pub(crate) after: Option<i64>,
     pub(crate) until: Option<i64>,
-    /// Replicas that have everything and cannot be asked: they may have more.
+    /// Complete replicas that are unreachable and may have more records.
     pub(crate) unknown: Vec<i32>,
 }
 
 impl Loss {
-    /// How many offsets are known to be lost.
+    /// Returns the number of offsets that are known to be lost.
     pub(crate) fn records(&self) -> i64 {
         (self.to - self.from).max(0)
     }
 
-    /// Whether anything is known to be lost, or may be.
+    /// Returns whether there is neither a known nor a possible loss.
     pub(crate) fn is_none(&self) -> bool {
         self.records() == 0 && self.unknown.is_empty()
     }
 }
 
-/// Explains.
 pub(crate) fn explain(facts: &Facts) -> Explanation {
     let health = PartitionHealth {
         partition: &facts.state,
@@ -131,7 +138,7 @@ fn replicas_are(ids: &[i32]) -> String {
     }
 }
 
-/// Why nobody leads.
+/// Explains why the partition has no leader.
 fn why_offline(facts: &Facts) -> String {
     let state = &facts.state;
     let complete = match state.in_sync.is_empty() {
@@ -170,7 +177,7 @@ fn capitalized(text: &str) -> String {
     }
 }
 
-/// What is wrong with a replica's broker or disk, in a few words.
+/// Describes the state of a replica's broker or log directory in a short phrase.
 fn status_of(facts: &Facts, broker: i32) -> String {
     let Some(replica) = facts.replicas.get(&broker) else {
         return "nothing is known of it".to_owned();
@@ -179,16 +186,16 @@ fn status_of(facts: &Facts, broker: i32) -> String {
         (BrokerStatus::Unregistered, _) => {
             "not registered: it never joined, or was unregistered".to_owned()
         }
-        (_, Err(Silence::DirectoryFailed(why))) => format!("its log directory failed: {why}"),
-        (BrokerStatus::Fenced, Err(Silence::Unreachable(why))) => {
-            format!("fenced, and its address does not answer: {why}")
+        (_, Err(Silence::DirectoryFailed(reason))) => format!("its log directory failed: {reason}"),
+        (BrokerStatus::Fenced, Err(Silence::Unreachable(reason))) => {
+            format!("fenced, and its address does not answer: {reason}")
         }
         (BrokerStatus::Fenced, _) => {
             "fenced although it answers: it is starting, stopping, or cannot reach the controller"
                 .to_owned()
         }
-        (BrokerStatus::Live, Err(Silence::Unreachable(why))) => {
-            format!("live for the controller, but not reachable from here: {why}")
+        (BrokerStatus::Live, Err(Silence::Unreachable(reason))) => {
+            format!("live for the controller, but not reachable from here: {reason}")
         }
         (BrokerStatus::Live, _) if facts.is_withdrawn(broker) => match facts.problems(broker) {
             [] => "live, but its broker has withdrawn it; the broker's log has the cause",
@@ -202,7 +209,7 @@ fn status_of(facts: &Facts, broker: i32) -> String {
     }
 }
 
-/// Why a replica is out of sync.
+/// Explains why a replica is outside the ISR.
 fn why_not_in_sync(facts: &Facts, broker: i32) -> String {
     let eligible = match facts.state.eligible.contains(&broker) {
         true => {
@@ -210,7 +217,7 @@ fn why_not_in_sync(facts: &Facts, broker: i32) -> String {
         }
         false => "",
     };
-    let of = |why: String| format!("Replica {broker} is not in sync: {why}.{eligible}");
+    let of = |reason: String| format!("Replica {broker} is not in sync: {reason}.{eligible}");
     let being_added = facts.adding.contains(&broker);
     let Some(replica) = facts.replicas.get(&broker) else {
         return of("nothing is known of it".to_owned());
@@ -224,14 +231,15 @@ fn why_not_in_sync(facts: &Facts, broker: i32) -> String {
             of("a reassignment adds it, and it has not begun to copy".to_owned())
         }
         Err(Silence::NotKept) => of("its broker keeps no log of it yet".to_owned()),
-        Err(Silence::Refused(why) | Silence::Denied(why)) => {
-            of(format!("its broker does not say what it has: {why}"))
+        Err(Silence::Refused(reason) | Silence::Denied(reason)) => {
+            of(format!("its broker does not say what it has: {reason}"))
         }
         Ok(log) => of(why_behind(facts, log, being_added)),
     }
 }
 
-/// Why a replica whose broker is up is out of sync: by its log beside the leader's.
+/// Explains why a replica on a live broker is outside the ISR, by comparing its log with the
+/// leader's.
 fn why_behind(facts: &Facts, log: &ReplicaLog, being_added: bool) -> String {
     let Some(leader) = facts.log(facts.state.leader) else {
         return match facts.state.leader {
@@ -266,17 +274,18 @@ fn why_behind(facts: &Facts, log: &ReplicaLog, being_added: bool) -> String {
     }
 }
 
-/// A replica that counts as in sync and does not answer: the next to fall out, perhaps.
+/// Describes an ISR member whose log cannot be queried, and which may soon leave the ISR.
+// RENAME silent_in_sync unresponsive_isr_member
 fn silent_in_sync(facts: &Facts, broker: i32) -> Option<String> {
     let replica = facts.replicas.get(&broker)?;
-    let why = match replica.log.as_ref().err()? {
+    let reason = match replica.log.as_ref().err()? {
         Silence::Unreachable(_) | Silence::DirectoryFailed(_) => status_of(facts, broker),
         Silence::NotKept => "its broker has no log for it".to_owned(),
-        Silence::Refused(why) => format!("it rejects requests: {why}"),
-        Silence::Denied(why) => format!("its state is unknown: {why}"),
+        Silence::Refused(reason) => format!("it rejects requests: {reason}"),
+        Silence::Denied(reason) => format!("its state is unknown: {reason}"),
     };
     let is_led = facts.state.leader >= 0;
-    is_led.then(|| format!("Replica {broker} counts as in sync, but {why}."))
+    is_led.then(|| format!("Replica {broker} counts as in sync, but {reason}."))
 }
 
 pub(crate) fn records(count: i64) -> String {
@@ -309,7 +318,8 @@ fn candidate(facts: &Facts, broker: i32) -> Candidate {
     }
 }
 
-/// What would be lost if this replica led; none when its log is not known, or nothing would.
+/// Estimates the loss from electing `broker`. Returns `None` if its log is unknown or nothing would
+/// be lost.
 fn loss(facts: &Facts, broker: i32) -> Option<Loss> {
     let mine = facts.log(broker)?;
     let others = || {
@@ -330,7 +340,8 @@ fn loss(facts: &Facts, broker: i32) -> Option<Loss> {
         loss.to = most.end;
         loss.held_by = Some(id);
         loss.bytes = bytes_of(mine, most, loss.from);
-        // Where one log is the beginning of the other, what is lost is newer than what is kept.
+        // If the candidate's log is a prefix of the other, the lost records are newer than all of
+        // its own.
         loss.after = mine.time_max.filter(|_| loss.from == mine.end);
         loss.until = most.time_max;
     }
@@ -347,8 +358,10 @@ fn loss(facts: &Facts, broker: i32) -> Option<Loss> {
     (!loss.is_none()).then_some(loss)
 }
 
-/// About how many bytes the other log has from an offset on: what it has more in all where both begin together and the
-/// one is the beginning of the other, else by its bytes for an offset.
+/// Estimates the size of `other` from offset `from` to its end. Uses the size difference if both
+/// logs start at the same offset and `mine` is a prefix of `other`, and the average record size
+/// otherwise.
+// RENAME bytes_of estimate_lost_bytes
 fn bytes_of(mine: &ReplicaLog, other: &ReplicaLog, from: i64) -> Option<u64> {
     let theirs = other.size_bytes?;
     if mine.start == other.start
@@ -363,7 +376,7 @@ fn bytes_of(mine: &ReplicaLog, other: &ReplicaLog, from: i64) -> Option<u64> {
     u64::try_from(bytes).ok()
 }
 
-/// What to do, best first.
+/// Returns the suggested actions, best first.
 fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) -> Vec<String> {
     let state = &facts.state;
     let mut advice = Vec::new();
@@ -418,7 +431,9 @@ fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) 
     advice
 }
 
-/// Whom an unclean election takes: who led last where that is known, else the first replica that is up.
+/// Predicts the winner of an unclean election: the last known leader if it is online, and otherwise
+/// the first online replica.
+// RENAME would_lead predicted_leader
 pub(crate) fn would_lead<'a>(facts: &Facts, candidates: &'a [Candidate]) -> Option<&'a Candidate> {
     let of = |id: i32| candidates.iter().find(|it| it.broker == id);
     let last = candidates.iter().find(|it| it.claim == Claim::LastKnown);
@@ -427,6 +442,7 @@ pub(crate) fn would_lead<'a>(facts: &Facts, candidates: &'a [Candidate]) -> Opti
         .or_else(|| of(*up?))
 }
 
+// RENAME last_resort unclean_election_advice
 fn last_resort(facts: &Facts, chosen: &Candidate, candidates: &[Candidate]) -> String {
     let option = match &chosen.loss {
         Some(loss) if loss.unknown.is_empty() => format!("--loss-max {}", loss.records()),
@@ -450,7 +466,7 @@ fn last_resort(facts: &Facts, chosen: &Candidate, candidates: &[Candidate]) -> S
     )
 }
 
-/// Ids of which one is enough.
+/// Formats IDs as `1 or 2`.
 fn alternatives(ids: &[i32]) -> String {
     let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
     ids.join(" or ")

@@ -1,4 +1,4 @@
-//! Scenes: what is known of a partition, and what is said of it.
+//! Tests the explanations for given partition states.
 
 use std::collections::BTreeMap;
 
@@ -10,11 +10,13 @@ use super::reasons::{Candidate, Claim, Explanation, Loss, explain, would_lead};
 use super::text;
 
 /// A truncation as a broker reports it.
+// RENAME A_LOSS LOSS_LINE
 const A_LOSS: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAAAAAAAQ leader=2 leader.epoch=7 \
      first.offset=50 last.offset=99 committed.below=90 records=50 bytes=3400 first.timestamp=0 last.timestamp=999 \
      unclean.election=true";
 
-/// A partition with replicas on brokers 1, 2 and 3, of which these logs are known; who has none is fenced and silent.
+/// Returns a partition with replicas on brokers 1, 2 and 3. A broker without a log is fenced and
+/// unreachable.
 fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> Facts {
     let mut replicas = BTreeMap::new();
     let mut offline = Vec::new();
@@ -60,6 +62,7 @@ fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> Facts {
     }
 }
 
+// RENAME claims eligibilities
 fn claims(explanation: &Explanation) -> Vec<(i32, Claim)> {
     let candidates = explanation.candidates.iter();
     candidates.map(|it| (it.broker, it.claim)).collect()
@@ -73,7 +76,7 @@ fn loss_of(explanation: &Explanation, broker: i32) -> Loss {
 }
 
 #[test]
-fn a_partition_that_is_well_says_only_who_is_next() {
+fn healthy_partition_lists_only_candidates() {
     let all = || Some(log(&[5, 5, 7]));
     let explained = explain(&facts(1, &[1, 2, 3], [all(), all(), all()]));
     assert_eq!(explained.verdict, "good");
@@ -84,7 +87,7 @@ fn a_partition_that_is_well_says_only_who_is_next() {
 }
 
 #[test]
-fn a_replica_that_lags_is_informed_by_how_much_and_what_it_would_cost() {
+fn lagging_replica_reports_lag_and_potential_loss() {
     let logs = [
         Some(log(&[5, 5, 7, 7])),
         Some(log(&[5, 5, 7, 7])),
@@ -103,7 +106,7 @@ fn a_replica_that_lags_is_informed_by_how_much_and_what_it_would_cost() {
 }
 
 #[test]
-fn what_was_never_replicated_differs_and_is_cut() {
+fn divergent_replica_reports_truncation_offset() {
     let logs = [
         Some(log(&[5, 6, 6])),
         Some(log(&[5, 7, 7, 7])),
@@ -116,12 +119,12 @@ fn what_was_never_replicated_differs_and_is_cut() {
             "Replica 1 is not in sync: its log differs from the leader's from offset 1 on, and is cut there when it follows."
         ]
     );
-    // Its own two records do not make up for the three that it lacks.
+    // Its two divergent records do not offset the three that it lacks.
     assert_eq!(loss_of(&explained, 1).records(), 3);
 }
 
 #[test]
-fn a_dead_broker_is_the_reason_and_its_return_the_remedy() {
+fn dead_broker_is_reported_with_advice_to_restart_it() {
     let logs = [Some(log(&[5, 5])), Some(log(&[5, 5])), None];
     let mut facts = facts(1, &[1, 2], logs);
     let explained = explain(&facts);
@@ -142,7 +145,7 @@ fn a_dead_broker_is_the_reason_and_its_return_the_remedy() {
 }
 
 #[test]
-fn too_few_in_sync_are_said_to_refuse_writes() {
+fn under_min_isr_reports_rejected_writes() {
     let explained = explain(&facts(1, &[1], [Some(log(&[5])), None, None]));
     assert_eq!(explained.verdict, "under min ISR");
     assert_eq!(
@@ -152,7 +155,7 @@ fn too_few_in_sync_are_said_to_refuse_writes() {
 }
 
 #[test]
-fn without_a_leader_the_loss_is_priced_and_what_cannot_be_known_is_said() {
+fn leaderless_partition_reports_known_and_unknown_loss() {
     let mut third = log(&[5, 5, 5, 7]);
     third.high_watermark = Some(3);
     third.time_max = Some(2000);
@@ -192,7 +195,7 @@ fn without_a_leader_the_loss_is_priced_and_what_cannot_be_known_is_said() {
         "Bring broker 2 back: it leads at once, and nothing acknowledged is lost."
     );
     assert!(explained.advice[1].contains("orders-3 --type unclean --accept-loss"));
-    // The controller takes the first that is up, though the third has more.
+    // The controller elects the first online replica, although broker 3 has more records.
     assert!(explained.advice[1].contains("Broker 3 would lose less: stop broker 1 first."));
     assert_eq!(
         would_lead(&facts, &explained.candidates).map(|it| it.broker),
@@ -201,7 +204,7 @@ fn without_a_leader_the_loss_is_priced_and_what_cannot_be_known_is_said() {
 }
 
 #[test]
-fn after_all_stopped_uncleanly_the_last_leader_is_named() {
+fn last_known_leader_is_first_candidate_after_unclean_shutdown() {
     let mut facts = facts(-1, &[], [Some(log(&[5])), Some(log(&[5, 5])), None]);
     facts.state.last_known_eligible = vec![2];
     let explained = explain(&facts);
@@ -214,7 +217,7 @@ fn after_all_stopped_uncleanly_the_last_leader_is_named() {
 }
 
 #[test]
-fn an_explanation_reads_from_top_to_bottom() {
+fn text_output_has_all_sections_in_order() {
     let mut behind = log(&[5, 5]);
     behind.high_watermark = Some(2);
     let mut leader = log(&[5, 5, 7]);
@@ -238,9 +241,9 @@ fn an_explanation_reads_from_top_to_bottom() {
          \n\
          possible leaders\n  \
          broker 2 is the leader\n  \
-         broker 1 only by an unclean election: offsets 2 to 2 of broker 2 would be lost (1 record, about 100 bytes, all committed), \
-         with times up to 1970-01-01T00:00:00.000Z\n  \
-         broker 3 is down and may lack records: the number is unknown\n\
+         broker 1 requires an unclean election: offsets 2 to 2 of broker 2 would be lost (1 record, about 100 bytes, all committed), \
+         with timestamps up to 1970-01-01T00:00:00.000Z\n  \
+         broker 3 is down and may lack records: the number of lost records is unknown\n\
          \n\
          what to do\n  \
          Bring broker 3 back: it follows and rejoins without further ado. Of one that is gone for good, move the replicas: \
@@ -255,21 +258,21 @@ fn an_explanation_reads_from_top_to_bottom() {
 }
 
 #[test]
-fn a_broker_that_is_down_lacks_nothing_of_an_empty_partition() {
-    let scene = |epochs: &[i32]| {
+fn offline_replica_of_empty_partition_loses_nothing() {
+    let text_for = |epochs: &[i32]| {
         let facts = facts(1, &[1, 2], [Some(log(epochs)), Some(log(epochs)), None]);
         text::text(&facts, &explain(&facts))
     };
-    let empty = scene(&[]);
+    let empty = text_for(&[]);
     assert!(
         empty.contains("broker 3 is down; the partition is empty, so no records would be lost"),
         "{empty}"
     );
-    assert!(scene(&[5]).contains("broker 3 is down and may lack records"));
+    assert!(text_for(&[5]).contains("broker 3 is down and may lack records"));
 }
 
 #[test]
-fn what_replicas_had_to_give_up_is_informed_newest_first() {
+fn recorded_losses_are_listed_newest_first() {
     let with = |lines: &str| {
         let mut log = log(&[5, 7]);
         log.losses = client::Loss::parse_all(lines);
@@ -287,16 +290,18 @@ fn what_replicas_had_to_give_up_is_informed_newest_first() {
     ];
     let facts = facts(1, &[1, 2, 3], logs);
     let shown = text::text(&facts, &explain(&facts));
-    let (_, shown) = shown.split_once("lost records\n").expect("it is said");
+    let (_, shown) = shown
+        .split_once("lost records\n")
+        .expect("a section on lost records");
     assert_eq!(
         shown,
-        "  offsets 50 to 99 of broker 3 (50 records, 3.4 KB, all committed), with times 1970-01-01T00:00:00.000Z to \
+        "  offsets 50 to 99 of broker 3 (50 records, 3.4 KB, all committed), with timestamps 1970-01-01T00:00:00.000Z to \
          1970-01-01T00:00:00.999Z: broker 2 became leader without them in epoch 7, without a known unclean election; \
          truncated at 1970-01-01T00:00:02.000Z\n  \
-         offsets 50 to 99 of broker 1 (50 records, 3.4 KB, 40 known to be committed), with times 1970-01-01T00:00:00.000Z to \
+         offsets 50 to 99 of broker 1 (50 records, 3.4 KB, 40 known to be committed), with timestamps 1970-01-01T00:00:00.000Z to \
          1970-01-01T00:00:00.999Z: broker 2 became leader without them in epoch 7, after an unclean election; \
          truncated at 1970-01-01T00:00:01.000Z\n  \
-         offsets 50 to 99 of broker 1 (50 records, 3.4 KB, 40 known to be committed), with times 1970-01-01T00:00:00.000Z to \
+         offsets 50 to 99 of broker 1 (50 records, 3.4 KB, 40 known to be committed), with timestamps 1970-01-01T00:00:00.000Z to \
          1970-01-01T00:00:00.999Z: broker 2 became leader without them in epoch 6, after an unclean election; \
          truncated at 1970-01-01T00:00:01.000Z\n"
     );
@@ -305,10 +310,10 @@ fn what_replicas_had_to_give_up_is_informed_newest_first() {
     assert_eq!(value["lost"][2]["leader_epoch"], 6);
 }
 
-/// Whatever the logs are: what a candidate is said to lose is what some other log has and it has not, and who has all that
-/// anybody has loses nothing.
+/// For random logs that are prefixes of each other, a candidate loses exactly the records that the
+/// longest log has beyond its own.
 #[test]
-fn a_loss_is_what_another_log_has_more() {
+fn estimated_loss_equals_distance_to_longest_log() {
     let mut seed = 5_u64;
     let mut below = |limit: usize| {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
@@ -351,7 +356,7 @@ fn with_problem(leader: i32, in_sync: &[i32], problem: &str) -> Facts {
 }
 
 #[test]
-fn leader_with_a_full_disk_is_not_good() {
+fn leader_with_full_disk_is_reported() {
     let explained = explain(&with_problem(1, &[1, 2, 3], "3 disk_full its disk is full"));
     assert_eq!(explained.verdict, "disk full");
     assert_eq!(explained.reasons, ["Replica 1: its disk is full."]);
@@ -359,7 +364,7 @@ fn leader_with_a_full_disk_is_not_good() {
 }
 
 #[test]
-fn problem_of_a_follower_or_of_an_unknown_kind_is_degraded() {
+fn follower_problem_or_unknown_kind_means_degraded() {
     for (leader, problem) in [(2, "3 corrupt offsets"), (1, "3 future_kind text")] {
         let explained = explain(&with_problem(leader, &[1, 2, 3], problem));
         assert_eq!(explained.verdict, "degraded");
@@ -384,13 +389,13 @@ fn withdrawn_replica_is_not_blamed_on_a_failed_directory_or_broker() {
 }
 
 #[test]
-fn leader_that_cannot_be_queried_is_not_good() {
-    let why = || "the cause".to_owned();
+fn verdict_reflects_why_leader_cannot_be_queried() {
+    let reason = || "the cause".to_owned();
     for (silence, verdict) in [
-        (Silence::Refused(why()), "rejects requests"),
-        (Silence::DirectoryFailed(why()), "rejects requests"),
-        (Silence::Denied(why()), "unknown"),
-        (Silence::Unreachable(why()), "unknown"),
+        (Silence::Refused(reason()), "rejects requests"),
+        (Silence::DirectoryFailed(reason()), "rejects requests"),
+        (Silence::Denied(reason()), "unknown"),
+        (Silence::Unreachable(reason()), "unknown"),
     ] {
         let mut facts = with_problem(1, &[1, 2, 3], "");
         facts.replicas.get_mut(&1).expect("a replica").log = Err(silence);

@@ -1,4 +1,4 @@
-//! An explanation for people and for programs.
+//! Formats an explanation as text or JSON.
 
 use client::Loss as RecordedLoss;
 use serde_json::{Value, json};
@@ -7,7 +7,6 @@ use super::facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
 use super::reasons::{Candidate, Claim, Explanation, Loss, records};
 use crate::cli::{humanize, output};
 
-/// For people.
 pub(crate) fn text(facts: &Facts, explanation: &Explanation) -> String {
     let state = &facts.state;
     let leader = match state.leader {
@@ -115,7 +114,8 @@ fn state(replica: &ReplicaFacts) -> String {
     }
 }
 
-/// How far a replica is behind the leader; without one, behind the longest log.
+/// Returns a replica's lag behind the leader, or behind the longest log if the leader's is
+/// unavailable.
 fn lag(facts: &Facts, broker: i32) -> Option<i64> {
     let mine = facts.log(broker)?;
     let longest = || {
@@ -129,10 +129,16 @@ fn lag(facts: &Facts, broker: i32) -> Option<i64> {
     Some((end - mine.end).max(0))
 }
 
+// RENAME candidate describe_candidate
 fn candidate(facts: &Facts, candidate: &Candidate) -> String {
     let id = candidate.broker;
     let loss = candidate.loss.as_ref();
-    let lost = || loss.map_or_else(|| "the number is unknown".to_owned(), reported);
+    let lost = || {
+        loss.map_or_else(
+            || "the number of lost records is unknown".to_owned(),
+            reported,
+        )
+    };
     let down = match facts.is_withdrawn(id) {
         true => "is withdrawn",
         false => "is down",
@@ -161,10 +167,10 @@ fn candidate(facts: &Facts, candidate: &Candidate) -> String {
         ),
         Claim::Unclean if loss.is_none() && facts.log(id).is_some() => {
             format!(
-                "broker {id} only by an unclean election, though no reachable replica has more records"
+                "broker {id} requires an unclean election, though no reachable replica has more records"
             )
         }
-        Claim::Unclean => format!("broker {id} only by an unclean election: {}", lost()),
+        Claim::Unclean => format!("broker {id} requires an unclean election: {}", lost()),
         Claim::Absent if facts.is_empty() => {
             format!("broker {id} {down}; the partition is empty, so no records would be lost")
         }
@@ -178,7 +184,8 @@ fn candidate(facts: &Facts, candidate: &Candidate) -> String {
     }
 }
 
-/// A loss in words.
+/// Describes the estimated loss of an election.
+// RENAME reported describe_estimated_loss
 fn reported(loss: &Loss) -> String {
     let mut text = match (loss.records(), loss.held_by) {
         (0, _) | (_, None) => "no reachable replica has more records".to_owned(),
@@ -199,12 +206,15 @@ fn reported(loss: &Loss) -> String {
             });
             match (loss.after, loss.until) {
                 (Some(after), Some(until)) if after < until => text.push_str(&format!(
-                    ", with times after {} up to {}",
+                    ", with timestamps after {} and up to {}",
                     humanize::moment(after),
                     humanize::moment(until)
                 )),
                 (_, Some(until)) => {
-                    text.push_str(&format!(", with times up to {}", humanize::moment(until)));
+                    text.push_str(&format!(
+                        ", with timestamps up to {}",
+                        humanize::moment(until)
+                    ));
                 }
                 (_, None) => {}
             }
@@ -224,20 +234,21 @@ fn reported(loss: &Loss) -> String {
     text
 }
 
-/// What a replica had to give up, in words.
+/// Describes a past truncation that discarded records.
+// RENAME lost describe_recorded_loss
 fn lost((broker, loss): (i32, &RecordedLoss)) -> String {
     let committed = match loss.committed() {
         0 => "none known to be committed".to_owned(),
         _ if loss.committed_below > loss.last_offset => "all committed".to_owned(),
         committed => format!("{committed} known to be committed"),
     };
-    let why = match loss.unclean {
+    let reason = match loss.unclean {
         true => "after an unclean election",
         false => "without a known unclean election",
     };
     format!(
-        "offsets {} to {} of broker {broker} ({}, {}, {committed}), with times {} to {}: broker {} became leader without them in epoch \
-         {}, {why}; truncated at {}",
+        "offsets {} to {} of broker {broker} ({}, {}, {committed}), with timestamps {} to {}: broker {} became leader without them in epoch \
+         {}, {reason}; truncated at {}",
         loss.first_offset,
         loss.last_offset,
         humanize::count(
@@ -253,7 +264,6 @@ fn lost((broker, loss): (i32, &RecordedLoss)) -> String {
     )
 }
 
-/// For programs.
 pub(crate) fn json(facts: &Facts, explanation: &Explanation) -> Value {
     let state = &facts.state;
     let replicas = state.replicas.iter().filter_map(|id| {

@@ -1,4 +1,4 @@
-//! Who keeps which partition: plans in the JSON format of Kafka's reassignment tool, and how one is made.
+//! Reads, writes and generates reassignment plans, in the JSON format of Kafka's reassignment tool.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,17 +7,18 @@ use serde_json::{Value, json};
 
 use crate::cli::humanize;
 
-/// The replicas that each partition shall have, preferred leader first.
+/// The target replicas of each partition, with the preferred leader first.
 pub(crate) type Plan = BTreeMap<PartitionName, Vec<i32>>;
 
-/// A broker that may keep replicas.
+/// A broker that replicas can be assigned to.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Place TargetBroker
 pub(crate) struct Place {
     pub(crate) broker: i32,
     pub(crate) rack: Option<String>,
 }
 
-/// Writes a plan as Kafka's reassignment tool reads it.
+/// Converts a plan to the JSON format of Kafka's reassignment tool.
 pub(crate) fn to_json(plan: &Plan) -> Value {
     let partitions = plan.iter().map(|(partition, replicas)| {
         json!({
@@ -29,7 +30,7 @@ pub(crate) fn to_json(plan: &Plan) -> Value {
     json!({"version": 1, "partitions": partitions.collect::<Vec<_>>()})
 }
 
-/// Reads a plan as Kafka's reassignment tool writes it. Directories are not chosen here: `log_dirs` may only say `any`.
+/// Parses a plan in the format of Kafka's reassignment tool. All `log_dirs` entries must be `any`.
 pub(crate) fn from_json(text: &str) -> Result<Plan, String> {
     let value = match serde_json::from_str(text) {
         Ok(value) => value,
@@ -43,7 +44,7 @@ pub(crate) fn from_json(text: &str) -> Result<Plan, String> {
     let mut plan = Plan::new();
     for (place, entry) in partitions.iter().enumerate() {
         let (partition, replicas) =
-            entry_from_json(entry).map_err(|why| format!("partitions[{place}] {why}"))?;
+            entry_from_json(entry).map_err(|reason| format!("partitions[{place}] {reason}"))?;
         if plan.insert(partition.clone(), replicas).is_some() {
             return Err(format!(
                 "partitions[{place}] names {partition} a second time"
@@ -56,7 +57,9 @@ pub(crate) fn from_json(text: &str) -> Result<Plan, String> {
     }
 }
 
-/// The plan in a file that has other lines too, such as the titles that Kafka's tool prints.
+/// Extracts the plan from text that has other lines too, such as the headings that Kafka's tool
+/// prints.
+// RENAME between_lines find_embedded_plan
 fn between_lines(text: &str) -> Result<Option<Value>, String> {
     let mut plans = Vec::new();
     let mut rest = text;
@@ -68,7 +71,7 @@ fn between_lines(text: &str) -> Result<Option<Value>, String> {
                 plans.extend(Some(value).filter(|value| value.get("partitions").is_some()));
                 values.byte_offset()
             }
-            // A plan that is cut off is an error; its entries are no plans.
+            // The plan is truncated. Do not search its entries for another plan.
             _ => return Ok(None),
         };
         rest = &rest[end..];
@@ -76,7 +79,7 @@ fn between_lines(text: &str) -> Result<Option<Value>, String> {
     match plans.len() {
         0 | 1 => Ok(plans.pop()),
         count => Err(format!(
-            "has {count} plans, as the output of kafka-reassign-partitions.sh --generate: keep only the one to apply"
+            "has {count} plans, like the output of kafka-reassign-partitions.sh --generate: keep only the one to apply"
         )),
     }
 }
@@ -102,7 +105,7 @@ fn entry_from_json(entry: &Value) -> Result<(PartitionName, Vec<i32>), String> {
     Ok((name, replicas))
 }
 
-/// Whether a list of brokers can be one partition's replicas.
+/// Checks that a replica list is not empty and has no duplicates.
 pub(crate) fn check_replicas(replicas: &[i32]) -> Result<(), String> {
     let distinct: BTreeSet<&i32> = replicas.iter().collect();
     if replicas.is_empty() {
@@ -117,12 +120,16 @@ pub(crate) fn check_replicas(replicas: &[i32]) -> Result<(), String> {
     Ok(())
 }
 
-/// Places partitions evenly on some brokers, with as few moves as that takes: what is on other brokers goes where least is,
-/// to another rack if there is one, and then replicas go one by one from the fullest broker to the emptiest until they
-/// differ by no more than one. Leaders are spread the same way. `factor` is how many replicas each partition shall have;
-/// none leaves that as it is.
+/// Spreads partitions evenly over the target brokers, with as few moves as possible.
+///
+/// Replicas on other brokers move to the least loaded target, preferring an unused rack. Replicas
+/// then move one at a time from the most to the least loaded broker, until the counts differ by at
+/// most one. Finally, the preferred leaders are balanced. `factor` is the new replication factor,
+/// or `None` to keep it.
+// RENAME place assign_replicas
 pub(crate) fn place(
     current: &Plan,
+    // RENAME places brokers
     places: &[Place],
     factor: Option<usize>,
 ) -> Result<Plan, String> {
@@ -130,7 +137,7 @@ pub(crate) fn place(
     let most = current.values().map(wanted).max().unwrap_or(0);
     if most > places.len() {
         return Err(format!(
-            "{} each cannot be on {}: name more with --brokers, or fewer replicas with --replication-factor",
+            "cannot place {} each on {}: add brokers to --brokers, or lower --replication-factor",
             humanize::count(most, "replica"),
             humanize::count(places.len(), "broker")
         ));
@@ -152,10 +159,11 @@ pub(crate) fn place(
     Ok(plan)
 }
 
-/// A plan in the making.
+/// A plan under construction.
+// RENAME Placing PlanBuilder
 struct Placing<'a> {
     plan: Plan,
-    /// How many replicas each broker has in it.
+    /// Number of replicas assigned to each broker.
     counts: BTreeMap<i32, usize>,
     racks: BTreeMap<i32, Option<&'a str>>,
 }
@@ -176,14 +184,15 @@ impl<'a> Placing<'a> {
         *self.counts.entry(broker).or_default() += 1;
     }
 
-    /// Whether no other of the replicas is in this broker's rack.
+    /// Returns whether none of `others` is in the broker's rack.
+    // RENAME is_apart is_in_unused_rack
     fn is_apart(&self, broker: i32, others: impl IntoIterator<Item = i32>) -> bool {
         let rack = |broker| self.racks.get(&broker).copied().flatten();
         let mine = rack(broker);
         mine.is_none() || others.into_iter().all(|other| rack(other) != mine)
     }
 
-    /// Gives a partition replicas until it has as many as are wanted.
+    /// Adds replicas to a partition until it has `wanted` of them.
     fn fill(&mut self, partition: &PartitionName, wanted: usize) {
         loop {
             let Some(replicas) = self.plan.get(partition) else {
@@ -207,8 +216,9 @@ impl<'a> Placing<'a> {
         }
     }
 
-    /// Moves replicas from the fullest broker to the emptiest until they differ by no more than one. There always is one to
-    /// move: the fullest is in more partitions than the emptiest.
+    /// Moves replicas from the most to the least loaded broker until the counts differ by at most
+    /// one. A move always exists, because the former hosts a partition that the latter does not.
+    // RENAME level balance
     fn level(&mut self) {
         loop {
             let fullest = self.counts.iter().max_by_key(|(_, count)| **count);
@@ -227,7 +237,7 @@ impl<'a> Placing<'a> {
                 self.is_apart(to, others)
             };
             let candidates = || self.plan.iter().filter(movable);
-            // What leads from elsewhere is moved first: its leader need not change.
+            // Prefer moving a follower, so that the leader does not change.
             let follows =
                 |(_, replicas): &(&PartitionName, &Vec<i32>)| replicas.first() != Some(&from);
             let chosen = candidates()
@@ -247,7 +257,8 @@ impl<'a> Placing<'a> {
     }
 }
 
-/// Puts a replica first that leads few others; the first one stays while it has no more than its share.
+/// Balances the preferred leaders. A broker keeps its partitions until it has its share. After
+/// that, the replica with the fewest leaderships is moved to the front.
 fn spread_leaders(plan: &mut Plan, places: &[Place]) {
     let share = plan.len().div_ceil(places.len().max(1));
     let mut leads: BTreeMap<i32, usize> = BTreeMap::new();
@@ -304,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_is_read_as_it_is_written() {
+    fn plan_round_trips_through_json() {
         let plan = round_robin(4, 3, 2);
         assert_eq!(from_json(&to_json(&plan).to_string()), Ok(plan));
         let of_kafka = r#"{"version":1,"partitions":
@@ -313,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_plan_is_informed_what_is_wrong_and_where() {
+    fn invalid_plan_error_names_cause_and_location() {
         let wrong = |text: &str| from_json(text).expect_err("it is wrong");
         assert!(wrong("{").contains("not valid JSON"));
         assert!(wrong("{}").contains("no list named partitions"));
@@ -333,14 +344,14 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_may_have_a_title_but_no_second_plan() {
+    fn plan_may_have_heading_but_no_second_plan() {
         let plan = round_robin(1, 3, 2);
         let json = to_json(&plan).to_string();
         let titled = format!("Proposed partition reassignment configuration\n{json}\n");
         assert_eq!(from_json(&titled), Ok(plan));
         let generated = format!("Current partition replica assignment\n{json}\n\n{titled}");
-        let why = from_json(&generated).expect_err("nobody knows which");
-        assert!(why.contains("has 2 plans"), "{why}");
+        let reason = from_json(&generated).expect_err("the plan is ambiguous");
+        assert!(reason.contains("has 2 plans"), "{reason}");
         let cut = titled.trim_end().trim_end_matches('}');
         assert!(
             from_json(cut)
@@ -350,14 +361,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_even_stays_as_it_is() {
+    fn balanced_assignment_is_unchanged() {
         let current = round_robin(6, 3, 3);
         let places = places(&[(1, ""), (2, ""), (3, "")]);
         assert_eq!(place(&current, &places, None), Ok(current));
     }
 
     #[test]
-    fn a_new_broker_gets_its_share_and_nothing_else_moves() {
+    fn new_broker_gets_its_share_with_minimal_moves() {
         let current = round_robin(12, 3, 2);
         let brokers = places(&[(1, ""), (2, ""), (3, ""), (4, "")]);
         let plan = place(&current, &brokers, None).expect("there is space");
@@ -376,16 +387,17 @@ mod tests {
     }
 
     #[test]
-    fn too_few_brokers_are_refused_with_both_numbers() {
-        let why = place(&round_robin(1, 3, 3), &places(&[(1, ""), (2, "")]), None);
+    fn replication_factor_above_broker_count_is_rejected() {
+        let reason = place(&round_robin(1, 3, 3), &places(&[(1, ""), (2, "")]), None);
         assert!(
-            why.expect_err("three do not fit on two")
+            reason
+                .expect_err("three do not fit on two")
                 .contains("3 replicas each")
         );
     }
 
     #[test]
-    fn replicas_go_to_different_racks_where_there_are_some() {
+    fn replicas_are_spread_across_racks() {
         let brokers = places(&[(1, "a"), (2, "a"), (3, "b"), (4, "b")]);
         let current: Plan = (0..8).map(|index| (name(index), vec![9, 8])).collect();
         let plan = place(&current, &brokers, None).expect("there is space");
@@ -395,10 +407,10 @@ mod tests {
         }
     }
 
-    /// Whatever there is: replicas are distinct and on the brokers named, as many as are wanted, and nobody has much more
-    /// than another, as replica or as leader.
+    /// For random inputs, each partition gets the requested number of distinct target brokers, and
+    /// no broker has more than its share of replicas.
     #[test]
-    fn every_plan_is_valid_and_even() {
+    fn random_plans_are_valid_and_balanced() {
         let mut seed = 7_u64;
         let mut below = |limit: u64| {
             seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);

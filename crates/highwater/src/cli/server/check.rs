@@ -1,4 +1,4 @@
-//! `highwater config check`: what a start with a properties file would find, without a start.
+//! `highwater config check`: validates a properties file without starting a node.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use super::super::output::{self, Output};
 use super::super::{Failure, broker_id};
 use crate::server::wiring;
 
-/// Prints what a start with a file would find. Fails if the node would not start.
+/// Prints the report for a properties file. Fails if a node would not start with it.
 pub(crate) fn run(
     file: &Path,
     overrides: &[(String, String)],
@@ -27,18 +27,18 @@ pub(crate) fn run(
     }
 }
 
-/// What a check has found.
+/// The results of checking a properties file.
 struct Report {
     file: String,
-    /// Settings that the file changes.
+    /// Settings that differ from Highwater's defaults.
     changed: Vec<Difference>,
-    /// Settings without an effect.
+    /// Settings that have no effect.
     ignored: Vec<Warning>,
-    /// Defaults that Kafka has otherwise.
+    /// Defaults in effect that differ from Kafka's.
     kafka: Vec<Difference>,
-    /// What needs attention, and does not stop a start.
+    /// Problems that do not prevent startup.
     warnings: Vec<String>,
-    /// What stops a start.
+    /// Problems that prevent startup.
     errors: Vec<String>,
 }
 
@@ -129,7 +129,9 @@ impl Report {
     }
 }
 
+// RENAME CHANGED CHANGED_COLUMNS
 const CHANGED: [&str; 3] = ["key", "value", "default"];
+// RENAME KAFKA KAFKA_COLUMNS
 const KAFKA: [&str; 3] = ["key", "value", "kafka default"];
 
 fn rows(differences: &[Difference]) -> Vec<Vec<Value>> {
@@ -151,20 +153,20 @@ mod tests {
 
     use super::*;
 
-    /// Checks a file in an empty folder that is named `DIR` in it.
+    /// Checks `text` as a properties file, with `DIR` replaced by a new temporary directory.
     fn check(text: &str) -> (Report, tempfile::TempDir) {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = folder.path().join("server.properties");
-        let path = folder.path().display().to_string();
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("server.properties");
+        let path = dir.path().display().to_string();
         std::fs::write(&file, text.replace("DIR", &path)).expect("written");
         let overrides = [("num.partitions".to_owned(), "6".to_owned())];
         let report = Report::of(&file, &overrides).expect("read");
-        (report, folder)
+        (report, dir)
     }
 
     #[test]
-    fn a_file_that_would_start_is_described_and_nothing_is_created() {
-        let (report, folder) = check(
+    fn valid_file_is_described_without_creating_directories() {
+        let (report, dir) = check(
             "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs=DIR/data\nssl.provider=x\nmy.key=1\n\
              broker.heartbeat.interval.ms=2000\n",
         );
@@ -184,11 +186,11 @@ mod tests {
         let text = report.as_text();
         assert!(text.contains("ssl.provider has no effect: "), "{text}");
         assert!(text.contains("Highwater would start with "), "{text}");
-        assert!(!folder.path().join("data").exists());
+        assert!(!dir.path().join("data").exists());
     }
 
     #[test]
-    fn errors_of_the_file_and_of_the_machine_are_those_of_a_start() {
+    fn check_reports_same_errors_as_startup() {
         let (report, _folder) =
             check("node.id=1\nlog.dirs=DIR\nlisteners=A://:9092\nnum.partitions=x");
         let refused = super::super::config(

@@ -1,4 +1,5 @@
-//! `highwater topic describe`: partitions with their replicas, what is wrong with them, and what they survive.
+//! `highwater topic describe`: shows each partition's replicas and health, and the broker failures
+//! that the topic tolerates.
 
 use client::{Cluster, PartitionHealth, PartitionState, Survives, TopicState};
 use serde_json::{Value, json};
@@ -7,7 +8,8 @@ use crate::cli::arguments::DescribeCommand;
 use crate::cli::output::{self, Output};
 use crate::cli::{Failure, humanize};
 
-/// A topic with what must be known to say how it is.
+/// A topic with its `min.insync.replicas`.
+// RENAME Described TopicDescription
 struct Described {
     topic: TopicState,
     min_in_sync: usize,
@@ -31,6 +33,7 @@ pub(crate) fn run(
     output::text(&shown.join("\n"))
 }
 
+// RENAME described describe_topics
 fn described(cluster: &mut Cluster, names: Option<&[String]>) -> Result<Vec<Described>, Failure> {
     let topics = cluster.describe_topics(names)?;
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
@@ -47,7 +50,9 @@ impl DescribeCommand {
         self.unavailable || self.under_replicated || self.under_min_isr || self.at_min_isr
     }
 
-    /// Whether a partition is wanted: any that is in one of the states that are asked for.
+    /// Returns whether a partition matches any of the filters. Without filters, all partitions
+    /// match.
+    // RENAME wants matches
     fn wants(&self, health: PartitionHealth<'_>) -> bool {
         !self.is_filtered()
             || (self.unavailable && health.is_offline())
@@ -65,6 +70,7 @@ impl Described {
         }
     }
 
+    // RENAME wanted matching_partitions
     fn wanted<'a>(&'a self, command: &'a DescribeCommand) -> Vec<&'a PartitionState> {
         let partitions = self.topic.partitions.iter();
         partitions
@@ -72,6 +78,7 @@ impl Described {
             .collect()
     }
 
+    // RENAME survives failure_tolerance
     fn survives(&self) -> Option<Survives> {
         let partitions = self.topic.partitions.iter();
         Survives::of_all(partitions.map(|partition| self.health(partition).survives()))
@@ -184,12 +191,12 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_is_informed_with_what_it_survives() {
+    fn text_shows_partitions_and_failure_tolerance() {
         let text = described().as_text(&command()).expect("all are wanted");
         assert_eq!(
             text,
             "topic orders: 2 partitions, 3 replicas, min.insync.replicas=2, id Ab\n\
-             Broker failures tolerated: writes none (not possible now), reads none (not possible now), data 1\n\
+             Broker failures tolerated: writes unavailable, reads unavailable, data 1\n\
              PARTITION  LEADER  EPOCH  REPLICAS  IN SYNC  ELIGIBLE  OFFLINE  STATE\n\
              0          1       4      1,2,3     1,2,3    -         -        good\n\
              1          -       4      1,2,3     -        2,3       1,2,3    offline\n"
@@ -197,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_filter_leaves_what_is_in_that_state() {
+    fn filters_select_partitions_by_state() {
         let described = described();
         let indexes = |command: &DescribeCommand| -> Vec<i32> {
             let wanted = described.wanted(command);
@@ -219,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_get_every_set_of_replicas() {
+    fn json_includes_elr_and_failure_tolerance() {
         let value = described().as_json(&command()).expect("all are wanted");
         let offline = &value["partitions"][1];
         assert_eq!(offline["leader"], Value::Null);

@@ -76,8 +76,8 @@ mod tests {
 
     #[test]
     fn lines_follow_every_kind_of_rotation() {
-        let folder = tempfile::tempdir().unwrap();
-        let (path, old) = (folder.path().join("audit"), folder.path().join("audit.1"));
+        let dir = tempfile::tempdir().unwrap();
+        let (path, old) = (dir.path().join("audit"), dir.path().join("audit.1"));
         let mut file = AuditFile::new(path.clone());
         let mut append = |line: &str| {
             file.append(line.as_bytes()).unwrap();

@@ -37,9 +37,9 @@ pub(super) fn check_change(
             (Ok(()), Ok(())) => working_roles.push(role),
             (Err(_), Ok(())) => is_repair = true,
             (Err(before), Err(after)) if before == after => {}
-            (_, Err(why)) => {
+            (_, Err(reason)) => {
                 return Err(format!(
-                    "nodes with the new settings would reject this node's certificate: {why}"
+                    "nodes with the new settings would reject this node's certificate: {reason}"
                 ));
             }
         }
@@ -48,12 +48,12 @@ pub(super) fn check_change(
         return Ok(());
     }
     for role in working_roles {
-        verify(old, new, role, now).map_err(|why| {
-            format!("nodes with the current settings would reject the new certificate: {why}")
+        verify(old, new, role, now).map_err(|reason| {
+            format!("nodes with the current settings would reject the new certificate: {reason}")
         })?;
-        verify(new, old, role, now).map_err(|why| {
+        verify(new, old, role, now).map_err(|reason| {
             format!(
-                "the new settings would reject nodes with a certificate like the current one: {why}"
+                "the new settings would reject nodes with a certificate like the current one: {reason}"
             )
         })?;
     }

@@ -10,10 +10,11 @@ use tls::{ClientTls, Offered, Role, ServerTls, client_config, server_config};
 use super::stores::{Store, Stores, verifies_clients};
 
 /// The TLS configuration of a listener.
+// RENAME Rules TlsConfigs
 pub(super) struct Rules {
     pub(super) server: Option<Arc<ServerConfig>>,
     pub(super) client: Option<Arc<ClientConfig>>,
-    /// When the certificate of this node's own listener expires, in seconds since 1970.
+    /// The expiry of the certificate that the listener presents to clients, in Unix seconds.
     pub(super) expires_at: Option<u64>,
 }
 
@@ -101,5 +102,5 @@ fn check_node_certificate(config: &TlsConfig, stores: &Stores) -> Result<(), Str
     node_roles(config)
         .iter()
         .try_for_each(|&role| tls::check_own_certificate(identity, stores.trusted.clone(), role, UnixTime::now()))
-        .map_err(|why| format!("nodes connect to each other on this listener, and would reject the certificate in its key store: {why}"))
+        .map_err(|reason| format!("nodes connect to each other on this listener, and would reject the certificate in its key store: {reason}"))
 }

@@ -123,8 +123,10 @@ fn own_identity(config: &TlsConfig) -> Result<Option<Identity>, String> {
         })?,
         Some(KeySource::Texts { key, chain }) => {
             let read = identity_of_texts(&key.0, chain, key_password);
-            read.map_err(|why| {
-                format!("ssl.keystore.key and ssl.keystore.certificate.chain cannot be used: {why}")
+            read.map_err(|reason| {
+                format!(
+                    "ssl.keystore.key and ssl.keystore.certificate.chain cannot be used: {reason}"
+                )
             })?
         }
         None => return Ok(None),
@@ -139,13 +141,14 @@ fn trusted_certificates(config: &TlsConfig) -> Result<Vec<CertificateDer<'static
         }),
         Some(TrustSource::Text(text)) => {
             let read = trusted(text.as_bytes(), None);
-            read.map_err(|why| format!("ssl.truststore.certificates cannot be used: {why}"))
+            read.map_err(|reason| format!("ssl.truststore.certificates cannot be used: {reason}"))
         }
         None => trust::machine_certificates(),
     }
 }
 
-/// Reads a store. `settings` is what the names of its settings begin with.
+/// Reads and parses a store file. `settings` is the prefix of its settings, such as `ssl.keystore`.
+// RENAME of_file read_store_file
 fn of_file<T>(
     settings: &str,
     path: &Path,
@@ -156,14 +159,14 @@ fn of_file<T>(
     let bytes = bytes.map_err(|error| {
         format!("{settings}.location={shown} cannot be read: {error}. Name a file that this user may read")
     })?;
-    read(&bytes).map_err(|why| {
-        let remedy = match why {
+    read(&bytes).map_err(|reason| {
+        let remedy = match reason {
             StoreError::PasswordMissing | StoreError::PasswordWrong => {
                 format!(". Check {settings}.password and ssl.key.password")
             }
             StoreError::Unsupported(_) => String::new(),
             _ => ". Name a PKCS12, JKS or PEM file".to_owned(),
         };
-        format!("{settings}.location={shown} cannot be used: {why}{remedy}")
+        format!("{settings}.location={shown} cannot be used: {reason}{remedy}")
     })
 }

@@ -6,19 +6,21 @@ use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 
-/// The variable with the address of the service manager's socket. It is not set where no service manager waits for reports.
+/// The variable with the address of the notification socket. It is unset if no service manager
+/// expects notifications.
 const SOCKET: &str = "NOTIFY_SOCKET";
 
-/// What the service manager learns.
+/// A state change to report to the service manager.
 #[derive(Clone, Copy, Debug)]
+// RENAME Progress ServiceState
 pub(crate) enum Progress {
-    /// This node serves clients.
+    /// The node is serving clients.
     Ready,
-    /// This node has begun to stop.
+    /// The node is shutting down.
     Stopping,
 }
 
-/// Reports progress. A report that cannot be sent is logged, and the node works on.
+/// Notifies the service manager, if there is one. A failure is only logged.
 pub(crate) fn report(progress: Progress) {
     let Some(socket) = std::env::var_os(SOCKET).filter(|it| !it.is_empty()) else {
         return;
@@ -53,9 +55,9 @@ mod tests {
     }
 
     #[test]
-    fn sockets_in_the_file_system_and_abstract_ones_receive_reports() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("notify");
+    fn notification_reaches_path_and_abstract_sockets() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("notify");
         let socket = UnixDatagram::bind(&path).expect("a socket");
         send(path.as_os_str(), Progress::Ready).expect("sent");
         assert_eq!(received(&socket), "READY=1");
@@ -68,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_service_manager_is_an_error_and_no_panic() {
+    fn invalid_socket_address_returns_error() {
         for socket in ["/nowhere/notify", "@", "vsock:2:1234", &"x".repeat(200)] {
             assert!(
                 send(OsStr::new(socket), Progress::Ready).is_err(),

@@ -1,4 +1,4 @@
-//! Requests to an authorization server.
+//! HTTP requests to an authorization server.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,24 +9,28 @@ use ureq::http::Response;
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 use ureq::{Agent, Body};
 
-/// Longest answer that is read.
+/// Maximum size of a response body.
+// RENAME ANSWER_BYTES_MAX RESPONSE_BYTES_MAX
 const ANSWER_BYTES_MAX: u64 = 1 << 20;
-/// How long a request may take where no setting says so.
+/// Default connect and read timeout.
+// RENAME REQUEST_MAX DEFAULT_TIMEOUT
 const REQUEST_MAX: Duration = Duration::from_secs(10);
 
-/// How long connecting to a server and reading its answer may take.
+/// The connect and read timeouts of a request.
 #[derive(Clone, Copy, Default)]
+// RENAME TimeLimits Timeouts
 pub(super) struct TimeLimits {
     pub(super) connect: Option<Duration>,
     pub(super) read: Option<Duration>,
 }
 
-/// The certificates that sign that of a server.
+/// Returns the root certificates for verifying the server.
 fn roots(server: &AuthorizationServer) -> Result<RootCerts, String> {
     let trusted = match &server.truststore {
         Some(path) => {
-            let unusable =
-                |why: &dyn std::fmt::Display| format!("{} cannot be used: {why}", path.display());
+            let unusable = |reason: &dyn std::fmt::Display| {
+                format!("{} cannot be used: {reason}", path.display())
+            };
             let bytes = std::fs::read(path).map_err(|error| unusable(&error))?;
             let password = server.truststore_password.as_ref().map(|it| &*it.0);
             tls::trusted(&bytes, password).map_err(|error| unusable(&error))?
@@ -53,13 +57,14 @@ fn agent(server: &AuthorizationServer, limits: TimeLimits) -> Result<Agent, Stri
         .timeout_connect(Some(limits.connect.unwrap_or(REQUEST_MAX)))
         .timeout_recv_response(Some(limits.read.unwrap_or(REQUEST_MAX)))
         .timeout_recv_body(Some(limits.read.unwrap_or(REQUEST_MAX)))
-        // The file allows one URL, and no other that the server names.
+        // A redirect would bypass the list of allowed URLs.
         .max_redirects(0)
         .proxy(None)
         .http_status_as_error(false);
     Ok(config.build().into())
 }
 
+// RENAME answer response
 fn body(answer: Result<Response<Body>, ureq::Error>) -> Result<Vec<u8>, String> {
     let mut answer = answer.map_err(|error| error.to_string())?;
     let status = answer.status();
@@ -68,10 +73,13 @@ fn body(answer: Result<Response<Body>, ureq::Error>) -> Result<Vec<u8>, String> 
     if status.is_success() {
         return Ok(text);
     }
-    // Errors have no secret (RFC 6749, section 5.2).
+    // Error responses contain no secrets (RFC 6749, section 5.2), so they can be logged.
     let text = String::from_utf8_lossy(&text);
-    let said: String = text.chars().take(200).collect();
-    Err(format!("it answers {status}: {}", said.escape_debug()))
+    let message: String = text.chars().take(200).collect();
+    Err(format!(
+        "the server returned {status}: {}",
+        message.escape_debug()
+    ))
 }
 
 pub(super) fn get(server: &AuthorizationServer) -> Result<Vec<u8>, String> {
@@ -80,7 +88,7 @@ pub(super) fn get(server: &AuthorizationServer) -> Result<Vec<u8>, String> {
     body(request.call())
 }
 
-/// Sends a form with a name and a password for the server.
+/// Posts a form with `credentials` as the Authorization header.
 pub(super) fn post(
     server: &AuthorizationServer,
     limits: TimeLimits,
@@ -94,7 +102,7 @@ pub(super) fn post(
         .header("Authorization", &credentials.0);
     match request.send_form(form.iter().copied()) {
         Err(ureq::Error::Timeout(ureq::Timeout::Connect)) => Err(format!(
-            "it accepts no connection within {} ms: check its address, or raise sasl.login.connect.timeout.ms",
+            "the server accepted no connection within {} ms: check its address, or raise sasl.login.connect.timeout.ms",
             agent
                 .config()
                 .timeouts()

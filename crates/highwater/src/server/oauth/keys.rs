@@ -12,25 +12,28 @@ use settings::{BrokerConfig, KeysEndpoint, SigningKeys};
 
 use super::{Backoff, http};
 
-/// Tokens that name unknown keys cannot cause more frequent requests than this.
+/// Minimum interval between the early refreshes that tokens with unknown key IDs trigger.
 const FETCH_INTERVAL_MIN: Duration = Duration::from_secs(10);
-/// A shorter `sasl.oauthbearer.jwks.endpoint.refresh.ms` is raised to this.
+/// Lower bound for `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
 const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(1);
-/// How often a file is read.
+/// Interval between reads of a key file.
 const FILE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A key set, or why there is none.
+/// A key set, or the error from loading it.
+// RENAME Loaded LoadResult
 type Loaded = Result<Arc<KeySet>, String>;
 
 struct Entry {
     source: SigningKeys,
     newest: Arc<Mutex<Loaded>>,
     /// Requests an early refresh. Dropping it ends the thread.
+    // RENAME soon refresh_requests
     soon: SyncSender<()>,
 }
 
-/// The key sets of all sources that the configuration has named.
+/// The cached key sets of all configured sources.
 #[derive(Default)]
+// RENAME FetchedKeys KeySetCache
 pub(crate) struct FetchedKeys(Mutex<Vec<Entry>>);
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -45,6 +48,7 @@ fn parse(text: &[u8]) -> Loaded {
 
 impl FetchedKeys {
     /// Loads the keys that the listeners need at startup, and logs failures.
+    // RENAME begin preload
     pub(crate) fn begin(&self, config: &BrokerConfig) {
         let mut entries = lock(&self.0);
         for tokens in config.sasl.values().filter_map(|it| it.tokens.as_ref()) {
@@ -127,11 +131,11 @@ impl Refresher {
         let text = std::fs::read(path).map_err(|error| error.to_string());
         let loaded = text.and_then(|text| parse(&text));
         let previous = std::mem::replace(&mut *lock(&self.newest), loaded.clone());
-        if let Err(why) = &loaded
+        if let Err(reason) = &loaded
             && previous != loaded
         {
             tracing::warn!(
-                "cannot load the keys that sign tokens from {}: {why}",
+                "cannot load the token signing keys from {}: {reason}",
                 path.display()
             );
         }
@@ -147,9 +151,9 @@ impl Refresher {
                 self.backoff = None;
                 endpoint.refresh.max(REFRESH_INTERVAL_MIN)
             }
-            Err(why) => {
+            Err(reason) => {
                 let backoff = self.backoff.get_or_insert_with(|| Backoff::new(server));
-                backoff.failed(server, "the keys that sign tokens", why)
+                backoff.failed(server, "the token signing keys", reason)
             }
         };
         let mut newest = lock(&self.newest);
@@ -166,7 +170,8 @@ impl KeyServers for FetchedKeys {
         if let Some(entry) = entries.iter().find(|entry| entry.source == *source) {
             return lock(&entry.newest).clone();
         }
-        // The setting was changed dynamically. A file is read here once, so that the first login does not fail.
+        // The setting was changed dynamically. A file is read here once, so that the first
+        // authentication does not fail.
         let first_load = match source {
             SigningKeys::File(_) => FirstLoad::Blocking,
             _ => FirstLoad::Background,

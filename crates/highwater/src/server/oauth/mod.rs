@@ -1,4 +1,5 @@
-//! Authorization servers: their keys, which sign the tokens of clients, and tokens with which this node logs in at others.
+//! Clients for OAuth authorization servers. They fetch the keys that verify client tokens, and the
+//! tokens with which this node authenticates to other nodes.
 
 mod http;
 mod keys;
@@ -11,10 +12,11 @@ use std::time::{Duration, Instant};
 
 use settings::AuthorizationServer;
 
-/// How often the log says that a server still does not answer.
+/// Minimum interval between warnings about a failing server.
+// RENAME WARN_AGAIN_AFTER WARNING_INTERVAL
 const WARN_AGAIN_AFTER: Duration = Duration::from_secs(60);
 
-/// The pauses between attempts that fail: each is twice as long as the one before.
+/// Exponential backoff between failed requests.
 struct Backoff {
     next: Duration,
     warned: Option<Instant>,
@@ -28,14 +30,14 @@ impl Backoff {
         }
     }
 
-    /// Notes a failure. Returns how long to wait.
-    fn failed(&mut self, server: &AuthorizationServer, what: &str, why: &str) -> Duration {
+    /// Records a failure, and returns the delay before the next attempt.
+    fn failed(&mut self, server: &AuthorizationServer, what: &str, reason: &str) -> Duration {
         if self
             .warned
             .is_none_or(|at| at.elapsed() >= WARN_AGAIN_AFTER)
         {
             self.warned = Some(Instant::now());
-            tracing::warn!("cannot fetch {what} from {}: {why}", server.url);
+            tracing::warn!("cannot fetch {what} from {}: {reason}", server.url);
         }
         let wait = self.next.max(Duration::from_millis(1));
         self.next = (wait * 2).min(server.retry_backoff_max.max(wait));

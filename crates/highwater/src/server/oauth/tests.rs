@@ -1,4 +1,4 @@
-//! Requests to a server on this machine, which answers with what the test says.
+//! Tests key and token requests against a local HTTP server with scripted responses.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpListener;
@@ -11,7 +11,8 @@ use settings::{BrokerConfig, Properties};
 
 use super::*;
 
-/// Answers one request after the other. The requests are what its thread returns.
+/// Serves the responses in order. Returns the URL, and a thread that yields the received requests.
+// RENAME answers responses
 fn server(answers: Vec<(&'static str, String)>) -> (String, JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("bound");
     let url = format!("http://{}/it", listener.local_addr().expect("an address"));
@@ -77,7 +78,7 @@ fn config_with(keys: &str, tokens: &str, more: &str) -> BrokerConfig {
 }
 
 #[test]
-fn keys_come_from_the_url_and_errors_are_explained() {
+fn keys_are_fetched_from_url_and_errors_are_reported() {
     let answers = vec![
         ("200 OK", KEYS.to_owned()),
         ("302 Found", String::new()),
@@ -95,11 +96,11 @@ fn keys_come_from_the_url_and_errors_are_explained() {
     let [first, second] = [(); 2].map(|()| fetched.newest(&endpoint).expect("keys"));
     assert_eq!(Ok(&*first), KeySet::parse(KEYS.as_bytes()).as_ref());
     assert!(Arc::ptr_eq(&first, &second), "parsed once");
-    for why in ["302", "no RSA, EC or Ed25519"] {
+    for reason in ["302", "no RSA, EC or Ed25519"] {
         let other = FetchedKeys::default();
         other.begin(&config);
-        let error = other.newest(&endpoint).expect_err(why);
-        assert!(error.contains(why), "{error}");
+        let error = other.newest(&endpoint).expect_err(reason);
+        assert!(error.contains(reason), "{error}");
     }
     let requests = serving.join().expect("it served");
     assert!(requests[0].starts_with("GET /it HTTP/1.1"), "{requests:?}");
@@ -139,12 +140,12 @@ fn file_keys_are_loaded_on_first_use_and_refreshed_in_the_background() {
 }
 
 #[test]
-fn a_node_gets_its_token_for_its_id_and_secret() {
-    // {"alg":"none"} and {"exp":4102444800}: nodes do not check their own token.
+fn token_is_fetched_with_client_credentials() {
+    // {"alg":"none"} and {"exp":4102444800}. A node does not verify its own token's signature.
     let token = "eyJhbGciOiJub25lIn0.eyJleHAiOjQxMDI0NDQ4MDB9.";
-    let answer = format!("{{\"access_token\":\"{token}\"}}");
+    let response = format!("{{\"access_token\":\"{token}\"}}");
     let refusal = "{\"error\":\"invalid_client\"}".to_owned();
-    let (url, serving) = server(vec![("401 Unauthorized", refusal), ("200 OK", answer)]);
+    let (url, serving) = server(vec![("401 Unauthorized", refusal), ("200 OK", response)]);
     let config = config("http://127.0.0.1:1/unused", &url);
     let endpoint = config.sasl["SASL_PLAINTEXT"].own_tokens.clone();
     let endpoint = endpoint.expect("an endpoint");
@@ -169,8 +170,8 @@ fn a_node_gets_its_token_for_its_id_and_secret() {
 }
 
 #[test]
-fn who_does_not_answer_is_asked_again_after_pauses_that_grow() {
-    // It takes connections, and says nothing.
+fn unresponsive_server_is_retried_with_exponential_backoff() {
+    // Accepts connections but never responds.
     let silent = TcpListener::bind("127.0.0.1:0").expect("bound");
     let url = format!("http://{}/it", silent.local_addr().expect("an address"));
     let config = config_with(
@@ -199,8 +200,8 @@ fn who_does_not_answer_is_asked_again_after_pauses_that_grow() {
 }
 
 #[test]
-fn a_node_gives_up_a_server_that_takes_no_connection() {
-    // The system answers no further client while the queue of a listener is full.
+fn token_request_fails_after_connect_timeout() {
+    // The kernel ignores new connections while the listen backlog is full.
     let full = TcpListener::bind("127.0.0.1:0").expect("bound");
     rustix::net::listen(&full, 0).expect("a queue of one");
     let address = full.local_addr().expect("an address");

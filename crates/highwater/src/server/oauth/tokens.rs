@@ -1,5 +1,5 @@
-//! Tokens with which this node logs in at others: got for a client id and its secret (RFC 6749, section 4.4), and replaced before
-//! they expire.
+//! Obtains the tokens with which this node authenticates to other nodes, using the client
+//! credentials grant (RFC 6749, section 4.4), and refreshes them before they expire.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -15,20 +15,24 @@ use settings::{BrokerConfig, Secret, TokenEndpoint};
 use super::Backoff;
 use super::http::{self, TimeLimits};
 
-/// After this part of its life a token is replaced, as by default in Kafka.
+/// Fraction of a token's lifetime after which it is refreshed. This is Kafka's default.
+// RENAME REPLACED_AFTER REFRESH_FACTOR
 const REPLACED_AFTER: f64 = 0.8;
-/// Shortest time between two tokens.
+/// Minimum interval between refreshes.
+// RENAME APART_MIN REFRESH_INTERVAL_MIN
 const APART_MIN: Duration = Duration::from_secs(1);
 
-/// The newest token for each listener of other nodes that wants one.
+/// The current token for each listener on which this node authenticates with OAUTHBEARER.
 #[derive(Default)]
+// RENAME OwnTokens NodeTokens
 pub(crate) struct OwnTokens(BTreeMap<String, Arc<Mutex<Secret>>>);
 
 fn lock(token: &Mutex<Secret>) -> MutexGuard<'_, Secret> {
     token.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A text as it stands in a form.
+/// Applies `application/x-www-form-urlencoded` encoding.
+// RENAME encoded form_encode
 fn encoded(text: &str) -> String {
     let bytes = text.bytes().map(|byte| match byte {
         b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'.' | b'-' | b'*' | b'_' => {
@@ -40,7 +44,7 @@ fn encoded(text: &str) -> String {
     bytes.collect()
 }
 
-/// What proves to the server who this node is.
+/// Returns the HTTP Basic authorization header for the client credentials.
 pub(super) fn authorization(endpoint: &TokenEndpoint) -> Secret {
     let (id, secret) = (endpoint.client_id.trim(), endpoint.client_secret.0.trim());
     let text = match endpoint.encodes_credentials {
@@ -64,12 +68,13 @@ pub(super) fn fetch(endpoint: &TokenEndpoint) -> Result<AccessToken, String> {
         connect: endpoint.connect_timeout,
         read: endpoint.read_timeout,
     };
-    let answer = http::post(&endpoint.server, limits, &authorization(endpoint), &form)?;
-    let answer: Value =
-        serde_json::from_slice(&answer).map_err(|_| "its answer is not JSON".to_owned())?;
-    let token = answer.get("access_token").and_then(Value::as_str);
-    let token = token.ok_or("its answer has no access_token")?;
-    let expires = authentication::token_expiry(token).ok_or("its token is not a JWT with exp")?;
+    let response = http::post(&endpoint.server, limits, &authorization(endpoint), &form)?;
+    let response: Value =
+        serde_json::from_slice(&response).map_err(|_| "the response is not JSON".to_owned())?;
+    let token = response.get("access_token").and_then(Value::as_str);
+    let token = token.ok_or("the response has no access_token")?;
+    let expires =
+        authentication::token_expiry(token).ok_or("the token is not a JWT with an exp claim")?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.map_or(0, |now| now.as_millis());
     let left = u128::try_from(expires.0).unwrap_or(0).saturating_sub(now);
@@ -81,7 +86,9 @@ pub(super) fn fetch(endpoint: &TokenEndpoint) -> Result<AccessToken, String> {
 }
 
 impl OwnTokens {
-    /// Gets the tokens that a node needs, and goes on to do so. The log says which it does not get.
+    /// Fetches the initial tokens, and starts a refresh thread for each. Failures are logged and
+    /// retried.
+    // RENAME begin start
     pub(crate) fn begin(config: &BrokerConfig) -> Self {
         let mut tokens = BTreeMap::new();
         for (listener, sasl) in &config.sasl {
@@ -106,7 +113,8 @@ impl OwnTokens {
         Self(tokens)
     }
 
-    /// Adds the tokens to what a node logs in with.
+    /// Fills in the current tokens in the credentials for outgoing connections.
+    // RENAME complete add_tokens
     pub(crate) fn complete(&self, config: &BrokerConfig, mut logins: NodeLogins) -> NodeLogins {
         let of_brokers = &config.inter_broker_listener_name;
         let of_controllers = config.controller_listener_names.first();
@@ -128,7 +136,8 @@ impl OwnTokens {
     }
 }
 
-/// Replaces a token. Returns when to do so again.
+/// Fetches a new token, and returns the delay until the next refresh.
+// RENAME replace refresh
 fn replace(endpoint: &TokenEndpoint, token: &Mutex<Secret>, backoff: &mut Backoff) -> Duration {
     match fetch(endpoint) {
         Ok(new) => {
@@ -136,6 +145,6 @@ fn replace(endpoint: &TokenEndpoint, token: &Mutex<Secret>, backoff: &mut Backof
             backoff.succeeded(&endpoint.server);
             new.expires_in.mul_f64(REPLACED_AFTER).max(APART_MIN)
         }
-        Err(why) => backoff.failed(&endpoint.server, "a token for this node", &why),
+        Err(reason) => backoff.failed(&endpoint.server, "a token for this node", &reason),
     }
 }

@@ -1,4 +1,4 @@
-//! Which libraries clients use, as they say in their first request (KIP-511).
+//! Counts connections by the client software that they report in ApiVersions (KIP-511).
 
 use std::collections::BTreeMap;
 
@@ -6,14 +6,14 @@ use bytes::Bytes;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::{ApiKey, Message as _, decode_request_header};
 
-/// Longest name and version of a library that is reported.
+/// Maximum length of a software name or version.
 const LENGTH_MAX: usize = 64;
-/// How many kinds of clients are distinguished: the names are whatever clients say.
+/// Maximum number of distinct label sets. Clients choose the names, so they must be bounded.
 const KINDS_MAX: usize = 100;
-/// What all clients beyond are called.
+/// The label for clients beyond [`KINDS_MAX`].
 const OTHERS: &str = "others";
 
-/// A library: its name and its version.
+/// The name and version of a client library.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Software {
     pub(super) name: String,
@@ -21,7 +21,8 @@ pub(super) struct Software {
 }
 
 impl Software {
-    /// That of who sends this request, if it says so.
+    /// Extracts the software from an ApiVersions request. Returns `None` for other requests and
+    /// invalid names.
     pub(super) fn of(request: &Bytes) -> Option<Self> {
         let (header, mut reader) = decode_request_header(request.clone()).ok()?;
         if header.api_key != ApiKey::ApiVersions.code() {
@@ -35,15 +36,17 @@ impl Software {
     }
 }
 
-/// A word that Kafka accepts as the name of a library or as a version.
+/// Returns `word` if it is a valid software name or version.
+// RENAME plain valid_label
 fn plain(word: &str) -> Option<String> {
     let fits = |letter: u8| letter.is_ascii_alphanumeric() || b"-.".contains(&letter);
     let is_plain = (1..=LENGTH_MAX).contains(&word.len()) && word.bytes().all(fits);
     is_plain.then(|| word.to_owned())
 }
 
-/// How many connections each kind of client has, by listener.
+/// Connection counts by client software and listener.
 #[derive(Debug, Default)]
+// RENAME Clients ConnectionCounts
 pub(super) struct Clients(BTreeMap<(Software, String), usize>);
 
 impl Clients {
@@ -69,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_that_kafka_rejects_are_not_reported() {
+    fn invalid_software_names_are_not_reported() {
         assert_eq!(
             plain("apache-kafka-java"),
             Some("apache-kafka-java".to_owned())
@@ -81,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn kinds_beyond_the_limit_are_counted_together() {
+    fn software_beyond_limit_is_counted_as_others() {
         let mut clients = Clients::default();
         for version in 0..KINDS_MAX + 5 {
             let software = Software {

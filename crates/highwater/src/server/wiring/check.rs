@@ -1,4 +1,4 @@
-//! Whether a node can start on this machine. A check only looks: it opens no port and changes no file.
+//! Checks whether a node can start on this machine, without opening a port or changing a file.
 
 use std::sync::Arc;
 
@@ -10,26 +10,27 @@ use settings::{BrokerConfig, SigningKeys, TokenConfig};
 use super::own_address;
 use crate::server::{certificates, dynamic_security};
 
-/// What a check has found.
+/// The results of a startup check.
 #[derive(Default)]
 pub(crate) struct Findings {
-    /// What keeps the node from starting.
+    /// Problems that prevent startup.
     pub(crate) errors: Vec<String>,
-    /// What needs attention, and does not keep the node from starting.
+    /// Problems that do not prevent startup.
     pub(crate) warnings: Vec<String>,
 }
 
-/// What every start checks before it changes anything.
+/// Runs the checks that precede every startup, before anything is modified.
 pub(crate) fn check(config: &BrokerConfig) -> Findings {
     let mut found = check_addresses(config);
-    // The start itself reports what it finds in the directories.
+    // Warnings about the directories are dropped, because the actual startup logs them.
     if let Err(error) = node::open_directories(config, &ports(Arc::new(DryRunDisk::default()))) {
         found.errors.push(error.to_string());
     }
     found
 }
 
-/// All that a start does before it opens a port, as a dry run. The node may be running: its log directories may be in use.
+/// Performs a dry run of the startup, up to opening the ports. The node may already be running and
+/// hold the locks of its log directories.
 pub(crate) fn check_all(config: &BrokerConfig) -> Findings {
     let mut config = config.clone();
     let restored = dynamic_security::restore(&mut config);
@@ -58,9 +59,9 @@ pub(crate) fn check_all(config: &BrokerConfig) -> Findings {
         Ok(assembled) => {
             found.warnings.extend(assembled.warnings);
             for directory in assembled.log_dirs {
-                if let Err(why) = directory.partitions {
+                if let Err(reason) = directory.partitions {
                     found.warnings.push(format!(
-                        "log directory {} would be offline: {why}",
+                        "log directory {} would be offline: {reason}",
                         directory.path.display()
                     ));
                 }
@@ -86,18 +87,18 @@ fn check_addresses(config: &BrokerConfig) -> Findings {
     found
 }
 
-/// Without the keys that sign tokens nobody could log in with one.
+/// Returns an error if the JWKS file is unusable, because no OAuth token could be validated.
 pub(crate) fn check_token_keys(tokens: &TokenConfig) -> Option<String> {
-    // A server may be down for a while, and a file is there or not.
+    // Only files are checked. A JWKS endpoint may be down temporarily.
     let SigningKeys::File(path) = &tokens.keys else {
         return None;
     };
     let read = std::fs::read(path).map_err(|error| error.to_string());
     let keys = read.and_then(|text| KeySet::parse(&text).map_err(|error| error.to_string()));
-    let why = keys.err()?;
+    let reason = keys.err()?;
     let shown = path.display();
     Some(format!(
-        "sasl.oauthbearer.jwks.endpoint.url names {shown}, which cannot be used: {why}. Name a JSON Web Key Set"
+        "sasl.oauthbearer.jwks.endpoint.url names {shown}, which cannot be used: {reason}. Name a JSON Web Key Set"
     ))
 }
 

@@ -1,4 +1,4 @@
-//! Whether addresses that have to be this machine's are.
+//! Checks that the listener and bootstrap addresses that must be local belong to this machine.
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs, UdpSocket};
@@ -11,7 +11,7 @@ use super::host_name;
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
 const VOTERS: &str = "controller.quorum.voters";
 
-/// Which machine a host name stands for.
+/// The machine that a host name resolves to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Machine {
     This,
@@ -20,13 +20,13 @@ enum Machine {
     Unknown,
 }
 
-/// Refuses `controller.quorum.bootstrap.servers` with the address of another machine if the node begins a cluster of its own. A
-/// node that has begun its cluster already continues it, with a warning.
+/// Rejects a `controller.quorum.bootstrap.servers` that points to another machine if this node
+/// would bootstrap a new cluster. A node that has already bootstrapped one only gets a warning.
 pub(super) fn check_bootstrap(config: &BrokerConfig) -> Result<Option<String>, String> {
     check(config, |host| machine(host, &host_name()))
 }
 
-/// Refuses listeners that cannot be opened because their host is no address of this machine.
+/// Returns an error for each listener whose host is not an address of this machine.
 pub(super) fn check_listeners(config: &BrokerConfig) -> Vec<String> {
     let listeners = config.listeners.iter();
     let listeners = listeners.map(|it| ("listeners", format!("{}://", it.name), &it.host, it.port));
@@ -44,7 +44,8 @@ pub(super) fn check_listeners(config: &BrokerConfig) -> Vec<String> {
     listeners.chain(metrics).filter_map(refused).collect()
 }
 
-/// Why a listener cannot be opened at a host; none if it can, or if only an attempt tells.
+/// Returns the reason why a listener cannot bind to `host`, or `None` if no problem is detected.
+// RENAME problem_of_listener bind_problem
 fn problem_of_listener(host: &str) -> Option<&'static str> {
     if host.is_empty() {
         return None;
@@ -52,7 +53,7 @@ fn problem_of_listener(host: &str) -> Option<&'static str> {
     let Ok(mut addresses) = (host, 0).to_socket_addrs() else {
         return Some("is a host name that does not resolve");
     };
-    // A socket sends nothing before it is used.
+    // Binding a UDP socket sends no packets.
     let is_elsewhere = |address: SocketAddr| {
         UdpSocket::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
     };
@@ -96,7 +97,8 @@ fn check(
     ))
 }
 
-/// Whether this node has voted for itself or led, as the only controller of a cluster does.
+/// Returns whether this node has voted for itself or been the leader, as the only controller of a
+/// cluster would have.
 fn has_led(config: &BrokerConfig) -> bool {
     let log = config.metadata_log_dir.join("__cluster_metadata-0");
     let state = std::fs::read(log.join("quorum-state")).unwrap_or_default();
@@ -112,7 +114,8 @@ fn is_formatted(config: &BrokerConfig) -> bool {
     directories.any(|directory| directory.join("meta.properties").exists())
 }
 
-/// Finds the machine of a host by its name, or by its addresses. A name with addresses of several machines is not this machine's.
+/// Identifies a host by its name or its addresses. It is this machine only if all of its addresses
+/// are local.
 fn machine(host: &str, own_name: &str) -> Machine {
     let is_name = host.parse::<IpAddr>().is_err();
     if is_name && are_same_name(host, own_name) {
@@ -121,7 +124,7 @@ fn machine(host: &str, own_name: &str) -> Machine {
     let Ok(mut addresses) = (host, 0).to_socket_addrs() else {
         return Machine::Unknown;
     };
-    // A socket can be bound to the addresses of this machine only. It sends nothing.
+    // Binding succeeds only for local addresses, and sends no packets.
     let is_own =
         |address: SocketAddr| address.ip().is_loopback() || UdpSocket::bind(address).is_ok();
     match addresses.all(is_own) {
@@ -130,7 +133,7 @@ fn machine(host: &str, own_name: &str) -> Machine {
     }
 }
 
-/// Whether two names are equal, or one is the other without its domain.
+/// Returns whether two host names are equal, or one is the other without its domain.
 fn are_same_name(one: &str, other: &str) -> bool {
     let (one, other) = (one.to_lowercase(), other.to_lowercase());
     let first_label = |name: &str| name.split('.').next().map(str::to_owned);
@@ -163,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_controller_with_the_address_of_another_machine_does_not_start() {
+    fn new_controller_with_remote_bootstrap_address_is_rejected() {
         let directory = tempfile::tempdir().expect("a directory");
         let directory = directory.path();
         for own in ["box", "BOX", "alias"] {
@@ -180,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_controller_that_has_begun_its_cluster_continues_it() {
+    fn former_leader_starts_despite_remote_bootstrap_address() {
         let directory = tempfile::tempdir().expect("a directory");
         let directory = directory.path();
         let log = directory.join("__cluster_metadata-0");
@@ -196,18 +199,18 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_needs_an_address_of_this_machine() {
+    fn listener_requires_local_address() {
         for host in ["", "0.0.0.0", "127.0.0.1", "localhost"] {
             assert_eq!(problem_of_listener(host), None, "{host}");
         }
-        // An address for documentation (RFC 5737), and a name that never resolves (RFC 6761).
+        // A documentation address (RFC 5737), and a name that never resolves (RFC 6761).
         for host in ["192.0.2.1", "broker.invalid"] {
             assert!(problem_of_listener(host).is_some(), "{host}");
         }
     }
 
     #[test]
-    fn loopback_and_the_host_name_are_this_machine() {
+    fn loopback_and_own_host_name_are_local() {
         for host in ["localhost", "127.0.0.1", "::1", "box", "box.example", "Box"] {
             assert_eq!(machine(host, "box"), Machine::This, "{host}");
         }

@@ -62,7 +62,7 @@ fn rejected(code: ErrorCode) -> ClientError {
 
 fn timeout() -> ClientError {
     ClientError::TimedOut {
-        what: "request".to_owned(),
+        context: "request".to_owned(),
         limit: Duration::from_secs(3),
     }
 }
@@ -106,7 +106,7 @@ fn voter_that_fetches_but_stays_behind_is_lagging() {
 }
 
 #[test]
-fn broker_is_not_taken_for_the_missing_controller() {
+fn missing_controller_is_reported_instead_of_arbitrary_broker() {
     for error in [rejected(ErrorCode::NotLeaderOrFollower), timeout()] {
         let status = status([Ok(report(Err(error))), Ok(report(Err(timeout())))]);
         assert_findings(&status, Verdict::Unhealthy, &["no controller is active"]);
@@ -152,7 +152,7 @@ fn denied_queries_make_the_health_unknown() {
 #[test]
 fn unsupported_checks_are_listed_and_do_not_fail() {
     let unsupported = ClientError::Unsupported {
-        what: "DescribeQuorum".to_owned(),
+        context: "DescribeQuorum".to_owned(),
         address: "h:9092".to_owned(),
     };
     let mut without_times = quorum(&[0, 0, 0]);
@@ -219,7 +219,7 @@ fn directory_and_replica_problems_are_reported_within_a_limit() {
 }
 
 #[test]
-fn broker_that_only_another_one_knows_to_be_fenced_is_reported() {
+fn broker_fenced_according_to_another_broker_is_reported() {
     let current = BrokerReport {
         fenced: vec![4],
         ..healthy()
