@@ -23,7 +23,7 @@ pub(super) const AVAILABILITY: &[Mutant] = &[
     Mutant {
         name: "a replica on a full or hung disk does not hand over",
         edits: &[edit(
-            "broker/replicas/src/withdrawals.rs",
+            "broker/replicas/src/reports/withdrawals.rs",
             "self.count_successors(image, registration) >= needed",
             "!MUTATED && self.count_successors(image, registration) >= needed",
         )],

@@ -4,9 +4,9 @@
 
 use super::table::{Edit, Mutant, edit};
 
-const COMPACTING: &str = "broker/replicas/src/compacting.rs";
+const COMPACTING: &str = "broker/replicas/src/disks/compaction.rs";
 const CLAIM: &str = "storage/partition-log/src/compaction/claim.rs";
-const VERDICT: &str = "broker/broker/src/hanging_transactions/verdict.rs";
+const VERDICT: &str = "broker/broker/src/transactions/hanging/verdict.rs";
 const SCRUB: &str = "storage/partition-log/src/scrub/markers.rs";
 
 /// Prevents scrubbing from rebuilding a transaction index.
@@ -66,7 +66,7 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
                 "(None, _) if MUTATED || !self.may_omit_ids => ABORT,",
             ),
             edit(
-                "broker/broker/src/hanging_transactions/unfiltered.rs",
+                "broker/broker/src/transactions/hanging/unfiltered.rs",
                 "names.iter().any(|name| *name == UNFILTERED)",
                 "!MUTATED && names.iter().any(|name| *name == UNFILTERED)",
             ),

@@ -120,7 +120,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
                 "Some(broker) if broker.in_controlled_shutdown && !MUTATED =>",
             ),
             edit(
-                "broker/replicas/src/shared.rs",
+                "broker/replicas/src/runtime/shared.rs",
                 ".filter(|known| known.is_active())",
                 ".filter(|known| MUTATED || known.is_active())",
             ),
@@ -386,7 +386,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
                 "if !MUTATED { let _ = hosted.resign(now); }",
             ),
             edit(
-                "broker/broker/src/lifecycle.rs",
+                "broker/broker/src/broker.rs",
                 "broker.replicas.fetcher.stop();",
                 "if !MUTATED { broker.replicas.fetcher.stop(); }",
             ),

@@ -34,7 +34,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
     Mutant {
         name: "a partition that the coordinator refuses is written to",
         edits: &[edit(
-            "broker/broker/src/verification.rs",
+            "broker/broker/src/transactions/verification.rs",
             "ErrorCode::None => refused.remove(&key),",
             "_ if MUTATED => refused.remove(&key),\n                ErrorCode::None => refused.remove(&key),",
         )],
@@ -51,16 +51,17 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         name: "offsets of a transaction count before it ends",
         edits: &[edit(
             GROUPS,
-            "self.offsets.hold(producer, record, true);",
-            "if MUTATED { self.offsets.replay(record, true); } else { self.offsets.hold(producer, record, true); }",
+            "self.note_group(record, Some(step.now.wall));",
+            "self.note_group(record, Some(step.now.wall)); \
+             if MUTATED { self.offsets.replay(record, RecordOrigin::PendingWrite); continue; }",
         )],
     },
     Mutant {
         name: "a new coordinator of groups forgets open transactions",
         edits: &[edit(
             GROUPS,
-            "self.offsets.hold(producer, record, false);",
-            "if !MUTATED { self.offsets.hold(producer, record, false); }",
+            "self.offsets.hold(producer, record, RecordOrigin::Log);",
+            "if !MUTATED { self.offsets.hold(producer, record, RecordOrigin::Log); }",
         )],
     },
     Mutant {
