@@ -1,4 +1,5 @@
-# Tests of the alert rules in docs/monitor.md, for `promtool test rules`. Each fault begins at minute 5.
+# Tests for the alert rules in docs/monitor.md, run with `promtool test rules`. Each fault starts at
+# minute 5.
 rule_files: [rules.yml]
 evaluation_interval: 1m
 tests:

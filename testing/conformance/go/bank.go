@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// aborted is one in how many transactions is aborted on purpose.
+// One in this many transactions is aborted deliberately.
 const aborted = 7
 
-// bankOrders writes numbered orders ID,FROM,TO,AMOUNT.
+// bankOrders produces numbered transfer orders in the format ID,FROM,TO,AMOUNT.
 func bankOrders(arguments []string) error {
 	if len(arguments) < 3 {
 		return fmt.Errorf("usage: client bank-orders BOOTSTRAP TOPIC COUNT")
@@ -39,7 +39,8 @@ func bankOrders(arguments []string) error {
 	return cl.ProduceSync(ctx, records...).FirstErr()
 }
 
-// bank carries out orders, each in a transaction with the offset that it has read, until its input ends.
+// bank executes transfer orders until stdin is closed. The transfers and the consumed offsets are
+// committed in the same transaction.
 func bank(arguments []string) error {
 	if len(arguments) < 5 {
 		return fmt.Errorf("usage: client bank BOOTSTRAP ORDERS ACCOUNTS GROUP NAME")
@@ -52,7 +53,7 @@ func bank(arguments []string) error {
 			return nil
 		default:
 		}
-		// A producer that was fenced is of no use any more.
+		// A fenced producer cannot be reused, so each attempt creates a new client.
 		carried, err := clerk(over, arguments)
 		done += carried
 		if err != nil {
@@ -116,7 +117,7 @@ func clerk(over <-chan struct{}, arguments []string) (int, error) {
 	}
 }
 
-// bankBalance prints the committed records of all accounts: ACCOUNT ORDER,AMOUNT.
+// bankBalance prints the committed records of all accounts as ACCOUNT ORDER,AMOUNT.
 func bankBalance(arguments []string) error {
 	if len(arguments) < 3 {
 		return fmt.Errorf("usage: client bank-balance BOOTSTRAP ACCOUNTS COUNT")
@@ -133,7 +134,7 @@ func bankBalance(arguments []string) error {
 	defer cl.Close()
 	out := bufio.NewWriterSize(os.Stdout, 1<<16)
 	defer out.Flush()
-	// What comes within some seconds after the last one that is expected would be too much.
+	// Keep polling for a few seconds after the last expected record to detect duplicates.
 	for read, quiet := 0, 0; read < count || quiet < 3; {
 		ctx, cancel := limited(1)
 		fetches := cl.PollFetches(ctx)

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// monotonic reads the clock that all programs of this machine share and nobody sets.
+// monotonic returns CLOCK_MONOTONIC in nanoseconds, which is comparable between processes.
 func monotonic() int64 {
 	var now syscall.Timespec
 	const clockMonotonic = 1
@@ -25,7 +25,7 @@ func monotonic() int64 {
 	return now.Nano()
 }
 
-// history writes lines that the crate `history` reads: what a client asked for, and what came of it.
+// history records each client operation and its outcome in the format of the `history` crate.
 type history struct {
 	*lines
 	file *os.File
@@ -48,7 +48,7 @@ func (h *history) ok(client string, op int64, what string) {
 	h.say(`{"at":%d,"client":"%s","op":%d,"ok":%s}`, monotonic(), client, op, what)
 }
 
-// info says that nobody knows whether it was done.
+// info records that the outcome of an operation is unknown.
 func (h *history) info(client string, op int64, why error) {
 	h.say(`{"at":%d,"client":"%s","op":%d,"info":%s}`, monotonic(), client, op, strconv.Quote(why.Error()))
 }
@@ -58,7 +58,8 @@ func (h *history) end() {
 	h.file.Close()
 }
 
-// polled notes what one poll brought of each partition. The base is the first of its operations' numbers that is free.
+// polled records the result of one poll as one operation per partition. It increments base to
+// number the operations.
 func (h *history) polled(client string, base *int64, began int64, fetches kgo.Fetches, last map[int32]int64) {
 	fetches.EachPartition(func(part kgo.FetchTopicPartition) {
 		if len(part.Records) == 0 {
@@ -84,8 +85,9 @@ func (h *history) polled(client string, base *int64, began int64, fetches kgo.Fe
 	})
 }
 
-// chaos writes at a rate that nothing slows down, and reads all of it back, until its input ends. A rate of 0 is as fast as it
-// goes. Its history says acks=all whatever the broker is asked for: a check of the checker asks for less.
+// chaos produces at a fixed rate, regardless of backpressure, and consumes the records until stdin
+// is closed. A rate of 0 means unlimited. The history always claims acks=all, so that a run with a
+// weaker setting can verify that the checker detects lost records.
 func chaos(arguments []string) error {
 	if len(arguments) < 7 {
 		return fmt.Errorf("usage: client chaos BOOTSTRAP TOPIC RECORDS_PER_SECOND BYTES PRODUCER PARTITIONS HISTORY [1]")
@@ -151,7 +153,7 @@ func chaos(arguments []string) error {
 	return nil
 }
 
-// inputEnd is closed when there is nothing more to read.
+// inputEnd returns a channel that is closed when stdin is closed.
 func inputEnd() <-chan struct{} {
 	over := make(chan struct{})
 	go func() {
@@ -194,7 +196,7 @@ func fromStart(topic string, partitions int) kgo.Opt {
 	return kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: all})
 }
 
-// readAll reads all partitions from their start until it is stopped.
+// readAll consumes all partitions from the beginning until stop is cancelled.
 func readAll(stop context.Context, h *history, name, bootstrap, topic string, partitions int) (<-chan struct{}, error) {
 	cl, err := client(bootstrap, append(tuned("patient"), fromStart(topic, partitions))...)
 	if err != nil {
@@ -213,7 +215,7 @@ func readAll(stop context.Context, h *history, name, bootstrap, topic string, pa
 	return over, nil
 }
 
-// chaosLast reads every partition once from its start to where it ends now.
+// chaosLast reads every partition once, up to its current end offset.
 func chaosLast(arguments []string) error {
 	if len(arguments) < 4 {
 		return fmt.Errorf("usage: client chaos-last BOOTSTRAP TOPIC PARTITIONS HISTORY")
@@ -262,7 +264,7 @@ func chaosLast(arguments []string) error {
 	return nil
 }
 
-// endsOf asks where consumers find the ends of all partitions.
+// endsOf returns the latest offset of each partition, as consumers see it.
 func endsOf(ctx context.Context, cl *kgo.Client, topic string, partitions int) (map[int32]int64, error) {
 	request := kmsg.NewPtrListOffsetsRequest()
 	asked := kmsg.NewListOffsetsRequestTopic()
@@ -294,7 +296,7 @@ func endsOf(ctx context.Context, cl *kgo.Client, topic string, partitions int) (
 	return ends, nil
 }
 
-// groupMember is one of a group, which says what it owns, reads and commits.
+// groupMember is a consumer group member that records its assignments, reads and commits.
 type groupMember struct {
 	mu        sync.Mutex
 	h         *history
@@ -308,12 +310,13 @@ type groupMember struct {
 	assigned  int64
 }
 
-// as is its name since it owns what it owns: its position begins anew with each.
+// as returns the member's client name in the history. The name changes with each assignment,
+// because the member's positions are reset.
 func (m *groupMember) as() string { return fmt.Sprintf("%s/%d", m.name, m.lives) }
 
 func (m *groupMember) next() int64 { m.op++; return m.op }
 
-// joined notes what it owns in a generation.
+// joined records the member's assignment in a new generation.
 func (m *groupMember) joined(_ context.Context, cl *kgo.Client, assigned map[string][]int32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -336,7 +339,7 @@ func (m *groupMember) forget(context.Context, *kgo.Client, map[string][]int32) {
 	m.positions = map[int32]int64{}
 }
 
-// committed notes what the group had committed when it took over.
+// committed records the committed offsets from which the member resumes.
 func (m *groupMember) committed(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -397,7 +400,7 @@ func (m *groupMember) commit(stop context.Context) {
 		})
 }
 
-// chaosGroup is two members of a group until its input ends.
+// chaosGroup runs two members of a consumer group until stdin is closed.
 func chaosGroup(arguments []string) error {
 	if len(arguments) < 4 {
 		return fmt.Errorf("usage: client chaos-group BOOTSTRAP TOPIC GROUP HISTORY")

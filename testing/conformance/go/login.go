@@ -19,7 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// protected returns the options for the certificate in the file CLIENT_TRUSTS, and for CLIENT_USER and CLIENT_PASSWORD.
+// protected returns the TLS and SASL options for the environment variables CLIENT_TRUSTS (a
+// certificate file), CLIENT_USER and CLIENT_PASSWORD.
 func protected() ([]kgo.Opt, error) {
 	var options []kgo.Opt
 	if file := os.Getenv("CLIENT_TRUSTS"); file != "" {
@@ -47,7 +48,8 @@ func mechanism(name, user, password string) sasl.Mechanism {
 	return mechanisms[name]
 }
 
-// login logs in with MECHANISM USER PASSWORD, and prints IN or REFUSED. The password of OAUTHBEARER is a token.
+// login authenticates with MECHANISM USER PASSWORD and prints IN or REFUSED. For OAUTHBEARER, the
+// password is the token.
 func login(bootstrap string, arguments []string) error {
 	if len(arguments) < 3 {
 		return fmt.Errorf("usage: client login|login-sarama BOOTSTRAP MECHANISM USER PASSWORD")
@@ -60,19 +62,19 @@ func login(bootstrap string, arguments []string) error {
 	limit, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	err = client.Ping(limit)
-	// Brokers answer a token that is not valid with its reason, which franz-go does not expect.
+	// Brokers respond to an invalid token with an error challenge, which franz-go does not expect.
 	invalid := err != nil && strings.Contains(err.Error(), "unexpected data in oauth response")
 	return tell(err, invalid || errors.Is(err, kerr.SaslAuthenticationFailed))
 }
 
-// token is what sarama asks for tokens.
+// token is a sarama token provider that returns a fixed token.
 type token string
 
 func (it token) Token() (*sarama.AccessToken, error) {
 	return &sarama.AccessToken{Token: string(it)}, nil
 }
 
-// scramSteps computes SCRAM for sarama, which leaves that to the application.
+// scramSteps implements the SCRAM client that sarama requires the application to supply.
 type scramSteps struct {
 	mechanism sasl.Mechanism
 	session   sasl.Session
@@ -93,7 +95,7 @@ func (it *scramSteps) Step(challenge string) (_ string, err error) {
 	return string(response), err
 }
 
-// loginSarama is login over another library.
+// loginSarama is like login, but uses sarama.
 func loginSarama(bootstrap string, arguments []string) error {
 	config := saramaConfig(false)
 	config.Net.SASL.Enable = true

@@ -1,37 +1,43 @@
-// A client over franz-go: reads a topic for the real-data run, or runs checks against a broker.
+// Test client built on franz-go and sarama. Usage:
 //
-//	client consume BOOTSTRAP TOPIC COUNT     prints the values of a one-partition topic, in order
+//	client consume BOOTSTRAP TOPIC COUNT
+//		Prints the values of a single-partition topic in order.
 //	client crash BOOTSTRAP TOPIC GROUP [sync|async|early]
-//	                                         reads some, commits part of it, prints what it read, and dies
-//	client drain BOOTSTRAP TOPIC GROUP US    is a member that takes so many microseconds for a record
-//	client checks BOOTSTRAP PREFIX           prints PASS or FAIL for each check
+//		Consumes and prints some records, commits part of them, and exits abruptly.
+//	client drain BOOTSTRAP TOPIC GROUP US
+//		Runs a group member that takes US microseconds per record.
+//	client checks BOOTSTRAP PREFIX
+//		Runs all checks and prints PASS or FAIL for each.
+//	client smoke BOOTSTRAP PREFIX
+//		Runs only the checks that every change must pass.
 //	client touch BOOTSTRAP PREFIX TOPICS PARTITIONS COUNT
-//	                                         writes a record to COUNT random partitions of each topic PREFIX-N
+//		Produces a record to COUNT random partitions of each topic PREFIX-N.
 //	client ride BOOTSTRAP TOPIC PACE_US eager|fast|patient|default consume|produce
-//	                                         writes at a steady pace over whatever happens, and prints what became of it
+//		Produces at a steady rate during faults and prints the outcome of each record.
 //	client ride-sarama BOOTSTRAP TOPIC PACE_US patient|default
-//	                                         the same over sarama
+//		Like ride, but uses sarama.
 //	client write|write-sarama BOOTSTRAP TOPIC PACE_US
-//	                                         writes numbered records with keys until its input ends
-//	client read-sarama BOOTSTRAP TOPIC       is a member of a group that prints each record
+//		Produces numbered, keyed records until stdin is closed.
+//	client read-sarama BOOTSTRAP TOPIC
+//		Runs a group member that prints each record.
 //	client stream BOOTSTRAP TOPIC BYTES_PER_SECOND FILE …
-//	                                         writes the numbered lines of files at a rate that nothing slows down
+//		Produces the numbered lines of the files at a fixed rate.
 //	client chaos BOOTSTRAP TOPIC RECORDS_PER_SECOND BYTES PRODUCER PARTITIONS HISTORY [1]
-//	                                         writes at a rate that nothing slows down, reads, and leaves a history
+//		Produces at a fixed rate, consumes, and writes a history.
 //	client chaos-group BOOTSTRAP TOPIC GROUP HISTORY
-//	                                         two members of a group that read and commit, and leave a history
+//		Runs two group members that consume and commit, and writes a history.
 //	client chaos-last BOOTSTRAP TOPIC PARTITIONS HISTORY
-//	                                         reads all there is once, and leaves a history
-//	client bank-orders BOOTSTRAP TOPIC COUNT writes orders of transfers
+//		Reads the whole topic once and writes a history.
+//	client bank-orders BOOTSTRAP TOPIC COUNT
+//		Produces transfer orders.
 //	client bank BOOTSTRAP ORDERS ACCOUNTS GROUP NAME
-//	                                         carries them out, each once, until its input ends
+//		Executes each order exactly once, until stdin is closed.
 //	client bank-balance BOOTSTRAP ACCOUNTS COUNT
-//	                                         prints what was committed, and expects so many records
+//		Prints the committed account records, of which it expects COUNT.
 //	client login|login-sarama BOOTSTRAP MECHANISM USER PASSWORD
-//	                                         logs in, and prints IN or REFUSED
+//		Authenticates and prints IN or REFUSED.
 //	client write-as|write-as-sarama BOOTSTRAP USER PASSWORD TOPIC
-//	                                         writes a record, and prints ALLOWED or REFUSED
-//	client smoke BOOTSTRAP PREFIX            the few of them that every change must pass
+//		Produces one record and prints ALLOWED or REFUSED.
 package main
 
 import (
@@ -156,8 +162,9 @@ func consumeAll(bootstrap, topic string, count int) error {
 	return nil
 }
 
-// crash reads at least 200 records, commits what it read so far, reads on, and ends without a word to the broker.
-// Committed early, it is all that it read that is committed, as if it were handled.
+// crash consumes at least 200 records, commits their offsets, consumes more, and exits without
+// leaving the group. In "early" mode it also commits the remaining records, as if it had processed
+// them.
 func crash(bootstrap, topic, group, how string) {
 	cl, err := client(bootstrap, kgo.ConsumeTopics(topic), kgo.ConsumerGroup(group), kgo.Balancers(kgo.RangeBalancer()), kgo.DisableAutoCommit(),
 		kgo.SessionTimeout(6*time.Second), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
@@ -197,7 +204,7 @@ func crash(bootstrap, topic, group, how string) {
 	os.Exit(137)
 }
 
-// drain handles records slowly until its input ends, and says how many it has handled.
+// drain processes records slowly until stdin is closed, then prints the number of records.
 func drain(bootstrap, topic, group, microseconds string) error {
 	each, err := strconv.Atoi(microseconds)
 	if err != nil {
@@ -293,7 +300,7 @@ func produceN(ctx context.Context, cl *kgo.Client, topic string, from, to int) e
 	return cl.ProduceSync(ctx, records...).FirstErr()
 }
 
-// readSet reads until every number below count was seen.
+// readSet consumes until seen contains count distinct values.
 func readSet(ctx context.Context, cl *kgo.Client, seen map[string]int, count int) error {
 	for len(seen) < count {
 		fetches := cl.PollFetches(ctx)
@@ -647,7 +654,7 @@ func groupTakeOver(ctx context.Context, bootstrap, topic string) error {
 		return err
 	}
 	defer second.Close()
-	// Both must have partitions: then each reads something of what follows.
+	// Produce until both members have received records, which shows that both own partitions.
 	counts := [2]int{}
 	values := map[string]int{}
 	for n := 200; counts[0] == 0 || counts[1] == 0; n += 40 {
@@ -725,7 +732,8 @@ func atLeastOnce(ctx context.Context, bootstrap, topic string) error {
 	if before < 400 || before == 1000 {
 		return fmt.Errorf("the first consumer read %d: %s", before, printed[:min(len(printed), 200)])
 	}
-	// The one that died is a member until its session ends, and members must have a way to share in common.
+	// The crashed consumer remains a member until its session expires, and all members must share
+	// an assignor.
 	second, err := member(bootstrap, topic, topic, kgo.Balancers(kgo.RangeBalancer()))
 	if err != nil {
 		return err

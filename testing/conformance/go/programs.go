@@ -13,10 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// keys is how many keys the numbered records have: record n has the key n % keys.
+// keys is the number of distinct keys. Record n has the key n % keys.
 const keys = 16
 
-// numbered hands over the numbers from 0 on at a steady pace, until the input of the program ends. How many there were.
+// numbered calls send with 0, 1, 2, ... at a steady rate until stdin is closed. It returns the
+// number of calls.
 func numbered(pace string, send func(number int, key string)) (int, error) {
 	paceUs, err := strconv.Atoi(pace)
 	if err != nil {
@@ -38,7 +39,8 @@ func numbered(pace string, send func(number int, key string)) (int, error) {
 	}
 }
 
-// write writes numbered records and prints `A NUMBER OFFSET` for each that was acknowledged, and `DONE COUNT` at the end.
+// write produces numbered records. It prints `A NUMBER OFFSET` for each acknowledged record and
+// `DONE COUNT` at the end.
 func write(bootstrap, topic, pace string) error {
 	cl, err := client(bootstrap, append(tuned("patient"), kgo.DefaultProduceTopic(topic))...)
 	if err != nil {
@@ -66,7 +68,7 @@ func write(bootstrap, topic, pace string) error {
 	return nil
 }
 
-// writeSarama is write over another library.
+// writeSarama is like write, but uses sarama.
 func writeSarama(bootstrap, topic, pace string) error {
 	config := saramaConfig(true)
 	producer, err := sarama.NewAsyncProducer(strings.Split(bootstrap, ","), config)
@@ -102,7 +104,8 @@ func writeSarama(bootstrap, topic, pace string) error {
 	return nil
 }
 
-// readSarama is a member of a group that prints `R VALUE` for each record before it marks it as done.
+// readSarama runs a group member that prints `R VALUE` for each record before marking it as
+// consumed.
 func readSarama(bootstrap, topic string) error {
 	group, err := sarama.NewConsumerGroup(strings.Split(bootstrap, ","), topic+"-readers", saramaConfig(true))
 	if err != nil {

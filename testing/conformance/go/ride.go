@@ -15,10 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// tuned makes the client try again for ever. An eager one notices a fault as fast as it can and takes a busy broker for a dead
-// one: it has the shortest limits that it takes, and one request at a time, for whatever waits for a broker that is gone waits
-// for one connection after the other, and the question who leads now may be behind them. A patient one leaves brokers three
-// seconds.
+// tuned returns the client options for a profile. All profiles except "default" retry forever.
+//
+// "eager" detects faults as quickly as possible, at the cost of treating a busy broker as dead. It
+// uses the shortest timeouts that franz-go accepts and one in-flight request, because requests to a
+// dead broker time out one connection attempt at a time and can delay the metadata request that
+// finds the new leader. "patient" gives brokers three seconds to respond.
 func tuned(settings string) []kgo.Opt {
 	if settings == "default" {
 		return nil
@@ -35,8 +37,9 @@ func tuned(settings string) []kgo.Opt {
 			kgo.RequestTimeoutOverhead(100*time.Millisecond), kgo.MetadataMaxAge(100*time.Millisecond),
 			kgo.MaxProduceRequestsInflightPerBroker(1))
 	}
-	// The manual's fast-failover settings. The client must learn of the new leader before a produce request times out: after
-	// that, its metadata requests queue behind the reconnects of five produce requests.
+	// The manual's fast-failover settings. The client must learn of the new leader before a produce
+	// request times out: after that, its metadata requests queue behind the reconnects of five
+	// produce requests.
 	if settings == "fast" {
 		return append(options, kgo.MetadataMaxAge(500*time.Millisecond), kgo.DialTimeout(500*time.Millisecond),
 			kgo.ProduceRequestTimeout(8*time.Second), kgo.RequestTimeoutOverhead(500*time.Millisecond))
@@ -45,7 +48,7 @@ func tuned(settings string) []kgo.Opt {
 		kgo.RequestTimeoutOverhead(time.Second))
 }
 
-// lines writes whole lines, at the latest a tenth of a second after they were made.
+// lines writes whole lines to a buffer that is flushed every 100 ms.
 type lines struct {
 	mu  sync.Mutex
 	out *bufio.Writer
@@ -75,12 +78,13 @@ func (l *lines) close() {
 	l.out.Flush()
 }
 
-// ride writes a record to partition 0 at a steady pace until its input ends, and reads them back beside that on request.
+// ride produces to partition 0 at a steady rate until stdin is closed, and optionally consumes the
+// records at the same time. It prints:
 //
 //	A SEQ OFFSET SENT_US ACKED_US    a record was acknowledged
-//	R SEQ                            a record was read
+//	R SEQ                            a record was consumed
 //	E TEXT                           an error reached the application
-//	DONE SENT ACKED READ             the end
+//	DONE SENT ACKED READ             final totals
 func ride(arguments []string) error {
 	if len(arguments) < 5 {
 		return fmt.Errorf("usage: client ride BOOTSTRAP TOPIC PACE_US eager|fast|patient|default consume|produce [all|1|0]")
@@ -185,7 +189,7 @@ func ride(arguments []string) error {
 	return nil
 }
 
-// touch writes a record with acks=all to some random partitions of every topic.
+// touch produces a record with acks=all to some random partitions of every topic.
 func touch(bootstrap, prefix string, arguments []string) error {
 	var numbers [3]int
 	for at := range numbers {

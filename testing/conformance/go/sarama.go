@@ -13,7 +13,7 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// saramaConfig has what every program sets. A patient one tries again for minutes.
+// saramaConfig returns the common configuration. A patient client retries for several minutes.
 func saramaConfig(patient bool) *sarama.Config {
 	config := sarama.NewConfig()
 	config.Version = sarama.V3_6_0_0
@@ -22,10 +22,10 @@ func saramaConfig(patient bool) *sarama.Config {
 	config.Net.MaxOpenRequests = 1
 	config.Producer.Return.Successes = true
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
-	// As by default, connections that end are not reported: the library dials again by itself. What Consume returns is.
+	// Keep the default: sarama reconnects by itself, so only errors from Consume are reported.
 	config.Consumer.Return.Errors = false
 	if patient {
-		// It makes space for every retry at once: enough for several minutes.
+		// sarama allocates state for every retry up front. This is enough for several minutes.
 		config.Producer.Retry.Max = 10_000
 		config.Producer.Retry.Backoff = 20 * time.Millisecond
 		config.Metadata.Retry.Max = 1000
@@ -40,7 +40,7 @@ func saramaConfig(patient bool) *sarama.Config {
 	return config
 }
 
-// rideSarama is ride over another library.
+// rideSarama is like ride, but uses sarama.
 func rideSarama(arguments []string) error {
 	if len(arguments) < 4 {
 		return fmt.Errorf("usage: client ride-sarama BOOTSTRAP TOPIC PACE_US patient|default")
@@ -90,8 +90,8 @@ func rideSarama(arguments []string) error {
 	go func() {
 		defer close(readEnd)
 		for ctx.Err() == nil {
-			// As the documentation says, Consume is called again when a session ends; an error that it returns is the
-			// application's to see.
+			// sarama requires calling Consume again after each session. An error that it returns
+			// counts as visible to the application.
 			if err := group.Consume(ctx, []string{topic}, saramaReader{out, &read}); err != nil && ctx.Err() == nil {
 				out.say("E consumer: %v", err)
 				time.Sleep(50 * time.Millisecond)

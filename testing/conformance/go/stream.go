@@ -15,16 +15,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Gaps between acknowledgements that are worth a line.
+// gapMin is the threshold above which a gap between acknowledgements is reported.
 const gapMin = 200 * time.Millisecond
 
-// stream writes the lines of files, numbered, over and over, at a rate that nothing slows down, until its input ends.
-// A rate of 0 is as fast as it goes.
+// stream repeatedly produces the numbered lines of the files at a fixed rate, regardless of
+// backpressure, until stdin is closed. A rate of 0 means unlimited. It prints:
 //
-//	S UNIX_SECOND OFFERED ACKED     bytes that were offered and acknowledged in a second
-//	G FROM_US TO_US                 nothing was acknowledged in between
+//	S UNIX_SECOND OFFERED ACKED     bytes offered and acknowledged in that second
+//	G FROM_US TO_US                 an interval without acknowledgements
 //	E TEXT                          an error reached the application
-//	DONE LINES BYTES HASH           all that was sent: lines, their bytes, and FNV-1a over them
+//	DONE LINES BYTES HASH           total lines and bytes sent, and their FNV-1a hash
 func stream(arguments []string) error {
 	if len(arguments) < 4 {
 		return fmt.Errorf("usage: client stream BOOTSTRAP TOPIC BYTES_PER_SECOND FILE …")
@@ -68,7 +68,7 @@ func stream(arguments []string) error {
 			say("E producer: %v", err)
 			return
 		}
-		// One goroutine calls back for one partition: nothing else touches the time of the last one.
+		// Callbacks for one partition run on one goroutine, so lastAck needs no lock.
 		now := time.Now()
 		if now.Sub(lastAck) > gapMin {
 			say("G %d %d", lastAck.UnixMicro(), now.UnixMicro())

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
-// writeAs writes a record as USER PASSWORD to TOPIC, and prints ALLOWED or REFUSED.
+// writeAs authenticates with USER PASSWORD, produces one record to TOPIC, and prints ALLOWED or
+// REFUSED.
 func writeAs(bootstrap string, arguments []string) error {
 	if len(arguments) < 3 {
 		return fmt.Errorf("usage: client write-as|write-as-sarama BOOTSTRAP USER PASSWORD TOPIC")
@@ -29,7 +30,7 @@ func writeAs(bootstrap string, arguments []string) error {
 	return tellAllowed(err, errors.Is(err, kerr.TopicAuthorizationFailed))
 }
 
-// writeAsSarama is writeAs over another library.
+// writeAsSarama is like writeAs, but uses sarama.
 func writeAsSarama(bootstrap string, arguments []string) error {
 	config := saramaConfig(false)
 	config.Net.SASL.Enable = true

@@ -1,6 +1,9 @@
-// Writes messages as Kafka's own serializers write them, one per line: name, version, hex.
+// Serializes messages with Kafka's own classes and writes one per line: name, version, hex.
+//
 // Usage: java -cp 'KAFKA/lib/*' Golden.java protocol|metadata OUTPUT
-// The messages are random but seeded: made as JSON from Kafka's own field tables, read by Kafka's own JSON converters.
+//
+// The messages are random with a fixed seed. They are built as JSON from Kafka's schemas and parsed
+// by Kafka's JSON converters.
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.*;

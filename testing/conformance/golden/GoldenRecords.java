@@ -1,4 +1,5 @@
-// Writes what Kafka's own classes write for record batches and for the state files beside a log.
+// Writes record batches and a log's state files with Kafka's own classes.
+//
 // Usage: java -cp 'kafka jars' GoldenRecords.java BATCH_DIR STATE_DIR
 import java.io.File;
 import java.nio.ByteBuffer;
@@ -34,7 +35,8 @@ public class GoldenRecords {
             .setLastStableOffset(lastStable);
     }
 
-    // Record n: key absent for every third, value absent for every fifth, n % 3 headers, time not in order.
+    // Every third record has a null key and every fifth a null value. Record n has n % 3 headers.
+    // Timestamps are out of order.
     static void fill(MemoryRecordsBuilder builder, int count) {
         for (int n = 0; n < count; n++) {
             byte[] key = n % 3 == 0 ? null : bytes("key-" + n);
@@ -46,7 +48,8 @@ public class GoldenRecords {
         }
     }
 
-    // A producer with one batch; the method that adds it is not public.
+    // Returns the state of a producer with one batch. Uses reflection because addBatch is not
+    // public.
     static ProducerStateEntry entry(long id, short epoch, int coordinatorEpoch, long time, OptionalLong transaction,
                                     int lastSequence, long lastOffset, int offsetDelta) throws Exception {
         ProducerStateEntry entry = new ProducerStateEntry(id, epoch, coordinatorEpoch, time, transaction);

@@ -15,17 +15,17 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * A clerk over Kafka's own client: carries out orders, each in a transaction with the offset that it has read, until its input
- * ends.
+ * Executes transfer orders with Kafka's Java client until stdin is closed. The transfers and the
+ * consumed offsets are committed in the same transaction.
  *
  * <pre>Bank BOOTSTRAP ORDERS ACCOUNTS GROUP NAME</pre>
  *
- * An order is {@code ID,FROM,TO,AMOUNT}; it becomes the records {@code ID,-AMOUNT} and {@code ID,AMOUNT} of two accounts. Some
- * transactions are aborted on purpose.
+ * An order {@code ID,FROM,TO,AMOUNT} produces the records {@code ID,-AMOUNT} and {@code ID,AMOUNT}
+ * for the two accounts. Some transactions are aborted deliberately.
  */
 public final class Bank {
     private static final AtomicBoolean OVER = new AtomicBoolean();
-    /** One in so many transactions is aborted on purpose. */
+    /** One in this many transactions is aborted deliberately. */
     private static final int ABORTED = 7;
 
     public static void main(String[] arguments) throws Exception {
@@ -41,7 +41,7 @@ public final class Bank {
         input.start();
         int done = 0;
         while (!OVER.get()) {
-            // A producer that was fenced is of no use any more.
+            // A fenced producer cannot be reused, so each attempt creates new clients.
             try {
                 done += work(arguments);
             } catch (KafkaException error) {
@@ -117,7 +117,7 @@ public final class Bank {
         return after;
     }
 
-    /** Reads again what was not committed. */
+    /** Seeks back to the committed offsets. */
     private static void rewind(KafkaConsumer<String, String> consumer) {
         var committed = consumer.committed(consumer.assignment());
         for (var partition : consumer.assignment()) {

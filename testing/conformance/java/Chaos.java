@@ -16,11 +16,12 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * Writes at a rate that nothing slows down and reads all of it back until its input ends, and leaves a history of both.
+ * Produces at a fixed rate, regardless of backpressure, and consumes the records until stdin is
+ * closed. Records all operations in the format of the {@code history} crate.
  *
  * <pre>Chaos BOOTSTRAP TOPIC RECORDS_PER_SECOND BYTES PRODUCER PARTITIONS HISTORY</pre>
  *
- * A rate of 0 is as fast as it goes. The lines of the history are those of the crate {@code history}.
+ * A rate of 0 means unlimited.
  */
 public final class Chaos {
     private static final AtomicBoolean OVER = new AtomicBoolean();
@@ -61,13 +62,15 @@ public final class Chaos {
         reader.start();
         var writing = Ride.patient(bootstrap);
         writing.put("linger.ms", "5");
-        // As large as the other clients make them: five requests of 16 KiB a partition would be all that is under way.
+        // Match the other clients. The default allows only five requests with 16 KiB per partition
+        // in flight.
         writing.put("batch.size", String.valueOf(1 << 20));
-        // The load has five seconds to come back, and a leader that is cut off is missed after three.
+        // Throughput must recover within five seconds, so detect an unreachable leader after three.
         writing.put("request.timeout.ms", "3000");
         writing.put("socket.connection.setup.timeout.ms", "1000");
         writing.put("socket.connection.setup.timeout.max.ms", "1000");
-        // What is offered while nobody takes it has to wait somewhere; as fast as it goes, it may not.
+        // At a fixed rate, the buffer must hold the backlog of an outage. At an unlimited rate, it
+        // is small so that the producer blocks.
         writing.put("buffer.memory", String.valueOf(rate == 0 ? 16 << 20 : 256 << 20));
         String client = "java-" + producerId;
         String head = "{\"send\":{\"topic\":\"" + topic + "\",\"partition\":";

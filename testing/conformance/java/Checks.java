@@ -1,7 +1,8 @@
-// Checks over Kafka's own Java client: prints PASS or FAIL for each.
-//   Checks checks BOOTSTRAP PREFIX
-//   Checks crash BOOTSTRAP TOPIC GROUP     reads, commits part, prints what it read, and dies
-//   Checks smoke BOOTSTRAP PREFIX          the first three checks only
+// Checks that use Kafka's Java client. Usage:
+//
+//   Checks checks BOOTSTRAP PREFIX       runs all checks and prints PASS or FAIL for each
+//   Checks smoke BOOTSTRAP PREFIX        runs only the first three checks
+//   Checks crash BOOTSTRAP TOPIC GROUP   prints records, commits some of them, and exits abruptly
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -16,9 +16,11 @@ import org.apache.kafka.storage.internals.utils.Throttler;
 import org.apache.kafka.storage.log.metrics.BrokerTopicStats;
 
 /**
- * Kafka's own cleaner on logs that nobody else has open. Each line of the input is a partition's directory, the first offset that was
- * not cleaned, the bytes of the offset map, delete.retention.ms, the time now, and the bytes of a segment. The answer to each is the
- * offset below which the log is clean.
+ * Runs Kafka's log cleaner on logs that no other process has open.
+ *
+ * <p>Each input line contains a partition directory, the first dirty offset, the offset map size in
+ * bytes, delete.retention.ms, the current time and the segment size in bytes. For each line, prints
+ * the offset up to which the log is clean.
  */
 public final class Clean {
     public static void main(String[] arguments) throws Exception {

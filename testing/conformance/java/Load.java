@@ -1,14 +1,18 @@
-// Load for measurements, with the defaults of the Java client. One process runs many loads, so that its code is compiled.
+// Benchmark load generator that uses the Java client's defaults. One process runs many workloads,
+// so that the JIT compiler is warmed up.
 //
-// Usage: Load BOOTSTRAP. The file CLIENT_TRUSTS has the certificate of a listener with TLS. Each line of the input is a load:
+// Usage: Load BOOTSTRAP
 //
-//   produce TOPIC RECORDS BYTES PRODUCERS      as fast as possible; latency until the acknowledgement
-//   consume TOPIC RECORDS                      from the beginning, again and again
-//   paced TOPIC RECORDS BYTES PER-SECOND       latency from the intended time of sending until a consumer has the record
-//   transact TOPIC RECORDS BYTES EACH          in transactions of so many records
+// For a TLS listener, CLIENT_TRUSTS names the certificate file. Each input line is a workload:
 //
-// It connects and prints "ready". After the next line it runs, and prints "done SECONDS P50-MS P99-MS P99.9-MS". After one more it
-// disconnects and prints "closed".
+//   produce TOPIC RECORDS BYTES PRODUCERS   as fast as possible; latency until acknowledgement
+//   consume TOPIC RECORDS                   repeatedly from the beginning
+//   paced TOPIC RECORDS BYTES PER-SECOND    latency from scheduled send time until consumption
+//   transact TOPIC RECORDS BYTES EACH       in transactions of EACH records
+//
+// The program connects and prints "ready". After the next input line, it runs the workload and
+// prints "done SECONDS P50-MS P99-MS P99.9-MS". After one more line, it disconnects and prints
+// "closed".
 
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
@@ -30,7 +34,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 public class Load {
     static final Duration POLL = Duration.ofMillis(100);
-    /** A consumer that gets nothing for so many polls gives up. */
+    /** Number of empty polls after which a consumer gives up. */
     static final int EMPTY_POLLS_MAX = 600;
 
     final Properties settings = new Properties();
@@ -68,7 +72,7 @@ public class Load {
         return producer;
     }
 
-    /** Writes a record to each partition, so that all connections and logs exist. */
+    /** Produces a record to each partition, so that all connections and logs exist. */
     KafkaProducer<byte[], byte[]> connected(KafkaProducer<byte[], byte[]> producer) {
         for (var partition : producer.partitionsFor(topic)) {
             producer.send(new ProducerRecord<>(topic, partition.partition(), null, new byte[0]), (sent, error) -> check(error));
@@ -136,7 +140,7 @@ public class Load {
             long begun = System.nanoTime();
             for (int number = 0; number < records; number++) {
                 long intended = begun + number * 1_000_000_000L / perSecond;
-                // A millisecond at a time: a thread that wakes for each record takes the processors from the brokers.
+                // Sleep in 1 ms steps. Waking up for every record would take CPU from the brokers.
                 while (System.nanoTime() < intended) LockSupport.parkNanos(1_000_000);
                 ByteBuffer.wrap(value).putLong(intended);
                 producer.send(new ProducerRecord<>(topic, value), (sent, error) -> check(error));

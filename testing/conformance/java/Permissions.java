@@ -1,5 +1,5 @@
-// What a client may do, case by case: each operation on a resource of its own for each rule. Prints one line for each case, so that
-// two clusters can be compared.
+// Tries each operation under each set of ACLs, with a separate resource per case. Prints one line
+// per case, so that the results of two clusters can be compared.
 //
 // Usage: Permissions ADMIN.properties CLIENT.properties PRINCIPAL OTHER-PRINCIPAL
 
@@ -41,7 +41,7 @@ public class Permissions {
     static String principal;
     static String other;
 
-    /** A rule: who, from where, what, and whether it is allowed. */
+    /** An ACL without its resource. */
     record Rule(String principal, String host, AclOperation operation, AclPermissionType permission) {
         static Rule allow(AclOperation operation) {
             return new Rule(Permissions.principal, "*", operation, AclPermissionType.ALLOW);
@@ -61,7 +61,7 @@ public class Permissions {
         }
     }
 
-    /** Rules by the name of the case; the resource of each case has this name in its own. */
+    /** Returns the ACLs by case name. The name of each case's resource contains the case name. */
     static Map<String, List<Rule>> rules() {
         Map<String, List<Rule>> rules = new LinkedHashMap<>();
         rules.put("none", List.of());
@@ -146,7 +146,7 @@ public class Permissions {
         }
     }
 
-    /** Operations on the topic of a case, those that change it last. */
+    /** Returns the operations to try on a topic. Operations that modify the topic come last. */
     static Map<String, java.util.function.Function<String, Callable<Object>>> ofTopics() {
         Map<String, java.util.function.Function<String, Callable<Object>>> all = new LinkedHashMap<>();
         all.put("describe", topic -> () -> get(client.describeTopics(List.of(topic)).allTopicNames()).size());
@@ -236,7 +236,7 @@ public class Permissions {
         return String.join(" ", names);
     }
 
-    /** Adds rules, and waits until each broker that the client may ask knows them. */
+    /** Creates ACLs and waits until every broker that the client may contact has applied them. */
     static void add(List<AclBinding> bindings) throws Exception {
         if (!bindings.isEmpty()) {
             get(admin.createAcls(bindings).all());

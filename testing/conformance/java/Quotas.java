@@ -1,6 +1,9 @@
-// What quotas do to clients. Prints one line for each measurement: its name and a number.
+// Measures the effect of quotas on clients. Prints the name and value of each measurement.
 //
-// Usage: Quotas clients BOOTSTRAP BYTES-PER-SECOND | fill BOOTSTRAP TOPIC BYTES | throttles BOOTSTRAP TOPIC
+// Usage:
+//   Quotas clients BOOTSTRAP BYTES-PER-SECOND
+//   Quotas fill BOOTSTRAP TOPIC BYTES
+//   Quotas throttles BOOTSTRAP TOPIC
 
 import java.time.Duration;
 import java.util.Collections;
@@ -25,7 +28,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 public class Quotas {
     static final byte[] VALUE = new byte[10_000];
-    /** Until then clients may use more: what was allowed before they began. */
+    /** Warm-up period, during which a new client may burst above its quota. */
     static final long SETTLED_MS = 5_000;
     static final long END_MS = 17_000;
 
@@ -53,7 +56,7 @@ public class Quotas {
         return Double.NaN;
     }
 
-    /** The bytes per second that `done` grows by once the client has settled. */
+    /** Returns the rate at which {@code done} grows after the warm-up, in bytes per second. */
     static long rate(AtomicLong done, Runnable step) {
         long begun = System.currentTimeMillis();
         long settled = -1;
@@ -123,7 +126,7 @@ public class Quotas {
         }
     }
 
-    /** How many settings still throttle replication. */
+    /** Prints the number of replication throttle settings that are still set. */
     static void throttles(String bootstrap, String topic) throws Exception {
         try (Admin admin = Admin.create(settings(bootstrap, "admin"))) {
             List<ConfigResource> resources = new java.util.ArrayList<>();

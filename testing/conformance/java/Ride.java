@@ -11,11 +11,13 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * A rider over Kafka's own client: writes to partition 0 at a steady pace until its input ends, and reads it back.
+ * Produces to partition 0 at a steady rate with Kafka's Java client, and consumes the records,
+ * until stdin is closed.
  *
  * <pre>Ride BOOTSTRAP TOPIC PACE_US patient|default</pre>
  *
- * Prints {@code A SEQ OFFSET SENT_US ACKED_US}, {@code R SEQ}, {@code E TEXT} and {@code DONE SENT ACKED READ}.
+ * Prints {@code A SEQ OFFSET SENT_US ACKED_US}, {@code R SEQ}, {@code E TEXT} and
+ * {@code DONE SENT ACKED READ}.
  */
 public final class Ride {
     private static final AtomicInteger ACKED = new AtomicInteger();
@@ -32,7 +34,7 @@ public final class Ride {
         return now.getEpochSecond() * 1_000_000 + now.getNano() / 1_000;
     }
 
-    /** Settings of a client that notices a fault soon and tries again for ever. */
+    /** Returns settings that detect faults quickly and retry forever. */
     static Properties patient(String bootstrap) {
         var base = new Properties();
         base.put("bootstrap.servers", bootstrap);
@@ -41,7 +43,7 @@ public final class Ride {
         base.put("reconnect.backoff.ms", "20");
         base.put("reconnect.backoff.max.ms", "200");
         base.put("request.timeout.ms", "6000");
-        // Of producers; a consumer passes them over.
+        // Producer settings, which consumers ignore.
         base.put("delivery.timeout.ms", String.valueOf(Integer.MAX_VALUE));
         base.put("max.block.ms", String.valueOf(Integer.MAX_VALUE));
         return base;

@@ -1,4 +1,5 @@
-// Preloaded into a broker: counts allocations and copied bytes, as two 64-bit numbers in the file that HIGHWATER_COUNTS names.
+// LD_PRELOAD library that counts a broker's allocations and copied bytes. It stores the two 64-bit
+// counters in the file named by HIGHWATER_COUNTS.
 
 #define _GNU_SOURCE
 #include <dlfcn.h>

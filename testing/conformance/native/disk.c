@@ -1,8 +1,13 @@
-/* Makes the flushes of one process fail or take long, as long as a file says so: preloaded by the chaos runs.
+/*
+ * LD_PRELOAD library with which the chaos runs inject flush faults into one process.
  *
- * HIGHWATER_DISK_FAULT names the file. "fail PART": flushes of files whose path has PART in it end with EIO.
- * "slow MS PART": they take MS milliseconds longer. "hang PART": they wait until the file changes.
- * An empty or missing file: nothing. */
+ * HIGHWATER_DISK_FAULT names a control file. Its contents select the fault for files whose path
+ * contains PART. If it is empty or missing, there is no fault.
+ *
+ *   fail PART      flushes fail with EIO
+ *   slow MS PART   flushes take MS milliseconds longer
+ *   hang PART      flushes block until the control file changes
+ */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -12,7 +17,10 @@
 #include <string.h>
 #include <unistd.h>
 
-/* What is to happen to a flush of this file: 0, an error number, or EAGAIN while it hangs. Waits where it is to be slow. */
+/*
+ * Returns 0 if the flush may proceed, EAGAIN while it must hang, or the error number with which it
+ * must fail. Sleeps first if the flush must be slow.
+ */
 static int fault(int fd) {
   const char *path = getenv("HIGHWATER_DISK_FAULT");
   if (!path) return 0;

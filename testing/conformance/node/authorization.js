@@ -1,13 +1,11 @@
-// An authorization server (oidc-provider) on a free port of this machine. It prints one line of JSON: where it is, and a signed token
-// for the client `alice`. Then it serves until it is ended.
-//
-//   authorization.js
+// Runs an OAuth authorization server (oidc-provider) on a free local port. Prints one line of JSON
+// with its address and a signed token for the client `alice`, then serves until it is killed.
 'use strict'
 
 const http = require('node:http')
 const { Provider } = require('oidc-provider')
 
-// What tokens are for, as brokers expect it.
+// The token audience that the brokers expect.
 const AUDIENCE = 'kafka'
 const SECRET = 'alice-secret'
 

@@ -1,8 +1,8 @@
-// Logs in over kafkajs, and prints IN or REFUSED.
+// Authenticates with kafkajs and prints IN or REFUSED.
 //
 //   login.js BOOTSTRAP MECHANISM USER PASSWORD
 //
-// The password of OAUTHBEARER is a token.
+// For OAUTHBEARER, the password is the token.
 'use strict'
 
 const { Kafka, KafkaJSSASLAuthenticationError, logLevel } = require('kafkajs')
@@ -29,7 +29,8 @@ async function login() {
     console.log('IN')
     await admin.disconnect()
   } catch (error) {
-    // The broker waits for a word after it has refused a token, and ends the connection when kafkajs sends another request.
+    // After rejecting a token, the broker expects an acknowledgement. kafkajs sends its next
+    // request instead, so the broker closes the connection.
     const isEnded = mechanism === 'OAUTHBEARER' && isConnected && (error.cause ?? error).retriable
     if (!isEnded && !(error instanceof KafkaJSSASLAuthenticationError) && error.name !== 'KafkaJSSASLAuthenticationError') throw error
     console.log('REFUSED')

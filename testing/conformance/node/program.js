@@ -1,8 +1,10 @@
-// A producer and a member of a group over kafkajs.
+// A kafkajs producer and group consumer.
 //
-//   program.js write BOOTSTRAP TOPIC PACE_US   writes numbered records with keys until its input ends. Prints `A NUMBER OFFSET` for
-//                                              each that was acknowledged, and `DONE COUNT`
-//   program.js read BOOTSTRAP TOPIC            prints `R NUMBER` for each record
+//   program.js write BOOTSTRAP TOPIC PACE_US
+//     Produces numbered, keyed records until stdin is closed. Prints `A NUMBER OFFSET` for each
+//     acknowledged record and `DONE COUNT` at the end.
+//   program.js read BOOTSTRAP TOPIC
+//     Prints `R NUMBER` for each record.
 'use strict'
 
 const { writeSync } = require('fs')
@@ -27,7 +29,7 @@ async function write() {
   let over = false
   process.stdin.resume()
   process.stdin.on('end', () => { over = true })
-  // Without idempotence a record may be written twice; with it, only one request may be under way.
+  // Idempotence prevents duplicates. kafkajs then allows only one in-flight request.
   const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1, retry: RETRY })
   await producer.connect()
   let sent = 0
@@ -49,7 +51,8 @@ async function write() {
 }
 
 async function read() {
-  // With endless retries it would ask a dead broker for ever. After the usual few it starts anew, and finds who leads now.
+  // With unlimited retries, the consumer would retry a dead broker forever. With the default limit,
+  // it restarts and finds the new leader.
   const consumer = kafka.consumer({ groupId: topic + '-readers', sessionTimeout: 6000, heartbeatInterval: 1000 })
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })

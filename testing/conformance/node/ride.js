@@ -1,4 +1,5 @@
-// A rider over kafkajs: writes to partition 0 at a steady pace until its input ends, and reads it back.
+// Produces to partition 0 at a steady rate with kafkajs, and consumes the records, until stdin is
+// closed.
 //
 //   ride.js BOOTSTRAP TOPIC PACE_US patient|default
 //
@@ -32,7 +33,7 @@ async function main() {
     ...(patient ? { retry: { ...PATIENT, restartOnFailure: async () => true } } : {}),
   })
   consumer.on(consumer.events.CRASH, event => {
-    // One that it recovers from by itself does not reach the application.
+    // A crash from which kafkajs restarts by itself does not reach the application.
     if (!event.payload.restart) say(`E consumer: ${event.payload.error.message}`)
   })
   await consumer.connect()
@@ -43,7 +44,7 @@ async function main() {
       say(`R ${message.value.toString()}`)
     },
   })
-  // Without idempotence this client may write a record twice; with it only one request is under way.
+  // Idempotence prevents duplicates. kafkajs then allows only one in-flight request.
   const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1, ...(patient ? { retry: PATIENT } : {}) })
   await producer.connect()
   let sent = 0

@@ -1,4 +1,4 @@
-// Writes a record over kafkajs as a user, and prints ALLOWED or REFUSED.
+// Produces one record with kafkajs as the given user and prints ALLOWED or REFUSED.
 //
 //   write_as.js BOOTSTRAP USER PASSWORD TOPIC
 'use strict'

@@ -1,10 +1,9 @@
-"""A clerk over librdkafka (confluent-kafka): carries out orders, each in a transaction with the offset that it has read, until its
-input ends.
+"""Executes transfer orders with confluent-kafka (librdkafka) until stdin is closed.
 
     bank.py BOOTSTRAP ORDERS ACCOUNTS GROUP NAME
 
-An order is `ID,FROM,TO,AMOUNT`; it becomes the records `ID,-AMOUNT` and `ID,AMOUNT` of two accounts. Some transactions are aborted on
-purpose.
+An order `ID,FROM,TO,AMOUNT` produces the records `ID,-AMOUNT` and `ID,AMOUNT` for the two accounts,
+in the same transaction as the consumed offsets. Some transactions are aborted deliberately.
 """
 
 import sys
@@ -14,12 +13,12 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer
 
 from ride import PATIENT, PATIENT_CONSUMER
 
-# One in so many transactions is aborted on purpose.
+# One in this many transactions is aborted deliberately.
 ABORTED = 7
 
 
 def rewind(consumer):
-    """Reads again what was not committed."""
+    """Seeks back to the committed offsets."""
     for at in consumer.committed(consumer.assignment(), 20):
         offset = at.offset if at.offset >= 0 else OFFSET_BEGINNING
         consumer.seek(TopicPartition(at.topic, at.partition, offset))
@@ -84,7 +83,7 @@ def work(over, bootstrap, source, target, group, name):
 
 
 def commit(producer):
-    """Whether it is committed has to be known before anything else is read."""
+    """Retries the commit, because its outcome must be known before consuming more records."""
     while True:
         try:
             return producer.commit_transaction(20)
@@ -98,7 +97,7 @@ def main():
     threading.Thread(target=lambda: (sys.stdin.read(), over.set()), daemon=True).start()
     done = 0
     while not over.is_set():
-        # A producer that was fenced is of no use any more.
+        # A fenced producer cannot be reused, so each attempt creates new clients.
         try:
             done += work(over, *sys.argv[1:6])
         except KafkaException as failed:

@@ -1,9 +1,9 @@
-"""Writes at a rate that nothing slows down and reads all of it back until its input ends, over librdkafka (confluent-kafka), and
-leaves a history of both.
+"""Produces at a fixed rate with confluent-kafka (librdkafka) and consumes the records.
 
     chaos.py BOOTSTRAP TOPIC RECORDS_PER_SECOND BYTES PRODUCER PARTITIONS HISTORY
 
-A rate of 0 is as fast as it goes. The lines of the history are those of the crate `history`.
+Runs until stdin is closed and records all operations in the format of the `history` crate. The rate
+is kept regardless of backpressure; 0 means unlimited.
 """
 
 import sys
@@ -64,9 +64,10 @@ def main():
 
     reader = threading.Thread(target=read)
     reader.start()
-    # What is offered while nobody takes it has to wait somewhere; as fast as it goes, it may not.
+    # At a fixed rate, the queue must hold the backlog of an outage. At an unlimited rate, it is
+    # small so that the producer blocks.
     limits = {"queue.buffering.max.messages": 20_000 if rate == 0 else 2_000_000, "queue.buffering.max.kbytes": 512_000}
-    # The load has five seconds to come back, and a leader that is cut off is missed after three.
+    # Throughput must recover within five seconds, so detect an unreachable leader after three.
     limits |= {"socket.timeout.ms": 3000, "socket.connection.setup.timeout.ms": 1000}
     producer = Producer({**PATIENT, **limits, "bootstrap.servers": bootstrap, "enable.idempotence": True, "acks": "all"})
     client, padding = f"librdkafka-{number}", b"." * size
@@ -92,7 +93,7 @@ def main():
             f'{head(at, client, seq)},"invoke":{{"send":{{"topic":"{topic}","partition":{partition},"acks":-1,"idempotent":true,'
             f'"producer":{number},"first":{seq},"count":1}}}}}}\n'
         )
-        # Deliveries are reported from within this; it is cheap, and the pace needs them reported in time.
+        # poll() runs the delivery callbacks. It is cheap, and they must not be delayed.
         producer.poll(0)
 
     begun, sent = time.monotonic(), 0

@@ -1,7 +1,9 @@
-"""Checks over confluent-kafka (librdkafka): prints PASS or FAIL for each.
+"""Checks that use confluent-kafka (librdkafka).
 
     confluent_checks.py checks BOOTSTRAP PREFIX
-    confluent_checks.py crash BOOTSTRAP TOPIC GROUP    reads, commits part, prints what it read, and dies
+        Runs all checks and prints PASS or FAIL for each.
+    confluent_checks.py crash BOOTSTRAP TOPIC GROUP
+        Prints records, commits some of them, and exits abruptly.
 """
 
 import os
@@ -29,12 +31,12 @@ ADMIN = AdminClient({"bootstrap.servers": BOOTSTRAP})
 
 
 def admin():
-    """One for all: an answer is lost when the client that asked is gone."""
+    """Returns the shared admin client. Destroying a client drops its pending results."""
     return ADMIN
 
 
 def result(futures):
-    """The answer for the only thing that was asked about."""
+    """Returns the result of an admin call for a single resource."""
     (future,) = futures.values()
     return future.result(30)
 
@@ -74,7 +76,7 @@ def consumer(group, **config):
 
 
 def read(source, count, seconds=40):
-    """Values until `count` different ones were read."""
+    """Consumes until `count` distinct values have been read."""
     seen, end = {}, time.time() + seconds
     while len(seen) < count:
         assert time.time() < end, f"{len(seen)} of {count} in {seconds} s"
@@ -365,6 +367,6 @@ for number, (name, check) in enumerate(CHECKS.items()):
     try:
         check(f"{sys.argv[3]}-{number}")
         print("PASS", name, flush=True)
-    except BaseException as error:  # noqa: BLE001 - whatever it is, it is this check's answer
+    except BaseException as error:  # noqa: BLE001 - any exception fails the check
         text = f"{type(error).__name__} {error}".replace("\n", " ")
         print(f"FAIL {name}: {text}", flush=True)

@@ -1,4 +1,4 @@
-"""A worker of a Faust app that copies records from one topic to another.
+"""A Faust worker that copies records from one topic to another.
 
     faust_copy.py BOOTSTRAP FROM TO FOLDER
 """

@@ -1,7 +1,9 @@
-"""Checks over kafka-python, which shares no code with librdkafka: prints PASS or FAIL for each.
+"""Checks that use kafka-python, which shares no code with librdkafka.
 
     kafka_python_checks.py checks BOOTSTRAP PREFIX
-    kafka_python_checks.py crash BOOTSTRAP TOPIC GROUP    reads, commits part, prints what it read, and dies
+        Runs all checks and prints PASS or FAIL for each.
+    kafka_python_checks.py crash BOOTSTRAP TOPIC GROUP
+        Prints records, commits some of them, and exits abruptly.
 """
 
 import os
@@ -207,6 +209,6 @@ for number, (name, check) in enumerate(CHECKS.items()):
     try:
         check(f"{sys.argv[3]}-{number}")
         print("PASS", name, flush=True)
-    except BaseException as error:  # noqa: BLE001 - whatever it is, it is this check's answer
+    except BaseException as error:  # noqa: BLE001 - any exception fails the check
         text = f"{type(error).__name__} {error}".replace("\n", " ")
         print(f"FAIL {name}: {text}", flush=True)

@@ -1,4 +1,4 @@
-"""Load for measurements, with the defaults of librdkafka: the load `produce` of Load.java, with one producer.
+"""Runs the `produce` workload of Load.java with one producer and librdkafka's defaults.
 
 Usage: load.py BOOTSTRAP
 """

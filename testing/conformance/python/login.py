@@ -1,8 +1,8 @@
-"""Logs in, and prints IN or REFUSED.
+"""Authenticates and prints IN or REFUSED.
 
     login.py confluent|kafka-python BOOTSTRAP MECHANISM USER PASSWORD
 
-The password of OAUTHBEARER is a token.
+For OAUTHBEARER, the password is the token.
 """
 
 import sys
@@ -35,7 +35,7 @@ def confluent():
             **secret,
         }
     )
-    # It asks for its token here.
+    # poll() runs the OAUTHBEARER token callback.
     admin.poll(1)
     try:
         admin.list_topics(timeout=5)
@@ -48,7 +48,7 @@ def confluent():
 
 
 def kafka_python():
-    """It tries a refused login again for ever, and says so in its log alone."""
+    """kafka-python retries failed authentication forever and reports it only in its log."""
     import logging
     import threading
 

@@ -1,8 +1,9 @@
-"""A rider over librdkafka (confluent-kafka): writes to partition 0 at a steady pace until its input ends, and reads it back.
+"""Produces to partition 0 at a steady rate with confluent-kafka, and consumes the records.
 
     ride.py BOOTSTRAP TOPIC PACE_US patient|default
 
-Prints `A SEQ OFFSET SENT_US ACKED_US`, `R SEQ`, `E TEXT` and `DONE SENT ACKED READ`.
+Runs until stdin is closed. Prints `A SEQ OFFSET SENT_US ACKED_US`, `R SEQ`, `E TEXT` and
+`DONE SENT ACKED READ`.
 """
 
 import sys
@@ -84,7 +85,7 @@ def main():
             producer.produce(topic, value=str(seq), partition=0, on_delivery=delivered)
             sent += 1
         except BufferError:
-            pass  # The queue is full: the record is offered again, as the documentation says.
+            pass  # The queue is full. Retry the record, as the documentation advises.
         producer.poll(0)
         due += pace
         time.sleep(max(0.0, due - time.monotonic()))

@@ -1,4 +1,4 @@
-"""Writes a record as a user, and prints ALLOWED or REFUSED.
+"""Produces one record as the given user and prints ALLOWED or REFUSED.
 
     write_as.py confluent|kafka-python BOOTSTRAP USER PASSWORD TOPIC
 """

@@ -1,4 +1,6 @@
-// Has franz-go and sarama write a batch with each codec to a topic of its own; batches.py keeps the bytes.
+// Produces one batch per codec with franz-go and sarama, each to its own topic. batches.py saves
+// the stored bytes.
+//
 // Usage, in testing/conformance/go: go run ../golden/batches/batches.go BOOTSTRAP
 package main
 
@@ -14,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The records of batches.py, as key, value and header.
+// goldenRecord returns record n. It must match the records in batches.py.
 func goldenRecord(n int) (key, value, header []byte, at time.Time) {
 	if n%3 != 0 {
 		key = []byte(fmt.Sprintf("key-%d", n))
@@ -36,7 +38,7 @@ func main() {
 	}
 }
 
-// batches writes one batch for each library and codec to a topic of its own.
+// batches produces one batch per library and codec, each to its own topic.
 func batches(bootstrap string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

@@ -1,6 +1,10 @@
-# Has librdkafka and kafka-python write a batch with each codec, and keeps the bytes as the broker stored them.
-# Usage: python batches.py BOOTSTRAP LOG_DIR OUTPUT_DIR, with a broker that has no such topics.
-# For the Go libraries, run batches.go first, and give this program a fourth argument.
+# Produces one batch per codec with librdkafka and kafka-python, and saves the bytes that the broker
+# stored.
+#
+# Usage: python batches.py BOOTSTRAP LOG_DIR OUTPUT_DIR
+#
+# The topics must not exist yet. For the Go libraries, run batches.go first and pass any fourth
+# argument to this script.
 import pathlib
 import sys
 import time
@@ -27,7 +31,7 @@ def librdkafka(bootstrap, topic, codec):
     )
     for key, value, headers, at in RECORDS:
         producer.produce(topic, value=value, key=key, headers=headers, timestamp=at, partition=0)
-    # A flush sends at once what there is: all records have to have arrived in the batch.
+    # flush() sends immediately, so wait until all records are in the batch.
     time.sleep(2)
     assert producer.flush(30) == 0
 
@@ -46,7 +50,7 @@ def kafka_python(bootstrap, topic, codec):
 def keep(logs, topic, output):
     log = (logs / f"{topic}-0" / "00000000000000000000.log").read_bytes()
     length = 12 + int.from_bytes(log[8:12], "big")
-    # All records have to be in one batch: offset and length come first, the number of records last in its header.
+    # All records must be in one batch. The record count is the last field of the batch header.
     assert int.from_bytes(log[57:61], "big") == len(RECORDS), f"{topic}: several batches"
     (output / f"{topic}.bin").write_bytes(log[:length])
 

@@ -13,7 +13,10 @@ import org.apache.kafka.connect.sink.SinkConnector;
 import org.apache.kafka.connect.sink.SinkRecord;
 import org.apache.kafka.connect.sink.SinkTask;
 
-/** Appends the records of each partition to a file of its own in {@code folder}, as lines {@code KEY VALUE}. */
+/**
+ * Appends each partition's records to a separate file in {@code folder}, as {@code KEY VALUE}
+ * lines.
+ */
 public final class LinesSink extends SinkConnector {
     private Map<String, String> settings;
 
@@ -46,7 +49,7 @@ public final class LinesSink extends SinkConnector {
         return "1";
     }
 
-    /** Writes a line as soon as its record comes, so that there is nothing to flush before an offset is committed. */
+    /** Writes each record immediately, so nothing needs flushing before an offset commit. */
     public static final class Lines extends SinkTask {
         private Path folder;
 

@@ -16,7 +16,10 @@ import org.apache.kafka.connect.source.SourceRecord;
 import org.apache.kafka.connect.source.SourceTask;
 import org.apache.kafka.connect.util.ConnectorUtils;
 
-/** Follows the {@code files} in {@code folder}: each line {@code KEY VALUE} becomes a record of {@code topic}. */
+/**
+ * Tails the {@code files} in {@code folder} and produces each {@code KEY VALUE} line to
+ * {@code topic}.
+ */
 public final class LinesSource extends SourceConnector {
     static final ConfigDef CONFIG = new ConfigDef()
             .define("folder", ConfigDef.Type.STRING, ConfigDef.Importance.HIGH, "Where the files are.")
@@ -52,7 +55,7 @@ public final class LinesSource extends SourceConnector {
         return CONFIG;
     }
 
-    /** Positions go with the lines: a line is sent again only if its position was not stored. */
+    /** Each record carries its file position, so a line is resent only if that was not stored. */
     @Override
     public ExactlyOnceSupport exactlyOnceSupport(Map<String, String> settings) {
         return ExactlyOnceSupport.SUPPORTED;
@@ -67,7 +70,7 @@ public final class LinesSource extends SourceConnector {
         return "1";
     }
 
-    /** Goes on after the last line whose position Connect has stored. */
+    /** Resumes after the last line whose position Connect has stored. */
     public static final class Lines extends SourceTask {
         private final Map<Path, Long> positions = new HashMap<>();
         private String topic;

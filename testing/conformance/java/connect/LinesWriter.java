@@ -5,8 +5,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
 /**
- * Writes lines {@code KEY NUMBER} to the files {@code lines-0} and {@code lines-1} in a folder, until its own input ends. Prints
- * {@code A NUMBER} for each line, and {@code DONE COUNT} at the end.
+ * Writes {@code KEY NUMBER} lines to the files {@code lines-0} and {@code lines-1} in a directory
+ * until stdin is closed. Prints {@code A NUMBER} for each line and {@code DONE COUNT} at the end.
  *
  * <pre>LinesWriter FOLDER PAUSE_US</pre>
  */

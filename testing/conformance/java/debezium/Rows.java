@@ -3,11 +3,12 @@ import java.sql.SQLException;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Creates a table; or inserts rows with the numbers from 0 on until its input ends, each in a transaction of its own.
+ * Without PACE_US, creates the table. With it, inserts rows numbered from 0, one per transaction,
+ * until stdin is closed.
  *
  * <pre>Rows DATABASE_URL [PACE_US]</pre>
  *
- * Prints {@code A NUMBER} after a commit, and {@code DONE COUNT}.
+ * Prints {@code A NUMBER} after each commit and {@code DONE COUNT} at the end.
  */
 public final class Rows {
     private static final int KEYS = 16;

@@ -10,7 +10,8 @@ import org.apache.flink.connector.kafka.source.enumerator.initializer.OffsetsIni
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 
 /**
- * Copies the numbers of {@code input} to {@code output}, grouped by key under way, with a checkpoint every second.
+ * Copies the numbers in {@code input} to {@code output} through a keyed stream, with a checkpoint
+ * every second.
  *
  * <pre>Copy BOOTSTRAP GUARANTEE</pre>
  */

@@ -14,7 +14,7 @@ restart-strategy.fixed-delay.delay: 1 s
 heartbeat.interval: 1000
 heartbeat.timeout: 6000
 
-# Flink's scripts compute these sizes; its task managers ask for all of them.
+# Task managers require all of these sizes, which Flink's start scripts normally compute.
 taskmanager.cpu.cores: 1.0
 taskmanager.memory.framework.heap.size: 128m
 taskmanager.memory.framework.off-heap.size: 64m

@@ -19,7 +19,8 @@ import org.springframework.kafka.core.KafkaTemplate;
 import org.springframework.kafka.listener.BatchListenerFailedException;
 
 /**
- * Forwards the records of {@code input} to {@code output}. Every hundredth fails at first, and the container seeks back to it.
+ * Forwards records from {@code input} to {@code output}. Every hundredth record fails on the first
+ * attempt, which makes the listener container seek back to it.
  *
  * <pre>Forward BOOTSTRAP</pre>
  */
@@ -65,7 +66,7 @@ public class Forward {
                 sent.add(template().send("output", record.key(), record.value()));
             }
         } finally {
-            // Offsets are committed after this, up to the record that failed.
+            // Wait for the sends, because the offsets before the failed record are committed next.
             CompletableFuture.allOf(sent.toArray(CompletableFuture[]::new)).join();
         }
     }

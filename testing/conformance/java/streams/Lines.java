@@ -7,8 +7,8 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Writes the lines of a text to {@code input}, again and again from the first, until its own input ends. Prints {@code A NUMBER} for
- * each line that is acknowledged, and {@code DONE COUNT} at the end.
+ * Repeatedly produces the lines of a text file to {@code input} until stdin is closed. Prints
+ * {@code A NUMBER} for each acknowledged line and {@code DONE COUNT} at the end.
  *
  * <pre>Lines BOOTSTRAP FILE PAUSE_US</pre>
  */

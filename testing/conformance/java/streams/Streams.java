@@ -7,8 +7,9 @@ import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.TimeWindows;
 
 /**
- * Regroups the records of {@code input} by key, keeps the latest value of each key and counts them by the minute, both in stores
- * on disk that topics back up, and writes every latest value to {@code output}.
+ * Repartitions {@code input} by key, and keeps the latest value and a per-minute count for each key
+ * in persistent state stores with changelog topics. Writes every update of a latest value to
+ * {@code output}.
  *
  * <pre>Streams BOOTSTRAP FOLDER</pre>
  */
@@ -24,7 +25,7 @@ public final class Streams {
         settings.put("num.standby.replicas", "1");
         settings.put("num.stream.threads", "2");
         settings.put("commit.interval.ms", "500");
-        // Every value is written, not only the last of an interval.
+        // Disable the cache so that every update is emitted, not only the last per interval.
         settings.put("statestore.cache.max.bytes", "0");
         settings.put("session.timeout.ms", "6000");
         settings.put("heartbeat.interval.ms", "2000");

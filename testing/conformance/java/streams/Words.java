@@ -8,8 +8,8 @@ import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThr
 import org.apache.kafka.streams.kstream.Materialized;
 
 /**
- * Counts the words of the lines in {@code input}, exactly once, and writes every new count to {@code output}: a word as the key, its
- * count as the value.
+ * Counts the words in {@code input} with exactly-once semantics. Writes every updated count to
+ * {@code output}, keyed by word.
  *
  * <pre>Words BOOTSTRAP FOLDER</pre>
  */
