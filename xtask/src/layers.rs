@@ -1,12 +1,12 @@
-//! Checks the layers: a crate imports only crates of lower layers.
+//! Enforces crate layering: a crate may depend only on crates in lower layers.
 
 use std::collections::BTreeMap;
 
 use devtools::steps::cargo;
 use serde_json::Value;
 
-/// The crates by layer, without the prefix of their packages. A new edge that does not go down needs a decision record
-/// and a new place in this table.
+/// Crate names by layer, lowest first, without the `highwater-` prefix. A new dependency that does
+/// not point downward requires a decision record and a change to this table.
 const LAYERS: [&[&str]; 12] = [
     &["types", "devtools"],
     &["authentication", "codec"],
@@ -46,13 +46,15 @@ const LAYERS: [&[&str]; 12] = [
     &["xtask"],
 ];
 
-/// Who may build a clock, a disk, a network: nobody else imports the implementations.
+/// Each environment implementation (clock, disk and network), with the crates that may depend on
+/// it.
+// RENAME WIRING ENVIRONMENT_USERS
 const WIRING: [(&str, &[&str]); 2] = [
     ("environment-os", &["highwater", "benches"]),
     ("environment-sim", &["simulator", "fuzz"]),
 ];
 
-/// Checks every edge of the workspace, but those of tests.
+/// Checks all dependencies between workspace crates, except dev-dependencies.
 pub(crate) fn check() -> Result<(), String> {
     let text = cargo(&["metadata", "--format-version", "1", "--no-deps", "--locked"])?;
     let metadata: Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
@@ -64,10 +66,12 @@ pub(crate) fn check() -> Result<(), String> {
     }
 }
 
+// RENAME short short_name
 fn short(package: &str) -> &str {
     package.strip_prefix("highwater-").unwrap_or(package)
 }
 
+// RENAME problems find_violations
 fn problems(metadata: &Value) -> Vec<String> {
     let layers: BTreeMap<&str, usize> = (0..)
         .zip(LAYERS)
@@ -101,7 +105,9 @@ fn problems(metadata: &Value) -> Vec<String> {
             }
             let wired = WIRING.iter().find(|(name, _)| *name == to);
             if wired.is_some_and(|(_, allowed)| !allowed.contains(&from.as_str())) {
-                problems.push(format!("{from} imports {to}: only the two wirings may"));
+                problems.push(format!(
+                    "{from} imports {to}: only the crates that set up an environment may"
+                ));
             }
         }
     }
@@ -121,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn an_edge_that_does_not_go_down_is_found() {
+    fn layering_violations_are_reported() {
         let packages = [
             package("highwater-types", &[("serde", None)]),
             package("highwater-records", &[("highwater-types", None)]),

@@ -31,7 +31,9 @@ pub(crate) fn check() -> Result<(), String> {
     }
 }
 
-/// Gathers the paths and texts of all source files below a folder.
+/// Recursively collects the path and text of every Rust file in `directory`.
+// RENAME read read_sources
+// RENAME folder directory
 fn read(folder: &Path, sources: &mut Vec<(String, String)>) -> Result<(), String> {
     let entries = fs::read_dir(folder).map_err(|error| error.to_string())?;
     for path in entries.flatten().map(|entry| entry.path()) {
@@ -45,6 +47,7 @@ fn read(folder: &Path, sources: &mut Vec<(String, String)>) -> Result<(), String
     Ok(())
 }
 
+// RENAME problems find_violations
 fn problems(sources: &[(String, String)]) -> Vec<String> {
     let mut problems = Vec::new();
     let mut unused_exemptions = DIRECT_TOPIC_LOOKUPS.to_vec();
@@ -90,6 +93,7 @@ mod tests {
     const LOOKUP: &str = "let topic = image\n    .topic(name);\n";
 
     /// Checks a tree that consists of the exempt files and one other file.
+    // RENAME problems_with violations_with
     fn problems_with(path: &str, text: &str) -> Vec<String> {
         let mut sources = DIRECT_TOPIC_LOOKUPS
             .map(|file| (format!("/w/{BROKER_SOURCES}{file}"), LOOKUP.to_owned()))

@@ -1,4 +1,5 @@
-//! What no compiler checks: sizes, first lines, names, leftovers, dependencies and links.
+//! Style checks that the compiler does not cover: size limits, module comments, type names, markers
+//! of unfinished work, purity of the core crates, undocumented dependencies and broken links.
 
 use std::fs;
 use std::path::Path;
@@ -10,17 +11,20 @@ use crate::codegen;
 
 const FILE_LINES_MAX: usize = 600;
 const FUNCTION_LINES_MAX: usize = 70;
-/// Of code; the formatter keeps it shorter but for long texts.
-const LINE_CHARACTERS_MAX: usize = 140;
+/// Maximum line length for code and comments. See [`is_unbreakable`] for the exceptions.
+const LINE_CHARACTERS_MAX: usize = 100;
 
-/// What may break a rule, and why. It may only shrink.
+/// Exemptions from the rules, as (path, rule, reason). Do not add to this list.
+// RENAME ALLOWED EXEMPTIONS
 const ALLOWED: [(&str, &str, &str); 0] = [];
 
+// RENAME BANNED_ENDINGS BANNED_SUFFIXES
 const BANNED_ENDINGS: [&str; 7] = [
     "Manager", "Util", "Utils", "Helper", "Common", "Impl", "Base",
 ];
 
-/// Crates whose code decides or encodes and does nothing else: the same input gives the same output, on any machine.
+/// Crates that must be deterministic and free of I/O.
+// RENAME PURE PURE_CRATES
 const PURE: [&str; 15] = [
     "types",
     "codec",
@@ -39,7 +43,9 @@ const PURE: [&str; 15] = [
     "quota-core",
 ];
 
-/// What they may not know: clocks, threads, files, sockets, chance, and an order that is not the same in every run.
+/// Names that pure crates must not use: clocks, threads, files, sockets, the process environment,
+/// and collections whose iteration order varies between runs.
+// RENAME IMPURE IMPURE_NAMES
 const IMPURE: [&str; 10] = [
     "std::fs",
     "std::net",
@@ -53,7 +59,8 @@ const IMPURE: [&str; 10] = [
     "async fn",
 ];
 
-/// Words that say something was left undone. Split here, so that this file passes.
+/// Markers of unfinished work. Each is split in two so that this file passes the check.
+// RENAME LEFTOVERS UNFINISHED_MARKERS
 const LEFTOVERS: [&str; 6] = [
     concat!("FIX", "ME"),
     concat!("TO", "DO"),
@@ -64,15 +71,16 @@ const LEFTOVERS: [&str; 6] = [
     concat!("#[ig", "nore]"),
 ];
 
-/// One broken rule.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Problem Violation
 struct Problem {
     path: String,
     rule: &'static str,
+    // RENAME what message
     what: String,
 }
 
-/// Checks everything that git tracks, or would.
+/// Checks all files that git does not ignore.
 pub(crate) fn check() -> Result<(), String> {
     let listed = git(&["ls-files", "--cached", "--others", "--exclude-standard"])?;
     let mut problems = Vec::new();
@@ -106,14 +114,14 @@ pub(crate) fn check() -> Result<(), String> {
     Err(lines.join("\n"))
 }
 
-/// Whether `cargo xtask codegen` writes it.
+/// Returns whether `cargo xtask codegen` generates the file.
 fn is_generated(path: &str) -> bool {
     codegen::FOLDERS
         .iter()
         .any(|folder| path.starts_with(folder))
 }
 
-/// Whether it is code, and not a test, of a crate without input and output.
+/// Returns whether the file is non-test code of a pure crate.
 fn is_pure(path: &str) -> bool {
     let rest = path
         .strip_prefix("crates/")
@@ -124,6 +132,7 @@ fn is_pure(path: &str) -> bool {
     })
 }
 
+// RENAME in_text check_file
 fn in_text(path: &str, text: &str) -> Vec<Problem> {
     let problem = |rule, what: String| Problem {
         path: path.to_owned(),
@@ -151,9 +160,15 @@ fn in_text(path: &str, text: &str) -> Vec<Problem> {
             problems.push(problem("leftover", format!("line {number} has {word}")));
         }
         if let Some(name) = banned_name(line) {
-            problems.push(problem("names", format!("line {number} names {name}")));
+            problems.push(problem(
+                "names",
+                format!("line {number}: {name} has a banned suffix"),
+            ));
         }
-        if line.chars().count() > LINE_CHARACTERS_MAX && !line.contains('"') {
+        if line.chars().count() > LINE_CHARACTERS_MAX
+            && !is_generated(path)
+            && !is_unbreakable(line)
+        {
             problems.push(problem("line length", format!("line {number} is too long")));
         }
     }
@@ -178,19 +193,42 @@ fn in_text(path: &str, text: &str) -> Vec<Problem> {
     if code.len() > FILE_LINES_MAX {
         problems.push(problem(
             "file size",
-            format!("{} lines of at most {FILE_LINES_MAX}", code.len()),
+            format!("{} lines, the limit is {FILE_LINES_MAX}", code.len()),
         ));
     }
     for (name, lines) in functions(&code) {
         if lines > FUNCTION_LINES_MAX {
-            let what = format!("{name} has {lines} lines of at most {FUNCTION_LINES_MAX}");
+            let what = format!("{name} has {lines} lines, the limit is {FUNCTION_LINES_MAX}");
             problems.push(problem("function size", what));
         }
     }
     problems
 }
 
-/// The name of a type, trait or module that says nothing.
+/// Returns whether a line is exempt from the length limit because it cannot be wrapped: it has a
+/// URL, is a table row, or ends with a string literal that has no space to break at.
+fn is_unbreakable(line: &str) -> bool {
+    let line = line.trim();
+    if line.contains("http://") || line.contains("https://") {
+        return true;
+    }
+    if let Some(comment) = line.strip_prefix("//") {
+        return comment.trim_start_matches(['/', '!', ' ']).starts_with('|');
+    }
+    // Skip the punctuation after the literal, and the escaped quotes inside it.
+    let code = line
+        .trim_end_matches([',', ';', ')', ']', '?'])
+        .replace("\\\"", "");
+    let literal = match code.strip_suffix("\"#") {
+        Some(rest) => rest.rsplit_once("r#\""),
+        None => code
+            .strip_suffix('"')
+            .and_then(|rest| rest.rsplit_once('"')),
+    };
+    literal.is_some_and(|(_, text)| !text.contains(' '))
+}
+
+/// Returns the name of the type or trait declared on this line if it has a banned suffix.
 fn banned_name(line: &str) -> Option<&str> {
     let declared = line
         .trim_start()
@@ -209,7 +247,9 @@ fn banned_name(line: &str) -> Option<&str> {
         .then_some(name)
 }
 
-/// The functions of formatted code with their lengths: a body ends at the brace that stands below its first word.
+/// Returns the name and line count of each function. Relies on rustfmt: a body ends at the first
+/// closing brace with the same indentation as the signature.
+// RENAME functions function_lengths
 fn functions<'a>(code: &[&'a str]) -> Vec<(&'a str, usize)> {
     let mut found = Vec::new();
     for (at, line) in code.iter().enumerate() {
@@ -238,7 +278,7 @@ fn functions<'a>(code: &[&'a str]) -> Vec<(&'a str, usize)> {
             .split_once("fn ")
             .map_or(declared, |(_, rest)| rest);
         let name = name.split(['(', '<']).next().unwrap_or(name);
-        // A function on one line has no such brace of its own.
+        // A single-line function or a declaration has no closing brace on a line of its own.
         let one_line = line.ends_with('}') || line.ends_with(';');
         if let (Some(length), false) = (length, one_line) {
             found.push((name, length + 1));
@@ -247,7 +287,7 @@ fn functions<'a>(code: &[&'a str]) -> Vec<(&'a str, usize)> {
     found
 }
 
-/// Links to files that do not exist.
+/// Finds Markdown links to files that do not exist.
 fn broken_links(path: &str, text: &str) -> Vec<Problem> {
     let folder = Path::new(path).parent().unwrap_or(Path::new(""));
     let mut problems = Vec::new();
@@ -258,7 +298,7 @@ fn broken_links(path: &str, text: &str) -> Vec<Problem> {
         let file = link.split('#').next().unwrap_or_default();
         let outside = file.is_empty() || file.contains("://") || file.starts_with("mailto:");
         if !outside && !root().join(folder).join(file).exists() {
-            let what = format!("links to {link}, which is not there");
+            let what = format!("links to {link}, which does not exist");
             problems.push(Problem {
                 path: path.to_owned(),
                 rule: "links",
@@ -269,7 +309,8 @@ fn broken_links(path: &str, text: &str) -> Vec<Problem> {
     problems
 }
 
-/// Decision records that have a number that another one has: two that were written at the same time.
+/// Finds decision records that share a number, which happens when they are written concurrently.
+// RENAME shared_numbers duplicate_decision_numbers
 fn shared_numbers<'a>(paths: impl Iterator<Item = &'a str>) -> Vec<Problem> {
     let records = paths.filter_map(|path| path.strip_prefix("docs/decisions/"));
     let mut numbered: Vec<(&str, &str)> = records.filter_map(|name| name.split_once('-')).collect();
@@ -282,12 +323,12 @@ fn shared_numbers<'a>(paths: impl Iterator<Item = &'a str>) -> Vec<Problem> {
         .map(|(number, name)| Problem {
             path: format!("docs/decisions/{number}-{name}"),
             rule: "decision numbers",
-            what: format!("{number} is another record's number too"),
+            what: format!("another decision record also has number {number}"),
         })
         .collect()
 }
 
-/// Crates of others that no decision record names.
+/// Finds third-party dependencies that no decision record mentions.
 fn undocumented_dependencies() -> Result<Vec<Problem>, String> {
     let manifest =
         fs::read_to_string(root().join("Cargo.toml")).map_err(|error| error.to_string())?;
@@ -314,7 +355,7 @@ fn undocumented_dependencies() -> Result<Vec<Problem>, String> {
         .map(|name| Problem {
             path: "Cargo.toml".into(),
             rule: "dependencies",
-            what: format!("`{name}` has no sentence in docs/decisions"),
+            what: format!("`{name}` is not mentioned in docs/decisions"),
         })
         .collect())
 }
@@ -323,6 +364,7 @@ fn undocumented_dependencies() -> Result<Vec<Problem>, String> {
 mod tests {
     use super::*;
 
+    // RENAME rules violated_rules
     fn rules(text: &str) -> Vec<&'static str> {
         in_text("crates/x/src/a.rs", text)
             .iter()
@@ -331,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn each_rule_finds_what_it_is_for() {
+    fn each_rule_reports_its_violation() {
         let nothing: [&str; 0] = [];
         assert_eq!(rules("//! A file.\nfn a() {}\n"), nothing);
         assert_eq!(rules("fn a() {}\n"), ["first line"]);
@@ -361,7 +403,22 @@ mod tests {
     }
 
     #[test]
-    fn two_decisions_with_one_number_are_found() {
+    fn only_unbreakable_lines_may_exceed_length_limit() {
+        let word = "x".repeat(LINE_CHARACTERS_MAX);
+        let is_rejected = |line: String| rules(&format!("//! A.\n{line}\n")) == ["line length"];
+        assert!(!is_rejected(word.clone()));
+        assert!(!is_rejected(format!(r#"f(a, "{word}");"#)));
+        assert!(!is_rejected(format!(r##"r#"["{word}"]"#,"##)));
+        assert!(!is_rejected(format!("// See https://example.com/{word}")));
+        assert!(!is_rejected(format!("/// | a | {word} |")));
+        assert!(is_rejected(format!(r#"f("a {word}");"#)));
+        assert!(is_rejected(format!(r#"f("a \"{word}\"");"#)));
+        assert!(is_rejected(format!(r#"f("a", {word});"#)));
+        assert!(is_rejected(format!(r#"// See "{word}""#)));
+    }
+
+    #[test]
+    fn duplicate_decision_numbers_are_reported() {
         let found = |paths: &[&str]| shared_numbers(paths.iter().copied()).len();
         let (one, other) = ("docs/decisions/0001-a.md", "docs/decisions/0001-b.md");
         assert_eq!(found(&[one, "docs/decisions/0002-b.md", "0001-c.md"]), 0);
@@ -369,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crate_without_an_environment_knows_no_clock() {
+    fn purity_rule_applies_only_to_non_test_code_of_pure_crates() {
         let text =
             "//! A.\n// No HashMap here.\nuse std::time::Instant;\n#[cfg(test)]\nuse std::fs;\n";
         let rules = |path| {
@@ -384,7 +441,7 @@ mod tests {
     }
 
     #[test]
-    fn a_method_ends_at_its_own_brace() {
+    fn method_length_ends_at_matching_brace() {
         let code = [
             "impl A {",
             "    fn b(&self) {",

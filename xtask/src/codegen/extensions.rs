@@ -1,4 +1,4 @@
-//! Tagged fields that Highwater adds to Kafka's messages. Kafka ignores tags that it does not know.
+//! Tagged fields that Highwater adds to Kafka's messages. Kafka ignores unknown tags.
 
 use super::Files;
 

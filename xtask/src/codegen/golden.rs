@@ -1,17 +1,15 @@
-//! `cargo xtask codegen --golden`: bytes made by Kafka's own serializers.
+//! `cargo xtask codegen --golden`: generates test vectors with Kafka's own serializers.
 
 use std::path::Path;
 use std::process::Command;
 
+// RENAME GOLDEN GOLDEN_FILES
 const GOLDEN: [(&str, &str); 2] = [
     ("protocol", "crates/formats/protocol/tests/golden.txt"),
     ("metadata", "crates/formats/metadata/tests/golden.txt"),
 ];
 
-/// Writes the golden files again; needs Java and Kafka's jars.
-///
-/// # Errors
-/// When Java does not run or its program fails.
+/// Regenerates the golden files. Requires Java and Kafka's jars.
 pub(crate) fn run(root: &Path, jars: &Path) -> Result<(), String> {
     for (what, target) in GOLDEN {
         let target = root.join(target);
@@ -26,7 +24,7 @@ pub(crate) fn run(root: &Path, jars: &Path) -> Result<(), String> {
             .map_err(|e| format!("java: {e}"))?;
         if !status.success() {
             return Err(format!(
-                "the golden messages of {what} were not written: {status}"
+                "cannot generate the golden {what} messages: {status}"
             ));
         }
     }

@@ -1,4 +1,4 @@
-//! Reads the message schemas that ship as JSON inside Kafka's jars, and keeps their facts.
+//! Converts the JSON message schemas in Kafka's jars to Highwater's compact schema format.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::Files;
 use super::schema::{Field, Message, Shared, Type, Versions, print};
 
-/// The release whose jars are read.
+/// The Kafka release whose jars are read.
 const RELEASE: &str = "4.4.0";
 const JARS: [&str; 6] = [
     "kafka-clients",
@@ -19,7 +19,7 @@ const JARS: [&str; 6] = [
     "kafka-transaction-coordinator",
     "kafka-share-coordinator",
 ];
-/// Records of control batches, in the order in which they are printed.
+/// Control record schemas, in output order.
 const CONTROL: [&str; 7] = [
     "ControlRecordTypeSchema",
     "EndTxnMarker",
@@ -30,7 +30,7 @@ const CONTROL: [&str; 7] = [
     "VotersRecord",
 ];
 
-/// Coordinators: the jar, the file and what is in it.
+/// Coordinator record schemas, as (jar, schema file, description).
 const COORDINATORS: [(&str, &str, &str); 3] = [
     (
         "kafka-group-coordinator",
@@ -49,10 +49,12 @@ const COORDINATORS: [(&str, &str, &str); 3] = [
     ),
 ];
 
-/// All schemas in the jars: by name, with the jar they were in.
+/// All schemas in the jars by name, each with the jar that contains it.
+// RENAME Jars JarSchemas
 struct Jars(BTreeMap<String, (&'static str, Message)>);
 
 impl Jars {
+    // RENAME folder directory
     fn read(folder: &Path) -> Result<Self, String> {
         let mut by_name = BTreeMap::new();
         for jar in JARS {
@@ -65,14 +67,17 @@ impl Jars {
         Ok(Self(by_name))
     }
 
+    // RENAME named get
     fn named(&self, name: &str) -> Result<&Message, String> {
         self.0
             .get(name)
             .map(|(_, message)| message)
-            .ok_or(format!("{name} is in no jar"))
+            .ok_or(format!("no jar contains {name}"))
     }
 
-    /// Those that are wanted, in the order of their keys.
+    /// Returns the schemas that match `predicate`, sorted by API key or record type.
+    // RENAME chosen select
+    // RENAME wanted predicate
     fn chosen(&self, wanted: impl Fn(&str, &Message) -> bool) -> Vec<&Message> {
         let chosen = self
             .0
@@ -84,10 +89,9 @@ impl Jars {
     }
 }
 
-/// Schema files by path, made from the jars.
-///
-/// # Errors
-/// When a jar or a schema in it cannot be read.
+/// Reads the jars in `directory` and returns the schema files to commit.
+// RENAME schemas convert_schemas
+// RENAME folder directory
 pub(crate) fn schemas(folder: &Path) -> Result<Files, String> {
     let jars = Jars::read(folder)?;
     let mut files = Files::new();
@@ -106,7 +110,7 @@ pub(crate) fn schemas(folder: &Path) -> Result<Files, String> {
         let stem = request
             .name
             .strip_suffix("Request")
-            .ok_or("a request without the suffix")?;
+            .ok_or("a request name does not end in `Request`")?;
         let response = jars.named(&format!("{stem}Response"))?;
         let path = format!("protocol/schemas/messages/{}", super::emit::snake(stem));
         add(&path, &format!("The {stem} API"), &[request, response]);
@@ -123,12 +127,12 @@ pub(crate) fn schemas(folder: &Path) -> Result<Files, String> {
         &several(&CONTROL)?,
     );
     let consumer = several(&["ConsumerProtocolSubscription", "ConsumerProtocolAssignment"])?;
-    let what = "What consumers tell each other through the classic protocol";
+    let what = "Subscriptions and assignments of the classic consumer protocol";
     add("protocol/schemas/records/consumer", what, &consumer);
     let principal = several(&["DefaultPrincipalData"])?;
     add(
         "protocol/schemas/records/principal",
-        "Who sent a forwarded request",
+        "The principal of a forwarded request",
         &principal,
     );
     for (wanted, file, what) in COORDINATORS {
@@ -144,7 +148,8 @@ pub(crate) fn schemas(folder: &Path) -> Result<Files, String> {
     Ok(files)
 }
 
-/// The JSON files in a jar, with their text.
+/// Returns the name and contents of each JSON schema in a jar.
+// RENAME entries read_json_entries
 fn entries(jar: &Path) -> Result<Vec<(String, String)>, String> {
     let unzip = |arguments: &[&str], member: &str| -> Result<String, String> {
         let output = Command::new("unzip")
@@ -169,6 +174,7 @@ fn entries(jar: &Path) -> Result<Vec<(String, String)>, String> {
     Ok(entries)
 }
 
+// RENAME message parse_message
 fn message(text: &str) -> Result<Message, String> {
     let without_comments: Vec<&str> = text
         .lines()
@@ -212,10 +218,12 @@ fn message(text: &str) -> Result<Message, String> {
     })
 }
 
+// RENAME fields parse_fields
 fn fields(json: &Value) -> Result<Vec<Field>, String> {
     array(json, "fields").iter().map(field).collect()
 }
 
+// RENAME field parse_field
 fn field(json: &Value) -> Result<Field, String> {
     let name = text_of(json, "name")?;
     let tagged = versions(json, "taggedVersions")?;
@@ -231,7 +239,7 @@ fn field(json: &Value) -> Result<Field, String> {
     let tag = tag.map(|tag| (tag, tagged));
     let default = match json.get("default") {
         None => None,
-        // Only the text "null" means null: a JSON null is no default at all to Kafka.
+        // Kafka treats a JSON null as "no default". A null default is the string "null".
         Some(Value::Null) => None,
         Some(Value::String(text)) if text.is_empty() => None,
         Some(Value::String(text)) => Some(text.clone()),
@@ -241,7 +249,9 @@ fn field(json: &Value) -> Result<Field, String> {
         .as_ref()
         .is_some_and(|default: &String| default.contains(char::is_whitespace))
     {
-        return Err(format!("{name}: the default {default:?} has a space in it"));
+        return Err(format!(
+            "{name}: the default {default:?} contains whitespace"
+        ));
     }
     Ok(Field {
         kind: Type::parse(&text_of(json, "type")?),
@@ -259,12 +269,14 @@ fn field(json: &Value) -> Result<Field, String> {
     })
 }
 
+// RENAME array get_array
 fn array<'a>(json: &'a Value, key: &str) -> &'a [Value] {
     json.get(key)
         .and_then(Value::as_array)
         .map_or(&[], Vec::as_slice)
 }
 
+// RENAME text_of get_string
 fn text_of(json: &Value, key: &str) -> Result<String, String> {
     json.get(key)
         .and_then(Value::as_str)
@@ -272,6 +284,7 @@ fn text_of(json: &Value, key: &str) -> Result<String, String> {
         .ok_or(format!("no {key:?} in {json}"))
 }
 
+// RENAME versions get_versions
 fn versions(json: &Value, key: &str) -> Result<Versions, String> {
     json.get(key)
         .and_then(Value::as_str)

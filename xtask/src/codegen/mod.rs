@@ -1,8 +1,8 @@
-//! `cargo xtask codegen`: message schemas and the Rust made from them.
+//! `cargo xtask codegen`: generates Rust code from Kafka's message schemas.
 //!
-//! Without options, the Rust is written again from the committed schemas. With `--jars DIR`, the
-//! schemas are first written again from the JSON in Kafka's jars. `--check` writes nothing and fails
-//! when the committed Rust is stale.
+//! By default, the code is regenerated from the committed schemas. With `--jars DIR`, the schemas
+//! are first regenerated from the JSON files in Kafka's jars. `--check` writes nothing and fails if
+//! the committed code is stale.
 
 mod emit;
 mod extensions;
@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 
 use devtools::root;
 
-/// Text of files by their path below the workspace.
+/// File contents by path, relative to the workspace root.
 pub(crate) type Files = BTreeMap<String, String>;
 
 #[derive(Default, clap::Args)]
@@ -67,7 +67,9 @@ pub(crate) fn run(
     }
 }
 
-/// Writes `files`, and removes what else lies in `folders`.
+/// Writes `files` and deletes all other files in `directories`.
+// RENAME replace replace_files
+// RENAME folders directories
 fn replace(root: &Path, files: &Files, folders: &[&str]) -> Result<(), String> {
     for folder in folders {
         for path in listed(root, folder)? {
@@ -90,6 +92,7 @@ fn replace(root: &Path, files: &Files, folders: &[&str]) -> Result<(), String> {
     Ok(())
 }
 
+// RENAME compare check_up_to_date
 fn compare(root: &Path, files: &Files) -> Result<(), String> {
     let mut stale = Vec::new();
     for (path, text) in files {
@@ -108,13 +111,15 @@ fn compare(root: &Path, files: &Files) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "{} generated files are stale against the schemas; run `cargo xtask codegen`:\n  {}",
+        "{} generated files are out of date; run `cargo xtask codegen`:\n  {}",
         stale.len(),
         stale.join("\n  ")
     ))
 }
 
-/// Files below a folder of the workspace, as paths below the workspace.
+/// Recursively lists the files in `directory`, sorted and relative to the workspace root.
+// RENAME listed list_files
+// RENAME folder directory
 pub(crate) fn listed(root: &Path, folder: &str) -> Result<Vec<String>, String> {
     let mut paths = Vec::new();
     let Ok(entries) = fs::read_dir(root.join(folder)) else {

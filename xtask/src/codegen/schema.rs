@@ -1,12 +1,13 @@
-//! Message schemas: the model, and the compact text in which they are committed.
+//! The model of a message schema, and the compact text format in which schemas are committed.
 //!
-//! A schema file is a list of messages. A line without indentation begins a message: its kind, name
-//! and facts. Deeper lines are fields (name, type, versions, facts), a struct's fields below the
-//! field that introduces it; `struct Name versions` introduces one that several fields share.
+//! A schema file lists messages. An unindented line starts a message and gives its kind, name and
+//! attributes. Indented lines are fields: name, type, versions and attributes. The fields of a
+//! nested struct are indented below the field that declares it. `struct Name versions` declares a
+//! struct that several fields share.
 
 use std::fmt::Write as _;
 
-/// A range of versions, both ends included; empty when `min > max`.
+/// An inclusive range of versions. Empty if `min > max`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Versions {
     pub(crate) min: i16,
@@ -70,8 +71,8 @@ impl Versions {
     }
 }
 
-/// What a field holds.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Type FieldType
 pub(crate) enum Type {
     Bool,
     Int8,
@@ -130,7 +131,7 @@ impl Type {
         }
     }
 
-    /// The struct that it is or holds.
+    /// Returns the name of the struct if this type is a struct or an array of structs.
     pub(crate) fn struct_name(&self) -> Option<&str> {
         match self {
             Self::Struct(name) => Some(name),
@@ -140,7 +141,6 @@ impl Type {
     }
 }
 
-/// One field of a message or struct.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Field {
     pub(crate) name: String,
@@ -150,21 +150,21 @@ pub(crate) struct Field {
     pub(crate) tag: Option<(u32, Versions)>,
     pub(crate) default: Option<String>,
     pub(crate) ignorable: bool,
-    /// Written in the old form even where the message is flexible.
+    /// Whether the field uses the non-compact encoding even in flexible versions.
     pub(crate) never_flexible: bool,
-    /// The fields of the struct that this field introduces.
+    /// Fields of the struct that this field declares, if any.
     pub(crate) fields: Vec<Field>,
 }
 
-/// A struct that several fields share.
+/// A struct that several fields share (`commonStructs` in Kafka's schemas).
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Shared SharedStruct
 pub(crate) struct Shared {
     pub(crate) name: String,
     pub(crate) versions: Versions,
     pub(crate) fields: Vec<Field>,
 }
 
-/// One message or record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Message {
     /// `request`, `response`, `header`, `data`, `metadata`, `coordinator-key` or
@@ -181,7 +181,8 @@ pub(crate) struct Message {
     pub(crate) shared: Vec<Shared>,
 }
 
-/// Writes messages as the text that is committed.
+/// Formats messages as a schema file, with `header` as its leading comment.
+// RENAME head header
 pub(crate) fn print(head: &str, messages: &[Message]) -> String {
     let mut text = format!("# {head}\n");
     for message in messages {
@@ -248,10 +249,7 @@ struct Line<'a> {
     words: Vec<&'a str>,
 }
 
-/// Reads the text that is committed.
-///
-/// # Errors
-/// The line that is not understood.
+/// Parses a schema file. Errors include the line number.
 pub(crate) fn parse(text: &str) -> Result<Vec<Message>, String> {
     let mut lines = Vec::new();
     for (index, line) in text.lines().enumerate() {
@@ -282,7 +280,7 @@ pub(crate) fn parse(text: &str) -> Result<Vec<Message>, String> {
 
 fn parse_message(line: &Line<'_>, below: &[Line<'_>]) -> Result<Message, String> {
     let [kind, name, facts @ ..] = line.words.as_slice() else {
-        return Err("a message has a kind and a name".into());
+        return Err("expected a message kind and name".into());
     };
     let mut message = Message {
         kind: (*kind).into(),
@@ -306,7 +304,7 @@ fn parse_message(line: &Line<'_>, below: &[Line<'_>]) -> Result<Message, String>
                 message.listeners = listeners.split(',').map(Into::into).collect()
             }
             None if *fact == "latest-unstable" => message.latest_unstable = true,
-            _ => return Err(format!("{fact:?} is not known")),
+            _ => return Err(format!("unknown attribute {fact:?}")),
         }
     }
     let mut rest = below;
@@ -349,7 +347,7 @@ fn parse_fields(lines: &[Line<'_>], depth: usize) -> Result<Vec<Field>, String> 
 
 fn parse_field(line: &Line<'_>) -> Result<Field, String> {
     let [name, kind, versions, facts @ ..] = line.words.as_slice() else {
-        return Err("a field has a name, a type and versions".into());
+        return Err("expected a field name, type and versions".into());
     };
     let mut field = Field {
         name: (*name).into(),
@@ -366,14 +364,16 @@ fn parse_field(line: &Line<'_>) -> Result<Field, String> {
         match (fact.split_once('='), *fact) {
             (Some(("null", versions)), _) => field.nullable = Versions::parse(versions)?,
             (Some(("tag", tag)), _) => {
-                let (tag, versions) = tag.split_once('@').ok_or("a tag has versions")?;
+                let (tag, versions) = tag
+                    .split_once('@')
+                    .ok_or("expected `tag=NUMBER@VERSIONS`")?;
                 let tag = tag.parse().map_err(|_| format!("{tag:?} is not a tag"))?;
                 field.tag = Some((tag, Versions::parse(versions)?));
             }
             (Some(("default", default)), _) => field.default = Some(default.into()),
             (None, "ignorable") => field.ignorable = true,
             (None, "never-flexible") => field.never_flexible = true,
-            _ => return Err(format!("{fact:?} is not known")),
+            _ => return Err(format!("unknown attribute {fact:?}")),
         }
     }
     Ok(field)
@@ -384,7 +384,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_schema_prints_as_it_was_read() {
+    fn schema_round_trips_through_parse_and_print() {
         let text = concat!(
             "# head\n\nrequest AbcRequest key=3 versions=1-4 flexible=2+ listeners=broker latest-unstable\n",
             "  A []B 0+ null=2+\n    C string 1-2 default=x ignorable\n  D int32 3+ tag=0@3+\n",

@@ -13,7 +13,7 @@ pub(super) const AVAILABILITY: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "a controller that hears no broker does not resign",
+        name: "a controller that no broker can reach does not resign",
         edits: &[edit(
             "controller/controller/src/state/isolation.rs",
             "has_successor && self.isolation.resign_not_before <= now",
@@ -21,7 +21,7 @@ pub(super) const AVAILABILITY: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "a replica on a full or hung disk does not hand over",
+        name: "a replica on a full or hung disk does not withdraw",
         edits: &[edit(
             "broker/replicas/src/reports/withdrawals.rs",
             "self.count_successors(image, registration) >= needed",
@@ -37,7 +37,7 @@ pub(super) const AVAILABILITY: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "a dial does not fall back to cached addresses",
+        name: "a connection attempt does not fall back to cached addresses",
         edits: &[edit(
             "runtime/peers/src/lookup.rs",
             "has_cached_addresses.then_some(LOOKUP_GRACE)",

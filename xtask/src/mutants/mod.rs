@@ -1,7 +1,9 @@
-//! `cargo xtask mutants`: bugs planted in a copy of the tree, and what finds them.
+//! `cargo xtask mutants`: plants bugs in a copy of the source tree and checks that the simulator
+//! finds each of them.
 //!
-//! The production source knows nothing of them: they are replacements of text ([`table`]), made in a copy below the target
-//! folder. Each is switched on by a variable of the environment of the one simulator that is built there.
+//! The bugs are text replacements (see [`table`]) applied to a copy in `target/mutants`, so
+//! production code has no hooks for them. All bugs are compiled into one simulator binary, and an
+//! environment variable selects which are active.
 
 mod availability;
 mod consistency;
@@ -26,16 +28,23 @@ use permissions::PERMISSIONS;
 use table::{MUTANTS, Mutant};
 use transactions::TRANSACTIONS;
 
+// RENAME SWITCH SWITCH_VARIABLE
 const SWITCH: &str = "HIGHWATER_MUTANT";
-/// Histories for each: most bugs are found within ten, and the one that hides best needs about 200.
+/// Maximum number of histories per bug. Most bugs are found within ten; the hardest needs about
+/// 200.
 const HISTORIES: &str = "400";
-/// Histories of the code as it is.
+/// Number of histories to run with no bug enabled.
+// RENAME HISTORIES_WITHOUT BASELINE_HISTORIES
 const HISTORIES_WITHOUT: &str = "50";
-/// However slow the machine is: a bug counts as missed by histories, not by time.
+/// Time limit per bug. It is generous so that the result depends on the number of histories, not on
+/// the speed of the machine.
+// RENAME MINUTES TIME_LIMIT_MINUTES
 const MINUTES: &str = "600";
-/// The first edition of plans with retention and compaction, and the first that draws what all other bugs need: its histories are
-/// shorter.
+/// The first edition of plans with retention and compaction.
+// RENAME WHOLE_EDITION CLEANUP_EDITION
 const WHOLE_EDITION: &str = "11";
+/// The default: the first edition that covers the remaining bugs. Its histories are shorter.
+// RENAME SHORT_EDITION DEFAULT_EDITION
 const SHORT_EDITION: &str = "6";
 /// The first edition of plans with transactions.
 const TRANSACTIONS_EDITION: &str = "12";
@@ -48,7 +57,8 @@ const STALE_EXPANSION_EDITION: &str = "15";
 /// The first edition of plans with lasting faults.
 const AVAILABILITY_EDITION: &str = "16";
 
-/// All bugs, with their numbers.
+/// Returns all bugs with their numbers, starting at 1.
+// RENAME all all_mutants
 fn all() -> impl Iterator<Item = (usize, &'static Mutant)> {
     let tables = [
         MUTANTS,
@@ -61,7 +71,9 @@ fn all() -> impl Iterator<Item = (usize, &'static Mutant)> {
     (1..).zip(tables.into_iter().flatten())
 }
 
-/// Plants, builds and hunts; with numbers or words, only the bugs of these numbers or with these words in their names.
+/// Plants the bugs, builds the simulator and runs it for each bug. If `filters` is not empty, runs
+/// only the bugs whose number equals a filter or whose name contains one.
+// RENAME only filters
 pub(crate) fn run(only: &[String]) -> Result<(), String> {
     let tree = root().join("target/mutants");
     reuse_objects(&tree)?;
@@ -77,7 +89,7 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
     let mut survivors = Vec::new();
     println!("| bug | found by | histories | seconds |\n|---|---|---|---|");
     if only.is_empty() {
-        let none = "none: the code as it is";
+        let none = "none (baseline)";
         let (found, line) = hunt(
             &simulator,
             (0, none),
@@ -86,9 +98,7 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
         )?;
         println!("{line}");
         if found {
-            return Err(
-                "the simulator finds something without any bug that was planted".to_owned(),
-            );
+            return Err("the simulator reports a violation with no bug enabled".to_owned());
         }
     }
     for (number, mutant) in all() {
@@ -109,7 +119,7 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
     }
 }
 
-/// The edition of plans that finds a bug soonest.
+/// Returns the edition of plans that finds the bug fastest.
 fn edition(mutant: &Mutant) -> &'static str {
     let is_in = |table: &[Mutant]| table.iter().any(|it| it.name == mutant.name);
     if is_in(TRANSACTIONS) {
@@ -137,7 +147,9 @@ fn edition(mutant: &Mutant) -> &'static str {
     }
 }
 
-/// Whether a bug is switched on: looked up once at each place. The variable may list several numbers, separated by commas.
+/// Returns an expression that is true if bug `number` is enabled. The environment variable is read
+/// once per use site and may list several numbers, separated by commas.
+// RENAME switch switch_expression
 fn switch(number: usize) -> String {
     format!(
         "({{ static ON: std::sync::OnceLock<bool> = std::sync::OnceLock::new(); \
@@ -145,8 +157,10 @@ fn switch(number: usize) -> String {
     )
 }
 
-/// Begins with what is built here already: only what the bugs touch is compiled then. Cargo writes over its own notes, so these are
-/// copied.
+/// Seeds the copy's target directory with existing build artifacts, so that only crates affected by
+/// the bugs are recompiled. Artifacts are hard-linked, except for fingerprints and dep-info files,
+/// which Cargo overwrites in place.
+// RENAME reuse_objects reuse_build_artifacts
 fn reuse_objects(tree: &Path) -> Result<(), String> {
     const COPY: &str = "cp -al \"$1/build\" \"$2/\" && cp -a \"$1/.fingerprint\" \"$2/\" && cp \"$1\"/deps/*.d \"$2/deps/\" && \
                         find \"$1/deps\" -name '*.r*' -o -name '*.so' | xargs cp -l -t \"$2/deps\"";
@@ -154,17 +168,19 @@ fn reuse_objects(tree: &Path) -> Result<(), String> {
     if to.exists() || !from.exists() {
         return Ok(());
     }
+    // RENAME said describe_error
     let said = |error: std::io::Error| format!("{}: {error}", to.display());
     fs::create_dir_all(to.join("deps")).map_err(said)?;
     let mut copy = Command::new("sh");
     copy.args(["-c", COPY, "sh"]).args([&from, &to]);
     match copy.status().map_err(said)?.success() {
         true => Ok(()),
-        false => Err(format!("{} cannot be copied", from.display())),
+        false => Err(format!("cannot copy {}", from.display())),
     }
 }
 
-/// Copies what git knows of, with all bugs in it; files that are the same already are left alone.
+/// Copies all files that git does not ignore to `tree` and plants the bugs. Skips files that are
+/// already up to date.
 fn plant(tree: &Path) -> Result<(), String> {
     let mut edits: BTreeMap<String, Vec<(usize, &table::Edit)>> = BTreeMap::new();
     for (number, mutant) in all() {
@@ -192,7 +208,7 @@ fn plant(tree: &Path) -> Result<(), String> {
             continue;
         }
         let made = to.parent().map_or(Ok(()), fs::create_dir_all);
-        // A file that is as old as here is not compiled again.
+        // Preserve the modification time of unedited files so that Cargo does not rebuild them.
         let changed = edits.map_or_else(|| from.metadata()?.modified(), |_| Ok(SystemTime::now()));
         made.and_then(|()| fs::write(&to, content))
             .and_then(|()| {
@@ -205,13 +221,12 @@ fn plant(tree: &Path) -> Result<(), String> {
     }
     match edits.keys().next() {
         None => Ok(()),
-        Some(path) => Err(format!(
-            "{path} is not there: correct xtask/src/mutants/table.rs"
-        )),
+        Some(path) => Err(format!("{path} does not exist: update xtask/src/mutants")),
     }
 }
 
-/// Removes what an earlier copy has left and is no more.
+/// Removes files that are left from an earlier copy and no longer exist in the source tree.
+// RENAME remove_others remove_stale_files
 fn remove_others(tree: &Path, directory: &Path, listed: &BTreeSet<&str>) {
     for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
         let path = entry.path();
@@ -219,12 +234,13 @@ fn remove_others(tree: &Path, directory: &Path, listed: &BTreeSet<&str>) {
         if path.is_dir() {
             remove_others(tree, &path, listed);
         } else if name.is_some_and(|name| !listed.contains(name)) {
-            // What cannot be removed shows when the tree is built.
+            // If a stale file matters, the build reports it.
             let _ = fs::remove_file(&path);
         }
     }
 }
 
+// RENAME with_bugs apply_edits
 fn with_bugs(
     path: &str,
     content: Vec<u8>,
@@ -232,7 +248,8 @@ fn with_bugs(
 ) -> Result<String, String> {
     let mut text = String::from_utf8(content).map_err(|error| format!("{path}: {error}"))?;
     for (number, edit) in edits {
-        // Where two bugs meet, the second finds what the first has made of it.
+        // If two bugs edit the same `if`, the first has already inserted its switch after the
+        // keyword, so the second matches the condition alone.
         let times = text.matches(edit.find).count();
         let (find, replace) = if times == 1 {
             (edit.find.to_owned(), edit.replace.to_owned())
@@ -244,7 +261,7 @@ fn with_bugs(
                 }
                 _ => {
                     return Err(format!(
-                        "{path} has {times} times {:?}: correct xtask/src/mutants/table.rs",
+                        "{path} contains {:?} {times} times: update xtask/src/mutants",
                         edit.find
                     ));
                 }
@@ -256,7 +273,7 @@ fn with_bugs(
 }
 
 fn build(tree: &Path) -> Result<PathBuf, String> {
-    // What is printed is seen where it fails only: the compiler warns of most bugs.
+    // Show the compiler output only on failure, because most bugs cause warnings.
     let built = devtools::build::cargo()
         .current_dir(tree)
         .env("CARGO_TARGET_DIR", tree.join("target"))
@@ -268,12 +285,15 @@ fn build(tree: &Path) -> Result<PathBuf, String> {
     if built.status.success() {
         Ok(tree.join("target/debug/sim"))
     } else {
+        // RENAME said stderr
         let said = String::from_utf8_lossy(&built.stderr);
         Err(format!("the tree with the bugs does not build:\n{said}"))
     }
 }
 
-/// Runs histories until one breaks a promise; whether one did, and a line for the table.
+/// Runs histories until one violates an invariant. Returns whether one did, and a row for the
+/// result table.
+// RENAME hunt run_histories
 fn hunt(
     simulator: &Path,
     (number, name): (usize, &str),
@@ -315,20 +335,20 @@ fn hunt(
         .lines()
         .find_map(|line| line.split_once(" histories in"))
         .map_or("?", |(count, _)| count);
-    let by = broken.map_or("nobody".to_owned(), |line| {
+    let by = broken.map_or("not found".to_owned(), |line| {
         line.chars().take(90).collect::<String>().replace('|', "/")
     });
     let line = format!("| {number}. {name} | {by} | {histories} | {seconds:.1} |");
     Ok((broken.is_some(), line))
 }
 
-/// Whether every text that a bug replaces is still in its file, once.
+/// Checks that the text that each edit replaces still occurs exactly once in its file.
 pub(crate) fn check() -> Result<(), String> {
     let mut texts: BTreeMap<&str, String> = BTreeMap::new();
     for (number, mutant) in all() {
         for edit in mutant.edits {
             if !edit.replace.contains("MUTATED") {
-                return Err(format!("nothing switches on {:?}", mutant.name));
+                return Err(format!("an edit of {:?} does not use MUTATED", mutant.name));
             }
             let path = root().join("crates").join(edit.file);
             let text = match texts.remove(edit.file) {
@@ -348,7 +368,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_bug_finds_its_place() {
+    fn every_edit_applies_exactly_once() {
         assert_eq!(check(), Ok(()));
         assert!(all().count() >= 20);
     }

@@ -6,7 +6,7 @@ const CHANGES: &str = "controller/controller/src/changes.rs";
 
 pub(super) const PERMISSIONS: &[Mutant] = &[
     Mutant {
-        name: "an access control entry that is deleted still decides",
+        name: "a deleted ACL still applies",
         edits: &[edit(
             "formats/metadata/src/image/access.rs",
             "known.iter().filter(|entry| entry.record.id != record.id);",
@@ -14,7 +14,7 @@ pub(super) const PERMISSIONS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "a deny ACL loses against an allow ACL",
+        name: "an allow ACL overrides a deny ACL",
         edits: &[edit(
             "security/authorizer-core/src/authorizer.rs",
             "Some(Permission::Deny) => return decided(",

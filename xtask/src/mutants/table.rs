@@ -1,22 +1,23 @@
-//! The bugs that are planted, each as replacements of text in production files.
+//! Planted bugs in replication, elections, coordinators and storage, and the types that describe a
+//! bug.
 //!
-//! `MUTATED` stands for whether the bug is switched on. All are built into one program, so that each costs a run and no build.
+//! In a replacement, `MUTATED` expands to an expression that is true if the bug is enabled. This
+//! lets all bugs share one build.
 
-/// One replacement.
+/// A text replacement in a source file.
 pub(super) struct Edit {
-    /// The file, below `crates`.
+    /// Path relative to `crates`.
     pub(super) file: &'static str,
-    /// What stands there, once.
+    /// Text to replace. Must occur exactly once in the file.
     pub(super) find: &'static str,
-    /// What stands there instead.
+    /// Replacement text. Must contain `MUTATED`.
     pub(super) replace: &'static str,
 }
 
-/// One bug.
+/// A planted bug.
 pub(super) struct Mutant {
-    /// What goes wrong.
+    /// Description of the faulty behaviour.
     pub(super) name: &'static str,
-    /// How.
     pub(super) edits: &'static [Edit],
 }
 
@@ -47,7 +48,7 @@ const COPYING: &str = "storage/partition-log/src/compaction/copying.rs";
 
 pub(super) const MUTANTS: &[Mutant] = &[
     Mutant {
-        name: "KIP-966: the watermark moves below min.insync.replicas",
+        name: "KIP-966: the high watermark advances below min.insync.replicas",
         edits: &[edit(
             WATERMARK,
             "if committed < self.effective_min_in_sync(settings.min_in_sync) {",
@@ -55,7 +56,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "KIP-497: who is proposed to join does not hold the watermark back",
+        name: "KIP-497: a pending ISR member does not limit the high watermark",
         edits: &[
             edit(
                 IN_SYNC,
@@ -70,7 +71,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        name: "a shrink counts before it is committed",
+        name: "an ISR shrink takes effect before it is committed",
         edits: &[edit(
             IN_SYNC,
             "proposed || self.committed().contains(broker)",
@@ -79,7 +80,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "KAFKA-7128: who joins need not have reached the start of the epoch",
+        name: "KAFKA-7128: a follower joins the ISR before reaching the epoch start offset",
         edits: &[edit(
             LEADER_ISR,
             "log_end >= high_watermark && log_end >= self.epoch_start",
@@ -87,7 +88,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "KIP-903: broker epochs of members are not compared",
+        name: "KIP-903: broker epochs of ISR members are not checked",
         edits: &[
             edit(
                 CONTROLLER_ISR,
@@ -107,7 +108,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        name: "KIP-841: who is fenced or stopping may be in sync",
+        name: "KIP-841: a fenced or shutting-down broker can join the ISR",
         edits: &[
             edit(
                 CONTROLLER_ISR,
@@ -127,7 +128,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        name: "anybody may be elected",
+        name: "an out-of-sync replica can be elected leader",
         edits: &[edit(
             ELECTION,
             "holds_everything && (self.is_up)(replica)",
@@ -135,7 +136,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "KIP-966: who restarted uncleanly stays eligible",
+        name: "KIP-966: a replica stays in the ELR after an unclean restart",
         edits: &[edit(
             CHANGE,
             "!in_sync.contains(member) && !lost_data.contains(member) && replicas.contains(member)",
@@ -143,7 +144,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "KIP-966: an unclean restart is taken for a clean one",
+        name: "KIP-966: an unclean restart is treated as clean",
         edits: &[
             edit(
                 "controller/controller-core/src/brokers/register.rs",
@@ -158,7 +159,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        name: "KIP-101: a follower that diverges is cut at its own watermark",
+        name: "KIP-101: a diverging follower truncates to its own high watermark",
         edits: &[edit(
             FOLLOWER,
             "return NextStep::Truncate(offset);",
@@ -166,7 +167,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "KIP-101: a follower that diverges is not cut",
+        name: "KIP-101: a diverging follower does not truncate",
         edits: &[edit(
             FOLLOWER,
             "if let Some(diverging) = diverging {",
@@ -174,7 +175,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "KIP-279: epochs that the leader does not know are not cut",
+        name: "KIP-279: epochs unknown to the leader are not truncated",
         edits: &[edit(
             TRUNCATE,
             "own.end_offset.min(own_end)",
@@ -182,7 +183,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "KIP-320: requests of other leader epochs are served",
+        name: "KIP-320: requests with the wrong leader epoch are served",
         edits: &[
             edit(
                 REPLICA,
@@ -197,7 +198,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        name: "KAFKA-7415: a new leader does not write its epoch down",
+        name: "KAFKA-7415: a new leader does not record its epoch",
         edits: &[edit(
             "broker/replicas/src/partitions/hosted.rs",
             "if leads && epoch > before {",
@@ -205,7 +206,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "epochs of records that were cut stay known",
+        name: "truncation leaves stale entries in the leader epoch cache",
         edits: &[edit(
             EPOCHS,
             ".partition_point(|entry| entry.start_offset < end_offset);",
@@ -213,7 +214,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "acks=all answers when the leader has written",
+        name: "acks=all is acknowledged before replication",
         edits: &[edit(
             ACKS,
             "AppendTerms::Committed => self.offsets.high_watermark >= until,",
@@ -221,7 +222,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "consumers see what is not committed",
+        name: "consumers read beyond the high watermark",
         edits: &[edit(
             REPLICA,
             "Isolation::ReadUncommitted => self.offsets.high_watermark,",
@@ -229,7 +230,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "a follower counts for what it was sent",
+        name: "the leader assumes that a follower has all records sent to it",
         edits: &[edit(
             PROGRESS,
             "self.log_end = Some(fetch.offset);",
@@ -237,7 +238,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "batches are not recognized when they come again",
+        name: "duplicate batches are not detected",
         edits: &[
             edit(
                 PRODUCERS,
@@ -252,7 +253,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        name: "followers do not remember what producers sent",
+        name: "followers do not track producer state",
         edits: &[
             edit(
                 "storage/partition-log/src/append.rs",
@@ -268,7 +269,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        name: "what is not flushed counts as flushed",
+        name: "unflushed records count as flushed",
         edits: &[edit(
             "broker/replica-core/src/offsets.rs",
             "Durability::Flushed => self.flushed_end.max(self.log_start),",
@@ -276,7 +277,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "recovery scans nothing",
+        name: "log recovery scans no segments",
         edits: &[edit(
             "storage/partition-log/src/recovery.rs",
             "while index < self.segments.len() {\n            if index > first {",
@@ -300,7 +301,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "metadata is committed by one voter",
+        name: "metadata is committed without a majority",
         edits: &[edit(
             "controller/quorum-core/src/leader.rs",
             "let committed = positions[self.settings.majority() - 1].min(log.end().offset);",
@@ -308,7 +309,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "proposals of an older partition state are taken",
+        name: "ISR proposals with a stale partition epoch are accepted",
         edits: &[edit(
             CONTROLLER_ISR,
             "if proposal.partition_epoch < partition.partition_epoch {",
@@ -316,7 +317,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "proposals of a former leader are taken",
+        name: "ISR proposals from a former leader are accepted",
         edits: &[
             edit(
                 CONTROLLER_ISR,
@@ -336,7 +337,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        name: "a new leader tells an end that may go back",
+        name: "a new leader reports an end offset that can move backwards",
         edits: &[edit(
             REPLICA,
             ".is_some_and(|leader| self.offsets.high_watermark >= leader.epoch_start())",
@@ -344,7 +345,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "coordinators answer before their records are committed",
+        name: "coordinators respond before their records are committed",
         edits: &[edit(
             "broker/coordinator-core/src/step.rs",
             "match self.writes.last_waiting() {",
@@ -352,7 +353,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "commits of an older generation, or of nobody, are taken",
+        name: "offset commits from stale generations or unknown members are accepted",
         edits: &[
             edit(
                 "broker/group-core/src/offsets/requests.rs",
@@ -372,8 +373,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        // Each of the three alone is enough to keep a broker from writing: without one, nothing can be seen from outside.
-        name: "something is written behind the marker of a clean stop",
+        // Each of the three guards alone prevents the write, so the bug must disable all of them.
+        name: "a log is written after the clean shutdown marker",
         edits: &[
             edit(
                 "storage/partition-log/src/open.rs",
@@ -393,7 +394,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        name: "retention deletes segments that are not committed",
+        name: "retention deletes uncommitted segments",
         edits: &[edit(
             RETENTION,
             "has_records && end <= high_watermark",
@@ -401,7 +402,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "retention by time deletes records that are half as old",
+        name: "time-based retention deletes records at half the retention time",
         edits: &[edit(
             RETENTION,
             "if age <= limit {",
@@ -409,7 +410,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "retention by size deletes a segment too many",
+        name: "size-based retention deletes one segment too many",
         edits: &[
             edit(
                 RETENTION,
@@ -425,7 +426,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        name: "compaction deletes the newest record of a key, too",
+        name: "compaction deletes the latest record of a key",
         edits: &[edit(
             FILTER,
             "map.get(key).is_none_or(|newest| record.offset >= newest);",
@@ -441,7 +442,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "compaction deletes tombstones at once",
+        name: "compaction deletes tombstones immediately",
         edits: &[edit(
             FILTER,
             "false => !has_expired,",
@@ -449,8 +450,9 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        // Each of the two alone is enough: a log that is cut below what was cleaned begins again.
-        name: "compaction deletes for the sake of records that are not committed",
+        // Both guards must be disabled, because truncating a log below its cleaned offset restarts
+        // the log.
+        name: "compaction deletes records superseded only by uncommitted ones",
         edits: &[
             edit(
                 "storage/partition-log/src/compaction/mod.rs",
@@ -465,7 +467,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        name: "compacted segments take the place of others before they are flushed",
+        name: "compacted segments are swapped in before they are flushed",
         edits: &[edit(
             COPYING,
             "file.sync_data().doing(doing)?;",

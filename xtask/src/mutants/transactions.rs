@@ -1,4 +1,4 @@
-//! Bugs in transactions, which histories have since edition 12.
+//! Bugs in transactions, which histories cover since edition 12.
 
 use super::table::{Mutant, edit};
 
@@ -8,7 +8,7 @@ const COORDINATOR: &str = "broker/transaction-core/src/transactions.rs";
 
 pub(super) const TRANSACTIONS: &[Mutant] = &[
     Mutant {
-        name: "an open transaction hides nothing from readers of committed records",
+        name: "read_committed consumers read past an open transaction",
         edits: &[edit(
             "broker/replica-core/src/replica.rs",
             "first_unstable.map_or(self.offsets.high_watermark, |first| {",
@@ -16,7 +16,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "aborted transactions are not in their index",
+        name: "aborted transactions are missing from the transaction index",
         edits: &[edit(
             "storage/log-state/src/producers.rs",
             "aborted: !end.committed,",
@@ -24,7 +24,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "the index of aborted transactions is read up to its first entry",
+        name: "only the first entry of the transaction index is read",
         edits: &[edit(
             "storage/log-state/src/aborted.rs",
             "if entry.last_stable_offset >= end_offset {",
@@ -32,7 +32,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "a partition that the coordinator refuses is written to",
+        name: "a write is appended although transaction verification failed",
         edits: &[edit(
             "broker/broker/src/transactions/verification.rs",
             "ErrorCode::None => refused.remove(&key),",
@@ -40,7 +40,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "offsets of an aborted transaction count",
+        name: "offsets of an aborted transaction are committed",
         edits: &[edit(
             OFFSETS,
             "if is_committed && place > slot.place {",
@@ -48,7 +48,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "offsets of a transaction count before it ends",
+        name: "transactional offsets are visible before the transaction ends",
         edits: &[edit(
             GROUPS,
             "self.note_group(record, Some(step.now.wall));",
@@ -57,7 +57,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "a new coordinator of groups forgets open transactions",
+        name: "a new group coordinator forgets open transactions",
         edits: &[edit(
             GROUPS,
             "self.offsets.hold(producer, record, RecordOrigin::Log);",
@@ -65,7 +65,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "the index of aborted transactions is not flushed with the log",
+        name: "the transaction index is not flushed with the log",
         edits: &[edit(
             "storage/partition-log/src/flush.rs",
             "if segment.has_unflushed_aborted {",
@@ -73,7 +73,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "a coordinator takes the requests of a producer that was fenced",
+        name: "the transaction coordinator accepts requests from a fenced producer",
         edits: &[
             edit(
                 COORDINATOR,

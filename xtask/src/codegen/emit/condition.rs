@@ -1,17 +1,19 @@
-//! Conditions on the version, as Rust expressions.
+//! Generates version checks as Rust expressions.
 
 use super::Versions;
 
-/// When, among the versions of a struct, something holds.
+/// The versions of a struct in which a condition holds.
 #[derive(PartialEq, Eq)]
 pub(super) enum Condition {
     Always,
     Never,
+    // RENAME Partly When
     Partly(String),
 }
 
 impl Condition {
-    /// The expression, where it depends on the version.
+    /// Returns the expression if the condition depends on the version.
+    // RENAME partly into_expression
     pub(super) fn partly(self) -> Option<String> {
         match self {
             Self::Partly(when) => Some(when),
@@ -20,7 +22,8 @@ impl Condition {
     }
 }
 
-/// When a version out of `possible` is one of `wanted`.
+/// Returns the condition under which a version in `possible` is also in `matching`.
+// RENAME wanted matching
 pub(super) fn condition(wanted: Versions, possible: Versions) -> Condition {
     let both = wanted.intersect(possible);
     if both.is_empty() {

@@ -1,4 +1,4 @@
-//! Rust for one message: its structs, defaults, reading and writing.
+//! Generates the Rust code for one message: its structs, defaults, decoder and encoder.
 
 mod condition;
 mod read;
@@ -10,7 +10,8 @@ use std::fmt::Write as _;
 use super::schema::{Field, Message, Type, Versions};
 use condition::{Condition, condition};
 
-/// Kafka's `CamelCase` as `snake_case`; `KRaft` is one word.
+/// Converts a `CamelCase` name to `snake_case`, treating `KRaft` as one word.
+// RENAME snake snake_case
 pub(crate) fn snake(name: &str) -> String {
     let name = name.replace("KRaft", "Kraft");
     let characters: Vec<char> = name.chars().collect();
@@ -39,14 +40,32 @@ fn field_name(field: &Field) -> String {
     }
 }
 
-/// One struct to be written: the message itself, or one within it.
+/// A struct to generate: the message itself or a nested struct.
+// RENAME Shape StructDef
 struct Shape<'a> {
     name: &'a str,
     versions: Versions,
     fields: &'a [Field],
 }
 
-/// The names of all structs of a message, the message first.
+/// Whether a field may be null in the version that is being encoded or decoded.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Nullability {
+    /// Not nullable in any version.
+    Never,
+    Nullable,
+    /// Nullable only in other versions, so the Rust field is an `Option` that must be `Some`.
+    Required,
+}
+
+/// The part of an encoded struct that contains a field.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Section {
+    Regular,
+    Tagged,
+}
+
+/// Returns the names of all structs in a message, starting with the message itself.
 pub(crate) fn struct_names(message: &Message) -> Vec<String> {
     Emitter::new(message)
         .shapes
@@ -55,10 +74,9 @@ pub(crate) fn struct_names(message: &Message) -> Vec<String> {
         .collect()
 }
 
-/// All Rust of one message, without imports.
-///
-/// # Errors
-/// When the schema uses something that is not supported.
+/// Returns the code for one message, without imports. Fails if the schema uses an unsupported
+/// feature.
+// RENAME message generate_message
 pub(crate) fn message(message: &Message) -> Result<String, String> {
     let emitter = Emitter::new(message);
     let mut code = String::new();
@@ -73,6 +91,7 @@ pub(crate) fn message(message: &Message) -> Result<String, String> {
 
 struct Emitter<'a> {
     message: &'a Message,
+    // RENAME shapes structs
     shapes: Vec<Shape<'a>>,
     by_name: BTreeMap<&'a str, usize>,
 }
@@ -92,6 +111,7 @@ impl<'a> Emitter<'a> {
         emitter
     }
 
+    // RENAME add add_struct
     fn add(&mut self, name: &'a str, versions: Versions, fields: &'a [Field]) {
         self.by_name.insert(name, self.shapes.len());
         self.shapes.push(Shape {
@@ -106,6 +126,7 @@ impl<'a> Emitter<'a> {
         }
     }
 
+    // RENAME shape_of find_struct
     fn shape_of(&self, name: &str) -> Result<&Shape<'a>, String> {
         self.by_name
             .get(name)
@@ -121,6 +142,15 @@ impl<'a> Emitter<'a> {
             .is_empty()
     }
 
+    /// A tagged field is nullable either in all of its versions or in none.
+    fn tagged_nullability(&self, shape: &Shape<'_>, field: &Field) -> Nullability {
+        if self.is_nullable(shape, field) {
+            Nullability::Nullable
+        } else {
+            Nullability::Never
+        }
+    }
+
     fn rust_type(&self, shape: &Shape<'_>, field: &Field) -> String {
         let plain = plain_type(&field.kind);
         if self.is_nullable(shape, field) {
@@ -130,6 +160,7 @@ impl<'a> Emitter<'a> {
         }
     }
 
+    // RENAME default default_expression
     fn default(&self, shape: &Shape<'_>, field: &Field) -> Result<String, String> {
         let null = field.default.as_deref() == Some("null") || field.kind == Type::Records;
         if self.is_nullable(shape, field) {
@@ -147,6 +178,7 @@ impl<'a> Emitter<'a> {
         plain_default(field)
     }
 
+    // RENAME shape emit_struct
     fn shape(&self, code: &mut String, shape: &Shape<'_>) -> Result<(), String> {
         let name = shape.name;
         let mut defaults = Vec::new();
@@ -217,13 +249,15 @@ impl<'a> Emitter<'a> {
         Ok(())
     }
 
+    // RENAME flexible_line emit_flexible_flag
     fn flexible_line(&self, code: &mut String, shape: &Shape<'_>) {
         if let Some(condition) = condition(self.message.flexible, shape.versions).partly() {
             let _ = writeln!(code, "let flexible = {condition};");
         }
     }
 
-    /// The expression that says whether the field is written in the flexible form.
+    /// Returns an expression that is true if the field uses the flexible encoding.
+    // RENAME flexible flexible_expression
     fn flexible(&self, shape: &Shape<'_>, field: &Field) -> &'static str {
         if field.never_flexible {
             return "false";
@@ -235,6 +269,7 @@ impl<'a> Emitter<'a> {
         }
     }
 
+    // RENAME untagged untagged_versions
     fn untagged(&self, field: &Field) -> Result<Versions, String> {
         match field.tag {
             None => Ok(field.versions),
@@ -245,7 +280,8 @@ impl<'a> Emitter<'a> {
         }
     }
 
-    /// The expression that says whether the field differs from its default.
+    /// Returns an expression that is true if the field differs from its default.
+    // RENAME is_set is_set_expression
     fn is_set(&self, shape: &Shape<'_>, field: &Field) -> Result<String, String> {
         let place = format!("self.{}", field_name(field));
         let default = self.default(shape, field)?;
@@ -271,7 +307,7 @@ impl<'a> Emitter<'a> {
         })
     }
 
-    /// The fewest bytes that the struct takes on the wire, in any of its versions.
+    /// Returns the minimum encoded size of the struct across all its versions.
     fn struct_bytes_min(&self, shape: &Shape<'a>) -> Result<usize, String> {
         let mut least = usize::MAX;
         for version in shape.versions.min..=shape.versions.max.min(self.message.versions.max) {
@@ -307,6 +343,7 @@ impl<'a> Emitter<'a> {
         })
     }
 
+    // RENAME message_impl emit_message_impl
     fn message_impl(&self, code: &mut String) {
         let message = self.message;
         let Versions { min, max } = message.versions;
@@ -391,7 +428,7 @@ fn plain_default(field: &Field) -> Result<String, String> {
     })
 }
 
-/// The facts of a field in one line.
+/// Returns the text of a field's doc comment.
 fn describe(field: &Field) -> String {
     let mut text = format!(
         "`{}`, {}, versions {}",

@@ -1,9 +1,11 @@
-//! How a struct is read.
+//! Generates the code that decodes a struct.
 
 use std::fmt::Write as _;
 
 use super::condition::{Condition, condition};
-use super::{Emitter, Field, Shape, Type, Versions, field_name, label, primitive};
+use super::{
+    Emitter, Field, Nullability, Section, Shape, Type, Versions, field_name, label, primitive,
+};
 
 impl Emitter<'_> {
     pub(super) fn read_field(
@@ -19,17 +21,19 @@ impl Emitter<'_> {
         }
         let flexible = self.flexible(shape, field);
         let present = versions.intersect(shape.versions);
-        let read = |nullable| self.read_expression(shape, field, flexible, nullable, false);
+        let read = |nullability| {
+            self.read_expression(shape, field, flexible, nullability, Section::Regular)
+        };
         let nullable = self.nullable_condition(field, present);
         let expression = match (self.is_nullable(shape, field), nullable) {
-            (false, _) => format!("{}?", read(false)?),
-            (true, Condition::Always) => format!("{}?", read(true)?),
-            (true, Condition::Never) => format!("Some({}?)", read(false)?),
+            (false, _) => format!("{}?", read(Nullability::Never)?),
+            (true, Condition::Always) => format!("{}?", read(Nullability::Nullable)?),
+            (true, Condition::Never) => format!("Some({}?)", read(Nullability::Required)?),
             (true, Condition::Partly(when)) => {
                 format!(
                     "if {when} {{ {}? }} else {{ Some({}?) }}",
-                    read(true)?,
-                    read(false)?
+                    read(Nullability::Nullable)?,
+                    read(Nullability::Required)?
                 )
             }
         };
@@ -54,13 +58,14 @@ impl Emitter<'_> {
         shape: &Shape<'_>,
         field: &Field,
         flexible: &str,
-        nullable: bool,
-        tagged: bool,
+        nullability: Nullability,
+        section: Section,
     ) -> Result<String, String> {
         let label = label(shape, field);
+        let nullable = nullability == Nullability::Nullable;
         let prefix = if nullable { "nullable_" } else { "" };
         Ok(match &field.kind {
-            Type::Struct(name) if nullable && tagged => {
+            Type::Struct(name) if nullable && section == Section::Tagged => {
                 format!("reader.nullable_tagged_struct::<{name}>({label}, version)")
             }
             Type::Struct(name) if nullable => {
@@ -76,7 +81,7 @@ impl Emitter<'_> {
                     format!("reader.{prefix}structs({label}, {flexible}, {least}, version)")
                 }
                 Type::Array(_) | Type::Records => {
-                    return Err("an array of that is not supported".into());
+                    return Err("arrays of arrays or records are not supported".into());
                 }
                 _ => format!("reader.{prefix}values({label}, {flexible})"),
             },
@@ -103,14 +108,17 @@ impl Emitter<'_> {
                 Condition::Always => String::new(),
                 Condition::Partly(when) => format!("if {when}"),
             };
-            let nullable = self.is_nullable(shape, field);
-            if nullable && self.nullable_condition(field, present) != Condition::Always {
+            let nullability = self.tagged_nullability(shape, field);
+            if nullability == Nullability::Nullable
+                && self.nullable_condition(field, present) != Condition::Always
+            {
                 return Err(format!(
                     "the tagged field {} is nullable in some versions only",
                     field.name
                 ));
             }
-            let expression = self.read_expression(shape, field, "true", nullable, true)?;
+            let expression =
+                self.read_expression(shape, field, "true", nullability, Section::Tagged)?;
             let _ = writeln!(
                 arms,
                 "{tag} {when} => value.{} = {expression}?,",

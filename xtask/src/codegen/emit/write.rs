@@ -1,9 +1,11 @@
-//! How a struct is written.
+//! Generates the code that encodes a struct.
 
 use std::fmt::Write as _;
 
 use super::condition::{Condition, condition};
-use super::{Emitter, Field, Shape, Type, Versions, field_name, label, primitive};
+use super::{
+    Emitter, Field, Nullability, Section, Shape, Type, Versions, field_name, label, primitive,
+};
 
 impl Emitter<'_> {
     pub(super) fn write_field(
@@ -15,23 +17,23 @@ impl Emitter<'_> {
         let versions = self.untagged(field)?;
         let flexible = self.flexible(shape, field);
         let present = versions.intersect(shape.versions);
-        let write = |nullable, required| {
-            self.write_expression(shape, field, flexible, nullable, required, false)
+        let write = |nullability| {
+            self.write_expression(shape, field, flexible, nullability, Section::Regular)
         };
         let statement = if self.is_nullable(shape, field) {
             match self.nullable_condition(field, present) {
-                Condition::Always => write(true, false)?,
-                Condition::Never => write(false, true)?,
+                Condition::Always => write(Nullability::Nullable)?,
+                Condition::Never => write(Nullability::Required)?,
                 Condition::Partly(when) => {
                     format!(
                         "if {when} {{ {} }} else {{ {} }}",
-                        write(true, false)?,
-                        write(false, true)?
+                        write(Nullability::Nullable)?,
+                        write(Nullability::Required)?
                     )
                 }
             }
         } else {
-            write(false, false)?
+            write(Nullability::Never)?
         };
         let otherwise = if field.ignorable {
             None
@@ -41,7 +43,7 @@ impl Emitter<'_> {
                 format!("return Err(EncodeError::NotInVersion {{ field: {label}, version }});");
             Some((set, error))
         };
-        // Where the field is tagged in the version, it is written with the tags.
+        // Tagged fields are written by `write_tags`, so only their version check is emitted here.
         let lacking = match field.tag {
             Some((_, tagged)) => condition(tagged, shape.versions),
             None => condition(versions, shape.versions),
@@ -78,25 +80,27 @@ impl Emitter<'_> {
         shape: &Shape<'_>,
         field: &Field,
         flexible: &str,
-        nullable: bool,
-        required: bool,
-        tagged: bool,
+        nullability: Nullability,
+        section: Section,
     ) -> Result<String, String> {
         let label = label(shape, field);
         let place = format!("self.{}", field_name(field));
+        let nullable = nullability == Nullability::Nullable;
         let prefix = if nullable { "nullable_" } else { "" };
-        // A reference to the value, or an optional one where it may be null here.
-        let value = match (nullable, required) {
-            (true, _) => format!("{place}.as_ref()"),
-            (false, true) => format!("required({label}, version, {place}.as_ref())?"),
-            (false, false) => format!("&{place}"),
+        // A reference to the value, wrapped in an `Option` if it is nullable in this version.
+        let value = match nullability {
+            Nullability::Nullable => format!("{place}.as_ref()"),
+            Nullability::Required => format!("required({label}, version, {place}.as_ref())?"),
+            Nullability::Never => format!("&{place}"),
         };
         Ok(match &field.kind {
-            Type::Struct(_) if nullable && tagged => {
+            Type::Struct(_) if nullable && section == Section::Tagged => {
                 format!("writer.nullable_tagged_struct({value}, version)?;")
             }
             Type::Struct(_) if nullable => format!("writer.nullable_struct({value}, version)?;"),
-            Type::Struct(_) if required => format!("{value}.write(writer, version)?;"),
+            Type::Struct(_) if nullability == Nullability::Required => {
+                format!("{value}.write(writer, version)?;")
+            }
             Type::Struct(_) => format!("{place}.write(writer, version)?;"),
             Type::String => format!("writer.{prefix}text({label}, {flexible}, {value})?;"),
             Type::Bytes => format!("writer.{prefix}bytes({label}, {flexible}, {value})?;"),
@@ -130,8 +134,9 @@ impl Emitter<'_> {
                 Condition::Always => String::new(),
                 Condition::Partly(when) => format!("{when} && "),
             };
-            let nullable = self.is_nullable(shape, field);
-            let statement = self.write_expression(shape, field, "true", nullable, false, true)?;
+            let nullability = self.tagged_nullability(shape, field);
+            let statement =
+                self.write_expression(shape, field, "true", nullability, Section::Tagged)?;
             let set = self.is_set(shape, field)?;
             let set = if when.is_empty() || !set.contains("||") {
                 set

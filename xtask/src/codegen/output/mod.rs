@@ -1,4 +1,4 @@
-//! Which Rust files are made from which schemas.
+//! Assembles the generated Rust files from the schemas.
 
 mod records;
 
@@ -12,7 +12,8 @@ use std::process::{Command, Stdio};
 use super::schema::{Message, Versions, parse};
 use super::{Files, emit, listed};
 
-/// Folders that hold generated Rust and nothing else.
+/// Directories that contain only generated code.
+// RENAME FOLDERS GENERATED_DIRECTORIES
 pub(crate) const FOLDERS: [&str; 2] = [
     "crates/formats/protocol/src/generated",
     "crates/formats/metadata/src/records",
@@ -34,26 +35,25 @@ pub mod messages;
 pub mod records;
 ";
 
-/// Families of records in the protocol's crate, with what they are.
+/// Record families that are generated into a single file each, with the file's doc comment.
+// RENAME FLAT SINGLE_FILE_FAMILIES
 const FLAT: [(&str, &str); 3] = [
     ("control", "Records of control batches."),
     (
         "consumer",
-        "What consumers tell each other through the classic group protocol.",
+        "Subscriptions and assignments of the classic consumer protocol.",
     ),
-    ("principal", "Who sent a forwarded request."),
+    ("principal", "The principal of a forwarded request."),
 ];
-/// Families of coordinator records, with the topic that they lie in.
+/// Coordinator record families, each with the topic that stores it.
 const COORDINATORS: [(&str, &str); 3] = [
     ("group", "__consumer_offsets"),
     ("transaction", "__transaction_state"),
     ("share", "__share_group_state"),
 ];
 
-/// All generated Rust by path, formatted.
-///
-/// # Errors
-/// When a schema cannot be read or rustfmt does not run.
+/// Returns all generated files, formatted with rustfmt.
+// RENAME files generate_files
 pub(crate) fn files(root: &Path) -> Result<Files, String> {
     let mut files = Files::new();
     let apis = apis(root)?;
@@ -94,18 +94,20 @@ pub(crate) fn files(root: &Path) -> Result<Files, String> {
     format_all(files)
 }
 
-/// A generated file of the protocol's crate.
+/// Returns the path of a generated file in the protocol crate.
+// RENAME protocol protocol_path
 fn protocol(path: &str) -> String {
     format!("crates/formats/protocol/src/generated/{path}")
 }
 
-/// Every API's request and response, in the order of their keys.
+/// Reads the request and response schemas of all APIs, sorted by API key.
+// RENAME apis read_apis
 fn apis(root: &Path) -> Result<Vec<(Message, Message)>, String> {
     let mut apis = Vec::new();
     for path in listed(root, "crates/formats/protocol/schemas/messages")? {
         let messages = read(root, &path)?;
         let [request, response] = messages.as_slice() else {
-            return Err(format!("{path}: a request and a response are expected"));
+            return Err(format!("{path}: expected a request and a response"));
         };
         apis.push((request.clone(), response.clone()));
     }
@@ -113,6 +115,7 @@ fn apis(root: &Path) -> Result<Vec<(Message, Message)>, String> {
     Ok(apis)
 }
 
+// RENAME family_of read_family
 fn family_of(root: &Path, family: &str) -> Result<Vec<Message>, String> {
     read(
         root,
@@ -120,6 +123,7 @@ fn family_of(root: &Path, family: &str) -> Result<Vec<Message>, String> {
     )
 }
 
+// RENAME read read_schema
 fn read(root: &Path, path: &str) -> Result<Vec<Message>, String> {
     let text = fs::read_to_string(root.join(path)).map_err(|e| format!("{path}: {e}"))?;
     parse(&text).map_err(|e| format!("{path}: {e}"))
@@ -133,8 +137,9 @@ fn stem(message: &Message) -> &str {
         .unwrap_or(name)
 }
 
-/// A file with several messages, each in a module of its own, and their names where they are
-/// unambiguous.
+/// Generates a file with one module per message, and re-exports the unambiguous struct names.
+// RENAME grouped file_with_modules
+// RENAME what doc
 fn grouped(what: &str, modules: &[(String, &Message)]) -> Result<String, String> {
     let mut count: BTreeMap<String, usize> = BTreeMap::new();
     for (_, message) in modules {
@@ -153,14 +158,15 @@ fn grouped(what: &str, modules: &[(String, &Message)]) -> Result<String, String>
     for (module, message) in modules {
         let _ = write!(
             code,
-            "\n/// `{}` and what it holds.\npub mod {module} {{\n{ALLOW}{IMPORTS}{}}}\n",
-            message.name,
+            "\npub mod {module} {{\n{ALLOW}{IMPORTS}{}}}\n",
             emit::message(message)?
         );
     }
     Ok(code)
 }
 
+// RENAME flat family_file
+// RENAME what doc
 fn flat(what: &str, messages: &[Message]) -> Result<String, String> {
     let modules: Vec<(String, &Message)> = messages
         .iter()
@@ -169,6 +175,7 @@ fn flat(what: &str, messages: &[Message]) -> Result<String, String> {
     grouped(what, &modules)
 }
 
+// RENAME api api_file
 fn api(request: &Message, response: &Message) -> Result<String, String> {
     let api = stem(request);
     let modules = [
@@ -196,8 +203,8 @@ fn messages_mod(apis: &[(Message, Message)]) -> String {
     for (request, response) in apis {
         modules.insert(emit::snake(stem(request)), (request, response));
     }
-    for (module, (request, _)) in &modules {
-        let _ = writeln!(code, "/// The {} API.\npub mod {module};", stem(request));
+    for module in modules.keys() {
+        let _ = writeln!(code, "pub mod {module};");
     }
     code.push('\n');
     for (module, (request, response)) in &modules {
@@ -210,10 +217,11 @@ fn messages_mod(apis: &[(Message, Message)]) -> String {
     code
 }
 
-/// Macros that name every type once, for tests over all of them.
+/// Generates the macros with which tests iterate over all message types.
+// RENAME every_message for_each_macros
 fn every_message(messages: &[(&str, Message)]) -> String {
     let mut code = String::from(
-        "//! Lists of all messages, for what is done with each of them.\n\n\
+        "//! Macros that iterate over all message types.\n\n\
          /// Calls a macro once for each API, with the type of its request.\n\
          #[macro_export]\nmacro_rules! for_each_request {\n($call:ident) => {\n",
     );
@@ -239,10 +247,11 @@ fn every_message(messages: &[(&str, Message)]) -> String {
     code
 }
 
+// RENAME api_key api_key_file
 fn api_key(apis: &[(Message, Message)]) -> Result<String, String> {
     let mut code = String::from(
         "//! Every API key with its versions.\n\nuse crate::api_key::{Listener, Row, VersionRange};\n\n\
-         /// What a request asks for.\n\
+         /// Identifies the API of a request.\n\
          #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]\n#[repr(i16)]\npub enum ApiKey {\n",
     );
     for (request, _) in apis {
@@ -285,7 +294,7 @@ fn api_key(apis: &[(Message, Message)]) -> Result<String, String> {
     Ok(code)
 }
 
-/// Passes all files through rustfmt, several at a time.
+/// Formats all files with rustfmt, four at a time.
 fn format_all(files: Files) -> Result<Files, String> {
     let mut formatted = Files::new();
     let entries: Vec<(String, String)> = files.into_iter().collect();
@@ -308,7 +317,9 @@ fn format_all(files: Files) -> Result<Files, String> {
             let output = child
                 .wait_with_output()
                 .map_err(|e| format!("rustfmt: {e}"))?;
-            let fed = feeder.join().map_err(|_| "rustfmt: the feeder stopped")?;
+            let fed = feeder
+                .join()
+                .map_err(|_| "rustfmt: the thread that writes its input panicked")?;
             if !output.status.success() || fed.is_err() {
                 return Err(format!(
                     "{path}: rustfmt: {}",

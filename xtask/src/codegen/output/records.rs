@@ -1,15 +1,17 @@
-//! Files of coordinator records and of metadata records.
+//! Generates the files for coordinator records and metadata records.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use super::{ALLOW, Files, IMPORTS, Message, emit, grouped, protocol, stem};
 
-/// What is gathered for each `@place@` of a template.
+/// Replacement text for each `@placeholder@` in a template.
 #[derive(Default)]
+// RENAME Places Placeholders
 struct Places(BTreeMap<&'static str, String>);
 
 impl Places {
+    // RENAME place placeholder
     fn add(&mut self, place: &'static str, line: &str) {
         let text = self.0.entry(place).or_default();
         text.push_str(line);
@@ -24,7 +26,9 @@ impl Places {
     }
 }
 
-/// The files of one coordinator's records: one for each type, and one with the enums over them.
+/// Generates a coordinator's records: one file per record type, and a `mod.rs` with the `Key` and
+/// `Value` enums.
+// RENAME coordinator add_coordinator_files
 pub(super) fn coordinator(
     files: &mut Files,
     family: &str,
@@ -87,7 +91,7 @@ pub(super) fn coordinator(
     Ok(())
 }
 
-/// The file that holds all families of records.
+/// Generates the `mod.rs` that declares all record families.
 pub(super) fn records_mod() -> String {
     let mut code = String::from("//! Records of coordinators and control batches.\n\n");
     for family in [
@@ -106,7 +110,8 @@ pub(super) fn records_mod() -> String {
     code
 }
 
-/// The files of the metadata records: one for each type, and one with the enum over them.
+/// Generates the metadata records: one file per record type, and a `mod.rs` with the `Record` enum.
+// RENAME metadata add_metadata_files
 pub(super) fn metadata(files: &mut Files, messages: &[Message]) -> Result<(), String> {
     let mut count: BTreeMap<String, usize> = BTreeMap::new();
     for name in messages.iter().flat_map(emit::struct_names) {

@@ -1,4 +1,4 @@
-//! Metadata records, one module for each, and the enum over all of them.
+//! Metadata records: one module per record type, and the [`Record`] enum.
 
 /// Record 25.
 pub mod abort_transaction;
@@ -84,7 +84,7 @@ pub use unregister_controller::UnregisterControllerRecord;
 pub use user_scram_credential::UserScramCredentialRecord;
 pub use zk_migration_state::ZkMigrationStateRecord;
 
-/// One fact about the cluster.
+/// A record of the metadata log.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Record {
     /// Record 0.
@@ -144,7 +144,7 @@ pub enum Record {
 }
 
 impl Record {
-    /// The record's type on the wire.
+    /// Returns the numeric record type.
     #[must_use]
     pub fn kind(&self) -> i16 {
         match self {
@@ -178,7 +178,7 @@ impl Record {
         }
     }
 
-    /// Kafka's name of it.
+    /// Returns Kafka's name for the record type.
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self {
@@ -212,7 +212,7 @@ impl Record {
         }
     }
 
-    /// The highest version of a record type that there is; nothing for a type that is not known.
+    /// Returns the highest version of a record type, or `None` if the type is unknown.
     #[must_use]
     pub fn highest_version(kind: i16) -> Option<i16> {
         Some(match kind {
@@ -247,10 +247,7 @@ impl Record {
         })
     }
 
-    /// Reads the body of a record of this type.
-    ///
-    /// # Errors
-    /// When it is damaged or of a type or version that is not known.
+    /// Decodes a record body. Fails if it is corrupt or has an unknown type or version.
     pub fn decode_body(reader: &mut Reader, kind: i16, version: i16) -> Result<Self, DecodeError> {
         Ok(match kind {
             0 => Self::RegisterBroker(Message::decode(reader, version)?),
@@ -284,10 +281,7 @@ impl Record {
         })
     }
 
-    /// Writes the body of the record.
-    ///
-    /// # Errors
-    /// When the version cannot carry it.
+    /// Encodes the record body. Fails if `version` cannot represent it.
     pub fn encode_body(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         match self {
             Self::RegisterBroker(record) => record.encode(writer, version),
@@ -320,10 +314,8 @@ impl Record {
         }
     }
 
-    /// The record as it lies in the metadata log, in a given version.
-    ///
-    /// # Errors
-    /// When a field is set that the version cannot carry, or a string is too long.
+    /// Encodes the record as it is stored in the metadata log. Fails if a field is set that
+    /// `version` does not have, or if a string is too long.
     pub fn encode_at(&self, version: i16) -> Result<Bytes, EncodeError> {
         let mut writer = Writer::with_capacity(128);
         writer.uvarint(1);
@@ -333,10 +325,8 @@ impl Record {
         Ok(writer.finish().into_bytes().expect("a record in memory"))
     }
 
-    /// Reads a record of the metadata log.
-    ///
-    /// # Errors
-    /// When it is damaged, has bytes left over, or is of a frame version, type or version that is not known.
+    /// Decodes a record of the metadata log. Fails if it is corrupt, has trailing bytes, or has an
+    /// unknown frame version, type or version.
     pub fn decode(bytes: Bytes) -> Result<Self, DecodeError> {
         let mut reader = Reader::trusting(bytes);
         let mut prefix = |field| {

@@ -2,7 +2,7 @@
 
 use crate::api_key::{Listener, Row, VersionRange};
 
-/// What a request asks for.
+/// Identifies the API of a request.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[repr(i16)]
 pub enum ApiKey {

@@ -1,4 +1,4 @@
-//! Lists of all messages, for what is done with each of them.
+//! Macros that iterate over all message types.
 
 /// Calls a macro once for each API, with the type of its request.
 #[macro_export]

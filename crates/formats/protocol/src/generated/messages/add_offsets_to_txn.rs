@@ -3,7 +3,6 @@
 pub use request::AddOffsetsToTxnRequest;
 pub use response::AddOffsetsToTxnResponse;
 
-/// `AddOffsetsToTxnRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -88,7 +87,6 @@ pub mod request {
     }
 }
 
-/// `AddOffsetsToTxnResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

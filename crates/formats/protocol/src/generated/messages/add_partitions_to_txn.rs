@@ -8,7 +8,6 @@ pub use response::{
     AddPartitionsToTxnTopicResult,
 };
 
-/// `AddPartitionsToTxnRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -251,7 +250,6 @@ pub mod request {
     }
 }
 
-/// `AddPartitionsToTxnResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{AddRaftVoterRequest, Listener};
 pub use response::AddRaftVoterResponse;
 
-/// `AddRaftVoterRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -146,7 +145,6 @@ pub mod request {
     }
 }
 
-/// `AddRaftVoterResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

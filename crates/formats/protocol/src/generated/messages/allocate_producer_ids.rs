@@ -3,7 +3,6 @@
 pub use request::AllocateProducerIdsRequest;
 pub use response::AllocateProducerIdsResponse;
 
-/// `AllocateProducerIdsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -78,7 +77,6 @@ pub mod request {
     }
 }
 
-/// `AllocateProducerIdsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

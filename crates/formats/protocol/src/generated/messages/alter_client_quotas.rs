@@ -3,7 +3,6 @@
 pub use request::{AlterClientQuotasRequest, OpData};
 pub use response::AlterClientQuotasResponse;
 
-/// `AlterClientQuotasRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -190,7 +189,6 @@ pub mod request {
     }
 }
 
-/// `AlterClientQuotasResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

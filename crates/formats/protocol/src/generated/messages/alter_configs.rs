@@ -3,7 +3,6 @@
 pub use request::{AlterConfigsRequest, AlterConfigsResource, AlterableConfig};
 pub use response::{AlterConfigsResourceResponse, AlterConfigsResponse};
 
-/// `AlterConfigsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -167,7 +166,6 @@ pub mod request {
     }
 }
 
-/// `AlterConfigsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

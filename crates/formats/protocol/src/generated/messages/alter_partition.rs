@@ -3,7 +3,6 @@
 pub use request::{AlterPartitionRequest, BrokerState};
 pub use response::AlterPartitionResponse;
 
-/// `AlterPartitionRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -210,7 +209,6 @@ pub mod request {
     }
 }
 
-/// `AlterPartitionResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -5,7 +5,6 @@ pub use response::{
     AlterPartitionReassignmentsResponse, ReassignablePartitionResponse, ReassignableTopicResponse,
 };
 
-/// `AlterPartitionReassignmentsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -169,7 +168,6 @@ pub mod request {
     }
 }
 
-/// `AlterPartitionReassignmentsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

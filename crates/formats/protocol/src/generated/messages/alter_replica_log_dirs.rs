@@ -5,7 +5,6 @@ pub use response::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult, AlterReplicaLogDirsResponse,
 };
 
-/// `AlterReplicaLogDirsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -146,7 +145,6 @@ pub mod request {
     }
 }
 
-/// `AlterReplicaLogDirsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

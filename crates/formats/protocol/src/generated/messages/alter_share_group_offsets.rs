@@ -9,7 +9,6 @@ pub use response::{
     AlterShareGroupOffsetsResponseTopic,
 };
 
-/// `AlterShareGroupOffsetsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -155,7 +154,6 @@ pub mod request {
     }
 }
 
-/// `AlterShareGroupOffsetsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

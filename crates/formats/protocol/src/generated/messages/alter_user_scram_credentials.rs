@@ -5,7 +5,6 @@ pub use request::{
 };
 pub use response::{AlterUserScramCredentialsResponse, AlterUserScramCredentialsResult};
 
-/// `AlterUserScramCredentialsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -163,7 +162,6 @@ pub mod request {
     }
 }
 
-/// `AlterUserScramCredentialsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::ApiVersionsRequest;
 pub use response::{ApiVersion, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey};
 
-/// `ApiVersionsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -125,7 +124,6 @@ pub mod request {
     }
 }
 
-/// `ApiVersionsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

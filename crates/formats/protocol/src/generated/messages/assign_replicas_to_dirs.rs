@@ -3,7 +3,6 @@
 pub use request::AssignReplicasToDirsRequest;
 pub use response::AssignReplicasToDirsResponse;
 
-/// `AssignReplicasToDirsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -163,7 +162,6 @@ pub mod request {
     }
 }
 
-/// `AssignReplicasToDirsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

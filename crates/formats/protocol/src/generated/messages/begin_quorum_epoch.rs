@@ -3,7 +3,6 @@
 pub use request::{BeginQuorumEpochRequest, LeaderEndpoint};
 pub use response::{BeginQuorumEpochResponse, NodeEndpoint};
 
-/// `BeginQuorumEpochRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -229,7 +228,6 @@ pub mod request {
     }
 }
 
-/// `BeginQuorumEpochResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{BrokerHeartbeatRequest, LogEnd};
 pub use response::BrokerHeartbeatResponse;
 
-/// `BrokerHeartbeatRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -250,7 +249,6 @@ pub mod request {
     }
 }
 
-/// `BrokerHeartbeatResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

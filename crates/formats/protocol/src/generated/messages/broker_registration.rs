@@ -3,7 +3,6 @@
 pub use request::{BrokerRegistrationRequest, Feature, Listener};
 pub use response::BrokerRegistrationResponse;
 
-/// `BrokerRegistrationRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -212,7 +211,6 @@ pub mod request {
     }
 }
 
-/// `BrokerRegistrationResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

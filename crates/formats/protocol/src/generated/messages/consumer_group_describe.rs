@@ -5,7 +5,6 @@ pub use response::{
     Assignment, ConsumerGroupDescribeResponse, DescribedGroup, Member, TopicPartitions,
 };
 
-/// `ConsumerGroupDescribeRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -76,7 +75,6 @@ pub mod request {
     }
 }
 
-/// `ConsumerGroupDescribeResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

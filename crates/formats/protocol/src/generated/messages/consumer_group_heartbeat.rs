@@ -3,7 +3,6 @@
 pub use request::ConsumerGroupHeartbeatRequest;
 pub use response::{Assignment, ConsumerGroupHeartbeatResponse};
 
-/// `ConsumerGroupHeartbeatRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -198,7 +197,6 @@ pub mod request {
     }
 }
 
-/// `ConsumerGroupHeartbeatResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

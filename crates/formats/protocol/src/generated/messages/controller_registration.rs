@@ -3,7 +3,6 @@
 pub use request::{ControllerRegistrationRequest, Feature, Listener};
 pub use response::ControllerRegistrationResponse;
 
-/// `ControllerRegistrationRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -160,7 +159,6 @@ pub mod request {
     }
 }
 
-/// `ControllerRegistrationResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{AclCreation, CreateAclsRequest};
 pub use response::{AclCreationResult, CreateAclsResponse};
 
-/// `CreateAclsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -143,7 +142,6 @@ pub mod request {
     }
 }
 
-/// `CreateAclsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{CreatableRenewers, CreateDelegationTokenRequest};
 pub use response::CreateDelegationTokenResponse;
 
-/// `CreateDelegationTokenRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -172,7 +171,6 @@ pub mod request {
     }
 }
 
-/// `CreateDelegationTokenResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsTopic};
 pub use response::{CreatePartitionsResponse, CreatePartitionsTopicResult};
 
-/// `CreatePartitionsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -173,7 +172,6 @@ pub mod request {
     }
 }
 
-/// `CreatePartitionsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

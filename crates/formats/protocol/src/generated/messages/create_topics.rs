@@ -5,7 +5,6 @@ pub use request::{
 };
 pub use response::{CreatableTopicConfigs, CreatableTopicResult, CreateTopicsResponse};
 
-/// `CreateTopicsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -223,7 +222,6 @@ pub mod request {
     }
 }
 
-/// `CreateTopicsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{DeleteAclsFilter, DeleteAclsRequest};
 pub use response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl, DeleteAclsResponse};
 
-/// `DeleteAclsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -156,7 +155,6 @@ pub mod request {
     }
 }
 
-/// `DeleteAclsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::DeleteGroupsRequest;
 pub use response::{DeletableGroupResult, DeleteGroupsResponse};
 
-/// `DeleteGroupsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -75,7 +74,6 @@ pub mod request {
     }
 }
 
-/// `DeleteGroupsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
 pub use response::{DeleteRecordsPartitionResult, DeleteRecordsResponse, DeleteRecordsTopicResult};
 
-/// `DeleteRecordsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -150,7 +149,6 @@ pub mod request {
     }
 }
 
-/// `DeleteRecordsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

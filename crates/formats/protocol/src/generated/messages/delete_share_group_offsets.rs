@@ -3,7 +3,6 @@
 pub use request::{DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequestTopic};
 pub use response::{DeleteShareGroupOffsetsResponse, DeleteShareGroupOffsetsResponseTopic};
 
-/// `DeleteShareGroupOffsetsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -108,7 +107,6 @@ pub mod request {
     }
 }
 
-/// `DeleteShareGroupOffsetsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{DeleteShareGroupStateRequest, DeleteStateData, PartitionData};
 pub use response::{DeleteShareGroupStateResponse, DeleteStateResult, PartitionResult};
 
-/// `DeleteShareGroupStateRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -128,7 +127,6 @@ pub mod request {
     }
 }
 
-/// `DeleteShareGroupStateResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{DeleteTopicState, DeleteTopicsRequest};
 pub use response::{DeletableTopicResult, DeleteTopicsResponse};
 
-/// `DeleteTopicsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -128,7 +127,6 @@ pub mod request {
     }
 }
 
-/// `DeleteTopicsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

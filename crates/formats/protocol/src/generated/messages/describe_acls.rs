@@ -3,7 +3,6 @@
 pub use request::DescribeAclsRequest;
 pub use response::{AclDescription, DescribeAclsResource, DescribeAclsResponse};
 
-/// `DescribeAclsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -123,7 +122,6 @@ pub mod request {
     }
 }
 
-/// `DescribeAclsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{ComponentData, DescribeClientQuotasRequest};
 pub use response::{DescribeClientQuotasResponse, EntityData, EntryData, ValueData};
 
-/// `DescribeClientQuotasRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -131,7 +130,6 @@ pub mod request {
     }
 }
 
-/// `DescribeClientQuotasResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::DescribeClusterRequest;
 pub use response::{DescribeClusterBroker, DescribeClusterResponse};
 
-/// `DescribeClusterRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -103,7 +102,6 @@ pub mod request {
     }
 }
 
-/// `DescribeClusterResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

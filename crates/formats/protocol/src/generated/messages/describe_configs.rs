@@ -6,7 +6,6 @@ pub use response::{
     DescribeConfigsSynonym,
 };
 
-/// `DescribeConfigsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -153,7 +152,6 @@ pub mod request {
     }
 }
 
-/// `DescribeConfigsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

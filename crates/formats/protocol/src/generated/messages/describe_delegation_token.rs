@@ -5,7 +5,6 @@ pub use response::{
     DescribeDelegationTokenResponse, DescribedDelegationToken, DescribedDelegationTokenRenewer,
 };
 
-/// `DescribeDelegationTokenRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -135,7 +134,6 @@ pub mod request {
     }
 }
 
-/// `DescribeDelegationTokenResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::DescribeGroupsRequest;
 pub use response::{DescribeGroupsResponse, DescribedGroup, DescribedGroupMember};
 
-/// `DescribeGroupsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -85,7 +84,6 @@ pub mod request {
     }
 }
 
-/// `DescribeGroupsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

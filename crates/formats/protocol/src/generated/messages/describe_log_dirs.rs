@@ -5,7 +5,6 @@ pub use response::{
     DescribeLogDirsPartition, DescribeLogDirsResponse, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
 
-/// `DescribeLogDirsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -123,7 +122,6 @@ pub mod request {
     }
 }
 
-/// `DescribeLogDirsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{DescribeProducersRequest, TopicRequest};
 pub use response::{DescribeProducersResponse, PartitionResponse, ProducerState, TopicResponse};
 
-/// `DescribeProducersRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -100,7 +99,6 @@ pub mod request {
     }
 }
 
-/// `DescribeProducersResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::DescribeQuorumRequest;
 pub use response::{DescribeQuorumResponse, Listener, Node, ReplicaState};
 
-/// `DescribeQuorumRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -113,7 +112,6 @@ pub mod request {
     }
 }
 
-/// `DescribeQuorumResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -9,7 +9,6 @@ pub use response::{
     DescribeShareGroupOffsetsResponsePartition, DescribeShareGroupOffsetsResponseTopic,
 };
 
-/// `DescribeShareGroupOffsetsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -165,7 +164,6 @@ pub mod request {
     }
 }
 
-/// `DescribeShareGroupOffsetsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

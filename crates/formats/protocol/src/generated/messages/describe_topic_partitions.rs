@@ -6,7 +6,6 @@ pub use response::{
     DescribeTopicPartitionsResponseTopic,
 };
 
-/// `DescribeTopicPartitionsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -144,7 +143,6 @@ pub mod request {
     }
 }
 
-/// `DescribeTopicPartitionsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::DescribeTransactionsRequest;
 pub use response::{DescribeTransactionsResponse, TopicData, TransactionState};
 
-/// `DescribeTransactionsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -70,7 +69,6 @@ pub mod request {
     }
 }
 
-/// `DescribeTransactionsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

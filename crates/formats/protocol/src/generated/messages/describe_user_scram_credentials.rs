@@ -5,7 +5,6 @@ pub use response::{
     CredentialInfo, DescribeUserScramCredentialsResponse, DescribeUserScramCredentialsResult,
 };
 
-/// `DescribeUserScramCredentialsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -110,7 +109,6 @@ pub mod request {
     }
 }
 
-/// `DescribeUserScramCredentialsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{ElectLeadersRequest, TopicPartitions};
 pub use response::{ElectLeadersResponse, PartitionResult, ReplicaElectionResult};
 
-/// `ElectLeadersRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -140,7 +139,6 @@ pub mod request {
     }
 }
 
-/// `ElectLeadersResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

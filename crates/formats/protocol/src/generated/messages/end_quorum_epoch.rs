@@ -3,7 +3,6 @@
 pub use request::{EndQuorumEpochRequest, LeaderEndpoint, ReplicaInfo};
 pub use response::{EndQuorumEpochResponse, NodeEndpoint};
 
-/// `EndQuorumEpochRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -253,7 +252,6 @@ pub mod request {
     }
 }
 
-/// `EndQuorumEpochResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

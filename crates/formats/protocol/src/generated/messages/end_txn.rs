@@ -3,7 +3,6 @@
 pub use request::EndTxnRequest;
 pub use response::EndTxnResponse;
 
-/// `EndTxnRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -87,7 +86,6 @@ pub mod request {
     }
 }
 
-/// `EndTxnResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::EnvelopeRequest;
 pub use response::EnvelopeResponse;
 
-/// `EnvelopeRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -92,7 +91,6 @@ pub mod request {
     }
 }
 
-/// `EnvelopeResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::ExpireDelegationTokenRequest;
 pub use response::ExpireDelegationTokenResponse;
 
-/// `ExpireDelegationTokenRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -76,7 +75,6 @@ pub mod request {
     }
 }
 
-/// `ExpireDelegationTokenResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

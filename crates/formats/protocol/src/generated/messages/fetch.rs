@@ -6,7 +6,6 @@ pub use response::{
     NodeEndpoint, PartitionData, SnapshotId,
 };
 
-/// `FetchRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -430,7 +429,6 @@ pub mod request {
     }
 }
 
-/// `FetchResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

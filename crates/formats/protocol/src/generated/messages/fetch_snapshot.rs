@@ -3,7 +3,6 @@
 pub use request::FetchSnapshotRequest;
 pub use response::{FetchSnapshotResponse, LeaderIdAndEpoch, NodeEndpoint};
 
-/// `FetchSnapshotRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -208,7 +207,6 @@ pub mod request {
     }
 }
 
-/// `FetchSnapshotResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

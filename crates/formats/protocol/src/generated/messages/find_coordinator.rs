@@ -3,7 +3,6 @@
 pub use request::FindCoordinatorRequest;
 pub use response::{Coordinator, FindCoordinatorResponse};
 
-/// `FindCoordinatorRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -111,7 +110,6 @@ pub mod request {
     }
 }
 
-/// `FindCoordinatorResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::GetTelemetrySubscriptionsRequest;
 pub use response::GetTelemetrySubscriptionsResponse;
 
-/// `GetTelemetrySubscriptionsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -69,7 +68,6 @@ pub mod request {
     }
 }
 
-/// `GetTelemetrySubscriptionsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

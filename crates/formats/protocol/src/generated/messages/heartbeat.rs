@@ -3,7 +3,6 @@
 pub use request::HeartbeatRequest;
 pub use response::HeartbeatResponse;
 
-/// `HeartbeatRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -97,7 +96,6 @@ pub mod request {
     }
 }
 
-/// `HeartbeatResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest};
 pub use response::{AlterConfigsResourceResponse, IncrementalAlterConfigsResponse};
 
-/// `IncrementalAlterConfigsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -178,7 +177,6 @@ pub mod request {
     }
 }
 
-/// `IncrementalAlterConfigsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

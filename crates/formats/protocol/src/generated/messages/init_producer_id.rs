@@ -3,7 +3,6 @@
 pub use request::InitProducerIdRequest;
 pub use response::InitProducerIdResponse;
 
-/// `InitProducerIdRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -146,7 +145,6 @@ pub mod request {
     }
 }
 
-/// `InitProducerIdResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{InitializeShareGroupStateRequest, InitializeStateData, PartitionData};
 pub use response::{InitializeShareGroupStateResponse, InitializeStateResult, PartitionResult};
 
-/// `InitializeShareGroupStateRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -144,7 +143,6 @@ pub mod request {
     }
 }
 
-/// `InitializeShareGroupStateResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{JoinGroupRequest, JoinGroupRequestProtocol};
 pub use response::{JoinGroupResponse, JoinGroupResponseMember};
 
-/// `JoinGroupRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -181,7 +180,6 @@ pub mod request {
     }
 }
 
-/// `JoinGroupResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{LeaveGroupRequest, MemberIdentity};
 pub use response::{LeaveGroupResponse, MemberResponse};
 
-/// `LeaveGroupRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -148,7 +147,6 @@ pub mod request {
     }
 }
 
-/// `LeaveGroupResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::ListConfigResourcesRequest;
 pub use response::{ConfigResource, ListConfigResourcesResponse};
 
-/// `ListConfigResourcesRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -79,7 +78,6 @@ pub mod request {
     }
 }
 
-/// `ListConfigResourcesResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

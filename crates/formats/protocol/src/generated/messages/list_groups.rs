@@ -3,7 +3,6 @@
 pub use request::ListGroupsRequest;
 pub use response::{ListGroupsResponse, ListedGroup};
 
-/// `ListGroupsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -101,7 +100,6 @@ pub mod request {
     }
 }
 
-/// `ListGroupsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

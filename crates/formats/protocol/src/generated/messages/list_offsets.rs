@@ -3,7 +3,6 @@
 pub use request::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 pub use response::{ListOffsetsPartitionResponse, ListOffsetsResponse, ListOffsetsTopicResponse};
 
-/// `ListOffsetsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -185,7 +184,6 @@ pub mod request {
     }
 }
 
-/// `ListOffsetsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -5,7 +5,6 @@ pub use response::{
     ListPartitionReassignmentsResponse, OngoingPartitionReassignment, OngoingTopicReassignment,
 };
 
-/// `ListPartitionReassignmentsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -124,7 +123,6 @@ pub mod request {
     }
 }
 
-/// `ListPartitionReassignmentsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

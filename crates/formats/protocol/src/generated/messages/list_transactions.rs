@@ -3,7 +3,6 @@
 pub use request::ListTransactionsRequest;
 pub use response::{ListTransactionsResponse, TransactionState};
 
-/// `ListTransactionsRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -120,7 +119,6 @@ pub mod request {
     }
 }
 
-/// `ListTransactionsResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

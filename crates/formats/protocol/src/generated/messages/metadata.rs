@@ -5,7 +5,6 @@ pub use response::{
     MetadataResponse, MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
 
-/// `MetadataRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -201,7 +200,6 @@ pub mod request {
     }
 }
 
-/// `MetadataResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -1,186 +1,95 @@
 //! Requests and responses, one module for each API.
 
-/// The AddOffsetsToTxn API.
 pub mod add_offsets_to_txn;
-/// The AddPartitionsToTxn API.
 pub mod add_partitions_to_txn;
-/// The AddRaftVoter API.
 pub mod add_raft_voter;
-/// The AllocateProducerIds API.
 pub mod allocate_producer_ids;
-/// The AlterClientQuotas API.
 pub mod alter_client_quotas;
-/// The AlterConfigs API.
 pub mod alter_configs;
-/// The AlterPartition API.
 pub mod alter_partition;
-/// The AlterPartitionReassignments API.
 pub mod alter_partition_reassignments;
-/// The AlterReplicaLogDirs API.
 pub mod alter_replica_log_dirs;
-/// The AlterShareGroupOffsets API.
 pub mod alter_share_group_offsets;
-/// The AlterUserScramCredentials API.
 pub mod alter_user_scram_credentials;
-/// The ApiVersions API.
 pub mod api_versions;
-/// The AssignReplicasToDirs API.
 pub mod assign_replicas_to_dirs;
-/// The BeginQuorumEpoch API.
 pub mod begin_quorum_epoch;
-/// The BrokerHeartbeat API.
 pub mod broker_heartbeat;
-/// The BrokerRegistration API.
 pub mod broker_registration;
-/// The ConsumerGroupDescribe API.
 pub mod consumer_group_describe;
-/// The ConsumerGroupHeartbeat API.
 pub mod consumer_group_heartbeat;
-/// The ControllerRegistration API.
 pub mod controller_registration;
-/// The CreateAcls API.
 pub mod create_acls;
-/// The CreateDelegationToken API.
 pub mod create_delegation_token;
-/// The CreatePartitions API.
 pub mod create_partitions;
-/// The CreateTopics API.
 pub mod create_topics;
-/// The DeleteAcls API.
 pub mod delete_acls;
-/// The DeleteGroups API.
 pub mod delete_groups;
-/// The DeleteRecords API.
 pub mod delete_records;
-/// The DeleteShareGroupOffsets API.
 pub mod delete_share_group_offsets;
-/// The DeleteShareGroupState API.
 pub mod delete_share_group_state;
-/// The DeleteTopics API.
 pub mod delete_topics;
-/// The DescribeAcls API.
 pub mod describe_acls;
-/// The DescribeClientQuotas API.
 pub mod describe_client_quotas;
-/// The DescribeCluster API.
 pub mod describe_cluster;
-/// The DescribeConfigs API.
 pub mod describe_configs;
-/// The DescribeDelegationToken API.
 pub mod describe_delegation_token;
-/// The DescribeGroups API.
 pub mod describe_groups;
-/// The DescribeLogDirs API.
 pub mod describe_log_dirs;
-/// The DescribeProducers API.
 pub mod describe_producers;
-/// The DescribeQuorum API.
 pub mod describe_quorum;
-/// The DescribeShareGroupOffsets API.
 pub mod describe_share_group_offsets;
-/// The DescribeTopicPartitions API.
 pub mod describe_topic_partitions;
-/// The DescribeTransactions API.
 pub mod describe_transactions;
-/// The DescribeUserScramCredentials API.
 pub mod describe_user_scram_credentials;
-/// The ElectLeaders API.
 pub mod elect_leaders;
-/// The EndQuorumEpoch API.
 pub mod end_quorum_epoch;
-/// The EndTxn API.
 pub mod end_txn;
-/// The Envelope API.
 pub mod envelope;
-/// The ExpireDelegationToken API.
 pub mod expire_delegation_token;
-/// The Fetch API.
 pub mod fetch;
-/// The FetchSnapshot API.
 pub mod fetch_snapshot;
-/// The FindCoordinator API.
 pub mod find_coordinator;
-/// The GetTelemetrySubscriptions API.
 pub mod get_telemetry_subscriptions;
-/// The Heartbeat API.
 pub mod heartbeat;
-/// The IncrementalAlterConfigs API.
 pub mod incremental_alter_configs;
-/// The InitProducerId API.
 pub mod init_producer_id;
-/// The InitializeShareGroupState API.
 pub mod initialize_share_group_state;
-/// The JoinGroup API.
 pub mod join_group;
-/// The LeaveGroup API.
 pub mod leave_group;
-/// The ListConfigResources API.
 pub mod list_config_resources;
-/// The ListGroups API.
 pub mod list_groups;
-/// The ListOffsets API.
 pub mod list_offsets;
-/// The ListPartitionReassignments API.
 pub mod list_partition_reassignments;
-/// The ListTransactions API.
 pub mod list_transactions;
-/// The Metadata API.
 pub mod metadata;
-/// The OffsetCommit API.
 pub mod offset_commit;
-/// The OffsetDelete API.
 pub mod offset_delete;
-/// The OffsetFetch API.
 pub mod offset_fetch;
-/// The OffsetForLeaderEpoch API.
 pub mod offset_for_leader_epoch;
-/// The Produce API.
 pub mod produce;
-/// The PushTelemetry API.
 pub mod push_telemetry;
-/// The ReadShareGroupState API.
 pub mod read_share_group_state;
-/// The ReadShareGroupStateSummary API.
 pub mod read_share_group_state_summary;
-/// The RemoveRaftVoter API.
 pub mod remove_raft_voter;
-/// The RenewDelegationToken API.
 pub mod renew_delegation_token;
-/// The SaslAuthenticate API.
 pub mod sasl_authenticate;
-/// The SaslHandshake API.
 pub mod sasl_handshake;
-/// The ShareAcknowledge API.
 pub mod share_acknowledge;
-/// The ShareFetch API.
 pub mod share_fetch;
-/// The ShareGroupDescribe API.
 pub mod share_group_describe;
-/// The ShareGroupHeartbeat API.
 pub mod share_group_heartbeat;
-/// The StreamsGroupDescribe API.
 pub mod streams_group_describe;
-/// The StreamsGroupHeartbeat API.
 pub mod streams_group_heartbeat;
-/// The StreamsGroupTopologyDescriptionUpdate API.
 pub mod streams_group_topology_description_update;
-/// The SyncGroup API.
 pub mod sync_group;
-/// The TxnOffsetCommit API.
 pub mod txn_offset_commit;
-/// The UnregisterBroker API.
 pub mod unregister_broker;
-/// The UnregisterController API.
 pub mod unregister_controller;
-/// The UpdateFeatures API.
 pub mod update_features;
-/// The UpdateRaftVoter API.
 pub mod update_raft_voter;
-/// The Vote API.
 pub mod vote;
-/// The WriteShareGroupState API.
 pub mod write_share_group_state;
-/// The WriteTxnMarkers API.
 pub mod write_txn_markers;
 
 pub use add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};

@@ -5,7 +5,6 @@ pub use response::{
     OffsetCommitResponse, OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
 
-/// `OffsetCommitRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -241,7 +240,6 @@ pub mod request {
     }
 }
 
-/// `OffsetCommitResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -5,7 +5,6 @@ pub use response::{
     OffsetDeleteResponse, OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
 };
 
-/// `OffsetDeleteRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -119,7 +118,6 @@ pub mod request {
     }
 }
 
-/// `OffsetDeleteResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

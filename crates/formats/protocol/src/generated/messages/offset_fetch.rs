@@ -8,7 +8,6 @@ pub use response::{
     OffsetFetchResponsePartitions, OffsetFetchResponseTopic, OffsetFetchResponseTopics,
 };
 
-/// `OffsetFetchRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -296,7 +295,6 @@ pub mod request {
     }
 }
 
-/// `OffsetFetchResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic};
 pub use response::{EpochEndOffset, OffsetForLeaderEpochResponse, OffsetForLeaderTopicResult};
 
-/// `OffsetForLeaderEpochRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -179,7 +178,6 @@ pub mod request {
     }
 }
 
-/// `OffsetForLeaderEpochResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

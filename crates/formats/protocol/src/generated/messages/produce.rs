@@ -6,7 +6,6 @@ pub use response::{
     ProduceResponse, TopicProduceResponse,
 };
 
-/// `ProduceRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -182,7 +181,6 @@ pub mod request {
     }
 }
 
-/// `ProduceResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::PushTelemetryRequest;
 pub use response::PushTelemetryResponse;
 
-/// `PushTelemetryRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -81,7 +80,6 @@ pub mod request {
     }
 }
 
-/// `PushTelemetryResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{PartitionData, ReadShareGroupStateRequest, ReadStateData};
 pub use response::{PartitionResult, ReadShareGroupStateResponse, ReadStateResult, StateBatch};
 
-/// `ReadShareGroupStateRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -127,7 +126,6 @@ pub mod request {
     }
 }
 
-/// `ReadShareGroupStateResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{PartitionData, ReadShareGroupStateSummaryRequest, ReadStateSummaryData};
 pub use response::{PartitionResult, ReadShareGroupStateSummaryResponse, ReadStateSummaryResult};
 
-/// `ReadShareGroupStateSummaryRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -144,7 +143,6 @@ pub mod request {
     }
 }
 
-/// `ReadShareGroupStateSummaryResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

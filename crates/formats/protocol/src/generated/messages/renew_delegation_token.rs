@@ -3,7 +3,6 @@
 pub use request::RenewDelegationTokenRequest;
 pub use response::RenewDelegationTokenResponse;
 
-/// `RenewDelegationTokenRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -75,7 +74,6 @@ pub mod request {
     }
 }
 
-/// `RenewDelegationTokenResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

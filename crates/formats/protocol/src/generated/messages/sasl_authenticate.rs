@@ -3,7 +3,6 @@
 pub use request::SaslAuthenticateRequest;
 pub use response::SaslAuthenticateResponse;
 
-/// `SaslAuthenticateRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -75,7 +74,6 @@ pub mod request {
     }
 }
 
-/// `SaslAuthenticateResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

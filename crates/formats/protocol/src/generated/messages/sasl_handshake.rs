@@ -3,7 +3,6 @@
 pub use request::SaslHandshakeRequest;
 pub use response::SaslHandshakeResponse;
 
-/// `SaslHandshakeRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -63,7 +62,6 @@ pub mod request {
     }
 }
 
-/// `SaslHandshakeResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

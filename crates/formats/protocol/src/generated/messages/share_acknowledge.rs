@@ -8,7 +8,6 @@ pub use response::{
     ShareAcknowledgeTopicResponse,
 };
 
-/// `ShareAcknowledgeRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -222,7 +221,6 @@ pub mod request {
     }
 }
 
-/// `ShareAcknowledgeResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -8,7 +8,6 @@ pub use response::{
     ShareFetchableTopicResponse,
 };
 
-/// `ShareFetchRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -279,7 +278,6 @@ pub mod request {
     }
 }
 
-/// `ShareFetchResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -5,7 +5,6 @@ pub use response::{
     Assignment, DescribedGroup, Member, ShareGroupDescribeResponse, TopicPartitions,
 };
 
-/// `ShareGroupDescribeRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -72,7 +71,6 @@ pub mod request {
     }
 }
 
-/// `ShareGroupDescribeResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::ShareGroupHeartbeatRequest;
 pub use response::{Assignment, ShareGroupHeartbeatResponse, TopicPartitions};
 
-/// `ShareGroupHeartbeatRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -90,7 +89,6 @@ pub mod request {
     }
 }
 
-/// `ShareGroupHeartbeatResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

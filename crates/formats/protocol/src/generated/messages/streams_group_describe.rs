@@ -7,7 +7,6 @@ pub use response::{
     TopologyDescriptionGlobalStore, TopologyDescriptionNode, TopologyDescriptionSubtopology,
 };
 
-/// `StreamsGroupDescribeRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -92,7 +91,6 @@ pub mod request {
     }
 }
 
-/// `StreamsGroupDescribeResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -6,7 +6,6 @@ pub use request::{
 };
 pub use response::{EndpointToPartitions, Status, StreamsGroupHeartbeatResponse, TopicPartition};
 
-/// `StreamsGroupHeartbeatRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -521,7 +520,6 @@ pub mod request {
     }
 }
 
-/// `StreamsGroupHeartbeatResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

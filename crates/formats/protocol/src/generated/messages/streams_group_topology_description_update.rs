@@ -6,7 +6,6 @@ pub use request::{
 };
 pub use response::StreamsGroupTopologyDescriptionUpdateResponse;
 
-/// `StreamsGroupTopologyDescriptionUpdateRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -247,7 +246,6 @@ pub mod request {
     }
 }
 
-/// `StreamsGroupTopologyDescriptionUpdateResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{SyncGroupRequest, SyncGroupRequestAssignment};
 pub use response::SyncGroupResponse;
 
-/// `SyncGroupRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -173,7 +172,6 @@ pub mod request {
     }
 }
 
-/// `SyncGroupResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -7,7 +7,6 @@ pub use response::{
     TxnOffsetCommitResponse, TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
 };
 
-/// `TxnOffsetCommitRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -279,7 +278,6 @@ pub mod request {
     }
 }
 
-/// `TxnOffsetCommitResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

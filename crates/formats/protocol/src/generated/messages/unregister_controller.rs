@@ -3,7 +3,6 @@
 pub use request::UnregisterControllerRequest;
 pub use response::UnregisterControllerResponse;
 
-/// `UnregisterControllerRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -65,7 +64,6 @@ pub mod request {
     }
 }
 
-/// `UnregisterControllerResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{FeatureUpdateKey, UpdateFeaturesRequest};
 pub use response::{UpdatableFeatureResult, UpdateFeaturesResponse};
 
-/// `UpdateFeaturesRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -161,7 +160,6 @@ pub mod request {
     }
 }
 
-/// `UpdateFeaturesResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

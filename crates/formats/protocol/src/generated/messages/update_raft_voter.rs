@@ -3,7 +3,6 @@
 pub use request::{KRaftVersionFeature, Listener, UpdateRaftVoterRequest};
 pub use response::{CurrentLeader, UpdateRaftVoterResponse};
 
-/// `UpdateRaftVoterRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -164,7 +163,6 @@ pub mod request {
     }
 }
 
-/// `UpdateRaftVoterResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::VoteRequest;
 pub use response::{NodeEndpoint, VoteResponse};
 
-/// `VoteRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -180,7 +179,6 @@ pub mod request {
     }
 }
 
-/// `VoteResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use request::{PartitionData, StateBatch, WriteShareGroupStateRequest, WriteStateData};
 pub use response::{PartitionResult, WriteShareGroupStateResponse, WriteStateResult};
 
-/// `WriteShareGroupStateRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -201,7 +200,6 @@ pub mod request {
     }
 }
 
-/// `WriteShareGroupStateResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -6,7 +6,6 @@ pub use response::{
     WriteTxnMarkersResponse,
 };
 
-/// `WriteTxnMarkersRequest` and what it holds.
 pub mod request {
     #![allow(
         unused_imports,
@@ -150,7 +149,6 @@ pub mod request {
     }
 }
 
-/// `WriteTxnMarkersResponse` and what it holds.
 pub mod response {
     #![allow(
         unused_imports,

@@ -1,9 +1,8 @@
-//! What consumers tell each other through the classic group protocol.
+//! Subscriptions and assignments of the classic consumer protocol.
 
 pub use consumer_protocol_assignment::ConsumerProtocolAssignment;
 pub use consumer_protocol_subscription::ConsumerProtocolSubscription;
 
-/// `ConsumerProtocolSubscription` and what it holds.
 pub mod consumer_protocol_subscription {
     #![allow(
         unused_imports,
@@ -147,7 +146,6 @@ pub mod consumer_protocol_subscription {
     }
 }
 
-/// `ConsumerProtocolAssignment` and what it holds.
 pub mod consumer_protocol_assignment {
     #![allow(
         unused_imports,

@@ -8,7 +8,6 @@ pub use snapshot_footer_record::SnapshotFooterRecord;
 pub use snapshot_header_record::SnapshotHeaderRecord;
 pub use voters_record::{Endpoint, KRaftVersionFeature, VotersRecord};
 
-/// `ControlRecordTypeSchema` and what it holds.
 pub mod control_record_type_schema {
     #![allow(
         unused_imports,
@@ -68,7 +67,6 @@ pub mod control_record_type_schema {
     }
 }
 
-/// `EndTxnMarker` and what it holds.
 pub mod end_txn_marker {
     #![allow(
         unused_imports,
@@ -128,7 +126,6 @@ pub mod end_txn_marker {
     }
 }
 
-/// `LeaderChangeMessage` and what it holds.
 pub mod leader_change_message {
     #![allow(
         unused_imports,
@@ -243,7 +240,6 @@ pub mod leader_change_message {
     }
 }
 
-/// `SnapshotHeaderRecord` and what it holds.
 pub mod snapshot_header_record {
     #![allow(
         unused_imports,
@@ -310,7 +306,6 @@ pub mod snapshot_header_record {
     }
 }
 
-/// `SnapshotFooterRecord` and what it holds.
 pub mod snapshot_footer_record {
     #![allow(
         unused_imports,
@@ -372,7 +367,6 @@ pub mod snapshot_footer_record {
     }
 }
 
-/// `KRaftVersionRecord` and what it holds.
 pub mod kraft_version_record {
     #![allow(
         unused_imports,
@@ -438,7 +432,6 @@ pub mod kraft_version_record {
     }
 }
 
-/// `VotersRecord` and what it holds.
 pub mod voters_record {
     #![allow(
         unused_imports,

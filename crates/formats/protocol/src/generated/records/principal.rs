@@ -1,8 +1,7 @@
-//! Who sent a forwarded request.
+//! The principal of a forwarded request.
 
 pub use default_principal_data::DefaultPrincipalData;
 
-/// `DefaultPrincipalData` and what it holds.
 pub mod default_principal_data {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::ConsumerGroupCurrentMemberAssignmentKey;
 pub use value::{ConsumerGroupCurrentMemberAssignmentValue, TopicPartitions};
 
-/// `ConsumerGroupCurrentMemberAssignmentKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -80,7 +79,6 @@ pub mod key {
     }
 }
 
-/// `ConsumerGroupCurrentMemberAssignmentValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

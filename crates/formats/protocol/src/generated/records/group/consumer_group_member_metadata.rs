@@ -3,7 +3,6 @@
 pub use key::ConsumerGroupMemberMetadataKey;
 pub use value::{ClassicMemberMetadata, ClassicProtocol, ConsumerGroupMemberMetadataValue};
 
-/// `ConsumerGroupMemberMetadataKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -77,7 +76,6 @@ pub mod key {
     }
 }
 
-/// `ConsumerGroupMemberMetadataValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::ConsumerGroupMetadataKey;
 pub use value::ConsumerGroupMetadataValue;
 
-/// `ConsumerGroupMetadataKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -63,7 +62,6 @@ pub mod key {
     }
 }
 
-/// `ConsumerGroupMetadataValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

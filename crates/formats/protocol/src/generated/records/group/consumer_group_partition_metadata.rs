@@ -3,7 +3,6 @@
 pub use key::ConsumerGroupPartitionMetadataKey;
 pub use value::{ConsumerGroupPartitionMetadataValue, PartitionMetadata, TopicMetadata};
 
-/// `ConsumerGroupPartitionMetadataKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -70,7 +69,6 @@ pub mod key {
     }
 }
 
-/// `ConsumerGroupPartitionMetadataValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

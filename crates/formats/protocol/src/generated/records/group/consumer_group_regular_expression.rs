@@ -3,7 +3,6 @@
 pub use key::ConsumerGroupRegularExpressionKey;
 pub use value::ConsumerGroupRegularExpressionValue;
 
-/// `ConsumerGroupRegularExpressionKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -79,7 +78,6 @@ pub mod key {
     }
 }
 
-/// `ConsumerGroupRegularExpressionValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

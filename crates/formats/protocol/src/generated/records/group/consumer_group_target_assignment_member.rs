@@ -3,7 +3,6 @@
 pub use key::ConsumerGroupTargetAssignmentMemberKey;
 pub use value::{ConsumerGroupTargetAssignmentMemberValue, TopicPartition};
 
-/// `ConsumerGroupTargetAssignmentMemberKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -80,7 +79,6 @@ pub mod key {
     }
 }
 
-/// `ConsumerGroupTargetAssignmentMemberValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

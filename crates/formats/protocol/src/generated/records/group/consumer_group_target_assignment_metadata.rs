@@ -3,7 +3,6 @@
 pub use key::ConsumerGroupTargetAssignmentMetadataKey;
 pub use value::ConsumerGroupTargetAssignmentMetadataValue;
 
-/// `ConsumerGroupTargetAssignmentMetadataKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -71,7 +70,6 @@ pub mod key {
     }
 }
 
-/// `ConsumerGroupTargetAssignmentMetadataValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::GroupMetadataKey;
 pub use value::{GroupMetadataValue, MemberMetadata};
 
-/// `GroupMetadataKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -63,7 +62,6 @@ pub mod key {
     }
 }
 
-/// `GroupMetadataValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::LegacyOffsetCommitKey;
 pub use value::LegacyOffsetCommitValue;
 
-/// `LegacyOffsetCommitKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -71,7 +70,6 @@ pub mod key {
     }
 }
 
-/// `LegacyOffsetCommitValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -99,7 +99,6 @@ pub use streams_group_topology::{StreamsGroupTopologyKey, StreamsGroupTopologyVa
 
 use crate::coordinator::{CoordinatorKey, encode_key};
 
-/// A record's key.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Key {
     /// Type 0.
@@ -148,7 +147,6 @@ pub enum Key {
     StreamsGroupTopology(StreamsGroupTopologyKey),
 }
 
-/// A record's value.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value {
     /// Type 0.
@@ -198,7 +196,7 @@ pub enum Value {
 }
 
 impl Key {
-    /// The record's type, which its key begins with.
+    /// Returns the record type, which is the first field of the encoded key.
     #[must_use]
     pub fn kind(&self) -> i16 {
         match self {
@@ -227,10 +225,7 @@ impl Key {
         }
     }
 
-    /// The key as it is stored.
-    ///
-    /// # Errors
-    /// When a string in it is too long.
+    /// Encodes the key. Fails if one of its strings is too long.
     pub fn to_bytes(&self) -> Result<Bytes, EncodeError> {
         match self {
             Self::LegacyOffsetCommit(key) => encode_key(key),
@@ -259,10 +254,8 @@ impl Key {
     }
 }
 
-/// Reads a record's key.
-///
-/// # Errors
-/// When it is damaged; [`Problem::Unknown`] when its type is not known, and the record may be ignored.
+/// Decodes a record key. Fails if the key is corrupt, or with [`Problem::Unknown`] if its type is
+/// unknown, in which case the caller may skip the record.
 pub fn decode_key(bytes: Bytes) -> Result<Key, DecodeError> {
     let mut reader = Reader::trusting(bytes);
     let kind = reader.i16("__consumer_offsets key")?;
@@ -293,10 +286,8 @@ pub fn decode_key(bytes: Bytes) -> Result<Key, DecodeError> {
     })
 }
 
-/// Reads the value of a record whose key has the type `kind`.
-///
-/// # Errors
-/// When it is damaged, or the type or version is not known.
+/// Decodes the value of a record whose key has the type `kind`. Fails if the value is corrupt or
+/// has an unknown type or version.
 pub fn decode_value(kind: i16, bytes: Bytes) -> Result<Value, DecodeError> {
     let mut reader = Reader::trusting(bytes);
     let version = reader.i16("__consumer_offsets value")?;

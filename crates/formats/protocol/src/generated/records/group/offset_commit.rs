@@ -3,7 +3,6 @@
 pub use key::OffsetCommitKey;
 pub use value::OffsetCommitValue;
 
-/// `OffsetCommitKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -71,7 +70,6 @@ pub mod key {
     }
 }
 
-/// `OffsetCommitValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::ShareGroupCurrentMemberAssignmentKey;
 pub use value::{ShareGroupCurrentMemberAssignmentValue, TopicPartitions};
 
-/// `ShareGroupCurrentMemberAssignmentKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -79,7 +78,6 @@ pub mod key {
     }
 }
 
-/// `ShareGroupCurrentMemberAssignmentValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

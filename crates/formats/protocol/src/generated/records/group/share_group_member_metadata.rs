@@ -3,7 +3,6 @@
 pub use key::ShareGroupMemberMetadataKey;
 pub use value::ShareGroupMemberMetadataValue;
 
-/// `ShareGroupMemberMetadataKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -71,7 +70,6 @@ pub mod key {
     }
 }
 
-/// `ShareGroupMemberMetadataValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::ShareGroupMetadataKey;
 pub use value::ShareGroupMetadataValue;
 
-/// `ShareGroupMetadataKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -63,7 +62,6 @@ pub mod key {
     }
 }
 
-/// `ShareGroupMetadataValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

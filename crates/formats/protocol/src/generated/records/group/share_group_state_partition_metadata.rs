@@ -3,7 +3,6 @@
 pub use key::ShareGroupStatePartitionMetadataKey;
 pub use value::{ShareGroupStatePartitionMetadataValue, TopicInfo, TopicPartitionsInfo};
 
-/// `ShareGroupStatePartitionMetadataKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -70,7 +69,6 @@ pub mod key {
     }
 }
 
-/// `ShareGroupStatePartitionMetadataValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::ShareGroupTargetAssignmentMemberKey;
 pub use value::{ShareGroupTargetAssignmentMemberValue, TopicPartition};
 
-/// `ShareGroupTargetAssignmentMemberKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -78,7 +77,6 @@ pub mod key {
     }
 }
 
-/// `ShareGroupTargetAssignmentMemberValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

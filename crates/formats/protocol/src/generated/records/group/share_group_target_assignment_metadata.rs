@@ -3,7 +3,6 @@
 pub use key::ShareGroupTargetAssignmentMetadataKey;
 pub use value::ShareGroupTargetAssignmentMetadataValue;
 
-/// `ShareGroupTargetAssignmentMetadataKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -70,7 +69,6 @@ pub mod key {
     }
 }
 
-/// `ShareGroupTargetAssignmentMetadataValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::StreamsGroupCurrentMemberAssignmentKey;
 pub use value::{StreamsGroupCurrentMemberAssignmentValue, TaskIds};
 
-/// `StreamsGroupCurrentMemberAssignmentKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -80,7 +79,6 @@ pub mod key {
     }
 }
 
-/// `StreamsGroupCurrentMemberAssignmentValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::StreamsGroupMemberMetadataKey;
 pub use value::{Endpoint, KeyValue, StreamsGroupMemberMetadataValue};
 
-/// `StreamsGroupMemberMetadataKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -77,7 +76,6 @@ pub mod key {
     }
 }
 
-/// `StreamsGroupMemberMetadataValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

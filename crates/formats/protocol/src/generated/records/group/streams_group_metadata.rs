@@ -3,7 +3,6 @@
 pub use key::StreamsGroupMetadataKey;
 pub use value::{LastAssignmentConfig, StreamsGroupMetadataValue};
 
-/// `StreamsGroupMetadataKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -63,7 +62,6 @@ pub mod key {
     }
 }
 
-/// `StreamsGroupMetadataValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::StreamsGroupTargetAssignmentMemberKey;
 pub use value::{StreamsGroupTargetAssignmentMemberValue, TaskIds};
 
-/// `StreamsGroupTargetAssignmentMemberKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -79,7 +78,6 @@ pub mod key {
     }
 }
 
-/// `StreamsGroupTargetAssignmentMemberValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

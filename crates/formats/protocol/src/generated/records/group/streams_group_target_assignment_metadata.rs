@@ -3,7 +3,6 @@
 pub use key::StreamsGroupTargetAssignmentMetadataKey;
 pub use value::StreamsGroupTargetAssignmentMetadataValue;
 
-/// `StreamsGroupTargetAssignmentMetadataKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -71,7 +70,6 @@ pub mod key {
     }
 }
 
-/// `StreamsGroupTargetAssignmentMetadataValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::StreamsGroupTopologyKey;
 pub use value::{CopartitionGroup, StreamsGroupTopologyValue, Subtopology, TopicConfig, TopicInfo};
 
-/// `StreamsGroupTopologyKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -63,7 +62,6 @@ pub mod key {
     }
 }
 
-/// `StreamsGroupTopologyValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::ShareSnapshotKey;
 pub use value::{ShareSnapshotValue, StateBatch};
 
-/// `ShareSnapshotKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -71,7 +70,6 @@ pub mod key {
     }
 }
 
-/// `ShareSnapshotValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

@@ -3,7 +3,6 @@
 pub use key::ShareUpdateKey;
 pub use value::{ShareUpdateValue, StateBatch};
 
-/// `ShareUpdateKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -71,7 +70,6 @@ pub mod key {
     }
 }
 
-/// `ShareUpdateValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,

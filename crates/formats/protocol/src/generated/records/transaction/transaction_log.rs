@@ -3,7 +3,6 @@
 pub use key::TransactionLogKey;
 pub use value::{PartitionsSchema, TransactionLogValue};
 
-/// `TransactionLogKey` and what it holds.
 pub mod key {
     #![allow(
         unused_imports,
@@ -67,7 +66,6 @@ pub mod key {
     }
 }
 
-/// `TransactionLogValue` and what it holds.
 pub mod value {
     #![allow(
         unused_imports,
