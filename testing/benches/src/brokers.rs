@@ -1,4 +1,4 @@
-//! The three that are compared, each a process of its own.
+//! Starts the floor server, Highwater and Kafka as separate processes, and measures their CPU time.
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -16,31 +16,27 @@ use crate::requests::{
     BATCH_BYTES, PRODUCE_VERSION, batch, delete_topic, framed, make_topic, produce,
 };
 
-/// Settings of both brokers: what is deleted leaves the disk soon.
+/// Applied to both brokers, so that deleted topics free their disk space quickly.
 const SETTINGS: [&str; 1] = ["log.segment.delete.delay.ms=1000"];
 
-/// Our binary, as it is released; or the one that `HIGHWATER_BINARY` names.
+/// Returns the release build of Highwater, or the binary named by `HIGHWATER_BINARY`.
 pub(crate) fn highwater() -> Kind {
     let named = std::env::var_os("HIGHWATER_BINARY");
     Kind::Highwater(named.map_or_else(|| target().join("release/highwater"), PathBuf::from))
 }
 
-/// Kafka, where there is a Java.
+/// Returns Kafka, or an error if Java is not available.
 pub(crate) fn kafka() -> Result<Kind, Failure> {
     java()
         .map(Kind::Kafka)
         .map_err(|missing| missing.to_string())
 }
 
-/// A started broker.
-///
-/// # Errors
-/// It does not come up.
 pub(crate) fn start(kind: Kind) -> Result<Broker, Failure> {
     Broker::start(kind, &SETTINGS)
 }
 
-/// One side of the comparison.
+// RENAME Side Server
 pub(crate) enum Side {
     Floor {
         bootstrap: String,
@@ -50,7 +46,7 @@ pub(crate) enum Side {
     Broker(Box<Broker>),
 }
 
-/// Processor time of one burst each, in seconds for each GB (1,000,000,000 bytes).
+/// CPU time of one burst, in seconds per GB (10^9 bytes).
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Cost {
     pub(crate) produce: f64,
@@ -77,16 +73,17 @@ impl Side {
         }
     }
 
+    // RENAME process process_id
     fn process(&self) -> Result<u32, Failure> {
         match self {
             Self::Floor { running, .. } => Ok(running.id()),
             Self::Broker(broker) => broker
                 .process_id()
-                .ok_or_else(|| "the broker has ended".to_owned()),
+                .ok_or_else(|| "the broker has exited".to_owned()),
         }
     }
 
-    /// Writes `bytes` to a new topic, reads them `passes` times, and drops the topic.
+    /// Produces `bytes` to a new topic, fetches them `passes` times, and deletes the topic.
     pub(crate) fn burst(
         &self,
         topic: &str,
@@ -121,7 +118,7 @@ impl Side {
     }
 }
 
-/// Starts the floor over a folder, with so many followers to come; and where it listens.
+/// Starts a floor server that waits for `followers` followers. Returns its process and address.
 pub(crate) fn start_floor(folder: &Path, followers: usize) -> Result<(Running, String), Failure> {
     let port = TcpListener::bind("127.0.0.1:0")
         .and_then(|listener| listener.local_addr())
@@ -139,10 +136,10 @@ pub(crate) fn start_floor(folder: &Path, followers: usize) -> Result<(Running, S
         }
         std::thread::sleep(Duration::from_millis(5));
     }
-    Err("the floor does not come up".to_owned())
+    Err("the floor server did not start".to_owned())
 }
 
-/// Starts this program once more, with its output in a folder.
+/// Runs this executable in a child process that writes its output to a file in `directory`.
 pub(crate) fn run_self(folder: &Path, arguments: &[&str]) -> Result<Running, Failure> {
     std::fs::create_dir_all(folder).map_err(|error| error.to_string())?;
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
@@ -151,7 +148,8 @@ pub(crate) fn run_self(folder: &Path, arguments: &[&str]) -> Result<Running, Fai
         .start(&folder.join("floor.txt"))
 }
 
-/// A burst of 1 GB against a broker that somebody else started.
+/// Produces and fetches 1 GiB on a broker that is already running.
+// RENAME only_burst burst_running_broker
 pub(crate) fn only_burst(bootstrap: &str) -> Result<(), Failure> {
     const BYTES: usize = 1 << 30;
     let (batch, topic) = (batch(), format!("burst-{}", std::process::id()));
@@ -162,7 +160,8 @@ pub(crate) fn only_burst(bootstrap: &str) -> Result<(), Failure> {
     delete_topic(bootstrap, &topic)
 }
 
-/// Asks the floor for a new file.
+/// Returns a request that makes the floor server start a new log file.
+// RENAME create_file new_log_request
 pub(crate) fn create_file() -> Vec<u8> {
     [0, 0, 0, 4, 0, 19, 0, 0].to_vec()
 }
@@ -174,7 +173,7 @@ impl Drop for Side {
         } = self
         {
             running.kill();
-            // A folder that cannot be removed is only litter in the target folder.
+            // Best effort: a leftover directory is harmless.
             drop(std::fs::remove_dir_all(folder));
         }
     }

@@ -1,4 +1,4 @@
-//! One client: whole bursts of produce and fetch requests over a plain socket.
+//! A minimal client that sends bursts of Produce and Fetch requests over a blocking socket.
 
 use std::io::{BufReader, Read, Write};
 use std::net::TcpStream;
@@ -14,21 +14,23 @@ use crate::requests::{
     BATCH_BYTES, BATCH_RECORDS, FETCH_BYTES, FETCH_VERSION, PRODUCE_VERSION, fetch, framed,
 };
 
-/// Produce requests that are sent ahead of their answers.
+/// Maximum number of Produce requests in flight.
+// RENAME DEPTH MAX_IN_FLIGHT
 pub(crate) const DEPTH: usize = 5;
-/// Longest wait for an answer.
+// RENAME ANSWER_LIMIT RESPONSE_TIMEOUT
 const ANSWER_LIMIT: Duration = Duration::from_secs(60);
 
-/// Whose answers they are.
+/// The kind of server that a client talks to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Answers ServerKind
 pub(crate) enum Answers {
-    /// A broker's, which are decoded and checked.
+    /// A broker, whose responses are decoded and checked.
     Broker,
-    /// The floor's, which only have the size.
+    /// The floor server, whose responses have a realistic size but no content.
     Floor,
 }
 
-/// A connection that sends ahead of the answers.
+/// A connection that supports pipelined requests.
 pub(crate) struct Client {
     stream: TcpStream,
     reader: BufReader<TcpStream>,
@@ -52,7 +54,7 @@ impl Client {
             .map_err(|error| format!("sending: {error}"))
     }
 
-    /// The next answer into `buffer`, which keeps its memory.
+    /// Reads the next response into `buffer`, reusing its allocation.
     pub(crate) fn receive(&mut self, buffer: &mut Vec<u8>) -> Result<(), Failure> {
         let mut receive = || -> std::io::Result<()> {
             let mut length = [0; 4];
@@ -65,7 +67,8 @@ impl Client {
     }
 }
 
-/// Sends the frames `count` times in turn, [`DEPTH`] ahead, and checks every answer.
+/// Sends `count` requests, cycling through `frames` with up to [`MAX_IN_FLIGHT`] in flight, and
+/// checks every response.
 pub(crate) fn produce(
     bootstrap: &str,
     frames: &[Vec<u8>],
@@ -91,6 +94,7 @@ pub(crate) fn produce(
     Ok(())
 }
 
+// RENAME check_produced check_produce_response
 pub(crate) fn check_produced(answer: &[u8], answers: Answers) -> Result<(), Failure> {
     if answers == Answers::Floor {
         return Ok(());
@@ -105,11 +109,11 @@ pub(crate) fn check_produced(answer: &[u8], answers: Answers) -> Result<(), Fail
     match parts.map(|partition| partition.error_code).max() {
         Some(0) => Ok(()),
         Some(error) => Err(format!("produce error {error}")),
-        None => Err("an answer without a partition".to_owned()),
+        None => Err("the response has no partition".to_owned()),
     }
 }
 
-/// Reads the first `available` bytes of the topic `passes` times, a megabyte at a time.
+/// Fetches the first `available` bytes of the topic `passes` times, 1 MiB per request.
 pub(crate) fn consume(
     bootstrap: &str,
     topic: &str,
@@ -127,7 +131,7 @@ pub(crate) fn consume(
             client.receive(&mut answer)?;
             if answer.len() < FETCH_BYTES {
                 return Err(format!(
-                    "fetch at {offset}: an answer of {} bytes",
+                    "fetch at {offset}: the response has only {} bytes",
                     answer.len()
                 ));
             }
@@ -139,6 +143,7 @@ pub(crate) fn consume(
     Ok(())
 }
 
+// RENAME check_fetched check_fetch_response
 fn check_fetched(answer: &[u8], offset: i64) -> Result<(), Failure> {
     let answer = Bytes::copy_from_slice(answer);
     let (_, response) = decode_response::<FetchRequest>(FETCH_VERSION, answer)
@@ -147,7 +152,7 @@ fn check_fetched(answer: &[u8], offset: i64) -> Result<(), Failure> {
         .responses
         .first()
         .and_then(|topic| topic.partitions.first())
-        .ok_or("an answer without a partition")?;
+        .ok_or("the response has no partition")?;
     if partition.error_code != 0 {
         return Err(format!("fetch at {offset}: error {}", partition.error_code));
     }

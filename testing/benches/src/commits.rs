@@ -1,4 +1,4 @@
-//! How long a group coordinator reads a partition of a million commits before it answers.
+//! Measures how long a group coordinator takes to load a million offset commits after a restart.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -18,20 +18,25 @@ use crate::brokers::{highwater, kafka};
 use crate::requests::{batch, make_topic};
 
 const COMMITS: i64 = 1_000_000;
-/// Groups that commit in turn.
+/// Number of groups, which commit in round-robin order.
 const GROUPS: i64 = 1000;
-/// Connections, and commits that each sends ahead of the answers.
+/// Number of connections, each with up to [`MAX_IN_FLIGHT`] commits in flight.
 const CLIENTS: i64 = 4;
+// RENAME DEPTH MAX_IN_FLIGHT
 const DEPTH: i64 = 200;
 const TOPIC: &str = "commits";
-/// All groups in one partition. Nobody comes, so that nobody has to be waited for.
+/// Puts all groups into one partition of `__consumer_offsets`.
 const SETTINGS: [&str; 1] = ["offsets.topic.num.partitions=1"];
-/// Versions with topic names and a group for each request.
+/// The request versions use topic names and carry a single group.
+// RENAME COMMIT OFFSET_COMMIT_VERSION
 const COMMIT: i16 = 8;
+// RENAME FETCH OFFSET_FETCH_VERSION
 const FETCH: i16 = 7;
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// Seconds from a start of a broker until it answers what a group has committed, by broker.
+/// Returns the name of each broker and the seconds from its start until it serves committed
+/// offsets.
 pub(crate) fn run() -> Result<Vec<(String, f64)>, Failure> {
     let kinds = [Ok(highwater()), kafka()];
     kinds.into_iter().flatten().map(measure).collect()
@@ -61,6 +66,7 @@ fn measure(kind: Kind) -> Result<(String, f64), Failure> {
     Ok((name, began.elapsed().as_secs_f64()))
 }
 
+// RENAME commit commit_request
 fn commit(number: i64) -> OffsetCommitRequest {
     let partition = OffsetCommitRequestPartition {
         partition_index: 0,
@@ -79,7 +85,8 @@ fn commit(number: i64) -> OffsetCommitRequest {
     }
 }
 
-/// Commits what falls to a client. The commits of a group are all its own, so that they stay in order.
+/// Sends one client's share of the commits. Each group belongs to one client, so that its commits
+/// stay in order.
 fn commit_all(bootstrap: &str, client: i64) -> Result<(), Failure> {
     let mut connection = Connection::open(bootstrap)?;
     let mut waiting = 0;
@@ -87,7 +94,7 @@ fn commit_all(bootstrap: &str, client: i64) -> Result<(), Failure> {
         let answer = connection.receive::<OffsetCommitRequest>(COMMIT)?;
         let mut partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
         match partitions.find(|it| it.error_code != 0) {
-            Some(refused) => Err(format!("a commit: error {}", refused.error_code)),
+            Some(refused) => Err(format!("OffsetCommit failed with error {}", refused.error_code)),
             None => Ok(()),
         }
     };
@@ -102,7 +109,9 @@ fn commit_all(bootstrap: &str, client: i64) -> Result<(), Failure> {
     (0..waiting).try_for_each(|_| receive(&mut connection))
 }
 
-/// Asks for what the first group has committed until that is answered; and compares it.
+/// Polls the committed offset of the first group until the request succeeds, and compares it with
+/// `expected`.
+// RENAME until_committed wait_for_committed_offset
 fn until_committed(bootstrap: &str, expected: Option<i64>) -> Result<(), Failure> {
     let request = OffsetFetchRequest {
         group_id: Text::from("group-0"),
@@ -121,15 +130,15 @@ fn until_committed(bootstrap: &str, expected: Option<i64>) -> Result<(), Failure
             (0, None) => return Ok(()),
             (0, Some(expected)) if found == Some(expected) => return Ok(()),
             (0, Some(expected)) => {
-                return Err(format!("{found:?} is committed, and not {expected}"));
+                return Err(format!("the committed offset is {found:?}, expected {expected}"));
             }
-            (code, _) if Instant::now() > end => return Err(format!("no answer but error {code}")),
+            (code, _) if Instant::now() > end => return Err(format!("OffsetFetch keeps failing with error {code}")),
             _ => thread::sleep(Duration::from_millis(1)),
         }
     }
 }
 
-/// A client that looks for a coordinator first creates the topic of all commits.
+/// Waits for a coordinator. The first FindCoordinator request creates `__consumer_offsets`.
 fn find_coordinator(bootstrap: &str) -> Result<(), Failure> {
     let end = Instant::now() + LIMIT;
     loop {

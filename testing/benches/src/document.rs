@@ -1,27 +1,29 @@
-//! The report of the benches: two parts, each written by a command of its own that leaves the other as it is.
+//! The benchmark report file. It has two sections, each of which is updated by its own command.
 
 use std::fs;
 
 use conformance::{Failure, target, write_report};
 
 const TITLE: &str = "# Figures\n\n";
-/// What the second part begins with.
+/// Heading of the second section.
+// RENAME CLUSTER CLUSTER_HEADING
 const CLUSTER: &str = "## Three brokers\n\n";
 const REPORT: &str = "benchmarks.md";
 
-/// A part.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Part Section
 pub(crate) enum Part {
     OneBroker,
     Cluster,
 }
 
-/// Writes a part again.
+/// Replaces one section of the report.
 pub(crate) fn write(part: Part, text: &str) -> Result<(), Failure> {
     let before = fs::read_to_string(target().join("reports").join(REPORT)).unwrap_or_default();
     write_report(REPORT, &with(&before, part, text))
 }
 
+// RENAME with replace_section
 fn with(before: &str, part: Part, text: &str) -> String {
     let before = before.strip_prefix(TITLE).unwrap_or(before);
     let (one, cluster) = before.split_once(CLUSTER).unwrap_or((before, ""));
@@ -41,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_part_leaves_the_other() {
+    fn replacing_one_section_keeps_other_section() {
         let one = with("", Part::OneBroker, "a\n");
         assert_eq!(one, "# Figures\n\na\n");
         let both = with(&one, Part::Cluster, "b\n");

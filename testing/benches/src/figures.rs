@@ -1,6 +1,6 @@
-//! Medians, and how figures are written.
+//! Summary statistics and their formatting.
 
-/// The middle of the values; none of none.
+/// Returns the median, or `None` if `values` is empty.
 pub(crate) fn median(values: &[f64]) -> Option<f64> {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
@@ -9,14 +9,15 @@ pub(crate) fn median(values: &[f64]) -> Option<f64> {
     Some(f64::midpoint(lower, upper))
 }
 
-/// The smallest and the largest of the values.
+/// Returns the minimum and the maximum.
 pub(crate) fn range(values: &[f64]) -> Option<(f64, f64)> {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
     Some((*sorted.first()?, *sorted.last()?))
 }
 
-/// `median (smallest to largest)`.
+/// Formats the values as `median (min to max)`.
+// RENAME spread format_summary
 pub(crate) fn spread(values: &[f64], digits: usize) -> String {
     match (median(values), range(values)) {
         (Some(middle), Some((smallest, largest))) => {
@@ -26,7 +27,9 @@ pub(crate) fn spread(values: &[f64], digits: usize) -> String {
     }
 }
 
-/// Each value of one over its partner of the other.
+/// Divides the values pairwise, skipping pairs whose divisor is not positive.
+// RENAME of dividends
+// RENAME to divisors
 pub(crate) fn ratios(of: &[f64], to: &[f64]) -> Vec<f64> {
     of.iter()
         .zip(to)
@@ -40,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_median_is_in_the_middle() {
+    fn median_summary_and_ratios_match_known_values() {
         assert_eq!(median(&[]), None);
         assert_eq!(median(&[3.0, 1.0, 2.0]), Some(2.0));
         assert_eq!(median(&[4.0, 1.0, 2.0, 3.0]), Some(2.5));

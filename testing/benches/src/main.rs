@@ -1,24 +1,30 @@
-//! Figures of one broker and of three: small loops over the hot code, and whole brokers side by side.
+//! Microbenchmarks, and benchmarks that compare whole brokers with Kafka and with the floor server,
+//! a minimal server that makes only the system calls that a broker needs.
 //!
-//! Run by `cargo xtask bench`. Processor time is compared, not speed: on a machine that others use too, it is what two
-//! runs have in common.
+//! Run them with `cargo xtask bench`. Most comparisons use CPU time instead of throughput, because
+//! CPU time is reproducible on a shared machine.
 
 mod brokers;
 mod burst;
 mod cluster;
 mod commits;
 mod compaction;
+// RENAME document report_file
 mod document;
+// RENAME figures statistics
 mod figures;
 mod floor;
 mod kafka;
+// RENAME measure procfs
 mod measure;
 mod memory;
 mod micro;
+// RENAME pairs comparison
 mod pairs;
 mod report;
 mod requests;
 mod scale;
+// RENAME start startup
 mod start;
 
 use std::process::ExitCode;

@@ -1,11 +1,12 @@
-//! What the system says about a process.
+//! Reads process and machine statistics from `/proc`.
 
 use conformance::Failure;
 
-/// Processor time that a process has used, in seconds: its own and the system's for it.
+/// Returns the user and system CPU time of a process in seconds.
+// RENAME processor_seconds cpu_seconds
 pub(crate) fn processor_seconds(process: u32) -> Result<f64, Failure> {
     let text = read(&format!("/proc/{process}/stat"))?;
-    // The name may hold anything, also spaces: fields are counted from its closing bracket.
+    // The command name may contain spaces, so fields are counted from its closing parenthesis.
     let fields: Vec<&str> = text
         .rsplit_once(')')
         .map(|(_, rest)| rest.split_whitespace().collect())
@@ -18,7 +19,7 @@ pub(crate) fn processor_seconds(process: u32) -> Result<f64, Failure> {
     Ok((ticks(11)? + ticks(12)?) / per_second)
 }
 
-/// Resident memory of a process, in megabytes of 1,000,000 bytes.
+/// Returns the resident memory of a process in MB (10^6 bytes).
 pub(crate) fn resident_megabytes(process: u32) -> Result<f64, Failure> {
     let text = read(&format!("/proc/{process}/status"))?;
     let kilobytes = text
@@ -31,14 +32,15 @@ pub(crate) fn resident_megabytes(process: u32) -> Result<f64, Failure> {
         .ok_or_else(|| format!("/proc/{process}/status has no VmRSS"))
 }
 
-/// The machine in one line.
+/// Returns a one-line description of the machine.
+// RENAME machine describe_machine
 pub(crate) fn machine() -> String {
     let processor = read("/proc/cpuinfo").unwrap_or_default();
     let model = processor
         .lines()
         .find(|line| line.starts_with("model name"))
         .and_then(|line| line.split_once(':'))
-        .map_or("unknown processor", |(_, name)| name.trim())
+        .map_or("unknown CPU", |(_, name)| name.trim())
         .to_owned();
     let processors = std::thread::available_parallelism().map_or(0, usize::from);
     let memory = read("/proc/meminfo").unwrap_or_default();
@@ -51,12 +53,13 @@ pub(crate) fn machine() -> String {
     let system = read("/proc/sys/kernel/osrelease").unwrap_or_default();
     let gigabytes = kilobytes / 1_000_000;
     format!(
-        "{processors} processors ({model}), {gigabytes} GB of memory, Linux {}",
+        "{processors} CPUs ({model}), {gigabytes} GB of memory, Linux {}",
         system.trim()
     )
 }
 
-/// How busy the machine is: the load averages over 1, 5 and 15 minutes.
+/// Returns the load averages over 1, 5 and 15 minutes.
+// RENAME load load_averages
 pub(crate) fn load() -> String {
     let text = read("/proc/loadavg").unwrap_or_default();
     text.split_whitespace()

@@ -1,4 +1,4 @@
-//! Resident memory with 100 partitions.
+//! Measures the resident memory of a broker with 100 partitions.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -13,33 +13,38 @@ use crate::measure::resident_megabytes;
 use crate::requests::{BATCH_BYTES, PRODUCE_VERSION, batch, framed, make_topic, produce};
 
 const PARTITIONS: i32 = 100;
-/// Written over all partitions.
+/// Total bytes produced across all partitions.
 const BYTES: usize = 200_000_000;
-/// Connections that write at the same time.
+/// Number of concurrent producer connections.
 const CLIENTS: usize = 4;
-/// How long nothing is done before a broker counts as idle.
+/// Time without traffic after which a broker counts as idle.
+// RENAME IDLE IDLE_DELAY
 const IDLE: Duration = Duration::from_secs(3);
+// RENAME SAMPLE SAMPLE_INTERVAL
 const SAMPLE: Duration = Duration::from_millis(10);
 
 /// Resident memory in megabytes.
 #[derive(Clone, Copy, Debug)]
+// RENAME Resident MemoryUsage
 pub(crate) struct Resident {
-    /// After the run, when it has been left alone.
+    /// Measured after the broker has become idle.
     pub(crate) idle: f64,
-    /// The most during the run.
+    /// Peak during the run.
+    // RENAME loaded peak
     pub(crate) loaded: f64,
 }
 
-/// Ours, and Kafka where it is there.
+/// Returns the results for Highwater and, if it is available, for Kafka.
 pub(crate) fn run() -> Result<(Resident, Option<Resident>), Failure> {
     let ours = one(highwater())?;
     let theirs = kafka().ok().map(one).transpose()?;
     Ok((ours, theirs))
 }
 
+// RENAME one measure_broker
 fn one(kind: Kind) -> Result<Resident, Failure> {
     let broker = start(kind)?;
-    let process = broker.process_id().ok_or("the broker has ended")?;
+    let process = broker.process_id().ok_or("the broker has exited")?;
     let (bootstrap, batch) = (broker.bootstrap(), batch());
     make_topic(&bootstrap, "memory", PARTITIONS, &batch)?;
     let frames = (0..PARTITIONS)
@@ -69,7 +74,7 @@ fn one(kind: Kind) -> Result<Resident, Failure> {
             .collect();
         done.store(true, Ordering::SeqCst);
         ended?;
-        watch.join().map_err(|_| "the watch failed".to_owned())
+        watch.join().map_err(|_| "the memory sampler failed".to_owned())
     })?;
     thread::sleep(IDLE);
     let idle = resident_megabytes(process)?;

@@ -1,4 +1,4 @@
-//! Loops over the code that every request passes.
+//! Microbenchmarks of the request hot path.
 
 use std::hint::black_box;
 use std::sync::Arc;
@@ -24,18 +24,20 @@ use crate::requests::{
     batch, fetch, framed, metadata, produce,
 };
 
-/// Loops of which the median counts.
+/// Number of samples per benchmark. The median is reported.
+// RENAME LOOPS SAMPLES
 const LOOPS: usize = 15;
-/// Appended in each loop.
+/// Bytes appended per sample.
 const APPENDED_BYTES: usize = 64 << 20;
 
-/// What one operation takes.
 #[derive(Debug)]
+// RENAME Line Timing
 pub(crate) struct Line {
+    // RENAME what operation
     pub(crate) what: &'static str,
-    /// Median over the loops.
+    /// Median duration of one operation.
     pub(crate) nanoseconds: f64,
-    /// Bytes that one operation takes in, where that says something.
+    /// Input size of one operation, if throughput is meaningful for it.
     pub(crate) bytes: Option<usize>,
 }
 
@@ -49,7 +51,6 @@ impl std::fmt::Display for Line {
     }
 }
 
-/// Runs all of them.
 pub(crate) fn run() -> Result<Vec<Line>, Failure> {
     let batch_bytes = batch();
     let batch = Batch::first(&batch_bytes).map_err(|error| error.to_string())?;
@@ -96,6 +97,7 @@ pub(crate) fn run() -> Result<Vec<Line>, Failure> {
     Ok(lines)
 }
 
+// RENAME fetch_of_many fetch_of_100_partitions
 fn fetch_of_many() -> FetchRequest {
     let mut request = fetch("bench", 0);
     for topic in &mut request.topics {
@@ -110,6 +112,8 @@ fn fetch_of_many() -> FetchRequest {
     request
 }
 
+// RENAME what operation
+// RENAME line time_operation
 fn line(what: &'static str, bytes: Option<usize>, operations: u32, mut each: impl FnMut()) -> Line {
     let loops: Vec<f64> = (0..LOOPS)
         .map(|_| {
@@ -127,6 +131,8 @@ fn line(what: &'static str, bytes: Option<usize>, operations: u32, mut each: imp
     }
 }
 
+// RENAME what operation
+// RENAME decoding time_decoding
 fn decoding<R: Request>(what: &'static str, version: i16, request: &R) -> Result<Line, Failure> {
     let framed = Bytes::from(framed(version, request)?);
     let frame = framed.slice(4..);
@@ -153,7 +159,8 @@ fn open(directory: &LogDirectory, number: usize) -> Result<PartitionLog, Failure
         .map_err(|error| error.to_string())
 }
 
-/// Appending and reading, over the file system.
+/// Measures log appends and reads on the real file system.
+// RENAME log time_log_operations
 fn log(batch: &Batch) -> Result<Vec<Line>, Failure> {
     let folder = tempfile::tempdir_in(target()).map_err(|error| error.to_string())?;
     let files = Arc::new(FileCache::new(Arc::new(OsDisk), 1000));
@@ -218,7 +225,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_batch_has_the_size_that_fetches_count_on() {
+    fn benchmark_batch_is_valid_and_has_exact_size() {
         let bytes = batch();
         assert_eq!(bytes.len(), BATCH_BYTES);
         let batch = Batch::first(&bytes).expect("a batch");

@@ -1,4 +1,4 @@
-//! The floor, ours and Kafka in turn, burst by burst.
+//! Compares the CPU cost of the floor server, Highwater and Kafka in interleaved bursts.
 
 use std::time::{Duration, Instant};
 
@@ -9,41 +9,46 @@ use crate::brokers::{Cost, Side, highwater, kafka, start};
 use crate::figures::median;
 use crate::requests::batch;
 
-/// What one burst writes.
+/// Bytes produced per burst.
 const BURST_BYTES: usize = 256 << 20;
-/// How often a burst reads what it wrote: reading is cheap, and processor time is counted in steps of 10 ms.
+/// Number of times that a burst fetches its data. A single pass is too cheap for the 10 ms
+/// resolution of CPU time.
 const BURST_PASSES: usize = 4;
-/// Written and removed before anything is measured, so that the memory behind the page cache has been used.
+/// Bytes written and deleted before the first measurement, to fault in the memory behind the page
+/// cache.
 const WARM_BYTES: usize = 2 << 30;
-/// The same before each burst: a virtual machine pays several times the price of a write for memory that it touches for the
-/// first time, and the side that comes first would pay for all.
+/// Bytes written and deleted before each burst. On a virtual machine, the first write to a page
+/// costs several times as much as later writes, which would penalize the server that runs first.
 const WARM_BURST_BYTES: usize = 320 << 20;
-/// Bursts of each side that do not count.
+/// Number of unmeasured bursts per server.
 const WARM_ROUNDS: usize = 2;
-/// Kafka is warm when so many bursts cost hardly less than as many before them: its compiler is done.
+/// Window size, in bursts, for detecting that Kafka's JIT compilation has finished.
 const WARM_KAFKA_BURSTS: usize = 4;
-/// What counts as hardly less.
+/// Kafka is warm once the median cost of a window is at least this fraction of the previous one.
 const WARM_KAFKA_GAIN: f64 = 0.95;
-/// It runs for at least and at most this long before it counts.
+/// Bounds on the duration of Kafka's warm-up.
 const WARM_KAFKA_MIN: Duration = Duration::from_secs(40);
 const WARM_KAFKA_MAX: Duration = Duration::from_secs(150);
 
-/// All costs by round.
+/// The cost of each round, per server.
 #[derive(Debug, Default)]
+// RENAME Pairs Comparison
 pub(crate) struct Pairs {
     pub(crate) floor: Vec<Cost>,
-    /// The floor a second time in each round: what two runs of the same differ by.
+    /// A second run of the floor server in each round, which shows the measurement noise.
     pub(crate) floor_again: Vec<Cost>,
+    // RENAME ours highwater
     pub(crate) ours: Vec<Cost>,
-    /// Empty without Kafka.
+    /// Empty if Kafka is not available.
     pub(crate) kafka: Vec<Cost>,
-    /// Bursts that Kafka had before it counted.
+    /// Number of bursts that Kafka needed to warm up.
+    // RENAME kafka_warming kafka_warm_up_bursts
     pub(crate) kafka_warming: usize,
-    /// Why there is no Kafka.
+    /// The reason that Kafka is not available.
+    // RENAME no_kafka kafka_error
     pub(crate) no_kafka: Option<Failure>,
 }
 
-/// Runs `rounds` rounds.
 pub(crate) fn run(rounds: usize) -> Result<Pairs, Failure> {
     let batch = batch();
     let mut pairs = Pairs::default();
@@ -88,7 +93,7 @@ pub(crate) fn run(rounds: usize) -> Result<Pairs, Failure> {
     Ok(pairs)
 }
 
-/// Bursts against Kafka until they do not get cheaper; how many.
+/// Runs bursts until Kafka's cost stops falling. Returns the number of bursts.
 fn warm_kafka(kafka: &Side, batch: &Bytes) -> Result<usize, Failure> {
     let mut warmth = Warmth::new();
     while !warmth.is_enough() {
@@ -100,7 +105,8 @@ fn warm_kafka(kafka: &Side, batch: &Bytes) -> Result<usize, Failure> {
     Ok(warmth.bursts())
 }
 
-/// Whether a Kafka is warm.
+/// Tracks the cost of warm-up bursts to decide when Kafka is warm.
+// RENAME Warmth WarmUp
 pub(crate) struct Warmth {
     began: Instant,
     costs: Vec<f64>,
@@ -114,7 +120,6 @@ impl Warmth {
         }
     }
 
-    /// How many bursts it had.
     pub(crate) fn bursts(&self) -> usize {
         self.costs.len()
     }
@@ -123,20 +128,25 @@ impl Warmth {
         self.costs.push(cost);
     }
 
+    // RENAME is_enough is_complete
     pub(crate) fn is_enough(&self) -> bool {
         let elapsed = self.began.elapsed();
         let mut groups = self.costs.rchunks(WARM_KAFKA_BURSTS);
         let (last, before) = (groups.next(), groups.next());
+        // RENAME is_level is_stable
         let is_level = match (last.and_then(median), before.and_then(median)) {
             (Some(last), Some(before)) => last >= before * WARM_KAFKA_GAIN,
             _ => false,
         };
+        // RENAME is_ripe has_run_long_enough
         let is_ripe = self.bursts() >= 2 * WARM_KAFKA_BURSTS && elapsed >= WARM_KAFKA_MIN;
         elapsed >= WARM_KAFKA_MAX || is_level && is_ripe
     }
 }
 
-/// Uses memory and gives it back.
+/// Writes and deletes a file of `bytes`, so that later page cache writes do not pay for first-touch
+/// page faults.
+// RENAME warm_memory warm_page_cache
 pub(crate) fn warm_memory(bytes: usize) -> Result<(), Failure> {
     let path = target()
         .join("brokers")
@@ -150,7 +160,7 @@ pub(crate) fn warm_memory(bytes: usize) -> Result<(), Failure> {
         Ok(())
     };
     let written = write();
-    // A file that cannot be removed is only litter in the target folder.
+    // Best effort: a leftover file is harmless.
     drop(std::fs::remove_file(&path));
     written.map_err(|error| format!("{}: {error}", path.display()))
 }

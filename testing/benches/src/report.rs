@@ -1,4 +1,4 @@
-//! All figures of one broker, against their goals, in the report.
+//! Runs the single-broker benchmarks and reports their results against the goals.
 
 use std::fmt::Write as _;
 
@@ -15,18 +15,19 @@ use crate::pairs::Pairs;
 use crate::start::Starts;
 use crate::{memory, micro, pairs, start};
 
-/// Rounds of the comparison.
 const ROUNDS: usize = 20;
 
-/// One figure that must not be above its goal.
+/// A measurement and its upper limit.
 struct Goal {
+    // RENAME what name
     what: &'static str,
-    /// None where it could not be measured.
+    /// `None` if the measurement was not possible.
     measured: Option<f64>,
+    // RENAME shown formatted
     shown: String,
     at_most: f64,
     unit: &'static str,
-    /// Why it is missed, where it is.
+    /// Explanation to print if the goal is missed.
     reason: String,
 }
 
@@ -38,7 +39,7 @@ impl Goal {
         }
     }
 
-    /// The reason, where there must be one.
+    /// Returns the explanation, or an empty string if the goal is met.
     fn reason(&self) -> &str {
         if self.verdict() == Verdict::Met {
             ""
@@ -47,17 +48,17 @@ impl Goal {
         }
     }
 
-    /// As it is printed.
+    // RENAME line to_printable
     fn line(&self) -> goal::Goal {
         let must = format!("≤ {}{}", self.at_most, self.unit);
         goal::Goal::new(self.what, must, &self.shown, self.verdict()).because(self.reason())
     }
 }
 
-/// Measures everything, writes it down and prints one line for each goal.
+/// Runs all benchmarks, writes the report and prints one line per goal.
 pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
     let load_before = load();
-    eprintln!("loops …");
+    eprintln!("microbenchmarks …");
     let micro = micro::run()?;
     eprintln!("starts …");
     let starts = start::run()?;
@@ -68,18 +69,14 @@ pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
     let goals = goals(&pairs, &starts, memory.0, &load_before);
     let mut text = format!(
         "Written by `cargo xtask bench one-broker` on {date}.\n\n\
-         Machine: {}. Others used it at the same time: load averages {load_before} before and {} after. The clients ran on \
-         the same processors.\n\n\
-         Processor time is what the broker's process used (its own and the system's for it); kernel threads that write to \
-         the disk later count for nobody. The floor is a program that makes the same system calls and is no broker: \
-         receive, checksum, write at the end of a file whose space is reserved ahead, answer; `sendfile` for reads, \
+         Machine: {}. The machine was shared, with load averages of {load_before} before and {} after. The clients ran on \
+         the same CPUs.\n\n\
+         CPU time is the user and system time of the broker's process, without kernel writeback threads. The floor is a minimal server that makes the same system calls as a broker: receive, checksum, append to a preallocated file, respond; `sendfile` for reads, \
          with the send buffer that brokers have by default. One client sends produce requests of one uncompressed batch of \
-         64 records (64 KB), acks=1, five ahead of the answers, \
+         64 records (64 KB), acks=1, five in flight, \
          to one partition; then it reads what was written by fetch requests of 1 MB from the page cache. Each round is a \
-         burst of 256 MB written and four times read against each in turn, {ROUNDS} rounds after warm-up (for Kafka \
-         {} such bursts, until they did not get cheaper). Before each burst memory is written and freed, so that no side meets \
-         memory that was never used. Ratios are taken within a round; figures are medians, with the smallest and the \
-         largest in brackets.\n\n\
+         burst of 256 MB, written once and read four times, against each server in turn, {ROUNDS} rounds after warm-up (for Kafka \
+         {} such bursts, until its cost stopped falling). Before each burst memory is written and freed, so that no server pays for first-touch page faults. Ratios are taken within a round; figures are medians, with the minimum and maximum in parentheses.\n\n\
          ## Goals\n\n| command | figure | goal | measured | | |\n|---|---|---|---|---|---|\n",
         machine(),
         load(),
@@ -100,7 +97,7 @@ pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
     }
     costs(&mut text, &pairs);
     others(&mut text, &starts, &memory);
-    text.push_str("\n## Loops\n\n| operation | time | |\n|---|---|---|\n");
+    text.push_str("\n## Microbenchmarks\n\n| operation | time | |\n|---|---|---|\n");
     for line in &micro {
         let speed = line.bytes.map_or(String::new(), |bytes| {
             format!("{:.2} GB/s", bytes as f64 / line.nanoseconds)
@@ -114,21 +111,25 @@ pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
     write(Part::OneBroker, &text)
 }
 
+// RENAME part select_costs
 fn part(costs: &[Cost], of: fn(&Cost) -> f64) -> Vec<f64> {
     costs.iter().map(of).collect()
 }
 
+// RENAME produced produce_cost
 fn produced(cost: &Cost) -> f64 {
     cost.produce
 }
 
+// RENAME fetched fetch_cost
 fn fetched(cost: &Cost) -> f64 {
     cost.fetch
 }
 
-/// A goal for what ours costs over another side.
+/// Returns a goal for the ratio of Highwater's cost to the cost in `baseline`.
 fn ratio_goal(
     pairs: &Pairs,
+    // RENAME to baseline
     to: &[Cost],
     of: fn(&Cost) -> f64,
     what: &'static str,
@@ -160,7 +161,7 @@ fn goals(pairs: &Pairs, starts: &Starts, memory: Resident, load: &str) -> Vec<Go
         },
         at_most,
         unit,
-        // A time is that of the whole machine, with its other users.
+        // Elapsed time depends on other load on the machine.
         reason: if unit == " ms" {
             format!("measured under load averages of {load}")
         } else {
@@ -171,25 +172,25 @@ fn goals(pairs: &Pairs, starts: &Starts, memory: Resident, load: &str) -> Vec<Go
         ratio(
             &pairs.floor,
             produced,
-            "processor time to produce, ours over the floor",
+            "CPU time to produce, relative to the floor",
             1.4,
         ),
         ratio(
             &pairs.kafka,
             produced,
-            "processor time to produce, ours over Kafka",
+            "CPU time to produce, relative to Kafka",
             0.5,
         ),
         ratio(
             &pairs.floor,
             fetched,
-            "processor time to consume, ours over the floor",
+            "CPU time to consume, relative to the floor",
             1.4,
         ),
         ratio(
             &pairs.kafka,
             fetched,
-            "processor time to consume, ours over Kafka",
+            "CPU time to consume, relative to Kafka",
             0.5,
         ),
         plain(
@@ -213,18 +214,21 @@ fn goals(pairs: &Pairs, starts: &Starts, memory: Resident, load: &str) -> Vec<Go
     ]
 }
 
-/// What stands in the way of a ratio: where the floor is.
+/// Explains a missed ratio by giving the ratio that the floor server achieves.
+// RENAME to baseline
+// RENAME reason explain_missed_ratio
 fn reason(pairs: &Pairs, to: &[Cost], of: fn(&Cost) -> f64) -> String {
     match median(&ratios(&part(&pairs.floor, of), &part(to, of))) {
         Some(floor) if !std::ptr::eq(to, pairs.floor.as_slice()) => {
-            format!("the floor itself is at {floor:.2}: what is left is the system's own work")
+            format!("the floor itself is at {floor:.2}: the rest is kernel work")
         }
         _ => String::new(),
     }
 }
 
+// RENAME costs write_cost_table
 fn costs(text: &mut String, pairs: &Pairs) {
-    text.push_str("\n## Processor seconds for each GB\n\n| | produce | consume |\n|---|---|---|\n");
+    text.push_str("\n## CPU seconds per GB\n\n| | produce | consume |\n|---|---|---|\n");
     let kafka = format!("Kafka {KAFKA_VERSION}, warm");
     for (name, costs) in [
         ("floor", &pairs.floor),
@@ -244,16 +248,17 @@ fn costs(text: &mut String, pairs: &Pairs) {
     };
     let _ = writeln!(
         text,
-        "| the floor over itself, for the noise | {} | {} |",
+        "| floor relative to itself (noise) | {} | {} |",
         again(produced),
         again(fetched)
     );
 }
 
+// RENAME others write_startup_and_memory_table
 fn others(text: &mut String, starts: &Starts, memory: &(Resident, Option<Resident>)) {
     text.push_str(
-        "\n## Start and memory\n\nA start is measured from the start of the process, over an empty directory, to the first \
-         record that is acknowledged with acks=all in a topic that is made for it. Memory is VmRSS while four clients write \
+        "\n## Start and memory\n\nStartup is the time from process start, with an empty log directory, to the first \
+         record that is acknowledged with acks=all in an automatically created topic. Memory is VmRSS while four clients write \
          200 MB to 100 partitions, and three seconds later.\n\n\
          | | start | idle | under load |\n|---|---|---|---|\n",
     );

@@ -1,4 +1,4 @@
-//! The requests that are sent, and the batch in them.
+//! Builds and sends the requests that the benchmarks use.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -20,16 +20,15 @@ use types::{Offset, Timestamp};
 
 /// Size of the batch in every produce request.
 pub(crate) const BATCH_BYTES: usize = 64 << 10;
-/// What one fetch request asks for: whole batches.
+/// Bytes requested by one Fetch request, a multiple of the batch size.
 pub(crate) const FETCH_BYTES: usize = 1 << 20;
 /// Records in a batch, of about 1 KB each.
 pub(crate) const BATCH_RECORDS: i64 = 64;
-/// Versions with topic names and flexible fields.
+/// These versions are flexible and still use topic names.
 pub(crate) const PRODUCE_VERSION: i16 = 9;
 pub(crate) const FETCH_VERSION: i16 = 12;
 pub(crate) const METADATA_VERSION: i16 = 9;
 
-/// The time for a new record.
 pub(crate) fn now() -> Timestamp {
     let since = SystemTime::now()
         .duration_since(UNIX_EPOCH)
@@ -37,14 +36,14 @@ pub(crate) fn now() -> Timestamp {
     Timestamp(i64::try_from(since.as_millis()).unwrap_or(0))
 }
 
-/// A batch of one record without a key.
+/// Returns a batch with one record that has no key.
 pub(crate) fn single_record(value: &[u8]) -> Bytes {
     let mut builder = BatchBuilder::new(Offset(0));
     builder.append(now(), None, Some(value), &[]);
     builder.build()
 }
 
-/// An uncompressed batch of exactly [`BATCH_BYTES`].
+/// Returns an uncompressed batch of exactly [`BATCH_BYTES`].
 pub(crate) fn batch() -> Bytes {
     let now = now();
     let build = |last: usize| {
@@ -66,12 +65,12 @@ pub(crate) fn batch() -> Bytes {
         }
         builder.build()
     };
-    // The last record fills the batch up; its own lengths take two bytes each from 64 bytes on.
+    // The last record pads the batch. Its length varints take two bytes at both sizes, so the
+    // difference is exact.
     let short = build(1000);
     build(1000 + BATCH_BYTES - short.len())
 }
 
-/// A produce request.
 pub(crate) fn produce(topic: &str, partition: i32, acks: i16, batch: &Bytes) -> ProduceRequest {
     ProduceRequest {
         transactional_id: None,
@@ -88,7 +87,7 @@ pub(crate) fn produce(topic: &str, partition: i32, acks: i16, batch: &Bytes) -> 
     }
 }
 
-/// A fetch request of one partition, outside any session.
+/// Returns a sessionless Fetch request for partition 0.
 pub(crate) fn fetch(topic: &str, offset: i64) -> FetchRequest {
     let bytes = i32::try_from(FETCH_BYTES).unwrap_or(i32::MAX);
     FetchRequest {
@@ -115,7 +114,7 @@ pub(crate) fn fetch(topic: &str, offset: i64) -> FetchRequest {
     }
 }
 
-/// Asks for a topic, which is made where it is not there.
+/// Returns a Metadata request that creates the topic if it does not exist.
 pub(crate) fn metadata(topic: &str) -> MetadataRequest {
     MetadataRequest {
         topics: Some(vec![MetadataRequestTopic {
@@ -127,7 +126,8 @@ pub(crate) fn metadata(topic: &str) -> MetadataRequest {
     }
 }
 
-/// A request as it goes over the wire, length first.
+/// Encodes a request with its length prefix.
+// RENAME framed encode_frame
 pub(crate) fn framed<R: Request>(version: i16, request: &R) -> Result<Vec<u8>, Failure> {
     let frame =
         encode_request(version, 7, Some("bench"), request).map_err(|error| error.to_string())?;
@@ -136,7 +136,8 @@ pub(crate) fn framed<R: Request>(version: i16, request: &R) -> Result<Vec<u8>, F
     Ok([length.to_be_bytes().as_slice(), &bytes].concat())
 }
 
-/// Makes a topic, and waits until its first partition takes a batch.
+/// Creates a topic and writes `batch` to each partition.
+// RENAME make_topic create_topic
 pub(crate) fn make_topic(
     bootstrap: &str,
     topic: &str,
@@ -154,7 +155,7 @@ pub(crate) fn make_topic(
         timeout_ms: 30_000,
         validate_only: false,
     };
-    // Right after its start a broker may not have been let into the cluster: it has no place for replicas yet.
+    // A broker that has just started may still be fenced, so that no replicas can be assigned.
     let mut tries = 0;
     loop {
         let response = connection.call(5, &request)?;
@@ -174,7 +175,8 @@ pub(crate) fn make_topic(
     Ok(())
 }
 
-/// Sends a batch until it is acknowledged by all in-sync replicas.
+/// Produces a batch with `acks=all`, retrying on transient errors.
+// RENAME until_acknowledged produce_with_retries
 pub(crate) fn until_acknowledged(
     connection: &mut Connection,
     topic: &str,
@@ -189,10 +191,11 @@ pub(crate) fn until_acknowledged(
             .first()
             .and_then(|topic| topic.partition_responses.first())
             .map(|partition| partition.error_code)
-            .ok_or("an answer without a partition")?;
+            .ok_or("the response has no partition")?;
         if error == 0 {
             return Ok(());
         }
+        // RENAME passing retriable
         let passing = [
             ErrorCode::UnknownTopicOrPartition,
             ErrorCode::NotLeaderOrFollower,
@@ -204,10 +207,9 @@ pub(crate) fn until_acknowledged(
         }
         std::thread::sleep(Duration::from_millis(1));
     }
-    Err(format!("{topic}-{partition} never takes a batch"))
+    Err(format!("{topic}-{partition} did not accept a batch in time"))
 }
 
-/// Deletes a topic.
 pub(crate) fn delete_topic(bootstrap: &str, topic: &str) -> Result<(), Failure> {
     let request = DeleteTopicsRequest {
         topic_names: vec![Text::from(topic)],
@@ -217,7 +219,8 @@ pub(crate) fn delete_topic(bootstrap: &str, topic: &str) -> Result<(), Failure> 
     Connection::open(bootstrap)?.call(4, &request).map(drop)
 }
 
-/// So many connections, spread over the brokers. Each has had an answer.
+/// Opens `count` connections across the brokers, and completes one request on each.
+// RENAME connections open_connections
 pub(crate) fn connections(bootstrap: &str, count: usize) -> Result<Vec<Connection>, Failure> {
     let mut files = getrlimit(Resource::Nofile);
     files.current = files.maximum;

@@ -1,4 +1,4 @@
-//! From the start of the process to the first acknowledged record.
+//! Measures the time from process start to the first acknowledged record.
 
 use std::net::TcpListener;
 use std::path::Path;
@@ -13,22 +13,25 @@ use conformance::{Failure, target};
 use crate::brokers::{highwater, kafka};
 use crate::requests::{METADATA_VERSION, batch, metadata, until_acknowledged};
 
-/// Starts of Highwater, and of Kafka for the scale.
+/// Number of measured starts of Highwater. Kafka is started only a few times, for reference.
 const STARTS: usize = 20;
+// RENAME STARTS_OF_KAFKA KAFKA_STARTS
 const STARTS_OF_KAFKA: usize = 3;
-/// Longest wait for the first acknowledgement.
+// RENAME START_LIMIT START_TIMEOUT
 const START_LIMIT: Duration = Duration::from_secs(60);
 const TOPIC: &str = "first";
 
-/// Milliseconds of each start.
+/// Startup times in milliseconds.
 #[derive(Debug)]
+// RENAME Starts StartupTimes
 pub(crate) struct Starts {
+    // RENAME ours highwater
     pub(crate) ours: Vec<f64>,
-    /// Empty without Kafka.
+    /// Empty if Kafka is not available.
     pub(crate) kafka: Vec<f64>,
 }
 
-/// Starts each broker again and again, each time over an empty directory.
+/// Starts each broker repeatedly, each time with an empty log directory.
 pub(crate) fn run() -> Result<Starts, Failure> {
     let batch = batch();
     let kind = highwater();
@@ -69,11 +72,12 @@ fn start(kind: &Kind, batch: &Bytes) -> Result<f64, Failure> {
     );
     std::fs::write(&properties, text).map_err(|error| error.to_string())?;
     let time = first_acknowledgement(kind, &properties, &folder, port, batch);
-    // A folder that cannot be removed is only litter in the target folder.
+    // Best effort: a leftover directory is harmless.
     drop(std::fs::remove_dir_all(&folder));
     time
 }
 
+// RENAME first_acknowledgement time_first_acknowledgement
 fn first_acknowledgement(
     kind: &Kind,
     properties: &Path,
@@ -112,12 +116,13 @@ fn first_acknowledgement(
         std::thread::sleep(Duration::from_micros(500));
     }
     Err(format!(
-        "{} acknowledges nothing: {}",
+        "{} did not acknowledge a record: {}",
         kind.name(),
         end_of(&running)
     ))
 }
 
+// RENAME acknowledged try_produce
 fn acknowledged(bootstrap: &str, batch: &Bytes) -> Result<(), Failure> {
     let mut connection = Connection::open(bootstrap)?;
     let made = connection.call(METADATA_VERSION, &metadata(TOPIC))?;
@@ -126,11 +131,12 @@ fn acknowledged(bootstrap: &str, batch: &Bytes) -> Result<(), Failure> {
         .first()
         .is_none_or(|topic| topic.error_code != 0)
     {
-        return Err("not there yet".to_owned());
+        return Err("the topic does not exist yet".to_owned());
     }
     until_acknowledged(&mut connection, TOPIC, 0, batch)
 }
 
+// RENAME end_of log_tail
 fn end_of(running: &Running) -> String {
     let log = running.log_text();
     let lines: Vec<&str> = log.lines().collect();

@@ -1,4 +1,4 @@
-//! From the start of `highwater dev` until it says that its three brokers are ready.
+//! Measures how long `highwater dev` takes to report that its three brokers are ready.
 
 use std::time::{Duration, Instant};
 
@@ -9,17 +9,18 @@ use conformance::{Failure, target};
 use crate::brokers::highwater;
 
 const STARTS: usize = 10;
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(30);
 const READY: &str = "is ready";
 
-/// Milliseconds of each start.
+/// Returns the startup times in milliseconds.
 pub(super) fn run() -> Result<Vec<f64>, Failure> {
     (0..STARTS).map(start).collect()
 }
 
 fn start(number: usize) -> Result<f64, Failure> {
     let Kind::Highwater(program) = highwater() else {
-        return Err("not our binary".to_owned());
+        return Err("expected a Highwater binary".to_owned());
     };
     let folder = target().join("brokers");
     std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
@@ -35,7 +36,7 @@ fn start(number: usize) -> Result<f64, Failure> {
         }
         std::thread::sleep(Duration::from_millis(1));
     };
-    // As Ctrl-C does: it stops its brokers and removes their data.
+    // SIGINT makes it stop its brokers and delete their data.
     signal(running.id(), "INT")?;
     running.wait(LIMIT);
     drop(std::fs::remove_file(&log));

@@ -1,4 +1,4 @@
-//! Three brokers with many partitions, and nobody who asks for anything.
+//! Measures the CPU and memory usage of three idle brokers with many partitions.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -9,19 +9,23 @@ use conformance::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::brokers::highwater;
 use crate::measure::{processor_seconds, resident_megabytes};
 
-/// So many topics of so many partitions, each with three replicas.
+/// Number of topics. Each has [`PARTITIONS`] partitions with three replicas.
 const TOPICS: usize = 3;
 const PARTITIONS: i32 = 1_000;
-/// Longest wait until all replicas are in sync.
+// RENAME LIMIT ISR_TIMEOUT
 const LIMIT: Duration = Duration::from_secs(120);
-/// Nothing is done for so long before it counts, and while it counts.
+/// Time for the cluster to settle before the measurement begins.
+// RENAME SETTLE SETTLE_TIME
 const SETTLE: Duration = Duration::from_secs(10);
+// RENAME WATCH MEASUREMENT_TIME
 const WATCH: Duration = Duration::from_secs(30);
 
-/// The broker that uses most.
+/// The highest usage among the brokers.
 #[derive(Clone, Copy, Debug, Default)]
+// RENAME Idle IdleUsage
 pub(super) struct Idle {
-    /// Of one core.
+    /// CPU usage as a percentage of one core.
+    // RENAME percent cpu_percent
     pub(super) percent: f64,
     pub(super) megabytes: f64,
 }

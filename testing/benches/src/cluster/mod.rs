@@ -1,8 +1,9 @@
-//! Figures of three brokers: what replication costs, what they cost when nothing happens, and how soon `dev` is ready.
+//! Three-broker benchmarks: replication cost, idle cost, and the startup time of `highwater dev`.
 
 mod dev;
 mod idle;
 mod report;
+// RENAME sides servers
 mod sides;
 
 use bytes::Bytes;
@@ -16,27 +17,29 @@ use sides::Side;
 
 pub(crate) use report::run;
 
-/// Rounds of the comparison.
 const ROUNDS: usize = 10;
-/// What one burst writes; three copies of it are kept.
+/// Bytes produced per burst, before replication.
 const BURST_BYTES: usize = 256 << 20;
-/// Written and removed before each burst, so that no side meets memory that was never used.
+/// Bytes written and deleted before each burst, so that no server pays for first-touch page faults.
 const WARM_BURST_BYTES: usize = 900 << 20;
-/// Bursts of each side that do not count.
+/// Number of unmeasured bursts per cluster.
 const WARM_ROUNDS: usize = 2;
 
-/// Processor seconds of all three processes for each GB, by round.
+/// CPU seconds per GB of all three processes, for each round.
 #[derive(Debug, Default)]
 struct Costs {
     floor: Vec<f64>,
-    /// The floor a second time in each round: what two runs of the same differ by.
+    /// A second run of the floor servers in each round, which shows the measurement noise.
     floor_again: Vec<f64>,
+    // RENAME ours highwater
     ours: Vec<f64>,
-    /// Empty without Kafka.
+    /// Empty if Kafka is not available.
     kafka: Vec<f64>,
-    /// Bursts that Kafka had before it counted.
+    /// Number of bursts that Kafka needed to warm up.
+    // RENAME kafka_warming kafka_warm_up_bursts
     kafka_warming: usize,
-    /// Why there is no Kafka.
+    /// The reason that Kafka is not available.
+    // RENAME no_kafka kafka_error
     no_kafka: Option<Failure>,
 }
 
@@ -81,7 +84,7 @@ fn measure() -> Result<Costs, Failure> {
     Ok(costs)
 }
 
-/// Processor seconds per GB of a floor with two followers, for each of so many bursts.
+/// Returns the CPU seconds per GB of each burst against a floor server with two followers.
 pub(crate) fn floor_costs(bursts: usize) -> Result<Vec<f64>, Failure> {
     let (floor, batch) = (Side::floor()?, batch());
     let burst = |_| {
@@ -91,7 +94,8 @@ pub(crate) fn floor_costs(bursts: usize) -> Result<Vec<f64>, Failure> {
     (0..bursts).map(burst).collect()
 }
 
-/// Bursts against Kafka until they do not get cheaper; how many.
+/// Runs bursts until Kafka's cost stops falling. Returns the number of bursts.
+// RENAME warm warm_kafka
 fn warm(kafka: &Side, batch: &Bytes) -> Result<usize, Failure> {
     let mut warmth = Warmth::new();
     while !warmth.is_enough() {
@@ -103,7 +107,7 @@ fn warm(kafka: &Side, batch: &Bytes) -> Result<usize, Failure> {
     Ok(warmth.bursts())
 }
 
-/// The middle of the values, or nothing of none.
+// RENAME middle median_or_zero
 fn middle(values: &[f64]) -> f64 {
     median(values).unwrap_or(0.0)
 }

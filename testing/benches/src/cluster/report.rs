@@ -1,4 +1,4 @@
-//! The figures of three brokers, against their goals, in their section of the report.
+//! Runs the three-broker benchmarks and reports their results against the goals.
 
 use std::fmt::Write as _;
 
@@ -12,7 +12,7 @@ use crate::document::{Part, write};
 use crate::figures::{ratios, spread};
 use crate::measure::{load, machine};
 
-/// Measures everything, writes it down and prints one line for each goal.
+/// Runs all benchmarks, writes the report and prints one line per goal.
 pub(crate) fn run(date: &str) -> Result<(), Failure> {
     let load_before = load();
     eprintln!("dev …");
@@ -26,7 +26,8 @@ pub(crate) fn run(date: &str) -> Result<(), Failure> {
     write(Part::Cluster, &text(date, &load_before, &costs, &goals))
 }
 
-/// A goal for a figure that must stay below a limit.
+/// Returns a goal that is met if `measured` is below `limit`.
+// RENAME below upper_limit_goal
 fn below(figure: &str, goal: &str, measured: f64, limit: f64, shown: String) -> Goal {
     Goal::new(figure, goal, shown, Verdict::of(measured < limit))
 }
@@ -45,24 +46,24 @@ fn goals(costs: &Costs, idle: Idle, dev: &[f64]) -> Vec<Goal> {
     };
     vec![
         ratio(
-            "RF 3, acks=all, 64 KB: processor time of all three, ours over the floor",
+            "RF 3, acks=all, 64 KB: total CPU time relative to the floor",
             &costs.floor,
             1.4,
         ),
         ratio(
-            "RF 3, acks=all, 64 KB: processor time of all three, ours over Kafka",
+            "RF 3, acks=all, 64 KB: total CPU time relative to Kafka",
             &costs.kafka,
             0.5,
         ),
         below(
-            "three brokers with 3,000 partitions of RF 3, idle: processor of the busiest",
+            "three brokers with 3,000 partitions of RF 3, idle: highest CPU usage",
             "< 3 % of a core",
             idle.percent,
             3.0,
             format!("{:.2} %", idle.percent),
         ),
         below(
-            "three brokers with 3,000 partitions of RF 3, idle: memory of the largest",
+            "three brokers with 3,000 partitions of RF 3, idle: highest memory usage",
             "< 60 MB",
             idle.megabytes,
             60.0,
@@ -78,18 +79,16 @@ fn goals(costs: &Costs, idle: Idle, dev: &[f64]) -> Vec<Goal> {
     ]
 }
 
+// RENAME text format_report
 fn text(date: &str, load_before: &str, costs: &Costs, goals: &[Goal]) -> String {
     let mut text = format!(
         "Written by `cargo xtask bench cluster` on {date}.\n\n\
-         Machine: {}. Others used it at the same time: load averages {load_before} before and {} after. Brokers and clients ran \
-         on the same processors.\n\n\
-         Processor time is that of all three processes. The floor is three programs that are no brokers: one receives, computes \
-         a checksum, writes and sends by `sendfile` to two that ask for what comes after their end, compute a checksum and \
-         write; it answers when both have asked for more. One client sends produce requests of one uncompressed batch of 64 KB \
-         with acks=all, five ahead of the answers, to one partition with three replicas. Each round is a burst of {} MB against \
-         each in turn, {ROUNDS} rounds after warm-up (for Kafka {} such bursts, until they did not get cheaper); memory is \
-         written and freed before each. Ratios are taken within a round; figures are medians, with the smallest and the largest \
-         in brackets.\n\n| figure | goal | measured | |\n|---|---|---|---|\n",
+         Machine: {}. The machine was shared, with load averages of {load_before} before and {} after. Brokers and clients ran \
+         on the same CPUs.\n\n\
+         CPU time is the sum over three processes. The floor consists of three minimal servers. The leader receives, checksums and writes each request, and sends it with `sendfile` to two followers, which checksum and write it. The leader responds when both have fetched past it. One client sends produce requests of one uncompressed batch of 64 KB \
+         with acks=all, five in flight, to one partition with three replicas. Each round is a burst of {} MB against \
+         each in turn, {ROUNDS} rounds after warm-up (for Kafka {} such bursts, until its cost stopped falling); memory is \
+         written and freed before each. Ratios are taken within a round; figures are medians, with the minimum and maximum in parentheses.\n\n| figure | goal | measured | |\n|---|---|---|---|\n",
         machine(),
         load(),
         BURST_BYTES >> 20,
@@ -102,14 +101,14 @@ fn text(date: &str, load_before: &str, costs: &Costs, goals: &[Goal]) -> String 
             goal.figure, goal.goal, goal.measured, goal.verdict
         );
     }
-    text.push_str("\n| RF 3, acks=all | processor seconds for each GB |\n|---|---|\n");
+    text.push_str("\n| RF 3, acks=all | CPU seconds per GB |\n|---|---|\n");
     let kafka = format!("Kafka {KAFKA_VERSION}, warm");
     let rows = [
         ("floor", costs.floor.clone()),
         ("Highwater", costs.ours.clone()),
         (&kafka, costs.kafka.clone()),
         (
-            "the floor over itself, for the noise",
+            "floor relative to itself (noise)",
             ratios(&costs.floor_again, &costs.floor),
         ),
     ];

@@ -1,4 +1,4 @@
-//! Three processes that keep the same log: a floor with two followers, or three brokers.
+//! Three processes that replicate one log: a floor server with two followers, or three brokers.
 
 use std::path::PathBuf;
 
@@ -16,11 +16,12 @@ use crate::requests::{
     BATCH_BYTES, PRODUCE_VERSION, delete_topic, framed, produce, until_acknowledged,
 };
 
-/// How many keep it.
+// RENAME COPIES REPLICAS
 const COPIES: usize = 3;
-/// What is deleted leaves the disk soon.
+/// Makes deleted topics free their disk space quickly.
 const SETTING: &str = "log.segment.delete.delay.ms=1000";
 
+// RENAME Side Servers
 pub(super) enum Side {
     Floor {
         bootstrap: String,
@@ -31,7 +32,7 @@ pub(super) enum Side {
 }
 
 impl Side {
-    /// A floor, and those that follow it.
+    /// Starts a floor server and its followers.
     pub(super) fn floor() -> Result<Self, Failure> {
         let folder = target()
             .join("brokers")
@@ -50,7 +51,8 @@ impl Side {
         })
     }
 
-    /// Three brokers of a kind, each a controller too.
+    /// Starts three combined broker and controller nodes.
+    // RENAME of start_brokers
     pub(super) fn of(kind: &Kind) -> Result<Self, Failure> {
         let cluster = Cluster::start(kind, &Layout::combined(COPIES).with(SETTING))?;
         Ok(Self::Brokers(Box::new(cluster)))
@@ -63,12 +65,13 @@ impl Side {
         }
     }
 
-    /// What all of them have used so far.
+    /// Returns the total CPU seconds of all processes so far.
+    // RENAME used total_cpu_seconds
     fn used(&self) -> Result<f64, Failure> {
         self.processes().into_iter().map(processor_seconds).sum()
     }
 
-    /// Writes `bytes` with acks=all; the processor seconds of all three for each GB.
+    /// Produces `bytes` with `acks=all`, and returns the total CPU seconds per GB.
     pub(super) fn burst(&self, topic: &str, batch: &Bytes, bytes: usize) -> Result<f64, Failure> {
         let (bootstrap, answers) = match self {
             Self::Floor { bootstrap, .. } => {
@@ -103,7 +106,7 @@ impl Drop for Side {
         } = self
         {
             running.iter_mut().for_each(Running::kill);
-            // A folder that cannot be removed is only litter in the target folder.
+            // Best effort: a leftover directory is harmless.
             drop(std::fs::remove_dir_all(folder));
         }
     }

@@ -1,6 +1,7 @@
-//! Log compaction beside Kafka: updates of many keys while the log is cleaned, what it takes on the disk, and what it costs.
+//! Compares log compaction with Kafka's: disk usage and CPU cost while many keys are updated.
 
 mod updates;
+// RENAME watch monitor
 mod watch;
 
 use std::time::{Duration, Instant};
@@ -16,21 +17,25 @@ use updates::Updates;
 use watch::{Watch, Watched};
 
 const TOPIC: &str = "updates";
-/// The same on both sides. The other topics of a new broker are small.
+/// Applied to both brokers. They affect all topics, but the others are small.
 const SETTINGS: [&str; 4] = [
     "log.cleanup.policy=compact",
     "log.segment.bytes=16777216",
     "log.segment.delete.delay.ms=1000",
     "log.cleaner.backoff.ms=1000",
 ];
-/// The log may take so many times the newest records of all keys.
+/// Maximum ratio of the log size to the size of the live records.
+// RENAME DISK_MAX MAX_DISK_RATIO
 const DISK_MAX: f64 = 3.0;
-/// Processor time of Highwater over Kafka's.
+/// Maximum ratio of Highwater's CPU time to Kafka's.
+// RENAME RATIO_MAX MAX_CPU_RATIO
 const RATIO_MAX: f64 = 0.5;
-/// How long nothing has been cleaned when everything is, but for checkpoints that Kafka reads again and again.
+/// The log counts as clean once the cleaner has read at most [`QUIET_BYTES`] for this long. Kafka's
+/// cleaner rereads its checkpoints even when it is idle.
+// RENAME QUIET QUIET_PERIOD
 const QUIET: Duration = Duration::from_secs(5);
 const QUIET_BYTES: u64 = 1 << 20;
-/// Longest wait until everything is clean.
+// RENAME CLEAN_LIMIT CLEAN_TIMEOUT
 const CLEAN_LIMIT: Duration = Duration::from_secs(600);
 
 #[derive(clap::Args)]
@@ -71,44 +76,46 @@ impl Options {
     }
 }
 
-/// What is written.
+/// Parameters of the workload.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Load {
-    /// Updates in all.
+    /// Total number of updates.
     pub(crate) updates: u64,
-    /// Keys that they are of.
+    /// Number of distinct keys.
     pub(crate) keys: u64,
-    /// Updates in a second.
+    /// Updates per second.
     pub(crate) rate: u64,
-    /// Bytes of each value. Its first eight are the number of the update.
+    /// Size of each value. The first eight bytes hold the sequence number of the update.
     pub(crate) value_bytes: u64,
 }
 
-/// One side.
+/// The results for one broker.
 #[derive(Debug)]
+// RENAME Measured Measurement
 struct Measured {
     name: String,
     seconds: f64,
-    /// The most on the disk over the newest records of all keys.
+    /// Peak disk usage divided by the size of the live records.
+    // RENAME disk disk_ratio
     disk: f64,
+    // RENAME watched cleaner
     watched: Watched,
-    /// Of the whole process.
+    /// CPU seconds of the whole process.
+    // RENAME processor cpu_seconds
     processor: f64,
-    /// What is wrong with the final state, if anything is.
+    /// `None` if every key ends up with its latest value.
+    // RENAME wrong final_state_error
     wrong: Option<String>,
 }
 
 impl Measured {
-    /// Processor seconds of the cleaner for each GB that it read.
+    /// Returns the cleaner's CPU seconds per GB read.
     fn cost(&self) -> f64 {
         self.watched.processor / (self.watched.read as f64 / 1e9).max(1e-9)
     }
 }
 
-/// Updates the keys on Highwater and then on Kafka, or on one of them.
-///
-/// # Errors
-/// A broker does not come up or refuses something, or a goal is not reached.
+/// Runs the benchmark on the selected brokers. Fails if a broker fails or a goal is missed.
 pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     let load = &options.load()?;
     let mut all = Vec::new();
@@ -119,11 +126,11 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
         all.push(measure(kafka()?, load)?);
     }
     println!(
-        "{} updates of {} keys, {} a second, records of {} bytes",
+        "{} updates of {} keys, {} per second, records of {} bytes",
         load.updates, load.keys, load.rate, load.value_bytes
     );
     println!(
-        "| broker | seconds | most on the disk over live data | final state | read by the cleaner | its processor time | for each GB | \
+        "| broker | seconds | peak disk usage / live data | final state | read by the cleaner | cleaner CPU time | per GB | \
          whole process |\n|---|---|---|---|---|---|---|---|"
     );
     for it in &all {
@@ -142,7 +149,7 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     let goals = goals(&all);
     goals.iter().for_each(|goal| println!("{goal}"));
     match goals.iter().any(|goal| goal.verdict == Verdict::Missed) {
-        true => Err("a goal of compaction is missed".to_owned()),
+        true => Err("a compaction goal was missed".to_owned()),
         false => Ok(()),
     }
 }
@@ -153,7 +160,7 @@ fn goals(all: &[Measured]) -> Vec<Goal> {
     };
     let mut goals = vec![
         Goal::new(
-            "disk use of a compacted topic over its live data",
+            "disk use of a compacted topic relative to its live data",
             format!("below {DISK_MAX}"),
             format!("{:.2}", ours.disk),
             Verdict::of(ours.disk < DISK_MAX),
@@ -168,7 +175,7 @@ fn goals(all: &[Measured]) -> Vec<Goal> {
     if let Some(theirs) = all.iter().find(|it| it.name != ours.name) {
         let ratio = ours.cost() / theirs.cost();
         goals.push(Goal::new(
-            "processor time for each GB cleaned, ours over Kafka",
+            "CPU time per GB cleaned, relative to Kafka",
             format!("at most {RATIO_MAX}"),
             format!("{ratio:.2}"),
             Verdict::of(ratio <= RATIO_MAX),
@@ -181,7 +188,7 @@ fn measure(kind: Kind, load: &Load) -> Result<Measured, Failure> {
     let name = kind.name();
     println!("{name}: {} updates", load.updates);
     let broker = Broker::start(kind, &SETTINGS)?;
-    let process = broker.process_id().ok_or("the broker has ended")?;
+    let process = broker.process_id().ok_or("the broker has exited")?;
     let bootstrap = broker.bootstrap();
     let mut updates = Updates::new(load);
     // The first batch creates the log.

@@ -1,4 +1,4 @@
-//! Updates of keys in an order that looks random and is the same in every run, and what is left of them in the end.
+//! Produces a deterministic pseudo-random sequence of key updates, and verifies the final state.
 
 use std::time::{Duration, Instant};
 
@@ -12,19 +12,19 @@ use super::Load;
 use crate::burst::{Answers, Client, DEPTH, check_produced};
 use crate::requests::{PRODUCE_VERSION, framed, now, produce};
 
-/// Bytes of the values in each batch.
+/// Total size of the values in a batch.
 const BATCH_BYTES: usize = 64_000;
 
-/// A producer of updates that knows the newest of each key.
+/// Generates updates and remembers the latest one for each key.
 pub(super) struct Updates {
     keys: u64,
-    /// By key: the number of its newest update, zero where there is none.
+    /// Sequence number of the latest update of each key, or 0 if there is none.
     newest: Vec<u64>,
     next: u64,
     value: Vec<u8>,
 }
 
-/// Spreads numbers evenly over the keys (SplitMix64).
+// RENAME mixed split_mix_64
 fn mixed(number: u64) -> u64 {
     let mut it = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     it = (it ^ (it >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -48,7 +48,8 @@ impl Updates {
         BATCH_BYTES.div_ceil(self.value.len())
     }
 
-    /// The next updates. The first ones are of each key once, so that all of them exist soon.
+    /// Returns the next batch. The first updates write every key once, so that all keys exist
+    /// early.
     pub(super) fn next_batch(&mut self) -> Bytes {
         let now = now();
         let mut batch = BatchBuilder::new(Offset(0));
@@ -69,7 +70,7 @@ impl Updates {
         batch.build()
     }
 
-    /// Sends what is left of a load, no faster than it says.
+    /// Sends the remaining updates at no more than `load.rate` per second.
     pub(super) fn send(
         &mut self,
         bootstrap: &str,
@@ -100,9 +101,11 @@ impl Updates {
         Ok(())
     }
 
-    /// Reads the topic from its start, and compares the last record of each key with its newest update.
+    /// Reads the whole topic and checks that the last record of each key is its latest update.
+    // RENAME compare verify
     pub(super) fn compare(&self, bootstrap: &str, topic: &str) -> Result<(), Failure> {
         let mut found = vec![0_u64; self.newest.len()];
+        // RENAME strange malformed
         let mut strange = 0;
         read(bootstrap, topic, Offset(0), |record| {
             let number =

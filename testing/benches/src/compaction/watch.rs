@@ -1,4 +1,4 @@
-//! What a broker's log takes on the disk and its cleaner of the machine, looked at again and again.
+//! Periodically samples the disk usage of a log and the resource usage of the cleaner threads.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
@@ -8,35 +8,43 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+// RENAME LOOK_EVERY SAMPLE_INTERVAL
 const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// Threads that clean: Kafka's, whose name the system cuts, and Highwater's, which do other work on the disk, too.
+/// Names of the cleaner threads. The kernel truncates Kafka's, and Highwater's threads also do
+/// other disk work.
+// RENAME CLEANERS CLEANER_THREADS
 const CLEANERS: [&str; 2] = ["kafka-log-clean", "disk"];
 
-/// What was seen.
 #[derive(Clone, Copy, Default, Debug)]
+// RENAME Watched CleanerStats
 pub(super) struct Watched {
-    /// The most that the log took on the disk, with files that were about to be removed.
+    /// Peak disk usage of the log in bytes, including files that await deletion.
+    // RENAME disk_max peak_disk_bytes
     pub(super) disk_max: u64,
-    /// Bytes that the cleaner has read.
+    // RENAME read bytes_read
     pub(super) read: u64,
-    /// Seconds of processor time that it has used.
+    /// CPU time of the cleaner threads.
+    // RENAME processor cpu_seconds
     pub(super) processor: f64,
 }
 
-/// A thread that looks.
+// RENAME Watch Monitor
 pub(super) struct Watch {
+    // RENAME seen stats
     seen: Arc<Mutex<Watched>>,
+    // RENAME is_over is_stopped
     is_over: Arc<AtomicBool>,
     thread: JoinHandle<()>,
 }
 
 impl Watch {
+    // RENAME begin start
     pub(super) fn begin(process: u32, log: &Path) -> Self {
         let seen = Arc::new(Mutex::new(Watched::default()));
         let is_over = Arc::new(AtomicBool::new(false));
         let (shared, over, log) = (Arc::clone(&seen), Arc::clone(&is_over), log.to_owned());
         let thread = std::thread::spawn(move || {
-            // Threads come and go; the last that was seen of each counts.
+            // Threads may exit, so the last sample of each one is kept.
             let mut threads = BTreeMap::new();
             while !over.load(Ordering::Relaxed) {
                 let disk = on_disk(&log);
@@ -59,19 +67,21 @@ impl Watch {
         }
     }
 
+    // RENAME seen stats
     fn seen(&self) -> Watched {
         *self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Bytes that the cleaner has read so far.
+    // RENAME read bytes_read
     pub(super) fn read(&self) -> u64 {
         self.seen().read
     }
 
+    // RENAME end stop
     pub(super) fn end(self) -> Watched {
         self.is_over.store(true, Ordering::Relaxed);
         let seen = Arc::clone(&self.seen);
-        // What a thread that panicked has seen counts, too.
+        // The samples remain valid if the thread panicked.
         drop(self.thread.join());
         *seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -82,12 +92,14 @@ fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> {
     listed.map(|entry| entry.path())
 }
 
-/// What the files of a folder take.
+/// Returns the bytes allocated to the files in a directory.
+// RENAME on_disk disk_usage
 fn on_disk(log: &Path) -> u64 {
     let found = entries(log).filter_map(|path| path.metadata().ok());
     found.map(|found| found.blocks() * 512).sum()
 }
 
+// RENAME look_at_threads sample_threads
 fn look_at_threads(process: u32, threads: &mut BTreeMap<PathBuf, (u64, f64)>) {
     let per_second = rustix::param::clock_ticks_per_second() as f64;
     for thread in entries(Path::new(&format!("/proc/{process}/task"))) {

@@ -1,4 +1,5 @@
-//! A floor that follows another: it asks for what comes after its own end, computes the checksum, and writes.
+//! A follower of the floor server. It fetches from its end position, computes the checksum and
+//! appends.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
@@ -10,10 +11,11 @@ use super::log::Log;
 use super::{FETCH_ANSWER_BYTES, REPLICATE, REPLICATE_BYTES};
 use crate::requests::FETCH_BYTES;
 
-/// What stands before the bytes of an answer: its length, and what a broker says of the partition.
+/// Size of the length prefix and the Fetch response header.
+// RENAME HEAD_BYTES HEADER_BYTES
 const HEAD_BYTES: usize = 4 + FETCH_ANSWER_BYTES;
 
-/// Follows until it is killed, or its leader is.
+/// Replicates until this process or the leader is killed.
 pub(crate) fn run(leader: &str, folder: &str) -> Result<(), Failure> {
     follow(leader, Path::new(folder)).map_err(|error| format!("a follower of the floor: {error}"))
 }
@@ -41,7 +43,7 @@ fn follow(leader: &str, folder: &Path) -> std::io::Result<()> {
     }
 }
 
-/// As long as a broker's request that only tells one position.
+/// Returns a fetch request, padded to the size of a broker's incremental fetch for one partition.
 fn request(generation: u32, position: u64) -> Vec<u8> {
     let length = u32::try_from(REPLICATE_BYTES).unwrap_or(0);
     let mut request = length.to_be_bytes().to_vec();
@@ -52,7 +54,7 @@ fn request(generation: u32, position: u64) -> Vec<u8> {
     request
 }
 
-/// One whole answer; how long it is.
+/// Reads one complete response and returns its length.
 fn receive(stream: &mut TcpStream, buffer: &mut [u8]) -> std::io::Result<usize> {
     let (mut have, mut whole) = (0, HEAD_BYTES);
     while have < whole {

@@ -1,4 +1,4 @@
-//! The file that a floor writes: its space is reserved ahead, and nothing in it is looked at.
+//! The preallocated append-only file of the floor server and its followers.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -16,10 +16,10 @@ pub(super) struct Log {
 }
 
 impl Log {
-    /// An empty one, in place of what was there.
+    /// Creates an empty log, replacing any existing one.
     pub(super) fn new(folder: &Path) -> std::io::Result<Self> {
         let path = folder.join("floor.log");
-        // A file that is created again, not cut: cutting one waits until its pages are gone.
+        // Delete the file instead of truncating it: truncation blocks until its pages are freed.
         if path.exists() {
             std::fs::remove_file(&path)?;
         }
@@ -38,7 +38,6 @@ impl Log {
         })
     }
 
-    /// Begins again.
     pub(super) fn clear(&mut self) -> std::io::Result<()> {
         *self = Self::new(&self.folder.clone())?;
         Ok(())

@@ -1,10 +1,11 @@
-//! The least that a broker can do: the same system calls, and no broker.
+//! The floor server, which makes only the system calls that any broker needs. Its CPU time is a
+//! lower bound for a broker's.
 //!
-//! One thread with epoll. A produce request is received, its checksum computed, its bytes written at the end of a file whose
-//! space is reserved ahead, and an answer of a broker's size sent. A fetch request is answered with the next megabyte of the
-//! file, sent by `sendfile`. Nothing is decoded, checked, indexed or remembered.
+//! It runs one epoll thread. For a Produce request it computes the checksum, appends the bytes to a
+//! preallocated file and sends a response of realistic size. For a Fetch request it sends the next
+//! megabyte of the file with `sendfile`. It does not decode, validate or index anything.
 //!
-//! With followers a produce request is answered when all of them have asked for what comes after it.
+//! With followers, it responds to a Produce request once all of them have fetched past its end.
 
 pub(crate) mod follower;
 mod log;
@@ -25,35 +26,40 @@ use log::Log;
 const PRODUCE: [u8; 2] = [0, 0];
 const FETCH: [u8; 2] = [0, 1];
 const CREATE_TOPICS: [u8; 2] = [0, 19];
-/// A follower's: which file it copies, and where its copy ends.
+/// Private API key of a follower's fetch, which carries a log generation and the follower's end
+/// position.
 const REPLICATE: [u8; 2] = [0, 99];
 const REPLICATE_BYTES: usize = 100;
-/// Size of a broker's answer to a produce request, and of what stands before the records in one to a fetch request.
+/// Size of a broker's Produce response.
+// RENAME PRODUCE_ANSWER_BYTES PRODUCE_RESPONSE_BYTES
 const PRODUCE_ANSWER_BYTES: usize = 60;
+/// Size of a broker's Fetch response without its records.
+// RENAME FETCH_ANSWER_BYTES FETCH_HEADER_BYTES
 const FETCH_ANSWER_BYTES: usize = 90;
-/// What is received at a time.
+/// Maximum number of bytes per socket read.
 const RECEIVE_BYTES: usize = 256 << 10;
-/// What the system holds of an answer that is being sent, as a broker's `socket.send.buffer.bytes` is by default.
+/// The default of `socket.send.buffer.bytes`.
 const SEND_BUFFER_BYTES: usize = 102_400;
 const LISTENER: u64 = 0;
 
-/// Serves until it is killed, with so many followers.
+/// Serves requests until the process is killed.
 pub(crate) fn run(port: &str, folder: &str, followers: usize) -> Result<(), Failure> {
     serve(port, Path::new(folder), followers).map_err(|error| format!("the floor: {error}"))
 }
 
-/// What is written, and how far it was copied.
+/// The log and its replication progress.
 struct Leader {
     log: Log,
-    /// The number of the file.
+    /// Incremented each time that the log is replaced.
     generation: u32,
     followers: usize,
-    /// Where the followers' copies end, by connection.
+    /// End position of each follower, by connection ID.
     positions: BTreeMap<u64, u64>,
 }
 
 impl Leader {
-    /// Where what all have ends.
+    /// Returns the position up to which all followers have copied the log.
+    // RENAME replicated replicated_position
     fn replicated(&self) -> u64 {
         if self.positions.len() < self.followers {
             return 0;
@@ -62,6 +68,7 @@ impl Leader {
         copied.unwrap_or(self.log.end)
     }
 
+    // RENAME start_again reset
     fn start_again(&mut self) -> std::io::Result<()> {
         self.generation += 1;
         self.positions.clear();
@@ -70,19 +77,27 @@ impl Leader {
 }
 
 struct Peer {
+    // RENAME name id
     name: u64,
     stream: TcpStream,
     buffer: Vec<u8>,
+    // RENAME from buffer_start
     from: usize,
+    // RENAME to buffer_end
     to: usize,
     readable: bool,
+    // RENAME answers output
     answers: Vec<u8>,
-    /// Where the next fetch reads, and what is left of the one that is being answered.
+    /// Log position of the next fetch.
     position: u64,
+    /// Log bytes that remain to be sent for the current fetch.
+    // RENAME left remaining_bytes
     left: usize,
-    /// Where the produce requests end that are not answered yet.
+    /// End positions of the Produce requests that wait for replication.
+    // RENAME unanswered pending_produces
     unanswered: VecDeque<u64>,
-    /// What a follower asked for and does not have yet: the file, and from where.
+    /// Generation and start position of a follower's fetch that waits for data.
+    // RENAME parked pending_fetch
     parked: Option<(u32, u64)>,
 }
 
@@ -127,7 +142,7 @@ fn serve(port: &str, folder: &Path, followers: usize) -> std::io::Result<()> {
                 turn(&mut peers, name, &mut leader);
             }
         }
-        // What one sent may be what others wait for.
+        // A request on one connection may complete requests that wait on others.
         loop {
             let due = |(name, peer): (&u64, &Peer)| peer.is_due(&leader).then_some(*name);
             let due: Vec<u64> = peers.iter().filter_map(due).collect();
@@ -141,6 +156,7 @@ fn serve(port: &str, folder: &Path, followers: usize) -> std::io::Result<()> {
     }
 }
 
+// RENAME turn poll_peer
 fn turn(peers: &mut BTreeMap<u64, Peer>, name: u64, leader: &mut Leader) {
     let peer = peers.get_mut(&name);
     if peer.is_some_and(|peer| !peer.turn(leader).unwrap_or(false)) {
@@ -170,7 +186,8 @@ impl Peer {
         })
     }
 
-    /// Whether there is something to tell it.
+    /// Returns whether a waiting request can be completed.
+    // RENAME is_due has_completed_request
     fn is_due(&self, leader: &Leader) -> bool {
         let copied = self.unanswered.front();
         copied.is_some_and(|end| *end <= leader.replicated())
@@ -179,7 +196,8 @@ impl Peer {
             })
     }
 
-    /// Answers what can be answered now.
+    /// Queues the responses to all waiting requests that can be completed.
+    // RENAME answer complete_requests
     fn answer(&mut self, leader: &Leader) {
         while let Some(end) = self.unanswered.front()
             && *end <= leader.replicated()
@@ -200,7 +218,8 @@ impl Peer {
         }
     }
 
-    /// What stands before the bytes of an answer, with the number of the file.
+    /// Queues a response header of `bytes` that carries the log generation.
+    // RENAME head queue_header
     fn head(&mut self, bytes: usize, generation: u32) {
         let length = u32::try_from(bytes + self.left).unwrap_or(0);
         self.answers.extend_from_slice(&length.to_be_bytes());
@@ -208,7 +227,9 @@ impl Peer {
         self.answers.resize(self.answers.len() + bytes - 4, 0);
     }
 
-    /// Does what can be done now; whether the connection goes on.
+    /// Makes as much progress as possible without blocking. Returns `false` if the peer has closed
+    /// the connection.
+    // RENAME turn poll
     fn turn(&mut self, leader: &mut Leader) -> std::io::Result<bool> {
         loop {
             if !self.send(&leader.log)? {
@@ -230,7 +251,7 @@ impl Peer {
         }
     }
 
-    /// Receives once; false at the end of the stream.
+    /// Reads from the socket once. Returns `false` at the end of the stream.
     fn receive(&mut self) -> std::io::Result<bool> {
         if self.from == self.to {
             (self.from, self.to) = (0, 0);
@@ -255,7 +276,8 @@ impl Peer {
         }
     }
 
-    /// Takes the next whole request; false when there is none.
+    /// Handles the next buffered request. Returns `false` if no complete request is buffered.
+    // RENAME next handle_next_request
     fn next(&mut self, leader: &mut Leader) -> std::io::Result<bool> {
         let held = self.buffer.get(self.from..self.to).unwrap_or_default();
         let Some((length, rest)) = held.split_first_chunk::<4>() else {
@@ -296,7 +318,7 @@ impl Peer {
         Ok(true)
     }
 
-    /// Sends what is to be sent; whether all of it has left.
+    /// Writes the queued output. Returns `false` if the socket would block.
     fn send(&mut self, log: &Log) -> std::io::Result<bool> {
         if !self.answers.is_empty() {
             if self.left > 0 {
@@ -306,7 +328,8 @@ impl Peer {
                     SendFlags::MORE | SendFlags::NOSIGNAL,
                 )?;
             } else {
-                // A few bytes to a client that reads: there is space.
+                // These few bytes always fit into the send buffer, because the client keeps
+                // reading.
                 self.stream.write_all(&self.answers)?;
             }
             self.answers.clear();
@@ -324,7 +347,8 @@ impl Peer {
     }
 }
 
-/// The file that a follower copies, and where its copy ends.
+/// Parses the log generation and end position from a follower's fetch.
+// RENAME asked parse_follower_fetch
 fn asked(request: &[u8]) -> Option<(u32, u64)> {
     let (generation, rest) = request.get(2..)?.split_first_chunk()?;
     let position = rest.first_chunk()?;

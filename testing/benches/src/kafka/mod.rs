@@ -1,7 +1,8 @@
-//! Three brokers of Highwater and three of Kafka in turn, under the same real clients.
+//! Compares three Highwater brokers with three Kafka brokers, using the same real clients.
 
 mod page;
 mod rows;
+// RENAME side harness
 mod side;
 
 use conformance::{Failure, tools, write_report};
@@ -12,14 +13,15 @@ use crate::figures::median;
 use rows::{BASE, Load, ROWS, Row};
 use side::{Sample, Side};
 
-/// How long a comparison takes.
+/// Number of runs in a comparison.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Effort RunCounts
 struct Effort {
-    /// Runs of the base load before anything counts: Java compiles its code meanwhile.
+    /// Unmeasured runs of the base load, during which the JVM compiles Kafka's code.
     warm_ups: usize,
-    /// Pairs of a row with a goal.
+    /// Number of measured pairs for a row that has a goal.
     pairs_with_goal: usize,
-    /// Pairs of other rows.
+    /// Number of measured pairs for other rows.
     pairs: usize,
 }
 
@@ -34,8 +36,9 @@ const QUICK: Effort = Effort {
     pairs: 1,
 };
 
-/// The samples of a row. Those at the same place are a pair.
+/// The samples of one row. Samples at the same index form a pair.
 #[derive(Debug)]
+// RENAME Measured RowSamples
 struct Measured {
     row: Row,
     highwater: Vec<Sample>,
@@ -52,7 +55,7 @@ pub(crate) struct Options {
     rows: Vec<String>,
 }
 
-/// Measures the named rows, or all. A full run of all rows rewrites its part of the manual.
+/// Measures the selected rows. A full run of all rows also updates the manual.
 pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     let effort = if options.quick { QUICK } else { FULL };
     let names = &options.rows;
@@ -91,7 +94,7 @@ fn compare(rows: impl Iterator<Item = Row>, effort: Effort) -> Result<Vec<Measur
     let mut pace = half_rate(&measure(BASE, effort.warm_ups, 0)?.kafka);
     let mut all = Vec::new();
     for row in rows {
-        // The base load has not run this code of Kafka.
+        // The base load does not warm up these code paths in Kafka.
         if row.is_encrypted || matches!(row.load, Load::Consume | Load::Paced | Load::Transact(_)) {
             measure(row, effort.warm_ups / 6, pace)?;
         }
@@ -109,7 +112,7 @@ fn compare(rows: impl Iterator<Item = Row>, effort: Effort) -> Result<Vec<Measur
     Ok(all)
 }
 
-/// Half of the records per second in samples of the base row.
+/// Returns half of the median throughput of base row samples, in records per second.
 fn half_rate(samples: &[Sample]) -> u32 {
     let rates: Vec<f64> = samples
         .iter()

@@ -1,39 +1,39 @@
-//! The rows of the comparison: a base, and each of its dimensions varied alone.
+//! The workloads of the comparison: a base row, and rows that vary its parameters.
 
-/// What clients do.
+/// The client workload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Load {
-    /// So many Java producers write as fast as they can. Each has a connection to each broker.
+    /// This many unthrottled Java producers, each connected to every broker.
     Produce(u32),
-    /// One producer of librdkafka does.
+    /// One unthrottled librdkafka producer.
     Librdkafka,
-    /// `kafka-producer-perf-test.sh` does.
+    /// `kafka-producer-perf-test.sh`.
     PerfTest,
     /// A Java consumer reads stored records.
     Consume,
     /// A producer writes at half of Kafka's rate in the base row, and a consumer reads.
     Paced,
-    /// A producer writes transactions of so many records.
+    /// A producer that commits transactions of this many records.
     Transact(u32),
-    /// So many connections are open and silent.
+    /// This many idle connections.
     Idle(usize),
 }
 
-/// What is compared.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Figure Metric
 pub(super) enum Figure {
+    // RENAME Processor Cpu
     Processor,
     Throughput,
     P99,
     Memory,
 }
 
-/// One row.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Row {
-    /// On the command line.
+    /// Name on the command line.
     pub(super) name: &'static str,
-    /// In tables.
+    /// Title in the result tables.
     pub(super) title: &'static str,
     pub(super) load: Load,
     pub(super) records: u32,
@@ -44,12 +44,13 @@ pub(super) struct Row {
     pub(super) is_flushed: bool,
     /// Whether clients connect with TLS.
     pub(super) is_encrypted: bool,
-    /// Limits of Highwater's figure over Kafka's: the least for throughput, and else the most.
+    /// Bounds on the ratio of Highwater's result to Kafka's: a minimum for throughput, and a
+    /// maximum otherwise.
     pub(super) goals: &'static [(Figure, f64)],
 }
 
 impl Row {
-    /// A row that differs from the base in nothing yet.
+    /// Returns a row with the parameters of the base row and no goals.
     pub(super) const fn new(name: &'static str, title: &'static str) -> Self {
         Self {
             name,
@@ -66,10 +67,11 @@ impl Row {
     }
 }
 
-/// A consumer reads the stored records several times: once costs too little to be measured.
+/// Number of records to consume. The stored records are read several times, because one pass is too
+/// cheap to measure.
+// RENAME CONSUMED CONSUMED_RECORDS
 const CONSUMED: u32 = 1_000_000;
 
-/// The row that the others differ from.
 pub(super) const BASE: Row = Row {
     goals: &[(Figure::Processor, 0.14)],
     ..Row::new("base", "base")

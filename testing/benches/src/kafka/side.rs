@@ -1,4 +1,5 @@
-//! Three brokers of one kind with their clients. They are stopped between their measurements.
+//! Runs three brokers of one implementation with their clients. The brokers are paused between
+//! measurements.
 
 use std::time::Duration;
 
@@ -15,7 +16,8 @@ use crate::measure::{processor_seconds, resident_megabytes};
 use crate::pairs::warm_memory;
 use crate::requests::connections;
 
-/// A stopped cluster loses no session and no replica, and deleted topics leave the disk soon.
+/// Long timeouts keep sessions and ISRs intact during a pause. Deleted topics free their disk space
+/// quickly.
 const SETTINGS: [&str; 8] = [
     "broker.session.timeout.ms=3600000",
     "controller.quorum.fetch.timeout.ms=3600000",
@@ -26,19 +28,21 @@ const SETTINGS: [&str; 8] = [
     "log.initial.task.delay.ms=200",
     "min.insync.replicas=2",
 ];
-/// The heap and the collector of `kafka-server-start.sh`.
+/// The heap and garbage collector options of `kafka-server-start.sh`.
 const JAVA_OPTIONS: &str = "-Xms1g -Xmx1g -XX:-UseSerialGC -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35";
-/// How long idle connections are watched.
+/// Duration of the idle measurement.
+// RENAME IDLE IDLE_TIME
 const IDLE: Duration = Duration::from_secs(5);
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(120);
-/// More than a measurement writes.
+/// Page cache to warm up, which exceeds the bytes that one measurement writes.
 const WARM_BYTES: usize = 800 << 20;
 
-/// One measurement.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Sample {
     pub(super) seconds: f64,
-    /// Of all brokers.
+    /// Total CPU time of all brokers.
+    // RENAME processor_seconds cpu_seconds
     pub(super) processor_seconds: f64,
     /// Resident memory of all brokers.
     pub(super) megabytes: f64,
@@ -47,7 +51,8 @@ pub(super) struct Sample {
 }
 
 impl Sample {
-    /// A number that is in proportion to the figure, among the samples of a row.
+    /// Returns a value that is proportional to the metric, for comparing samples of the same row.
+    // RENAME of value
     pub(super) fn of(&self, figure: Figure) -> f64 {
         match figure {
             Figure::Processor => self.processor_seconds,
@@ -57,6 +62,7 @@ impl Sample {
         }
     }
 
+    // RENAME timed from_timings
     fn timed(numbers: impl Iterator<Item = f64>) -> Option<Self> {
         let [seconds, latencies_ms @ ..]: [f64; 4] = numbers.collect::<Vec<_>>().try_into().ok()?;
         Some(Self {
@@ -66,12 +72,14 @@ impl Sample {
         })
     }
 
-    /// Reads the line that ends a load.
+    /// Parses the final line that a load client prints.
+    // RENAME of_load parse_load_output
     fn of_load(line: &str) -> Option<Self> {
         Self::timed(line.strip_prefix("done ")?.split(' ').flat_map(str::parse))
     }
 
-    /// Reads the last line of Kafka's tool.
+    /// Parses the final line of `kafka-producer-perf-test.sh`.
+    // RENAME of_perf_test parse_perf_test_output
     fn of_perf_test(line: &str) -> Option<Self> {
         let before = |unit: &str| {
             line.split_once(unit)?
@@ -89,6 +97,7 @@ impl Sample {
     }
 }
 
+// RENAME Side Harness
 pub(super) struct Side {
     java_client: Dialogue,
     tls_client: Dialogue,
@@ -103,7 +112,7 @@ impl Side {
         let mut layout = SETTINGS
             .into_iter()
             .fold(Layout::combined(3).secured(Security::Ssl), Layout::with);
-        // Several controllers would hold an election after each stop.
+        // Multiple controllers would hold an election after each pause.
         layout.controllers = Controllers::First(1);
         let mut cluster = Cluster::prepare(kind, &layout)?;
         for id in cluster.brokers() {
@@ -129,6 +138,7 @@ impl Side {
         Ok(side)
     }
 
+    // RENAME each_node for_each_node
     fn each_node(&mut self, act: impl Fn(&mut Node) -> Result<(), Failure>) -> Result<(), Failure> {
         let mut ids = self.cluster.brokers().into_iter();
         ids.try_for_each(|id| act(self.cluster.node(id)?))
@@ -170,7 +180,7 @@ impl Side {
             Load::Transact(each) => line("transact", each),
             Load::Idle(count) => {
                 let _open = connections(&self.cluster.bootstrap(), count)?;
-                // The brokers finish what the new connections began.
+                // Let the brokers finish accepting the connections.
                 std::thread::sleep(IDLE / 5);
                 return watch(&self.cluster, || {
                     std::thread::sleep(IDLE);
@@ -209,7 +219,8 @@ impl Side {
     }
 }
 
-/// Has a client connect, run a load and disconnect. Only the load counts.
+/// Makes a client connect, run a load and disconnect. Only the load is measured.
+// RENAME converse run_load
 fn converse(cluster: &Cluster, client: &mut Dialogue, load: &str) -> Result<Sample, Failure> {
     client.ask(load)?;
     let sample = watch(cluster, || {
@@ -220,7 +231,8 @@ fn converse(cluster: &Cluster, client: &mut Dialogue, load: &str) -> Result<Samp
     Ok(sample)
 }
 
-/// Adds what the brokers use during `run`.
+/// Calls `run` and adds the brokers' CPU and memory usage to its sample.
+// RENAME watch measure_brokers
 fn watch(
     cluster: &Cluster,
     run: impl FnOnce() -> Result<Sample, Failure>,
@@ -241,7 +253,8 @@ fn watch(
     })
 }
 
-/// The next measurement must not pay for removing the files of this one.
+/// Waits until the topic's files are deleted, so that the next measurement does not pay for that.
+// RENAME until_deleted wait_for_topic_deletion
 fn until_deleted(node: &Node) -> Result<(), Failure> {
     until(LIMIT, "a deleted topic leaves the disk", || {
         let listed = std::fs::read_dir(node.data()).map_err(|error| error.to_string())?;
@@ -255,7 +268,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_last_line_of_a_client_is_a_sample() {
+    fn only_final_line_of_client_output_parses_as_sample() {
         let progress = "500 records sent, 250.0 records/sec (0.24 MB/sec), 3.1 ms avg latency, 9.0 ms max latency";
         assert!(Sample::of_perf_test(progress).is_none());
         assert!(Sample::of_load("ready").is_none());

@@ -1,4 +1,4 @@
-//! Many connections, each the member of a group of its own.
+//! Opens many connections, each of which is the only member of its own group.
 
 use bytes::Bytes;
 use codec::Text;
@@ -15,7 +15,7 @@ use crate::requests::{connections, single_record, until_acknowledged};
 
 const CLIENTS: usize = 10_000;
 const TOPIC: &str = "clients";
-/// The last version of these requests in which a member joins at the first attempt.
+/// The last JoinGroup version that does not require a second request with a member ID.
 const VERSION: i16 = 3;
 
 pub(super) fn run() -> Result<(), Failure> {
@@ -51,7 +51,7 @@ pub(super) fn run() -> Result<(), Failure> {
     })
 }
 
-/// Joins a new group, and returns the heartbeat of the member.
+/// Joins a new group and returns the member's Heartbeat request.
 fn join(connection: &mut Connection, number: usize) -> Result<HeartbeatRequest, Failure> {
     let group_id = Text::from(format!("group-{number}"));
     let join = JoinGroupRequest {
@@ -83,6 +83,7 @@ fn join(connection: &mut Connection, number: usize) -> Result<HeartbeatRequest, 
     })
 }
 
+// RENAME succeeded check_error_code
 fn succeeded(error_code: i16) -> Result<(), Failure> {
     match error_code {
         0 => Ok(()),

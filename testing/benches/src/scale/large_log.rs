@@ -1,4 +1,4 @@
-//! A log of a terabyte. Its values are zeroes, so its segments are sparse files.
+//! Opens and reads a log of 1 TB. The record values are zeros, so the segments are sparse files.
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
@@ -15,11 +15,12 @@ use crate::requests::{FETCH_VERSION, fetch, single_record, until_acknowledged};
 
 const TOPIC: &str = "large";
 const SEGMENTS: u32 = 1000;
-/// Batches of a segment, each with one value of so many bytes.
+/// Number of batches per segment. Each has one record of [`VALUE_BYTES`].
 const BATCHES: u32 = 80;
 const VALUE_BYTES: usize = 12_500_000;
+// RENAME END END_OFFSET
 const END: u32 = SEGMENTS * BATCHES;
-/// All bytes of a batch behind these are zero.
+/// Length of the batch prefix that can contain non-zero bytes.
 const HEAD_BYTES: usize = 128;
 
 pub(super) fn run() -> Result<(), Failure> {
@@ -52,7 +53,8 @@ pub(super) fn run() -> Result<(), Failure> {
     print_memory(&cluster)
 }
 
-/// Replaces the segments of a closed log, and declares the new ones flushed.
+/// Replaces the segments of a closed log and marks the new ones as flushed.
+// RENAME fill write_sparse_segments
 fn fill(log: &Path) -> std::io::Result<()> {
     for entry in fs::read_dir(log)?.flatten() {
         if entry.file_name().to_string_lossy().starts_with('0') {
@@ -61,7 +63,7 @@ fn fill(log: &Path) -> std::io::Result<()> {
     }
     let batch = single_record(&vec![0; VALUE_BYTES]);
     let mut head = batch[..HEAD_BYTES].to_vec();
-    // No checksum covers the leader epoch and the base offset.
+    // The CRC does not cover the leader epoch or the base offset.
     head[12..16].fill(0);
     for base in (0..SEGMENTS).map(|segment| segment * BATCHES) {
         let file = File::create(log.join(format!("{base:020}.log")))?;
@@ -71,7 +73,8 @@ fn fill(log: &Path) -> std::io::Result<()> {
             file.write_all_at(&head, u64::from(place) * batch.len() as u64)?;
         }
     }
-    // As after every clean stop, there is a snapshot of the producers at the end: its version, checksum and count.
+    // A clean shutdown leaves a producer snapshot at the log end offset. Write an empty one:
+    // version, CRC and count.
     let snapshot = [&[0, 1][..], &crc32c::crc32c(&[0; 4]).to_be_bytes(), &[0; 4]].concat();
     fs::write(log.join(format!("{END:020}.snapshot")), snapshot)?;
     let points = log.with_file_name("recovery-point-offset-checkpoint");

@@ -1,4 +1,5 @@
-//! Ten times the usual size: partitions, connections, groups and bytes. Each step checks its result and prints its time.
+//! Scale tests with very many partitions, connections, groups and bytes. Each step verifies its
+//! result and prints its duration.
 
 mod clients;
 mod large_log;
@@ -11,7 +12,7 @@ use conformance::harness::cluster::{Cluster, Node};
 
 use crate::measure::resident_megabytes;
 
-/// Longest time of a step.
+// RENAME LIMIT STEP_TIMEOUT
 const LIMIT: Duration = Duration::from_secs(300);
 
 #[derive(clap::Subcommand)]
@@ -62,7 +63,8 @@ fn print_memory(cluster: &Cluster) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Kills a broker that is alone, and then stops it cleanly. After each start `check` waits until it has everything.
+/// Restarts a single broker after a kill and after a clean shutdown. After each start, `check`
+/// waits until all data is available.
 fn restart(
     cluster: &mut Cluster,
     check: impl Fn(&Cluster) -> Result<(), Failure>,

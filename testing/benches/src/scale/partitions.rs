@@ -1,4 +1,4 @@
-//! Many partitions, each with a record.
+//! Creates many partitions, and writes and reads a record in each.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,10 +15,10 @@ use super::{LIMIT, print_memory, restart, step};
 use crate::brokers::highwater;
 use crate::requests::{FETCH_VERSION, PRODUCE_VERSION, fetch, produce, single_record};
 
-/// Partitions of each topic.
+// RENAME EACH PARTITIONS_PER_TOPIC
 const EACH: i32 = 1000;
 
-/// The topics of a cluster, and the batch that each partition gets.
+/// The test topics and the batch that is written to each partition.
 struct Topics {
     names: Vec<String>,
     batch: Bytes,
@@ -50,10 +50,12 @@ impl Topics {
         Ok(topics)
     }
 
-    /// Asks the leaders until `ask` has returned every partition.
+    /// Calls `send` for each leader's partitions until it has succeeded for all of them.
+    // RENAME at_leaders for_each_leader
     fn at_leaders(
         &self,
         cluster: &Cluster,
+        // RENAME ask send
         ask: impl Fn(&Self, &mut Connection, &str, &[i32]) -> Result<Vec<i32>, Failure>,
     ) -> Result<(), Failure> {
         let bootstrap = cluster.bootstrap();
@@ -64,7 +66,7 @@ impl Topics {
             .collect();
         for name in &self.names {
             let mut left: BTreeSet<i32> = (0..EACH).collect();
-            until(LIMIT, &format!("all partitions of {name} answer"), || {
+            until(LIMIT, &format!("all partitions of {name} respond"), || {
                 let view = cluster.admin().topic(name)?;
                 for (id, address) in &addresses {
                     let led = view
@@ -131,6 +133,7 @@ impl Topics {
         Ok(whole.collect())
     }
 
+    // RENAME until_in_sync wait_for_full_isr
     fn until_in_sync(&self, cluster: &Cluster) -> Result<(), Failure> {
         self.names.iter().try_for_each(|name| {
             until(LIMIT, "all replicas are in sync", || {
