@@ -1,16 +1,14 @@
-//! Seeded damage to bytes that were whole.
+//! Deterministic mutation of valid input.
 
-/// A seeded source of numbers (xorshift), the same on every machine.
+/// An xorshift generator, which yields the same sequence on every machine.
 #[derive(Debug)]
 pub(crate) struct Random(u64);
 
 impl Random {
-    /// The source of a seed.
     pub(crate) fn new(seed: u64) -> Self {
         Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
     }
 
-    /// The next number.
     pub(crate) fn next(&mut self) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
@@ -18,19 +16,21 @@ impl Random {
         self.0.wrapping_mul(0x2545_f491_4f6c_dd1d)
     }
 
-    /// A number below `end`; zero when that is zero.
+    /// Returns a number below `end`, or 0 if `end` is 0.
     pub(crate) fn below(&mut self, end: usize) -> usize {
         let end = u64::try_from(end).unwrap_or(u64::MAX).max(1);
         usize::try_from((self.next() >> 33) % end).unwrap_or(0)
     }
 
-    /// One of them.
+    // RENAME one_of choose
     pub(crate) fn one_of<'a, T>(&mut self, all: &'a [T]) -> &'a T {
         &all[self.below(all.len())]
     }
 }
 
-/// Lengths and counts that have harmed parsers: null, below null, huge, just beyond, overlong; and their like in text.
+/// Lengths and counts that commonly break parsers (null, negative, huge, off by one, overlong), in
+/// binary and text form.
+// RENAME EVIL BOUNDARY_VALUES
 const EVIL: [&[u8]; 18] = [
     &[0xff, 0xff, 0xff, 0xff],
     &[0xff, 0xff, 0xff, 0xfe],
@@ -54,7 +54,7 @@ const EVIL: [&[u8]; 18] = [
     b"\n\n0 ",
 ];
 
-/// CRC-32C, bit by bit: slow, and of nobody else.
+/// Computes CRC-32C bit by bit, independently of the implementation under test.
 pub(crate) fn crc(bytes: &[u8]) -> u32 {
     !bytes.iter().fold(u32::MAX, |crc, byte| {
         (0..8).fold(crc ^ u32::from(*byte), |crc, _| {
@@ -63,7 +63,8 @@ pub(crate) fn crc(bytes: &[u8]) -> u32 {
     })
 }
 
-/// Damages bytes in one to four places.
+/// Applies one to four random mutations.
+// RENAME damage mutate
 pub(crate) fn damage(random: &mut Random, bytes: &mut Vec<u8>) {
     for _ in 0..=random.below(4) {
         let place = random.below(bytes.len() + 1);

@@ -1,8 +1,11 @@
-//! Damaged input for every parser: nothing panics, hangs, or allocates more than its bound.
+//! A mutation fuzzer for all parsers. It checks that corrupt input causes no panic, hang or
+//! excessive allocation.
 //!
-//! `cargo xtask fuzz` runs it. An input is made from its number alone, so a number that fails is an input to keep:
-//! `testing/fuzz/kept` has them, and every run begins with them.
+//! Run it with `cargo xtask fuzz`. Each input is derived from its number alone, so the number
+//! reproduces a failure. Numbers that once failed are listed in `testing/fuzz/kept` and are
+//! replayed at the start of every run.
 
+// RENAME damage mutation
 mod damage;
 mod run;
 mod targets;
@@ -85,20 +88,20 @@ fn run_targets(mut options: Options) -> Result<(), String> {
 mod tests {
     use super::*;
 
-    // One test only: the allocator counts for the whole process.
+    // This is a single test because the allocator counts the allocations of the whole process.
     #[test]
-    fn every_target_stands_a_short_run() {
+    fn every_target_passes_short_run() {
         for target in TARGETS {
             let tried = run(target, 0, Budget::Inputs(400)).unwrap_or_else(|why| panic!("{why}"));
             println!("{tried}");
             assert!(
                 tried.taken > 0,
-                "{}: damage that nothing gets over tries nothing",
+                "{}: every input was rejected, so the parser is barely exercised",
                 target.name
             );
             assert!(
                 tried.taken < tried.inputs,
-                "{}: nothing is found",
+                "{}: no input was rejected",
                 target.name
             );
         }

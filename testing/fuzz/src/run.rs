@@ -1,4 +1,4 @@
-//! Runs inputs by their numbers, and watches memory and time.
+//! Runs a target on numbered inputs and enforces the memory and time limits.
 
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -12,37 +12,38 @@ use crate::ALLOCATOR;
 use crate::damage::Random;
 use crate::targets::Target;
 
-/// How long one input may take, on a machine that others use too.
+/// Time limit per input, generous enough for a shared machine.
 const INPUT_TIME_MAX: Duration = Duration::from_secs(60);
-/// How often the watch looks.
+// RENAME LOOK_EVERY WATCHDOG_INTERVAL
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// Of an input that failed: what is shown.
+/// Maximum number of bytes of a failing input to print.
 const SHOWN_BYTES: usize = 400;
 
-/// Numbers of inputs that failed once: lines `TARGET NUMBER`, with the reason behind.
+/// Inputs that once failed, one `TARGET NUMBER REASON` per line.
+// RENAME KEPT REGRESSIONS
 const KEPT: &str = include_str!("../kept/inputs.txt");
 
-/// When to end.
+/// The length of a run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Budget {
-    /// After so many inputs.
     Inputs(u64),
-    /// After so long.
     Time(Duration),
 }
 
-/// What a run came to.
 #[derive(Debug)]
+// RENAME Tried RunStats
 pub(crate) struct Tried {
     name: &'static str,
     pub(crate) inputs: u64,
-    /// Inputs that were taken for good.
+    /// Number of inputs that the parser accepted.
+    // RENAME taken accepted
     pub(crate) taken: u64,
     /// The number of the next input.
     pub(crate) next: u64,
-    /// The most that one input made its reader allocate, in bytes.
+    /// Maximum number of bytes allocated for one input.
     allocated_max: usize,
     longest: Duration,
+    // RENAME took elapsed
     took: Duration,
 }
 
@@ -50,7 +51,7 @@ impl fmt::Display for Tried {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{}: {} inputs, {} taken for good, at most {} bytes allocated and {} ms for one, {:.0} s",
+            "{}: {} inputs, {} accepted, at most {} bytes allocated and {} ms per input, {:.0} s",
             self.name,
             self.inputs,
             self.taken,
@@ -61,7 +62,7 @@ impl fmt::Display for Tried {
     }
 }
 
-/// Tries inputs from number `from` on, those that are kept first.
+/// Runs the regression inputs, and then the inputs starting at number `from`.
 pub(crate) fn run(target: &'static Target, from: u64, budget: Budget) -> Result<Tried, String> {
     let begun = Instant::now();
     let mut tried = Tried {
@@ -92,6 +93,7 @@ pub(crate) fn run(target: &'static Target, from: u64, budget: Budget) -> Result<
     Ok(tried)
 }
 
+// RENAME kept regression_inputs
 fn kept(target: &str) -> impl Iterator<Item = u64> {
     let lines = KEPT
         .lines()
@@ -99,13 +101,13 @@ fn kept(target: &str) -> impl Iterator<Item = u64> {
     lines.filter_map(|rest| rest.split(' ').next()?.parse().ok())
 }
 
+// RENAME try_one run_input
 fn try_one(target: &Target, number: u64, watch: &Watch, tried: &mut Tried) -> Result<(), String> {
     let input = Bytes::from((target.make)(&mut Random::new(number)));
     let failed = |why: &str| {
         let shown = &input[..input.len().min(SHOWN_BYTES)];
         Err(format!(
-            "{0} {number}: {why}\ntry it again with `cargo xtask fuzz --from {number} --inputs 1 {0}`; {1} bytes, the first of \
-             them {shown:02x?}",
+            "{0} {number}: {why}\nreproduce with `cargo xtask fuzz --from {number} --inputs 1 {0}`; {1} bytes, starting with {shown:02x?}",
             target.name,
             input.len()
         ))
@@ -118,12 +120,12 @@ fn try_one(target: &Target, number: u64, watch: &Watch, tried: &mut Tried) -> Re
     let time = begun.elapsed();
     watch.end();
     let Ok(taken) = read else {
-        return failed("it panics");
+        return failed("the parser panicked");
     };
     let allowed = input.len() * target.bytes_per_byte + target.bytes_beside;
     if allocated > allowed {
         return failed(&format!(
-            "it allocates {allocated} bytes, more than {allowed}"
+            "the parser allocated {allocated} bytes, more than {allowed}"
         ));
     }
     tried.inputs += 1;
@@ -133,18 +135,21 @@ fn try_one(target: &Target, number: u64, watch: &Watch, tried: &mut Tried) -> Re
     Ok(())
 }
 
-/// Ends the process when one input takes too long: it may never end by itself.
+/// Exits the process if an input exceeds the time limit, since it may never finish.
+// RENAME Watch Watchdog
 struct Watch {
     shared: Arc<Shared>,
 }
 
 struct Shared {
-    /// The number of the input that is being read, counted from one; zero for none.
+    /// The number of the current input plus one, or 0 between inputs.
     number: AtomicU64,
+    // RENAME over stopped
     over: AtomicU64,
 }
 
 impl Watch {
+    // RENAME over spawn
     fn over(target: &'static str) -> Self {
         let shared = Arc::new(Shared {
             number: AtomicU64::new(0),
@@ -161,7 +166,7 @@ impl Watch {
                 } else if number > 0 && last.1.elapsed() > INPUT_TIME_MAX {
                     let number = number - 1;
                     eprintln!(
-                        "{target} {number}: it has not ended after {} s",
+                        "{target} {number}: still running after {} s",
                         INPUT_TIME_MAX.as_secs()
                     );
                     std::process::exit(3);

@@ -1,4 +1,4 @@
-//! Record batches under every codec, with their checksums made right again half of the time.
+//! Record batches with every compression codec. Most have a valid CRC despite the corruption.
 
 use bytes::Bytes;
 use records::{AppendLimits, Batch, BatchBuilder, Compression};
@@ -7,20 +7,21 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use super::Target;
 use crate::damage::{Random, crc, damage};
 
-/// The most that a batch may inflate to here.
+/// Maximum decompressed size of a batch.
 const INFLATED_BYTES_MAX: u64 = 1 << 20;
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 
 pub(super) const BATCHES: Target = Target {
     name: "batches",
-    about: "record batches under every codec",
+    about: "record batches with every compression codec",
     make,
     read,
     bytes_per_byte: 16,
-    // A decoder of zstd may keep a window of 8 MiB, and what inflates is read three times.
+    // A zstd decoder may allocate an 8 MiB window, and each batch is decompressed three times.
     bytes_beside: 48 << 20,
 };
 
+// RENAME make generate
 fn make(random: &mut Random) -> Vec<u8> {
     let codec = *random.one_of(&Compression::ALL);
     let mut builder = BatchBuilder::new(Offset(0)).compression(codec);
@@ -34,7 +35,8 @@ fn make(random: &mut Random) -> Vec<u8> {
     }
     let mut bytes = builder.build().to_vec();
     damage(random, &mut bytes);
-    // Behind a wrong checksum or length nothing would be looked at.
+    // Fix the length, magic and CRC, or the parser would reject the batch before reading its
+    // records.
     if random.below(4) > 0 && bytes.len() > 61 {
         let length = u32::try_from(bytes.len() - 12).unwrap_or(0);
         bytes[8..12].copy_from_slice(&length.to_be_bytes());
@@ -45,6 +47,7 @@ fn make(random: &mut Random) -> Vec<u8> {
     bytes
 }
 
+// RENAME read parse
 fn read(input: &Bytes) -> bool {
     for batch in Batch::split_lenient(input.clone()) {
         drop(batch);
@@ -62,7 +65,7 @@ fn read(input: &Bytes) -> bool {
     let read = records.and_then(|records| records.collect::<Result<Vec<_>, _>>());
     assert!(
         !valid || read.is_ok(),
-        "it validates, and does not read: {read:?}"
+        "a validated batch cannot be read: {read:?}"
     );
     if valid {
         let again = batch.recompressed(Compression::None, None, INFLATED_BYTES_MAX, usize::MAX);
@@ -71,7 +74,7 @@ fn read(input: &Bytes) -> bool {
                 .records(INFLATED_BYTES_MAX)?
                 .collect::<Result<Vec<_>, _>>()
         });
-        assert_eq!(again.ok(), read.ok(), "other records without the codec");
+        assert_eq!(again.ok(), read.ok(), "decompression changed the records");
     }
     valid
 }

@@ -1,4 +1,4 @@
-//! Operators' files with credentials: JAAS configurations and JKS stores.
+//! Credential files: JAAS configurations and JKS stores.
 
 use bytes::Bytes;
 use settings::{JaasFile, LoginModule};

@@ -1,6 +1,7 @@
-//! A whole log directory with damage in some of its files: checkpoints, segments, indexes, snapshots, markers.
+//! A log directory with corrupt or missing checkpoints, segments, indexes, snapshots and markers.
 //!
-//! Whatever it is: nothing panics, what can be read is read, and what is written and closed afterwards opens again.
+//! Opening and reading it must not panic. If it can be closed cleanly afterwards, it must reopen
+//! with the same offsets.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -26,12 +27,12 @@ const NOW: Now = Now {
     instant: Instant(1),
     wall: Timestamp(1_700_000_000_000),
 };
-/// Batches in the whole directory.
+/// Number of batches in the intact log.
 const BATCHES: i64 = 30;
 
 pub(super) const CLOSED: Target = Target {
     name: "closed-log-directories",
-    about: "a log directory that was closed in order",
+    about: "a log directory that was closed cleanly",
     make: |random| make(random, closed()),
     read,
     bytes_per_byte: 64,
@@ -47,14 +48,16 @@ pub(super) const KILLED: Target = Target {
     bytes_beside: 64 << 20,
 };
 
-/// Files by their paths.
+/// File paths and contents.
 type Files = Vec<(PathBuf, Vec<u8>)>;
 
+// RENAME closed closed_files
 fn closed() -> &'static Files {
     static WHOLE: OnceLock<Files> = OnceLock::new();
     WHOLE.get_or_init(|| whole(true))
 }
 
+// RENAME killed killed_files
 fn killed() -> &'static Files {
     static WHOLE: OnceLock<Files> = OnceLock::new();
     WHOLE.get_or_init(|| whole(false))
@@ -98,13 +101,14 @@ fn append(log: &mut PartitionLog, number: i64, epoch: i32) -> Result<(), LogErro
     );
     let bytes = builder.build();
     let Ok(batch) = Batch::first(&bytes) else {
-        unreachable!("what was built is whole");
+        unreachable!("a newly built batch is valid");
     };
     log.append_as_leader(&[LeaderBatch::trusted(&batch)], LeaderEpoch(epoch), NOW)
         .map(drop)
 }
 
-/// A directory with several segments, epochs and producers.
+/// Builds an intact log directory with several segments, leader epochs and producers.
+// RENAME whole build_directory
 fn whole(is_closed: bool) -> Files {
     let disk = SimDisk::new();
     let built = open(&disk).and_then(|(directory, mut log)| {
@@ -127,7 +131,7 @@ fn whole(is_closed: bool) -> Files {
         }
         Ok(())
     });
-    assert!(built.is_ok(), "the whole directory: {built:?}");
+    assert!(built.is_ok(), "building the directory failed: {built:?}");
     let root = Path::new(ROOT);
     let paths = disk
         .files_below(root)
@@ -137,7 +141,8 @@ fn whole(is_closed: bool) -> Files {
     files.filter(|(path, _)| !path.ends_with(".lock")).collect()
 }
 
-/// Damages one to three files, or takes them away.
+/// Corrupts or removes one to three files, and serializes the directory.
+// RENAME make generate
 fn make(random: &mut Random, whole: &Files) -> Vec<u8> {
     let mut files = whole.clone();
     for _ in 0..=random.below(3) {
@@ -159,7 +164,7 @@ fn make(random: &mut Random, whole: &Files) -> Vec<u8> {
     input
 }
 
-/// Puts the files of an input on a disk.
+/// Writes the files of an input to a simulated disk.
 fn unpack(mut input: &[u8]) -> Option<SimDisk> {
     let disk = SimDisk::new();
     let part = |input: &mut &[u8]| -> Option<Vec<u8>> {
@@ -180,6 +185,7 @@ fn unpack(mut input: &[u8]) -> Option<SimDisk> {
     Some(disk)
 }
 
+// RENAME read check_directory
 fn read(input: &Bytes) -> bool {
     let Some(disk) = unpack(input) else {
         return false;
@@ -192,7 +198,8 @@ fn read(input: &Bytes) -> bool {
     read_all(&mut log, start, end);
     scrub(&mut log);
     read_all(&mut log, start, end);
-    // A follower that was ahead, or a sequence that is not the next, may be refused; the log stays whole.
+    // The append may be rejected, for example because of its sequence number. That must leave the
+    // log intact.
     if append(&mut log, BATCHES, i32::MAX - 1).is_ok() {
         assert_eq!(
             log.log_end_offset(),
@@ -208,7 +215,7 @@ fn read(input: &Bytes) -> bool {
     if closed.is_ok() {
         let again = open(&disk);
         let (_, again) =
-            again.unwrap_or_else(|error| panic!("closed in order, and does not open: {error}"));
+            again.unwrap_or_else(|error| panic!("the log does not reopen after a clean shutdown: {error}"));
         assert_eq!(
             (again.log_start_offset(), again.log_end_offset()),
             (start, end),
@@ -218,7 +225,7 @@ fn read(input: &Bytes) -> bool {
     true
 }
 
-/// Looks at everything that is flushed: what is found once is known after.
+/// Scrubs the flushed data twice. The second pass must not report any corruption again.
 fn scrub(log: &mut PartitionLog) {
     for is_known in [false, true] {
         let mut place = None;
@@ -237,7 +244,7 @@ fn scrub(log: &mut PartitionLog) {
     }
 }
 
-/// Reads from the start to the end, as a consumer would that passes over what is damaged.
+/// Reads the whole log like a consumer that skips corrupt ranges.
 fn read_all(log: &mut PartitionLog, start: Offset, end: Offset) {
     let mut from = start;
     while from < end {
@@ -250,7 +257,7 @@ fn read_all(log: &mut PartitionLog, start: Offset, end: Offset) {
         let outcome = match log.read(&request) {
             Ok(outcome) => outcome,
             Err(LogError::Damaged { offsets, .. }) => {
-                // It begins where the reader is, or behind a gap.
+                // The range starts at the read position or after a gap.
                 assert!(
                     offsets.end > from,
                     "{from} is not before the end of {offsets:?}"
@@ -263,7 +270,7 @@ fn read_all(log: &mut PartitionLog, start: Offset, end: Offset) {
         let bytes = outcome.records.into_bytes().unwrap_or_default();
         let batches = Batch::split_lenient(bytes).filter_map(Result::ok);
         let next = batches.map(|batch| batch.header().next_offset()).max();
-        // An answer without records is the end of what can be read.
+        // An empty result marks the end of the readable data.
         let Some(next) = next.filter(|next| *next > from) else {
             return;
         };

@@ -1,4 +1,4 @@
-//! Every message in every version, requests and answers.
+//! All versions of all request and response messages.
 
 use std::sync::OnceLock;
 
@@ -10,15 +10,16 @@ use crate::damage::{Random, damage};
 
 pub(super) const MESSAGES: Target = Target {
     name: "messages",
-    about: "requests and answers of every version",
+    about: "requests and responses of every version",
     make,
     read,
     bytes_per_byte: DECODED_BYTES_PER_FRAME_BYTE,
-    // The frame's own handle, the place that texts share, and what is written to be read again are small beside it.
+    // Covers the frame handle and the shared string buffer, which are small.
     bytes_beside: DECODED_BYTES_BASE + 4096,
 };
 
-/// Messages of Kafka's own serializers.
+/// Returns valid messages that Kafka serialized.
+// RENAME whole valid_messages
 fn whole() -> &'static [(&'static str, i16, Vec<u8>)] {
     static WHOLE: OnceLock<Vec<(&str, i16, Vec<u8>)>> = OnceLock::new();
     WHOLE.get_or_init(|| {
@@ -28,7 +29,8 @@ fn whole() -> &'static [(&'static str, i16, Vec<u8>)] {
     })
 }
 
-/// The place in the list of whole messages, then the damaged bytes.
+/// Returns the index of a valid message, followed by its corrupted bytes.
+// RENAME make generate
 fn make(random: &mut Random) -> Vec<u8> {
     let place = random.below(whole().len());
     let mut bytes = whole()[place].2.clone();
@@ -38,6 +40,7 @@ fn make(random: &mut Random) -> Vec<u8> {
     input
 }
 
+// RENAME read parse
 fn read(input: &Bytes) -> bool {
     let Some((place, bytes)) = input.split_first_chunk::<4>() else {
         return false;

@@ -1,4 +1,4 @@
-//! Records of the metadata log, with their frames.
+//! Framed metadata log records.
 
 use std::sync::OnceLock;
 
@@ -14,12 +14,13 @@ pub(super) const RECORDS: Target = Target {
     about: "records of the metadata log",
     make,
     read,
-    // They come from our own disk or controllers, and are read trusting.
+    // These records come from the local disk or a controller, so they are decoded as trusted input.
     bytes_per_byte: 64,
     bytes_beside: 256 << 10,
 };
 
-/// Framed records of Kafka's own serializers.
+/// Returns valid records that Kafka serialized, with frames added.
+// RENAME whole valid_records
 fn whole() -> &'static [Vec<u8>] {
     static WHOLE: OnceLock<Vec<Vec<u8>>> = OnceLock::new();
     WHOLE.get_or_init(|| {
@@ -38,12 +39,14 @@ fn whole() -> &'static [Vec<u8>] {
     })
 }
 
+// RENAME make generate
 fn make(random: &mut Random) -> Vec<u8> {
     let mut bytes = random.one_of(whole()).clone();
     damage(random, &mut bytes);
     bytes
 }
 
+// RENAME read parse
 fn read(input: &Bytes) -> bool {
     let Ok(record) = Record::decode(input.clone()) else {
         return false;
@@ -51,7 +54,7 @@ fn read(input: &Bytes) -> bool {
     let again = record.encode().map(Record::decode);
     assert!(
         matches!(again, Ok(Ok(_))),
-        "{} is not written again",
+        "{} does not survive a round trip",
         record.name()
     );
     true

@@ -1,4 +1,4 @@
-//! What is tried: each parser with whole input to damage, and a bound of what it may allocate.
+//! The fuzz targets. Each has an input generator, a parser and an allocation limit.
 
 mod batches;
 mod credential_files;
@@ -14,21 +14,24 @@ use bytes::Bytes;
 
 use crate::damage::Random;
 
-/// One parser, or what stands on several.
+/// A parser, or a component that uses several.
 pub(crate) struct Target {
     pub(crate) name: &'static str,
-    /// What is damaged, for people.
+    /// Description for the help text.
     pub(crate) about: &'static str,
-    /// Makes a damaged input.
+    /// Generates a corrupt input.
+    // RENAME make generate
     pub(crate) make: fn(&mut Random) -> Vec<u8>,
-    /// Reads it. Returns whether it was taken for good; what must hold then is asserted.
+    /// Parses an input and returns whether it was accepted. Panics if an invariant is violated.
+    // RENAME read parse
     pub(crate) read: fn(&Bytes) -> bool,
-    /// What reading may allocate in all: for each byte of the input, and beside.
+    /// Allocation limit per input byte.
     pub(crate) bytes_per_byte: usize,
+    /// Allocation limit in addition to the part that depends on the input size.
+    // RENAME bytes_beside base_bytes
     pub(crate) bytes_beside: usize,
 }
 
-/// All of them.
 pub(crate) const TARGETS: [&Target; 14] = [
     &messages::MESSAGES,
     &batches::BATCHES,
@@ -46,7 +49,8 @@ pub(crate) const TARGETS: [&Target; 14] = [
     &credential_files::JKS,
 ];
 
-/// Lines of a name, a version and hexadecimal digits, as the golden files have them.
+/// Parses a golden file, whose lines consist of a name, a version and hexadecimal bytes.
+// RENAME golden parse_golden_file
 pub(crate) fn golden(text: &'static str) -> Vec<(&'static str, i16, Vec<u8>)> {
     let digit = |pair: &[u8]| {
         let pair = std::str::from_utf8(pair).unwrap_or_default();

@@ -89,7 +89,7 @@ fn read_token(input: &Bytes) -> bool {
     is_accepted(&token, &KEYS)
 }
 
-/// One key is corrupted, and often only a value in it, so that the JSON stays valid.
+/// Corrupts one key, often only within a value so that the JSON stays valid.
 fn make_key_set(random: &mut Random) -> Vec<u8> {
     let keys = PUBLISHED_KEYS
         .lines()

@@ -25,7 +25,6 @@ const HASH: Hash = Hash::Sha256;
 const USER: &str = "a,b=c";
 const PASSWORD: &str = "secret";
 
-/// The only user.
 struct OneUser(ScramKeys);
 
 impl Users for OneUser {
@@ -57,7 +56,7 @@ static USERS: LazyLock<OneUser> = LazyLock::new(|| {
     ))
 });
 
-/// The messages of a successful login, in order.
+/// The messages of a successful authentication, in order.
 static TRANSCRIPT: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| {
     let (mut client, mut server) = peers();
     let (mut transcript, mut next) = (Vec::new(), Some(client.first()));
@@ -83,7 +82,8 @@ fn peers() -> (Attempt, Exchange) {
     (Attempt::new(&credentials, "client".to_owned()), server)
 }
 
-/// The index of a message, followed by its corrupted text.
+/// Returns the index of a message, followed by its corrupted text.
+// RENAME make generate
 fn make(random: &mut Random) -> Vec<u8> {
     let index = *random.one_of(&[0, 1, 2, 3]);
     let mut message = TRANSCRIPT[usize::from(index)].clone();
@@ -91,6 +91,7 @@ fn make(random: &mut Random) -> Vec<u8> {
     [vec![index], message].concat()
 }
 
+// RENAME read parse
 fn read(input: &Bytes) -> bool {
     let (index, corrupt) = (usize::from(input[0]), &input[1..]);
     let mut messages: Vec<&[u8]> = TRANSCRIPT.iter().map(Vec::as_slice).collect();

@@ -1,4 +1,4 @@
-//! Small files beside a log, and the file of settings.
+//! Producer snapshots, leader epoch checkpoints and `server.properties`.
 
 use log_state::{LeaderEpochs, Producers};
 use settings::{BrokerConfig, Properties};
@@ -9,13 +9,13 @@ use crate::damage::{Random, crc, damage};
 
 pub(super) const PRODUCER_SNAPSHOTS: Target = Target {
     name: "producer-snapshots",
-    about: "snapshots of producers",
+    about: "producer snapshots",
     make: |random| {
         let mut bytes =
             include_bytes!("../../../../crates/storage/log-state/tests/golden/producers.snapshot")
                 .to_vec();
         damage(random, &mut bytes);
-        // Behind a wrong checksum nothing would be looked at.
+        // Fix the CRC, or the parser would reject the snapshot before reading its entries.
         if random.below(4) > 0 && bytes.len() > 6 {
             let checksum = crc(&bytes[6..]);
             bytes[2..6].copy_from_slice(&checksum.to_be_bytes());
@@ -29,7 +29,7 @@ pub(super) const PRODUCER_SNAPSHOTS: Target = Target {
 
 pub(super) const LEADER_EPOCHS: Target = Target {
     name: "leader-epochs",
-    about: "checkpoints of leader epochs",
+    about: "leader epoch checkpoints",
     make: |random| {
         let mut epochs = LeaderEpochs::new();
         for epoch in 0..=random.below(6) {
@@ -49,7 +49,7 @@ pub(super) const LEADER_EPOCHS: Target = Target {
         assert_eq!(
             again.ok().as_ref(),
             Some(&epochs),
-            "it is not written again"
+            "the checkpoint does not survive a round trip"
         );
         true
     },
@@ -59,7 +59,7 @@ pub(super) const LEADER_EPOCHS: Target = Target {
 
 pub(super) const PROPERTIES: Target = Target {
     name: "properties",
-    about: "server.properties, up to the settings of a node",
+    about: "server.properties, parsed into a broker configuration",
     make,
     read: |input| {
         let text = String::from_utf8_lossy(input);
@@ -72,6 +72,7 @@ pub(super) const PROPERTIES: Target = Target {
     bytes_beside: 4 << 20,
 };
 
+// RENAME make generate_properties
 fn make(random: &mut Random) -> Vec<u8> {
     let mut bytes = b"process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
         controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@localhost:9093\nlog.dirs=/a,/b\n\
@@ -90,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn undamaged_files_are_taken_for_good() {
+    fn intact_producer_snapshot_is_accepted() {
         let whole =
             include_bytes!("../../../../crates/storage/log-state/tests/golden/producers.snapshot");
         assert!((PRODUCER_SNAPSHOTS.read)(&Bytes::from_static(whole)));

@@ -1,4 +1,4 @@
-//! The znodes of a cluster, all that a controller reads when it takes over.
+//! The znodes that a newly elected controller reads from ZooKeeper.
 
 use std::sync::OnceLock;
 
@@ -11,18 +11,20 @@ use crate::damage::{Random, damage};
 
 pub(super) const ZNODES: Target = Target {
     name: "znodes",
-    about: "the znodes of a cluster that is kept in ZooKeeper",
+    about: "the znodes of a ZooKeeper-based cluster",
     make,
     read,
     bytes_per_byte: 256,
     bytes_beside: 256 << 10,
 };
 
-/// The tree of a Kafka 3.9.1, as ZooKeeper's shell shows it: path, version and content in a line.
+/// The znodes of a Kafka 3.9.1 cluster, one per line with path, version and data.
+// RENAME KAFKAS KAFKA_ZNODES
 const KAFKAS: &str = include_str!(
     "../../../../crates/controller/metadata-store/src/zookeeper/import/kafka-3.9.1.txt"
 );
-/// What we have beside.
+/// The additional znodes that Highwater writes.
+// RENAME OURS HIGHWATER_ZNODES
 const OURS: &str = r#"/highwater/features 1 {"version":1,"features":{"metadata.version":29}}
 /highwater/producer_ids 0 {"version":1,"next_producer_id":1000}
 /highwater/topics/orders 0 {"version":1,"topic_id":"eWv0zwh2S7ONK7bADjR8rg"}
@@ -32,7 +34,8 @@ const OURS: &str = r#"/highwater/features 1 {"version":1,"features":{"metadata.v
 /controller 0 {"version":2,"brokerid":2,"timestamp":"1","kraftControllerEpoch":-1}
 "#;
 
-/// Kafka's tree alone, and one that was ours already.
+/// Returns Kafka's tree before and after Highwater has taken it over.
+// RENAME whole valid_trees
 fn whole() -> &'static [Vec<u8>] {
     static WHOLE: OnceLock<Vec<Vec<u8>>> = OnceLock::new();
     WHOLE.get_or_init(|| {
@@ -63,12 +66,14 @@ fn parse(text: &str) -> Tree {
     text.lines().map(line).collect()
 }
 
+// RENAME make generate
 fn make(random: &mut Random) -> Vec<u8> {
     let mut bytes = random.one_of(whole()).clone();
     damage(random, &mut bytes);
     bytes
 }
 
+// RENAME read check_tree
 fn read(input: &Bytes) -> bool {
     let tree = parse(&String::from_utf8_lossy(input));
     match survey(&tree) {
@@ -77,11 +82,11 @@ fn read(input: &Bytes) -> bool {
                 Write::Create { path, .. } => !tree.contains_key(path),
                 _ => false,
             };
-            assert!(survey.writes.concat().iter().all(adds), "it only adds");
+            assert!(survey.writes.concat().iter().all(adds), "a takeover must only create new znodes");
             true
         }
         Err(obstacles) => {
-            assert!(!obstacles.is_empty(), "a refusal has a reason");
+            assert!(!obstacles.is_empty(), "a rejection must have a reason");
             false
         }
     }
