@@ -1,4 +1,4 @@
-//! What a broker answers to clients that want what it does not support.
+//! Responses to requests for features that the broker does not support or has not enabled.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ fn cluster() -> Cluster {
 }
 
 #[test]
-fn clients_are_reported_what_is_not_supported() {
+fn unsupported_group_protocol_and_sasl_return_errors() {
     let cluster = &mut cluster();
     let answer = ask(cluster, 0, 1, &ConsumerGroupHeartbeatRequest::default());
     assert_eq!(answer.error_code, ErrorCode::UnsupportedVersion.code());
@@ -41,7 +41,7 @@ fn clients_are_reported_what_is_not_supported() {
 }
 
 #[test]
-fn clients_of_version_3_are_reported_no_feature_from_level_0() {
+fn api_versions_v3_omits_features_with_min_version_zero() {
     let cluster = &mut cluster();
     let request = ApiVersionsRequest {
         client_software_name: "test".into(),
@@ -68,7 +68,7 @@ fn clients_of_version_3_are_reported_no_feature_from_level_0() {
 }
 
 #[test]
-fn an_unknown_topic_id_comes_without_allowed_operations() {
+fn unknown_topic_id_has_no_authorized_operations() {
     let asked = MetadataRequestTopic {
         topic_id: Uuid([7; 16]),
         ..MetadataRequestTopic::default()
@@ -84,7 +84,7 @@ fn an_unknown_topic_id_comes_without_allowed_operations() {
 }
 
 #[test]
-fn a_refused_token_names_its_owner_and_its_requester() {
+fn rejected_token_response_names_owner_and_requester() {
     let cluster = &mut cluster();
     for (version, requester) in [(2, ""), (3, "ANONYMOUS")] {
         let answer = ask(

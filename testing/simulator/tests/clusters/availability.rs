@@ -1,4 +1,5 @@
-//! Writes resume within 10 s during chosen lasting faults, as judged by the liveness checker.
+//! Writes must resume within 10 s during selected persistent faults, as verified by the liveness
+//! checker.
 
 use std::num::NonZeroU32;
 use std::time::Duration;
@@ -24,7 +25,7 @@ fn run_episode(
     )
 }
 
-/// As [`run_episode`], with a `pause` before each fault.
+/// Like [`run_episode`], but waits for `pause` before each fault.
 fn run_episode_with_pauses(
     durability: Durability,
     has_large_batches: bool,
@@ -47,7 +48,7 @@ fn run_episode_with_pauses(
 }
 
 #[test]
-fn checker_measures_the_wait_and_skips_faults_that_leave_no_majority() {
+fn liveness_checker_measures_wait_and_keeps_healthy_majority() {
     let faults = [
         LastingFault::Isolate(Target::Leader, Flow::Both),
         LastingFault::Crash(Target::Follower, Crash::Process),
@@ -63,7 +64,7 @@ fn checker_measures_the_wait_and_skips_faults_that_leave_no_majority() {
 }
 
 #[test]
-fn follower_on_a_slow_link_leaves_the_isr_in_time() {
+fn follower_on_slow_link_leaves_isr_in_time() {
     let limit = NonZeroU32::new(2_000).expect("not zero");
     run_episode(
         Durability::PageCache,
@@ -73,7 +74,7 @@ fn follower_on_a_slow_link_leaves_the_isr_in_time() {
 }
 
 #[test]
-fn replica_gives_way_when_two_consecutive_flushes_take_too_long() {
+fn writes_resume_when_two_consecutive_flushes_are_slow() {
     let fault = LastingDiskFault::SlowFlushes(Duration::from_millis(5_500));
     for target in [Target::Leader, Target::Follower] {
         run_episode(
@@ -95,6 +96,7 @@ fn leader_with_read_errors_is_replaced() {
     assert_eq!(outcome.sometimes.get("lasting: disk errors"), Some(&1));
 }
 
+// RENAME assert_plan_holds assert_seed_passes
 fn assert_plan_holds(seed: u64) {
     let outcome = run(&Plan::of_edition(EDITION, seed), false);
     assert_eq!(outcome.violations, [""; 0], "seed {seed}");
@@ -107,7 +109,7 @@ fn paused_follower_replaces_its_silent_connections() {
 }
 
 #[test]
-fn full_leader_hands_over_although_a_follower_that_cannot_reach_it_has_left_the_isr() {
+fn full_leader_hands_over_after_unreachable_follower_left_isr() {
     let faults = [
         LastingFault::CutLink(Target::Follower, Target::Leader, Flow::Both),
         LastingFault::Disk(Target::Leader, LastingDiskFault::Full),
@@ -117,44 +119,49 @@ fn full_leader_hands_over_although_a_follower_that_cannot_reach_it_has_left_the_
     assert_eq!(outcome.sometimes.get("lasting: full disk"), Some(&1));
 }
 
-/// The new controller gave the leader a whole session, after the old one's ZooKeeper session had ended.
+/// Regression: the new controller waited a full broker session for the leader, on top of the old
+/// controller's ZooKeeper session.
 #[test]
-fn leader_that_fails_together_with_the_controller_is_replaced_in_time() {
+fn leader_failing_with_controller_is_replaced_in_time() {
     assert_plan_holds(1_798_292_186_000_060);
 }
 
-/// The broker was still waiting for a controller behind the broken link.
+/// Regression: the broker was fenced while it still waited for the old controller behind a broken
+/// link.
 #[test]
-fn one_report_does_not_fence_a_broker_that_a_new_controller_has_not_heard() {
+fn single_report_does_not_fence_broker_after_controller_change() {
     assert_plan_holds(400_444);
     assert_plan_holds(400_808);
 }
 
 #[test]
-fn node_that_crashes_after_each_start_does_not_stay_the_controller_in_zookeeper() {
+fn crash_looping_node_does_not_stay_zookeeper_controller() {
     assert_plan_holds(400_912);
 }
 
 #[test]
-fn isolated_node_does_not_become_the_controller_again_in_zookeeper() {
+fn isolated_node_is_not_reelected_as_zookeeper_controller() {
     assert_plan_holds(401_788);
 }
 
-/// A commit needed the controller's own flush, because its link to another voter was cut.
+/// Regression: a commit needed the controller's own flush, because its link to another voter was
+/// down.
 #[test]
-fn controller_with_a_hung_disk_and_a_broken_link_resigns() {
+fn controller_with_hung_disk_and_broken_link_resigns() {
     assert_plan_holds(402_684);
     assert_plan_holds(403_640);
 }
 
-/// The third replica was fenced only because it could not reach the controller on the leader's node.
+/// Regression: the third replica was fenced only because it could not reach the controller on the
+/// leader's node.
 #[test]
-fn leader_with_a_hung_flush_hands_over_to_its_only_follower() {
+fn leader_with_hung_flush_hands_over_to_only_follower() {
     assert_plan_holds(406_292);
 }
 
-/// The high watermark waited for a replica that was about to join the ISR, and no fetch came after it had crashed.
+/// Regression: the high watermark waited for a replica that crashed while joining the ISR, and no
+/// later fetch advanced it.
 #[test]
-fn write_is_committed_when_a_joining_replica_is_fenced() {
+fn write_commits_when_joining_replica_is_fenced() {
     assert_plan_holds(404_668);
 }

@@ -43,7 +43,7 @@ fn assert_no_violation(fixture: &Fixture) {
 }
 
 #[test]
-fn snapshots_on_slow_disks_cause_no_election_and_fence_no_broker() {
+fn snapshots_on_slow_disk_cause_no_election_or_fencing() {
     let mut fixture = fixture("metadata.log.max.snapshot.interval.ms=1000\n", "1000000");
     let controller = fixture.cluster.controller(0).expect("running").clone();
     let (leader, partition) = (controller.leader(), fixture.partition());
@@ -66,7 +66,7 @@ fn snapshots_on_slow_disks_cause_no_election_and_fence_no_broker() {
 }
 
 #[test]
-fn broker_stays_registered_while_its_controller_cannot_store_a_vote() {
+fn broker_stays_registered_while_local_controller_cannot_store_vote() {
     let mut fixture = fixture("", "1000000");
     let active = active_controller(&fixture.cluster).expect("an active controller");
     let hung = (active + 2) % 3;
@@ -85,7 +85,7 @@ fn broker_stays_registered_while_its_controller_cannot_store_a_vote() {
 }
 
 #[test]
-fn former_leader_truncates_on_an_offload_thread() {
+fn former_leader_truncates_on_offload_thread() {
     let mut fixture = fixture("", "1");
     let (leader, others) = (
         fixture.cluster.process(0),
@@ -111,7 +111,7 @@ fn former_leader_truncates_on_an_offload_thread() {
 }
 
 #[test]
-fn free_space_metric_is_sampled_outside_of_the_scrape() {
+fn free_space_metric_is_sampled_in_background() {
     let mut fixture = fixture("", "1000000");
     let is_exposed = |fixture: &Fixture| {
         let mut text = metrics::Exposition::default();

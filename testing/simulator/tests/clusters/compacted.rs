@@ -16,7 +16,7 @@ const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.author
                           allow.everyone.if.no.acl.found=true\n";
 
 #[test]
-fn tombstone_is_kept_until_an_absent_replica_has_it() {
+fn tombstone_is_kept_until_offline_replica_has_it() {
     let mut fixture = Fixture::new(&[("delete.retention.ms", "500")]);
     fixture.put("gone", Some("private"));
     fixture.kill(FOLLOWER);
@@ -30,7 +30,7 @@ fn tombstone_is_kept_until_an_absent_replica_has_it() {
 }
 
 #[test]
-fn replica_restored_from_before_an_expired_tombstone_is_copied_again() {
+fn replica_restored_from_before_expired_tombstone_is_recopied() {
     let mut fixture = Fixture::new(&[("delete.retention.ms", "500")]);
     fixture.put("gone", Some("private"));
     fixture.put("kept", Some("1"));
@@ -54,7 +54,7 @@ fn replica_restored_from_before_an_expired_tombstone_is_copied_again() {
 }
 
 #[test]
-fn replica_that_was_reassigned_away_and_back_while_down_is_copied_again() {
+fn replica_reassigned_away_and_back_while_down_is_recopied() {
     let mut fixture = Fixture::new(&[("delete.retention.ms", "500")]);
     fixture.put("gone", Some("private"));
     fixture.put("kept", Some("1"));
@@ -70,11 +70,11 @@ fn replica_that_was_reassigned_away_and_back_while_down_is_copied_again() {
 }
 
 #[test]
-fn new_replica_starts_over_if_its_next_leader_has_compacted_more() {
+fn new_replica_restarts_copy_if_next_leader_compacted_further() {
     let mut fixture = Fixture::with_replicas(&[1, 2], &[("delete.retention.ms", "500")]);
     fixture.restart_with(0, "log.cleaner.enable=false\n");
     fixture.restart_with(FOLLOWER, "replica.fetch.max.bytes=1\n");
-    // Broker 1 leads again.
+    // Makes broker 1 the leader again.
     fixture.restart_with(1, "");
     fixture.put("gone", Some("private"));
     fixture.churn();
@@ -90,7 +90,7 @@ fn new_replica_starts_over_if_its_next_leader_has_compacted_more() {
 }
 
 #[test]
-fn corrupt_follower_keeps_its_log_if_only_the_leader_has_another() {
+fn corrupt_follower_keeps_log_if_leader_has_only_other_copy() {
     let mut fixture = Fixture::with_replicas(&[1, 3], &[("min.compaction.lag.ms", "5000")]);
     for key in ["a", "b", "c"] {
         fixture.put(key, Some("old"));
@@ -107,7 +107,7 @@ fn corrupt_follower_keeps_its_log_if_only_the_leader_has_another() {
 }
 
 #[test]
-fn corrupt_record_is_repaired_with_cluster_action_alone() {
+fn repair_needs_only_cluster_action_permission() {
     let mut fixture = Fixture::new(&[("min.compaction.lag.ms", "600000")]);
     for member in 0..3 {
         fixture.restart_with(member, AUTHORIZER);
@@ -133,7 +133,7 @@ fn corrupt_record_is_repaired_with_cluster_action_alone() {
 }
 
 #[test]
-fn corrupt_record_that_the_leader_compacted_away_is_replaced_by_a_new_copy() {
+fn follower_is_recopied_if_leader_compacted_away_corrupt_record() {
     let mut fixture = Fixture::new(&[("min.compaction.lag.ms", "5000")]);
     for key in ["a", "b", "c"] {
         fixture.put(key, Some("old"));
@@ -148,7 +148,7 @@ fn corrupt_record_that_the_leader_compacted_away_is_replaced_by_a_new_copy() {
 }
 
 #[test]
-fn follower_that_lost_its_first_segment_is_copied_again() {
+fn follower_without_first_segment_is_recopied() {
     let mut fixture = Fixture::new(&[]);
     fixture.put("first", Some("1"));
     fixture.churn();
@@ -158,7 +158,7 @@ fn follower_that_lost_its_first_segment_is_copied_again() {
 }
 
 #[test]
-fn emptied_replica_cannot_lead_until_it_has_caught_up_after_a_restart() {
+fn emptied_replica_cannot_lead_after_restart_until_caught_up() {
     let mut fixture = Fixture::new(&[]);
     fixture.begin_copy();
     fixture.kill(FOLLOWER);
@@ -174,7 +174,7 @@ fn emptied_replica_cannot_lead_until_it_has_caught_up_after_a_restart() {
 }
 
 #[test]
-fn leader_that_crashes_during_a_copy_leads_again() {
+fn leader_that_crashes_during_copy_is_reelected() {
     let mut fixture = Fixture::with_replicas(&[1, 3], &[("min.insync.replicas", "2")]);
     fixture.begin_copy();
     fixture.cluster.crash(0, Crash::Machine);
@@ -184,7 +184,7 @@ fn leader_that_crashes_during_a_copy_leads_again() {
 }
 
 #[test]
-fn returning_follower_keeps_its_log_if_only_the_leader_has_another() {
+fn returning_follower_keeps_log_if_leader_has_only_other_copy() {
     let mut fixture = Fixture::with_replicas(
         &[1, 3],
         &[("delete.retention.ms", "500"), ("min.insync.replicas", "1")],
@@ -199,7 +199,7 @@ fn returning_follower_keeps_its_log_if_only_the_leader_has_another() {
 }
 
 #[test]
-fn records_deleted_before_the_policy_became_compact_stay_deleted() {
+fn records_deleted_before_switch_to_compaction_stay_deleted() {
     let mut fixture = Fixture::new(&[("min.compaction.lag.ms", "600000")]);
     fixture.set_policy("delete");
     for key in ["a", "b", "c"] {
@@ -213,7 +213,7 @@ fn records_deleted_before_the_policy_became_compact_stay_deleted() {
 }
 
 #[test]
-fn records_purged_from_a_compacted_topic_are_not_copied_back() {
+fn records_purged_from_compacted_topic_are_not_copied_back() {
     let mut fixture = Fixture::with_replicas(&[1, 3], &[("min.insync.replicas", "1")]);
     fixture.put("purged", Some("1"));
     fixture.churn();
@@ -255,7 +255,7 @@ fn followers_keep_records_that_their_leader_lost() {
 }
 
 #[test]
-fn idle_partition_loses_a_deleted_value_and_its_tombstone() {
+fn idle_partition_removes_deleted_value_and_tombstone() {
     let mut fixture = Fixture::new(&[
         ("max.compaction.lag.ms", "1000"),
         ("delete.retention.ms", "1000"),

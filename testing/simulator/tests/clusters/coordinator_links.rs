@@ -44,7 +44,7 @@ fn transactional_produce(cluster: &Cluster, transactional_id: &str) -> ProduceRe
 }
 
 #[test]
-fn leader_stops_waiting_for_a_coordinator_that_was_replaced() {
+fn leader_stops_waiting_for_replaced_transaction_coordinator() {
     let settings = ClusterSettings {
         nodes: 3,
         properties: String::new(),

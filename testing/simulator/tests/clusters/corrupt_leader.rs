@@ -1,4 +1,4 @@
-//! No record is lost when replicas copy the log of a leader that is corrupt, or that fails.
+//! No record is lost when followers copy the log of a corrupt or failing leader.
 
 use environment::Disk;
 use environment_sim::Crash;
@@ -59,7 +59,7 @@ fn count_files(fixture: &Fixture, member: usize, extension: &str) -> usize {
 }
 
 #[test]
-fn corrupt_record_is_repaired_from_followers_that_are_being_copied() {
+fn corrupt_leader_is_repaired_from_followers_during_recopy() {
     for policy in ["delete", "compact"] {
         let mut fixture = without_first_segments(policy);
         start_with_corrupt_leader(&mut fixture, 2, (RECORD_BYTE, 0));
@@ -89,7 +89,7 @@ fn corrupt_leader_epoch_is_not_copied() {
 }
 
 #[test]
-fn previous_segments_are_kept_after_an_unclean_election() {
+fn previous_segments_are_kept_after_unclean_election() {
     let mut fixture = without_first_segments("delete");
     start_with_corrupt_leader(&mut fixture, 2, (RECORD_BYTE, 0));
     fixture.cluster.crash(0, Crash::Machine);
@@ -105,7 +105,7 @@ fn previous_segments_are_kept_after_an_unclean_election() {
 }
 
 #[test]
-fn previous_segments_take_no_space_while_two_other_replicas_are_in_sync() {
+fn previous_segments_are_deleted_if_two_other_replicas_are_in_sync() {
     let mut fixture = filled(&[1, 2, 3], &[("cleanup.policy", "delete")]);
     assert!(fixture.cluster.stop(FOLLOWER, LIMIT));
     remove_segment(&fixture, FOLLOWER, 0);

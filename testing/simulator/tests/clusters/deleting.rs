@@ -1,4 +1,4 @@
-//! Topics that are deleted while their brokers work on them.
+//! Topic deletion that races with disk operations on the topic.
 
 use std::path::Path;
 use std::time::Duration;
@@ -10,15 +10,15 @@ use simulator::{Cluster, ClusterSettings, WorkloadSettings};
 
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// The directory of the partition is renamed before the flush gets to it.
+/// The partition directory is renamed before the flush reaches it.
 #[test]
-fn a_topic_can_be_deleted_during_its_first_flush() {
+fn topic_deletion_during_first_flush_does_not_stop_broker() {
     let settings = ClusterSettings {
         nodes: 2,
         properties: "log.dirs=/data\n".into(),
         simulation: SimulationSettings::default(),
     };
-    // The controller has a disk of its own, so that the deletion overtakes the flush.
+    // The controller runs on another node, so that the deletion overtakes the slow flush.
     let mut cluster = Cluster::with_controllers(&settings, 1);
     for member in 0..2 {
         cluster.start(member).expect("an empty disk starts");

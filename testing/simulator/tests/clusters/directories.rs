@@ -1,4 +1,4 @@
-//! Nodes with several log directories, whose disks fail one after the other.
+//! Replica placement and disk failures on nodes with multiple log directories.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -42,6 +42,7 @@ fn cluster_with(seed: u64, nodes: usize, more: &str) -> Cluster {
     })
 }
 
+// RENAME running start_with_workload
 fn running(seed: u64) -> (Cluster, Arc<Workload>) {
     let mut cluster = cluster(seed, 1);
     cluster.start(0).expect("an empty disk starts");
@@ -68,6 +69,7 @@ fn running(seed: u64) -> (Cluster, Arc<Workload>) {
     (cluster, workload)
 }
 
+// RENAME fail inject_disk_error
 fn fail(cluster: &Cluster, operation: DiskOperation, path: &str, times: u32) {
     cluster
         .simulation
@@ -92,7 +94,7 @@ fn partitions_in(cluster: &Cluster, directory: &str) -> Vec<i32> {
     names.filter_map(|number| number.parse().ok()).collect()
 }
 
-/// Partitions of the workload's topic: leader, and whether the replica is offline.
+/// Returns the index, leader and offline status of each partition of the workload's topic.
 fn partitions(cluster: &mut Cluster) -> Vec<(i32, i32, bool)> {
     let request = MetadataRequest {
         topics: None,
@@ -116,6 +118,7 @@ fn partitions(cluster: &mut Cluster) -> Vec<(i32, i32, bool)> {
     found
 }
 
+// RENAME described describe_log_dirs
 fn described(cluster: &mut Cluster) -> DescribeLogDirsResponse {
     ask(cluster, 0, 4, &DescribeLogDirsRequest { topics: None })
 }
@@ -134,7 +137,7 @@ fn read_back(cluster: &mut Cluster, workload: &Workload) {
 }
 
 #[test]
-fn replicas_are_spread_over_the_directories_and_the_controller_knows_where() {
+fn replicas_are_spread_evenly_over_log_directories() {
     let (mut cluster, _) = running(1);
     assert_eq!(partitions_in(&cluster, FIRST).len(), 2);
     assert_eq!(partitions_in(&cluster, SECOND).len(), 2);
@@ -155,7 +158,9 @@ fn replicas_are_spread_over_the_directories_and_the_controller_knows_where() {
     assert_eq!(directories, [(FIRST, 0, 2), (SECOND, 0, 2)]);
 }
 
-/// Tells the second node that two partitions shall lie in its second directory; what it says to each.
+/// Sends AlterReplicaLogDirs to broker 2 to place two partitions in its second directory. Returns
+/// their errors.
+// RENAME wish request_second_directory
 fn wish(cluster: &mut Cluster) -> Vec<Option<ErrorCode>> {
     let request = AlterReplicaLogDirsRequest {
         dirs: vec![AlterReplicaLogDir {
@@ -174,7 +179,7 @@ fn wish(cluster: &mut Cluster) -> Vec<Option<ErrorCode>> {
 }
 
 #[test]
-fn a_replica_that_is_reassigned_comes_into_the_directory_that_was_named() {
+fn reassigned_replica_is_created_in_requested_directory() {
     let mut cluster = cluster(7, 2);
     for member in 0..2 {
         cluster.start(member).expect("an empty disk starts");
@@ -228,7 +233,7 @@ fn a_replica_that_is_reassigned_comes_into_the_directory_that_was_named() {
 }
 
 #[test]
-fn a_directory_that_fails_takes_down_its_replicas_only() {
+fn failed_directory_takes_only_its_own_replicas_offline() {
     for operation in [DiskOperation::Flush, DiskOperation::Write] {
         let (mut cluster, workload) = running(2);
         let process = cluster.process(0);
@@ -283,7 +288,7 @@ fn a_directory_that_fails_takes_down_its_replicas_only() {
             errors,
             [(FIRST, 0), (SECOND, ErrorCode::KafkaStorageError.code())]
         );
-        // With the disk whole again and the process started again, everything is there.
+        // All records are available after a restart with a healthy disk.
         assert!(cluster.stop(0, LIMIT));
         cluster.start(0).expect("both disks are whole");
         let served = |cluster: &mut Cluster| {
@@ -302,7 +307,7 @@ fn a_directory_that_fails_takes_down_its_replicas_only() {
 }
 
 #[test]
-fn a_failure_that_no_controller_can_be_informed_of_ends_the_process_in_time() {
+fn broker_exits_if_directory_failure_cannot_be_reported_in_time() {
     let setting = "log.dir.failure.timeout.ms=20000";
     for can_be_informed in [true, false] {
         let mut cluster = cluster_with(8, 3, setting);
@@ -337,7 +342,7 @@ fn a_failure_that_no_controller_can_be_informed_of_ends_the_process_in_time() {
 }
 
 #[test]
-fn the_disk_of_the_metadata_log_and_the_last_disk_end_the_process() {
+fn node_exits_when_metadata_log_directory_fails() {
     let (mut cluster, _) = running(3);
     let process = cluster.process(0);
     fail(&cluster, DiskOperation::Write, "/data/events", 1);
@@ -354,7 +359,7 @@ fn the_disk_of_the_metadata_log_and_the_last_disk_end_the_process() {
 }
 
 #[test]
-fn a_directory_that_cannot_be_opened_is_offline_and_comes_back_with_its_disk() {
+fn unopenable_directory_is_offline_until_disk_recovers() {
     let (mut cluster, workload) = running(4);
     let lost = partitions_in(&cluster, SECOND);
     assert!(cluster.stop(0, LIMIT));
@@ -364,7 +369,7 @@ fn a_directory_that_cannot_be_opened_is_offline_and_comes_back_with_its_disk() {
     for (index, leader, _) in partitions(&mut cluster) {
         assert_eq!(leader, if lost.contains(&index) { -1 } else { 1 });
     }
-    // Nothing is made in the other directory in their stead.
+    // The offline replicas are not recreated in the other directory.
     assert!(
         partitions_in(&cluster, FIRST)
             .iter()
@@ -377,7 +382,7 @@ fn a_directory_that_cannot_be_opened_is_offline_and_comes_back_with_its_disk() {
 }
 
 #[test]
-fn no_usable_directory_at_a_start_is_informed_with_every_reason() {
+fn startup_without_usable_directory_reports_every_error() {
     let mut cluster = cluster(5, 1);
     fail(&cluster, DiskOperation::Directory, "/data", 100);
     let error = cluster.start(0).expect_err("nothing can be used");
@@ -388,9 +393,9 @@ fn no_usable_directory_at_a_start_is_informed_with_every_reason() {
     }
 }
 
-/// KAFKA-16157: a topic that is deleted and made again while a disk is away is another topic when the disk comes back.
+/// KAFKA-16157: the returning disk holds replicas of a deleted topic with the same name.
 #[test]
-fn a_topic_made_again_while_a_disk_was_away_keeps_its_own_records() {
+fn topic_recreated_while_disk_is_offline_keeps_new_records() {
     let (mut cluster, first) = running(6);
     let old = partitions_in(&cluster, SECOND);
     first.read_back();
@@ -401,7 +406,7 @@ fn a_topic_made_again_while_a_disk_was_away_keeps_its_own_records() {
     );
     fail(&cluster, DiskOperation::Write, "/data2/", 1);
     cluster.simulation.run_for(Duration::from_secs(1));
-    // Only a write notices that a disk failed.
+    // A disk failure is only detected by a write.
     assert_eq!(make_topic(&mut cluster, 0, "nudge"), 0);
     cluster.simulation.run_for(Duration::from_secs(10));
     let results = described(&mut cluster).results;
@@ -424,7 +429,7 @@ fn a_topic_made_again_while_a_disk_was_away_keeps_its_own_records() {
     cluster.simulation.run_for(Duration::from_secs(5));
     read_back(&mut cluster, &second);
     assert_eq!(partitions_in(&cluster, FIRST), [0, 1, 2, 3]);
-    // What the disk still had of the old topic is deleted, as the record says that names its id.
+    // The old topic's replicas are deleted, because the metadata records the removal of its ID.
     assert_eq!((old.len(), partitions_in(&cluster, SECOND).len()), (2, 0));
     let results = described(&mut cluster).results;
     assert!(
@@ -437,7 +442,7 @@ fn a_topic_made_again_while_a_disk_was_away_keeps_its_own_records() {
 }
 
 #[test]
-fn a_crash_of_the_machine_after_a_failed_flush_loses_nothing_that_was_acknowledged() {
+fn machine_crash_after_failed_flush_loses_no_acked_record() {
     for seed in 10..16 {
         let (mut cluster, workload) = running(seed);
         fail(&cluster, DiskOperation::Flush, "/data2/events", 1);

@@ -1,4 +1,5 @@
-//! Replicas on full, slow or hung disks give way to replicas that can write.
+//! Replicas on full, slow or hung disks give up leadership and ISR membership, so that writes can
+//! continue.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -78,7 +79,7 @@ fn delay_flushes(fixture: &mut Fixture, member: usize, flush: Duration) {
 }
 
 #[test]
-fn full_leader_hands_over_until_it_has_had_space_for_a_while() {
+fn full_leader_hands_over_and_rejoins_after_space_is_freed() {
     let zookeeper = Cluster::on_zookeeper(&settings(), EnsembleModel::default());
     for cluster in [Cluster::new(&settings()), zookeeper] {
         let mut fixture = fixture_in(cluster, &[1, 2, 3], &[UNFLUSHED, MIN_ISR_2]);
@@ -103,7 +104,7 @@ fn leader_without_any_space_hands_over() {
 }
 
 #[test]
-fn exceeded_quota_counts_as_a_full_volume() {
+fn exceeded_disk_quota_is_treated_as_full_volume() {
     let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
     fixture.disk(LEADER).inject(DiskFault {
         operation: DiskOperation::Write,
@@ -119,7 +120,7 @@ fn exceeded_quota_counts_as_a_full_volume() {
 }
 
 #[test]
-fn full_follower_leaves_the_isr_and_still_deletes_records() {
+fn full_follower_leaves_isr_and_still_deletes_records() {
     let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
     fill_disk(&fixture, FOLLOWER);
     assert_writes_resume(&mut fixture, 3);
@@ -148,7 +149,7 @@ fn partition_stays_readable_and_deletable_when_all_replicas_are_full() {
 }
 
 #[test]
-fn full_replica_leads_again_when_no_other_can() {
+fn full_replica_is_reelected_if_no_other_replica_can_lead() {
     let mut fixture = fixture_in(Cluster::new(&settings()), &[1, 2], &[UNFLUSHED, MIN_ISR_1]);
     fill_disk(&fixture, LEADER);
     assert_eq!(produce(&mut fixture), Some(ErrorCode::KafkaStorageError));
@@ -160,7 +161,7 @@ fn full_replica_leads_again_when_no_other_can() {
 }
 
 #[test]
-fn writes_resume_within_ten_seconds_when_an_awaited_flush_hangs() {
+fn writes_resume_within_ten_seconds_if_required_flush_hangs() {
     for hung in [LEADER, FOLLOWER] {
         let mut fixture = fixture(&[MIN_ISR_2]);
         delay_flushes(&mut fixture, hung, HUNG);
@@ -169,7 +170,7 @@ fn writes_resume_within_ten_seconds_when_an_awaited_flush_hangs() {
 }
 
 #[test]
-fn background_flushes_cause_a_handover_only_when_they_hang() {
+fn background_flush_causes_handover_only_if_it_hangs() {
     let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
     let before = fixture.partition();
     delay_flushes(&mut fixture, LEADER, Duration::from_secs(20));
@@ -185,7 +186,7 @@ fn background_flushes_cause_a_handover_only_when_they_hang() {
 }
 
 #[test]
-fn slow_leader_keeps_leading_when_the_isr_cannot_do_without_it() {
+fn slow_leader_stays_leader_if_needed_for_min_isr() {
     let mut fixture = fixture(&[("flush.messages", "1"), MIN_ISR_2]);
     fixture.kill(2);
     delay_flushes(&mut fixture, LEADER, Duration::from_millis(3_500));
@@ -196,7 +197,7 @@ fn slow_leader_keeps_leading_when_the_isr_cannot_do_without_it() {
 }
 
 #[test]
-fn slow_follower_stays_out_of_the_isr_until_its_disk_has_recovered() {
+fn slow_follower_stays_out_of_isr_until_disk_recovers() {
     let mut fixture = fixture(&[MIN_ISR_2]);
     delay_flushes(&mut fixture, FOLLOWER, Duration::from_secs(4));
     while !fixture.is_blocked(FOLLOWER) {
@@ -214,7 +215,7 @@ fn slow_follower_stays_out_of_the_isr_until_its_disk_has_recovered() {
 }
 
 #[test]
-fn replica_without_file_descriptors_gives_way() {
+fn writes_resume_if_replica_runs_out_of_file_descriptors() {
     // Node 1 is the only controller. The other two are the leader and a follower.
     for exhausted in [1, 2] {
         let cluster = Cluster::with_controllers(&settings(), 1);

@@ -1,4 +1,5 @@
-//! A second process with the id of a running broker and other log directories, as if its settings were copied.
+//! A second process uses the ID of a running broker with different log directories, as happens when
+//! a configuration is copied.
 
 use std::time::Duration;
 
@@ -9,11 +10,13 @@ use types::BrokerId;
 const CONTROLLER: usize = 0;
 const BROKER: usize = 2;
 const DUPLICATE: usize = 3;
-/// `broker.session.timeout.ms`.
+/// The default of `broker.session.timeout.ms`.
+// RENAME SESSION SESSION_TIMEOUT
 const SESSION: Duration = Duration::from_secs(3);
 const STEP: Duration = Duration::from_millis(5);
 
-/// A controller, two active brokers, and another running process with the id of the last broker.
+/// Starts a controller, two brokers, and a second process with the ID of the last broker.
+// RENAME begin start_with_duplicate
 fn begin(seed: u64) -> Cluster {
     let settings = ClusterSettings {
         nodes: 4,
@@ -29,11 +32,11 @@ fn begin(seed: u64) -> Cluster {
         cluster.start(member).expect("an empty disk starts");
     }
     assert!(becomes(&mut cluster, BROKER, Duration::from_secs(20)));
-    cluster.start(DUPLICATE).expect("it asks for the id");
+    cluster.start(DUPLICATE).expect("the duplicate starts");
     cluster
 }
 
-/// The member whose process is registered with the id and not fenced.
+/// Returns the node that holds the unfenced registration for the duplicated ID.
 fn owner(cluster: &Cluster) -> Option<usize> {
     let controller = cluster.controller(CONTROLLER)?;
     let image = controller.image();
@@ -45,7 +48,8 @@ fn owner(cluster: &Cluster) -> Option<usize> {
         .find(|member| **host == *format!("n{}", member + 1))
 }
 
-/// Whether the id belongs to the process of a member within a time.
+/// Runs until `member` owns the ID. Returns `false` on timeout.
+// RENAME becomes wait_for_owner
 fn becomes(cluster: &mut Cluster, member: usize, limit: Duration) -> bool {
     let end = cluster.simulation.now() + limit;
     while cluster.simulation.now() < end {
@@ -58,7 +62,7 @@ fn becomes(cluster: &mut Cluster, member: usize, limit: Duration) -> bool {
 }
 
 #[test]
-fn a_running_broker_keeps_its_id_however_often_it_is_disconnected_or_paused() {
+fn running_broker_keeps_id_despite_disconnects_and_pauses() {
     for seed in 0..5 {
         let mut cluster = begin(seed);
         let (controller, broker) = (cluster.process(CONTROLLER), cluster.process(BROKER));
@@ -77,7 +81,7 @@ fn a_running_broker_keeps_its_id_however_often_it_is_disconnected_or_paused() {
 }
 
 #[test]
-fn a_restarted_broker_has_its_id_again_at_once_and_another_process_only_after_the_session() {
+fn restarted_broker_regains_id_but_duplicate_waits_for_session() {
     for seed in 0..5 {
         let mut cluster = begin(seed);
         cluster.crash(BROKER, Crash::Process);

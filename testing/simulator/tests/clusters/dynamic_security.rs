@@ -28,14 +28,15 @@ enum Store {
     Zookeeper,
 }
 
-/// A login module whose only user has the password `hunter2`.
+/// Returns a login module whose only user has the password `hunter2`.
 fn module(user: &str) -> String {
     format!(
         "org.apache.kafka.common.security.plain.PlainLoginModule required user_{user}=\"hunter2\";"
     )
 }
 
-/// Starts two brokers whose files have the user `file`. On ZooKeeper each has its own encoder secret.
+/// Starts two brokers whose static configuration has the user `file`. With ZooKeeper, each has its
+/// own encoder secret.
 fn start(store: Store) -> Cluster {
     let settings = ClusterSettings {
         nodes: NODES,
@@ -77,7 +78,7 @@ fn restart(cluster: &mut Cluster, lines: &str) {
     cluster.simulation.run_for(Duration::from_secs(20));
 }
 
-/// The PLAIN users of a broker, or `None` if its listener is closed.
+/// Returns the PLAIN users of a broker, or `None` if its listener is closed.
 fn users(cluster: &Cluster, member: usize) -> Option<String> {
     let security = cluster.broker(member).expect("running").listener_security();
     let users = security.sasl("USERS")?.users;
@@ -85,7 +86,7 @@ fn users(cluster: &Cluster, member: usize) -> Option<String> {
     Some(users.into_keys().collect())
 }
 
-/// A request that sets keys, and deletes those without a value.
+/// Returns a request that sets the keys that have a value and deletes the others.
 fn change(broker: &str, values: &[(&str, Option<&str>)]) -> IncrementalAlterConfigsRequest {
     let configs = values.iter().map(|(key, value)| AlterableConfig {
         name: (*key).into(),
@@ -119,7 +120,7 @@ fn send(
     outcome(response.error_code, response.error_message)
 }
 
-/// Gives a broker one user.
+/// Makes `user` the only user of a broker.
 fn set_user(cluster: &mut Cluster, member: usize, user: &str) -> Result<(), String> {
     let request = change(&(member + 1).to_string(), &[(JAAS, Some(&module(user)))]);
     send(cluster, member, &request)
@@ -167,7 +168,7 @@ fn store_unvalidated(cluster: &mut Cluster, jaas: &str) {
     assert!(written.is_ok());
 }
 
-/// A login module for a node that authenticates as `own`, and accepts `users`.
+/// Returns a login module for a node that authenticates as `own` and accepts `users`.
 fn node_module(own: &str, users: &[&str]) -> String {
     let users = users.iter().map(|it| format!("user_{it}=\"hunter2\""));
     format!(
@@ -189,7 +190,7 @@ fn start_with_inter_broker_sasl(store: Store) -> Cluster {
 }
 
 #[test]
-fn invalid_change_is_rejected_and_valid_change_applies_before_the_response() {
+fn invalid_change_is_rejected_and_valid_change_applies_immediately() {
     for store in [Store::Kraft, Store::Zookeeper] {
         let cluster = &mut start(store);
         let invalid = module("alice").replace(';', "");
@@ -230,7 +231,7 @@ fn deletion_that_leaves_invalid_settings_is_rejected() {
 }
 
 #[test]
-fn other_nodes_accept_only_the_deletion_of_all_security_settings() {
+fn other_nodes_accept_only_deletion_of_all_security_settings() {
     for (store, port) in [
         (Store::Kraft, 9092),
         (Store::Kraft, 9093),
@@ -286,7 +287,7 @@ fn denied_change_is_not_validated() {
 }
 
 #[test]
-fn passwords_in_zookeeper_are_encrypted_with_the_secret_of_their_broker() {
+fn zookeeper_passwords_are_encrypted_with_per_broker_secret() {
     let cluster = &mut start(Store::Zookeeper);
     let algorithms = "password.encoder.cipher.algorithm=AES/GCM/NoPadding\npassword.encoder.key.length=256\n\
         password.encoder.keyfactory.algorithm=PBKDF2WithHmacSHA256\npassword.encoder.iterations=1024";
@@ -315,7 +316,7 @@ fn passwords_in_zookeeper_are_encrypted_with_the_secret_of_their_broker() {
 }
 
 #[test]
-fn old_secret_is_needed_for_one_restart() {
+fn old_encoder_secret_is_needed_for_one_restart_only() {
     let cluster = &mut start(Store::Zookeeper);
     assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
     restart(
@@ -328,7 +329,7 @@ fn old_secret_is_needed_for_one_restart() {
 }
 
 #[test]
-fn without_a_secret_clear_text_still_applies_and_new_passwords_are_rejected() {
+fn missing_encoder_secret_allows_plaintext_but_no_new_passwords() {
     let cluster = &mut start(Store::Zookeeper);
     assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
     store_unvalidated(cluster, &module("bob"));
@@ -345,7 +346,7 @@ fn without_a_secret_clear_text_still_applies_and_new_passwords_are_rejected() {
 }
 
 #[test]
-fn inter_broker_listener_keeps_its_settings_if_the_stored_ones_are_invalid() {
+fn inter_broker_listener_ignores_invalid_stored_settings() {
     for invalid in ["invalid".to_owned(), node_module("a", &["b"])] {
         let cluster = &mut start_with_inter_broker_sasl(Store::Zookeeper);
         let valid = node_module("a", &["a", "b"]);
@@ -362,7 +363,7 @@ fn inter_broker_listener_keeps_its_settings_if_the_stored_ones_are_invalid() {
 }
 
 #[test]
-fn change_that_locks_out_the_node_user_is_rejected() {
+fn change_that_locks_out_node_user_is_rejected() {
     let cluster = &mut start_with_inter_broker_sasl(Store::Kraft);
     let mut set = |jaas: String| send(cluster, 1, &change("2", &[(JAAS, Some(&jaas))]));
     for jaas in [
@@ -379,7 +380,7 @@ fn change_that_locks_out_the_node_user_is_rejected() {
 }
 
 #[test]
-fn setting_for_an_unknown_listener_is_rejected() {
+fn setting_for_unknown_listener_is_rejected() {
     let cluster = &mut start(Store::Kraft);
     for name in ["USERS", "user"] {
         let key = JAAS.replace("users", name);
@@ -412,7 +413,7 @@ fn concurrent_changes_are_validated_together() {
 }
 
 #[test]
-fn broker_with_a_closed_listener_does_not_lead() {
+fn broker_with_closed_listener_does_not_lead() {
     let cluster = &mut start(Store::Zookeeper);
     assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
     restart(cluster, "password.encoder.secret=wrong");

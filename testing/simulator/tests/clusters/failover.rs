@@ -1,7 +1,7 @@
-//! How soon a dead broker's partitions are led again, by the clock of the simulated simulation.
+//! Failover time after a broker failure, in simulated time.
 //!
-//! The times are those of the simulation: what is measured is how many waits, dials, flushes and messages lie between a death
-//! and its repair, not how fast a machine is.
+//! The bounds limit the number of timeouts, connection attempts, flushes and round trips in a
+//! failover. They do not depend on the speed of the machine.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -23,12 +23,14 @@ fn id(member: usize) -> BrokerId {
     BrokerId(i32::try_from(member + 1).expect("few"))
 }
 
+// RENAME Story Fixture
 struct Story {
     cluster: Cluster,
 }
 
 impl Story {
-    /// A cluster whose replicas are all in sync while a client writes.
+    /// Starts a cluster with a workload and waits until all replicas are in sync.
+    // RENAME begin start
     fn begin(seed: u64) -> Self {
         let simulation = SimulationSettings {
             seed,
@@ -60,11 +62,14 @@ impl Story {
         story
     }
 
-    /// Runs until the metadata of these nodes is so; how long that took.
+    /// Runs until the metadata image of all `members` satisfies `condition`. Returns the elapsed
+    /// time.
+    // RENAME until run_until
     fn until(
         &mut self,
         members: &[usize],
         limit: Duration,
+        // RENAME is_so condition
         is_so: impl Fn(&Image) -> bool,
     ) -> Duration {
         let began = self.cluster.simulation.now();
@@ -76,12 +81,13 @@ impl Story {
             }
             assert!(
                 self.cluster.simulation.now().since(began) < limit,
-                "not so in {limit:?}"
+                "the condition was not met within {limit:?}"
             );
             self.cluster.simulation.run_for(STEP);
         }
     }
 
+    // RENAME active active_controller
     fn active(&self) -> usize {
         let is_active = |member: &usize| {
             let controller = self.cluster.controller(*member);
@@ -90,7 +96,8 @@ impl Story {
         (0..NODES).find(is_active).expect("somebody leads")
     }
 
-    /// Kills a node; how long until the others know new leaders for all that it led.
+    /// Kills a node and returns the time until the other nodes see it removed from all leaderships
+    /// and ISRs.
     fn kill(&mut self, victim: usize) -> Duration {
         self.cluster.crash(victim, Crash::Process);
         let others: Vec<_> = (0..NODES).filter(|member| *member != victim).collect();
@@ -107,29 +114,29 @@ impl Story {
 }
 
 #[test]
-fn a_dead_broker_is_replaced_as_soon_as_its_death_is_proved() {
+fn killed_broker_is_replaced_once_connections_are_refused() {
     for seed in 0..20 {
         let mut story = Story::begin(seed);
         let victim = (story.active() + 1) % NODES;
         let took = story.kill(victim);
-        // Fifty milliseconds of dials, one commit.
+        // 50 ms of connection probes, and one commit.
         assert!(took < Duration::from_millis(100), "seed {seed}: {took:?}");
     }
 }
 
 #[test]
-fn a_dead_broker_that_was_the_active_controller_is_replaced_by_the_first_commit_of_the_next() {
+fn killed_active_controller_is_fenced_by_first_commit_of_successor() {
     for seed in 0..20 {
         let mut story = Story::begin(seed);
         let victim = story.active();
         let took = story.kill(victim);
-        // The dials go on while the next controller is elected.
+        // The connection probes run concurrently with the controller election.
         assert!(took < Duration::from_millis(150), "seed {seed}: {took:?}");
     }
 }
 
 #[test]
-fn a_paused_node_that_was_the_active_controller_is_replaced_and_nobody_else_is_fenced() {
+fn paused_active_controller_is_replaced_without_fencing_others() {
     for seed in 0..10 {
         let mut story = Story::begin(seed);
         let victim = story.active();
@@ -142,12 +149,12 @@ fn a_paused_node_that_was_the_active_controller_is_replaced_and_nobody_else_is_f
         let took = story.until(&others, Duration::from_secs(9), |image| {
             let topic = image.topic(TOPIC).expect("the topic");
             let mut partitions = topic.partitions.values();
-            // A node may lead none.
+            // The node may lead no partition, so also wait until it is fenced.
             image.broker(id(victim)).is_none_or(|broker| broker.fenced)
                 && partitions
                     .all(|partition| partition.has_leader() && partition.leader != id(victim))
         });
-        // Until the voters give the leader up, an election, a session.
+        // The quorum fetch timeout, an election and a broker session.
         let limit = Duration::from_millis(1_000 + 500 + 3_000 + 300);
         assert!(took < limit, "seed {seed}: {took:?}");
         for member in others {
@@ -160,28 +167,34 @@ fn a_paused_node_that_was_the_active_controller_is_replaced_and_nobody_else_is_f
 }
 
 #[test]
-fn a_node_that_is_informed_to_stop_transfers_leadership_without_waiting_for_heartbeats() {
+fn graceful_shutdown_transfers_leadership_without_heartbeat_delay() {
     for seed in 0..10 {
         let mut story = Story::begin(seed);
         let victim = (story.active() + 1) % NODES;
         let began = story.cluster.simulation.now();
         assert!(story.cluster.stop(victim, Duration::from_secs(10)));
         let took = story.cluster.simulation.now().since(began);
-        // Two commits, and one heartbeat of each broker between them.
+        // Two commits, with one heartbeat from each broker in between.
         assert!(took < Duration::from_millis(150), "seed {seed}: {took:?}");
     }
 }
 
-/// A client that asks one broker who leads, again and again. It remembers when it asked, and the answers.
+/// A client that polls one broker for metadata, and records the send time and the leaders of each
+/// request.
+// RENAME Asker MetadataPoller
 struct Asker {
+    // RENAME of endpoint
     of: Endpoint,
+    // RENAME answers responses
     answers: Mutex<Vec<(Instant, Vec<i32>)>>,
 }
 
 impl Asker {
     const VERSION: i16 = 12;
+    // RENAME EVERY POLL_INTERVAL
     const EVERY: Duration = Duration::from_micros(100);
 
+    // RENAME ask send_request
     fn ask(&self, now: Instant, out: &mut Vec<Output>) {
         let topic = MetadataRequestTopic {
             name: Some(TOPIC.into()),
@@ -237,7 +250,7 @@ impl Node for Asker {
 }
 
 #[test]
-fn who_asks_after_a_death_is_informed_of_the_living_and_not_again_of_the_dead() {
+fn metadata_requested_after_crash_never_names_dead_leader() {
     for seed in 0..10 {
         let mut story = Story::begin(seed);
         let victim = (story.active() + 1) % NODES;

@@ -7,7 +7,7 @@ const BY_RACK: &str =
     "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
 
 #[test]
-fn what_a_near_replica_returns_is_committed_and_does_not_change() {
+fn follower_serves_only_committed_records() {
     let (mut sent, mut read) = (0, 0);
     for seed in seeds(5) {
         let network = NetworkSettings {
@@ -26,7 +26,8 @@ fn what_a_near_replica_returns_is_committed_and_does_not_change() {
         let history = story.end();
         assert_eq!(history.violations, [""; 0], "seed {seed}");
         let observed = history.observed;
-        // Where the leaders happen to be in the consumers' rack there is nobody to be sent to.
+        // Summed over all seeds, because there are no redirects if the leaders are in the
+        // consumers' rack.
         sent += observed.redirects;
         read += observed.follower_records;
     }
@@ -37,7 +38,7 @@ fn what_a_near_replica_returns_is_committed_and_does_not_change() {
 }
 
 #[test]
-fn without_the_selector_the_leader_serves_all_racks() {
+fn leader_serves_all_racks_without_replica_selector() {
     let mut story = Story::begin_from(1, NetworkSettings::default(), "", &[], "r2");
     story.progress(100, "at first");
     assert_eq!(story.end().observed.redirects, 0);

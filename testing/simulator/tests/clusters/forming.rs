@@ -1,4 +1,4 @@
-//! A cluster of several nodes forms from empty directories, and keeps to itself.
+//! Bootstrapping a multi-node cluster from empty directories, and shutting it down.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -30,7 +30,8 @@ fn start_all(cluster: &mut Cluster) {
     }
 }
 
-/// Whether every node's controller knows all brokers, in service.
+/// Returns whether every controller sees all brokers as unfenced.
+// RENAME is_whole all_brokers_unfenced
 fn is_whole(cluster: &Cluster) -> bool {
     (0..NODES).all(|member| {
         let image = cluster.controller(member).map(|it| it.image());
@@ -42,6 +43,7 @@ fn is_whole(cluster: &Cluster) -> bool {
     })
 }
 
+// RENAME run_until_whole run_until_unfenced
 fn run_until_whole(cluster: &mut Cluster, seed: u64) {
     for _ in 0..1_000 {
         cluster.simulation.run_for(Duration::from_millis(10));
@@ -49,9 +51,10 @@ fn run_until_whole(cluster: &mut Cluster, seed: u64) {
             return;
         }
     }
-    panic!("seed {seed}: not every broker came into service");
+    panic!("seed {seed}: not all brokers were unfenced");
 }
 
+// RENAME meta meta_properties
 fn meta(cluster: &Cluster, member: usize) -> String {
     let disk = cluster.simulation.disk(cluster.process(member));
     let content = disk.read(Path::new(META)).expect("meta.properties");
@@ -64,7 +67,7 @@ fn cluster_id(meta: &str) -> Option<&str> {
 }
 
 #[test]
-fn empty_nodes_agree_on_one_cluster_and_every_directory_says_so() {
+fn empty_nodes_agree_on_cluster_id_and_persist_it() {
     for seed in 0..20 {
         let mut cluster = cluster(seed);
         start_all(&mut cluster);
@@ -77,7 +80,7 @@ fn empty_nodes_agree_on_one_cluster_and_every_directory_says_so() {
 }
 
 #[test]
-fn crashes_while_the_cluster_forms_leave_one_cluster() {
+fn crashes_during_bootstrap_yield_single_cluster_id() {
     for seed in 0..20 {
         let mut cluster = cluster(seed);
         start_all(&mut cluster);
@@ -96,7 +99,7 @@ fn crashes_while_the_cluster_forms_leave_one_cluster() {
 }
 
 #[test]
-fn two_of_three_empty_nodes_found_nothing() {
+fn two_of_three_empty_nodes_do_not_bootstrap_cluster() {
     let mut cluster = cluster(1);
     cluster.start(0).expect("starts");
     cluster.start(1).expect("starts");
@@ -107,7 +110,7 @@ fn two_of_three_empty_nodes_found_nothing() {
 }
 
 #[test]
-fn a_directory_of_another_cluster_is_refused() {
+fn log_directory_of_another_cluster_is_rejected() {
     let mut cluster = cluster(2);
     start_all(&mut cluster);
     run_until_whole(&mut cluster, 2);
@@ -121,13 +124,13 @@ fn a_directory_of_another_cluster_is_refused() {
 }
 
 #[test]
-fn nodes_that_stop_one_after_the_other_all_stop() {
+fn all_nodes_shut_down_one_by_one() {
     for seed in 0..5 {
         let mut cluster = cluster(seed);
         start_all(&mut cluster);
         run_until_whole(&mut cluster, seed);
         for member in 0..NODES {
-            // The last two have no majority of controllers to transfer leadership to.
+            // The last two nodes cannot rely on a controller majority to transfer leadership.
             let stopped = cluster.stop(member, Duration::from_secs(10));
             assert!(stopped, "seed {seed}: node {member} does not stop");
         }
@@ -135,7 +138,7 @@ fn nodes_that_stop_one_after_the_other_all_stop() {
 }
 
 #[test]
-fn a_broker_that_no_controller_takes_ends_with_the_reason() {
+fn unregistered_broker_exits_after_registration_timeout() {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes: NODES,
         properties: "initial.broker.registration.timeout.ms=5000\n".to_owned(),
@@ -153,7 +156,7 @@ fn a_broker_that_no_controller_takes_ends_with_the_reason() {
 }
 
 #[test]
-fn a_broker_that_is_registered_outlives_its_controllers() {
+fn registered_broker_keeps_running_without_controller_quorum() {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes: NODES,
         properties: "initial.broker.registration.timeout.ms=5000\n".to_owned(),
@@ -169,7 +172,7 @@ fn a_broker_that_is_registered_outlives_its_controllers() {
     assert_eq!(cluster.simulation.exited(process), None);
 }
 
-/// How long a broker takes to stop that is the last of three which can be reached.
+/// Crashes two of three nodes, and returns whether the third shuts down within `limit`.
 fn stops_within(properties: &str, limit: Duration) -> bool {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes: NODES,
@@ -186,7 +189,7 @@ fn stops_within(properties: &str, limit: Duration) -> bool {
 }
 
 #[test]
-fn a_broker_that_need_not_transfer_leadership_stops_at_once() {
+fn broker_without_controlled_shutdown_stops_immediately() {
     let limit = Duration::from_secs(1);
     assert!(!stops_within("", limit), "it waits for a controller");
     assert!(stops_within("controlled.shutdown.enable=false\n", limit));

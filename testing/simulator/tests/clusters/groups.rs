@@ -1,16 +1,18 @@
-//! A group of consumers over crashes of the broker that coordinates it.
+//! A consumer group whose coordinator crashes.
 
 use std::time::Duration;
 
 use environment_sim::{Crash, NetworkSettings, SimulationSettings};
 use simulator::{Cluster, ClusterSettings, GroupObserved, GroupSettings};
 
-/// Runs consumers over three crashes of the only node, and reads their offsets in the end.
+/// Like [`run_history`], with a single node.
+// RENAME history run_single_node_history
 fn history(seed: u64, crash: Crash, properties: &str) -> GroupObserved {
     history_of(1, seed, crash, properties)
 }
 
-/// Runs consumers over three crashes, each of a node chosen by chance.
+/// Runs consumers through three crashes of random nodes, and then reads their committed offsets.
+// RENAME history_of run_history
 fn history_of(nodes: usize, seed: u64, crash: Crash, properties: &str) -> GroupObserved {
     let network = NetworkSettings {
         slow_per_million: 5_000,
@@ -72,7 +74,7 @@ fn history_of(nodes: usize, seed: u64, crash: Crash, properties: &str) -> GroupO
 }
 
 #[test]
-fn committed_offsets_survive_the_process_and_have_one_owner_at_a_time() {
+fn process_crash_preserves_offsets_and_exclusive_assignment() {
     for seed in 0..20 {
         let observed = history(seed, Crash::Process, "");
         assert_eq!(observed.contradictions, [""; 0], "seed {seed}");
@@ -85,7 +87,7 @@ fn committed_offsets_survive_the_process_and_have_one_owner_at_a_time() {
 }
 
 #[test]
-fn committed_offsets_survive_the_machine_when_they_are_flushed_first() {
+fn flushed_offsets_survive_machine_crash() {
     for seed in 0..10 {
         let observed = history(seed, Crash::Machine, "log.flush.interval.messages=1\n");
         assert_eq!(observed.contradictions, [""; 0], "seed {seed}");
@@ -93,14 +95,14 @@ fn committed_offsets_survive_the_machine_when_they_are_flushed_first() {
 }
 
 #[test]
-fn without_flushes_a_crash_of_the_machine_may_lose_committed_offsets() {
-    // The simulation can see the loss that the other tests rule out.
+fn unflushed_offsets_can_be_lost_in_machine_crash() {
+    // Shows that the simulation can detect the loss that the other tests rule out.
     let lost = (0..10).any(|seed| !history(seed, Crash::Machine, "").contradictions.is_empty());
     assert!(lost);
 }
 
 #[test]
-fn groups_move_with_the_leadership_of_their_partition() {
+fn group_fails_over_with_its_offsets_partition() {
     for seed in 0..10 {
         let observed = history_of(3, seed, Crash::Process, "");
         assert_eq!(observed.contradictions, [""; 0], "seed {seed}");

@@ -29,7 +29,7 @@ fn values(cluster: &Cluster, prefix: &str) -> Vec<f64> {
 }
 
 #[test]
-fn idle_voters_do_not_lag_with_a_long_fetch_timeout() {
+fn idle_voters_report_no_lag_with_long_fetch_timeout() {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes: 3,
         properties: "controller.quorum.fetch.timeout.ms=20000\n".into(),
@@ -48,7 +48,7 @@ fn idle_voters_do_not_lag_with_a_long_fetch_timeout() {
 }
 
 #[test]
-fn follower_reports_an_unreachable_leader_until_the_link_returns() {
+fn follower_reports_unreachable_leader_until_link_recovers() {
     let mut fixture = Fixture::with_replicas(&[2, 3], &[]);
     let controller = fixture.cluster.controller(0).expect("a running node");
     assert!(

@@ -1,11 +1,13 @@
-//! Who is in sync, and what a write waits for.
+//! ISR shrinking and expansion, and `min.insync.replicas`.
 
 use std::time::Duration;
 
 use crate::story::{NODES, Story, member, seeds};
 use environment_sim::{Crash, NetworkSettings};
 
-/// A partition whose leader is not beside the active controller, with that leader and the third node.
+/// Finds a partition whose leader is not on the active controller's node. Returns the partition,
+/// the leader and the third node.
+// RENAME apart_from_the_controller partition_not_led_by_controller
 fn apart_from_the_controller(story: &Story) -> Option<(i32, usize, usize)> {
     let active = story.active()?;
     let apart = |partition: i32| {
@@ -17,7 +19,7 @@ fn apart_from_the_controller(story: &Story) -> Option<(i32, usize, usize)> {
 }
 
 #[test]
-fn a_follower_that_lags_leaves_and_comes_back() {
+fn lagging_follower_leaves_and_rejoins_isr() {
     for seed in seeds(5) {
         let min = [("min.insync.replicas", "2")];
         let mut story = Story::begin(seed, NetworkSettings::default(), "", &min);
@@ -43,7 +45,7 @@ fn a_follower_that_lags_leaves_and_comes_back() {
 }
 
 #[test]
-fn below_the_minimum_nothing_is_appended_and_nothing_new_is_read() {
+fn partition_below_min_isr_accepts_and_exposes_no_new_records() {
     for seed in seeds(5) {
         let min = [("min.insync.replicas", "3")];
         let mut story = Story::begin(seed, NetworkSettings::default(), "", &min);

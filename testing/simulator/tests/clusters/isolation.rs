@@ -179,7 +179,7 @@ fn waiting_produce_request_drops_its_buffer() {
 }
 
 #[test]
-fn follower_replaces_a_silent_connection() {
+fn follower_replaces_silent_connection() {
     let mut cluster = replicated_cluster(LONG_TIMEOUTS);
     silence_connections(&mut cluster);
     let delay = produce(&mut cluster, "orders", 1);
@@ -187,7 +187,7 @@ fn follower_replaces_a_silent_connection() {
 }
 
 #[test]
-fn follower_reconnects_rarely_to_a_stalled_leader() {
+fn follower_rarely_reconnects_to_stalled_leader() {
     let mut cluster = replicated_cluster(LONG_TIMEOUTS);
     let dials = |cluster: &Cluster| count_trace_lines(cluster, "n3/broker dials n2:9092");
     let before = dials(&cluster);
@@ -203,7 +203,7 @@ fn follower_reconnects_rarely_to_a_stalled_leader() {
 }
 
 #[test]
-fn follower_reconnects_to_a_leader_that_registered_again() {
+fn follower_reconnects_to_reregistered_leader() {
     let mut cluster = replicated_cluster("replica.socket.timeout.ms=600000\n");
     silence_connections(&mut cluster);
     cluster.crash(LEADER, Crash::Process);
@@ -223,7 +223,7 @@ fn follower_reconnects_to_a_leader_that_registered_again() {
 }
 
 #[test]
-fn forwarded_request_is_resent_to_the_new_controller() {
+fn forwarded_request_is_resent_to_new_controller() {
     let mut cluster = start(new_cluster(4, 3, ""));
     let is_active = |member: &usize| cluster.controller(*member).is_some_and(|it| it.is_active());
     let active = cluster.process((0..3).find(is_active).unwrap());
@@ -235,7 +235,7 @@ fn forwarded_request_is_resent_to_the_new_controller() {
 }
 
 #[test]
-fn new_replica_catches_up_in_its_own_session_and_then_leaves_it() {
+fn new_replica_uses_separate_fetch_session_until_caught_up() {
     let mut cluster = new_cluster(3, 1, "");
     let seen = cluster.watch();
     let mut cluster = start(cluster);

@@ -1,4 +1,4 @@
-//! What a broker keeps of its logs, and what it says of a volume that is full.
+//! Log retention, and the free space that a broker reports for a full volume.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -15,6 +15,7 @@ use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings};
 
 const LIMIT: Duration = Duration::from_secs(30);
 
+// RENAME running start_with_workload
 fn running(properties: &str) -> (Cluster, Arc<Workload>) {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes: 1,
@@ -52,12 +53,12 @@ fn log_start(cluster: &mut Cluster) -> i64 {
 }
 
 #[test]
-fn retention_goes_on_with_a_short_interval() {
+fn retention_keeps_running_with_short_check_interval() {
     let (mut cluster, workload) = running(
         "log.retention.ms=100\nlog.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\nlog.roll.ms=100\n",
     );
     let mut before = 0;
-    // A dropped segment waits for its removal from the first pass on.
+    // From the first pass on, a deleted segment is always awaiting removal.
     for _ in 0..3 {
         write(&mut cluster, &workload, 50);
         cluster.simulation.run_for(Duration::from_secs(1));
@@ -68,7 +69,7 @@ fn retention_goes_on_with_a_short_interval() {
 }
 
 #[test]
-fn a_full_volume_has_no_usable_bytes_until_there_is_space() {
+fn full_volume_reports_zero_usable_bytes_until_space_is_freed() {
     let (mut cluster, workload) = running("");
     let usable = |cluster: &mut Cluster| {
         let answer = ask(cluster, 0, 4, &DescribeLogDirsRequest { topics: None });

@@ -12,6 +12,7 @@ use crate::one_partition::{Fixture, LIMIT, directory};
 pub(crate) const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
 /// Writes each key into a segment of its own, and waits for a checkpoint.
+// RENAME filled fixture_with_segments
 pub(crate) fn filled(replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
     let mut fixture = Fixture::with_replicas(replicas, configs);
     for key in KEYS {
@@ -43,7 +44,7 @@ pub(crate) fn remove_segment(fixture: &Fixture, member: usize, base: i64) {
 }
 
 #[test]
-fn replica_without_its_directory_does_not_lead_after_a_cluster_restart() {
+fn replica_without_directory_does_not_lead_after_cluster_restart() {
     for min_isr in ["1", "2"] {
         let configs = [
             ("cleanup.policy", "delete"),
@@ -58,7 +59,7 @@ fn replica_without_its_directory_does_not_lead_after_a_cluster_restart() {
 }
 
 #[test]
-fn lost_segment_is_restored_on_the_replica_that_led() {
+fn lost_segment_is_restored_on_former_leader() {
     for policy in ["delete", "compact"] {
         for base in [0, 2] {
             let configs = [
@@ -76,7 +77,7 @@ fn lost_segment_is_restored_on_the_replica_that_led() {
 }
 
 #[test]
-fn partition_is_available_if_every_replica_lost_the_same_segment() {
+fn partition_is_available_if_all_replicas_lost_same_segment() {
     for replicas in [&[1][..], &[1, 2, 3]] {
         let mut fixture = filled(replicas, &[("cleanup.policy", "delete")]);
         stop_all(&mut fixture);
@@ -130,7 +131,7 @@ fn replica_with_lost_files_can_be_elected_uncleanly() {
 }
 
 #[test]
-fn intact_log_wins_the_recovery_against_one_without_its_first_segment() {
+fn unclean_recovery_prefers_intact_log_over_missing_first_segment() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "1")];
     let mut fixture = filled(&[1, 3], &configs);
     assert!(fixture.cluster.stop(2, LIMIT));
@@ -143,7 +144,7 @@ fn intact_log_wins_the_recovery_against_one_without_its_first_segment() {
 }
 
 #[test]
-fn last_replica_in_the_isr_leads_with_lost_files_without_the_elr_feature() {
+fn last_isr_member_with_lost_files_leads_if_elr_is_disabled() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "1")];
     let mut fixture = filled(&[1, 3], &configs);
     let request = UpdateFeaturesRequest {

@@ -1,4 +1,5 @@
-//! Metadata that is gone or damaged while the partitions are whole: nothing of them is deleted, and no cluster begins again.
+//! Lost or corrupt metadata must neither cause intact partitions to be deleted nor bootstrap a new
+//! cluster.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,6 +15,7 @@ const DATA: &str = "/data";
 const METADATA: &str = "/data/__cluster_metadata-0";
 const TOPIC: &str = "events";
 
+// RENAME Story Fixture
 struct Story {
     nodes: usize,
     cluster: Cluster,
@@ -21,6 +23,7 @@ struct Story {
 }
 
 impl Story {
+    // RENAME begin start
     fn begin(seed: u64, nodes: usize, properties: &str) -> Self {
         let simulation = SimulationSettings {
             seed,
@@ -57,6 +60,7 @@ impl Story {
         self.cluster.simulation.disk(self.cluster.process(member))
     }
 
+    // RENAME progress wait_for_acks
     fn progress(&mut self, records: usize) {
         let wanted = self.workload.acknowledged() + records;
         let workload = self.workload.clone();
@@ -65,7 +69,8 @@ impl Story {
         assert!(went_on, "stuck: {:?}", self.workload.observed().errors);
     }
 
-    /// What a node has of the topic, also in stray directories.
+    /// Returns a node's segment files of the topic, including those in stray directories.
+    // RENAME records segments
     fn records(&self, member: usize) -> BTreeMap<String, Vec<u8>> {
         let disk = self.disk(member);
         let all = disk.files_below(Path::new(DATA)).into_iter();
@@ -96,6 +101,7 @@ impl Story {
         self.cluster.start(member).expect("it starts");
     }
 
+    // RENAME end verify
     fn end(mut self) {
         self.progress(50);
         self.workload.read_back();
@@ -109,7 +115,7 @@ impl Story {
 }
 
 #[test]
-fn a_lone_node_without_its_metadata_log_refuses_to_start_again() {
+fn single_node_without_metadata_log_fails_to_start() {
     for seed in 0..4 {
         let mut story = Story::begin(seed, 1, "");
         match seed % 2 {
@@ -129,7 +135,7 @@ fn a_lone_node_without_its_metadata_log_refuses_to_start_again() {
 }
 
 #[test]
-fn a_directory_with_partitions_that_does_not_say_whose_it_is_is_refused() {
+fn directory_with_partitions_but_no_meta_properties_is_rejected() {
     let mut story = Story::begin(1, 3, "");
     assert!(story.cluster.stop(1, LIMIT));
     let (path, before) = (Path::new(DATA).join("meta.properties"), story.records(1));
@@ -147,7 +153,7 @@ fn a_directory_with_partitions_that_does_not_say_whose_it_is_is_refused() {
 }
 
 #[test]
-fn a_voter_without_its_metadata_log_is_given_it_and_all_of_them_together_begin_nothing() {
+fn voter_refetches_lost_metadata_but_total_loss_does_not_bootstrap() {
     for seed in 0..3 {
         let mut story = Story::begin(seed, 3, "");
         let member = usize::try_from(seed).expect("few");
@@ -186,7 +192,7 @@ fn a_voter_without_its_metadata_log_is_given_it_and_all_of_them_together_begin_n
 }
 
 #[test]
-fn damage_in_the_metadata_log_is_found_and_a_snapshot_takes_its_place() {
+fn corrupt_metadata_log_is_detected_and_replaced_by_snapshot() {
     for (seed, nodes) in [(0, 1), (1, 1), (2, 3), (3, 3), (4, 3)] {
         let mut story = Story::begin(seed, nodes, "highwater.scrub.interval.ms=4000\n");
         let member = usize::try_from(seed).expect("few") % nodes;
@@ -202,7 +208,7 @@ fn damage_in_the_metadata_log_is_found_and_a_snapshot_takes_its_place() {
         story.cluster.crash(member, Crash::Process);
         let started = story.cluster.start(member);
         started.unwrap_or_else(|error| panic!("seed {seed}, byte {at}: {error}"));
-        // The snapshot itself is looked after too.
+        // The snapshot is scrubbed too.
         story.progress(20);
         let snapshot = story.snapshots(member).pop().expect("one");
         let flipped = story.disk(member).flip_bit(Path::new(&snapshot), 200, 3);

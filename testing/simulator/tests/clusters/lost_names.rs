@@ -1,4 +1,4 @@
-//! What a crash of the machine may take from a directory: names of files that nobody has flushed.
+//! Topic recreation after a machine crash that loses unflushed directory entries.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -39,7 +39,7 @@ fn open(disk: &SimDisk, topic: u128) -> (LogDirectory, PartitionLog) {
 }
 
 #[test]
-fn a_topic_that_is_made_again_never_finds_records_of_the_one_before() {
+fn recreated_topic_never_inherits_old_records() {
     let mut survived = 0;
     for seed in 0..200 {
         let disk = SimDisk::new();

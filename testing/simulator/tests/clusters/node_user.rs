@@ -75,7 +75,7 @@ fn rejected() -> i16 {
 }
 
 #[test]
-fn node_user_is_rotated_by_a_rolling_restart_and_can_be_deleted_only_afterwards() {
+fn node_user_can_be_deleted_only_after_rolling_rotation() {
     let mut story = start();
     assert_eq!(alter(&mut story, &upsertion("node", "old")), [0]);
     assert_eq!(alter(&mut story, &upsertion("node2", "new")), [0]);
@@ -94,7 +94,7 @@ fn node_user_is_rotated_by_a_rolling_restart_and_can_be_deleted_only_afterwards(
 }
 
 #[test]
-fn broker_rejects_the_deletion_of_a_user_that_the_controller_does_not_use() {
+fn broker_rejects_deletion_of_its_own_user() {
     let mut story = start();
     assert_eq!(alter(&mut story, &upsertion("node", "old")), [0]);
     assert_eq!(alter(&mut story, &upsertion("first", "own")), [0]);
@@ -110,7 +110,7 @@ fn broker_rejects_the_deletion_of_a_user_that_the_controller_does_not_use() {
 }
 
 #[test]
-fn new_user_in_the_configuration_recovers_from_a_lost_password_in_the_metadata() {
+fn new_configured_user_recovers_cluster_from_lost_password() {
     let mut story = start();
     assert_eq!(alter(&mut story, &upsertion("node", "forgotten")), [0]);
     for member in 0..NODES {
@@ -153,14 +153,14 @@ fn restart_all(story: &mut Story, logins: [(&str, &str); NODES]) {
 }
 
 #[test]
-fn quorum_forms_although_the_snapshot_has_an_earlier_password() {
+fn quorum_forms_although_snapshot_has_old_password() {
     let mut story = start_with_snapshot_of(&[("node", "old")]);
     assert_eq!(alter(&mut story, &upsertion("node", "new")), [0]);
     restart_all(&mut story, [("node", "new"); NODES]);
 }
 
 #[test]
-fn quorum_forms_if_each_node_has_its_own_user_in_the_snapshot() {
+fn quorum_forms_with_per_node_users_in_snapshot() {
     let own = [("first", "1"), ("second", "2"), ("third", "3")];
     let mut story = start_with_snapshot_of(&[own[0], own[1], own[2], ("node", "old")]);
     restart_all(&mut story, own);
@@ -177,7 +177,7 @@ fn quorum_forms_if_each_node_has_its_own_user_in_the_snapshot() {
 }
 
 #[test]
-fn mistyped_password_of_the_node_user_keeps_the_quorum_and_can_be_corrected() {
+fn mistyped_node_password_keeps_quorum_and_can_be_corrected() {
     let mut story = start();
     assert_eq!(alter(&mut story, &upsertion("node", "mistyped")), [0]);
     for member in 0..NODES {

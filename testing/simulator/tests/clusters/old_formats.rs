@@ -21,7 +21,8 @@ const MESSAGES: &[&[u8]] = &[
     b"\0\0\0\0\0\0\0\x01\0\0\0\x1e\x7d\x98\xfe\x79\x01\0\0\0\0\0\0\0\x03\xe8\xff\xff\xff\xff\0\0\0\x08format 1",
 ];
 
-/// Brokers that are in sync for the partition.
+/// Returns the ISR of the partition.
+// RENAME in_sync isr
 fn in_sync(cluster: &mut Cluster) -> Vec<i32> {
     let everything = MetadataRequest {
         topics: None,
@@ -35,7 +36,7 @@ fn in_sync(cluster: &mut Cluster) -> Vec<i32> {
 }
 
 #[test]
-fn a_new_replica_copies_them_byte_for_byte() {
+fn new_replica_copies_legacy_messages_byte_for_byte() {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes: 2,
         properties: String::new(),

@@ -1,6 +1,7 @@
-//! One broker that is its own controller, over crashes of its process and its machine.
+//! Process and machine crashes of a single combined broker and controller.
 //!
-//! `SEEDS=200 cargo test -p highwater-simulator` tries more histories; `SEED=17` runs that one alone.
+//! `SEEDS=200 cargo test -p highwater-simulator` runs more histories, and `SEED=17` runs a single
+//! one.
 
 use std::ops::Range;
 use std::path::Path;
@@ -13,10 +14,11 @@ use simulator::{Cluster, ClusterSettings, Observed, WorkloadSettings, checkers};
 const FLUSHED: &[(&str, &str)] = &[("flush.messages", "1")];
 const SMALL_SEGMENTS: &[(&str, &str)] = &[("flush.messages", "1"), ("segment.bytes", "1048576")];
 
-/// How a node goes down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME End Termination
 enum End {
     Crash(Crash),
+    // RENAME Stop CleanShutdown
     Stop,
 }
 
@@ -46,7 +48,8 @@ fn seeds(few: u64) -> Range<u64> {
     }
 }
 
-/// Runs a workload over three ends of the node and reads everything back.
+/// Runs a workload through three restarts of the node, and reads all records back.
+// RENAME history run_history
 fn history(seed: u64, ends: &[End], configs: &[(&str, &str)]) -> History {
     let network = NetworkSettings {
         slow_per_million: 5_000,
@@ -95,7 +98,7 @@ fn history(seed: u64, ends: &[End], configs: &[(&str, &str)]) -> History {
             End::Crash(crash) => cluster.crash(0, crash),
             End::Stop => {
                 let stopped = cluster.stop(0, Duration::from_secs(30));
-                assert!(stopped, "seed {seed}, round {round}: the stop does not end");
+                assert!(stopped, "seed {seed}, round {round}: the shutdown timed out");
             }
         }
         cluster.simulation.run_for(Duration::from_millis(300));
@@ -122,7 +125,7 @@ fn history(seed: u64, ends: &[End], configs: &[(&str, &str)]) -> History {
 }
 
 #[test]
-fn what_is_flushed_before_it_is_acknowledged_survives_the_machine() {
+fn flushed_acked_records_survive_machine_crash() {
     for seed in seeds(20) {
         let history = history(seed, MACHINE, FLUSHED);
         assert_eq!(checkers::all(&history.observed), [""; 0], "seed {seed}");
@@ -130,7 +133,7 @@ fn what_is_flushed_before_it_is_acknowledged_survives_the_machine() {
 }
 
 #[test]
-fn a_crash_of_the_process_alone_loses_nothing() {
+fn process_crash_loses_no_records() {
     for seed in seeds(20) {
         let history = history(seed, PROCESS, &[]);
         assert_eq!(checkers::all(&history.observed), [""; 0], "seed {seed}");
@@ -138,7 +141,7 @@ fn a_crash_of_the_process_alone_loses_nothing() {
 }
 
 #[test]
-fn crashes_and_stops_mix_over_many_segments() {
+fn mixed_crashes_and_shutdowns_lose_nothing_across_segments() {
     for seed in seeds(20) {
         let history = history(seed, ANY, SMALL_SEGMENTS);
         assert_eq!(checkers::all(&history.observed), [""; 0], "seed {seed}");
@@ -146,8 +149,8 @@ fn crashes_and_stops_mix_over_many_segments() {
 }
 
 #[test]
-fn without_flushes_a_crash_of_the_machine_may_lose_what_was_acknowledged() {
-    // The simulation can see the loss that the other tests rule out.
+fn unflushed_acked_records_can_be_lost_in_machine_crash() {
+    // Shows that the simulation can detect the loss that the other tests rule out.
     let lost = (0..10).any(|seed| {
         let observed = history(seed, MACHINE, &[]).observed;
         !checkers::acknowledged_never_lost(&observed).is_empty()
@@ -156,7 +159,7 @@ fn without_flushes_a_crash_of_the_machine_may_lose_what_was_acknowledged() {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_trace() {
+fn same_seed_produces_same_trace() {
     for seed in seeds(2) {
         let (first, second) = (history(seed, ANY, FLUSHED), history(seed, ANY, FLUSHED));
         for (line, (one, other)) in first.lines.iter().zip(&second.lines).enumerate() {
@@ -167,7 +170,8 @@ fn the_same_seed_gives_the_same_trace() {
     }
 }
 
-/// Starts a node and a workload, and lets it run until records are acknowledged.
+/// Starts a node and a workload, and runs until 50 records are acknowledged.
+// RENAME running start_with_workload
 fn running(seed: u64, configs: &[(&str, &str)]) -> (Cluster, std::sync::Arc<simulator::Workload>) {
     let simulation = SimulationSettings {
         seed,
@@ -211,7 +215,7 @@ fn read_back(cluster: &mut Cluster, workload: &simulator::Workload, seed: u64) {
 }
 
 #[test]
-fn a_flush_that_fails_ends_the_node_and_acknowledges_nothing() {
+fn failed_flush_stops_node_without_acknowledging() {
     for seed in seeds(10) {
         let (mut cluster, workload) = running(seed, FLUSHED);
         let process = cluster.process(0);
@@ -243,7 +247,7 @@ fn a_flush_that_fails_ends_the_node_and_acknowledges_nothing() {
 }
 
 #[test]
-fn a_full_disk_refuses_writes_and_serves_on() {
+fn full_disk_rejects_writes_and_keeps_node_running() {
     for seed in seeds(10) {
         let (mut cluster, workload) = running(seed, &[]);
         let disk = cluster.simulation.disk(cluster.process(0)).clone();

@@ -35,6 +35,7 @@ const WALL_START_MS: i64 = 1_767_225_600_000;
 pub(crate) const LIMIT: Duration = Duration::from_secs(60);
 pub(crate) const FOLLOWER: usize = 2;
 const PROPERTIES: &str = "log.cleaner.backoff.ms=100\nlog.initial.task.delay.ms=100\n";
+// RENAME EAGER EAGER_COMPACTION
 const EAGER: [(&str, &str); 4] = [
     ("cleanup.policy", "compact"),
     ("segment.ms", "100"),
@@ -42,6 +43,7 @@ const EAGER: [(&str, &str); 4] = [
     ("flush.messages", "1"),
 ];
 
+// RENAME Table KeyValues
 pub(crate) type Table = BTreeMap<Bytes, Option<Bytes>>;
 
 pub(crate) struct Fixture {
@@ -52,6 +54,7 @@ pub(crate) fn directory() -> PathBuf {
     Path::new("/data").join(format!("{TOPIC}-0"))
 }
 
+// RENAME marker incomplete_copy_marker
 pub(crate) fn marker() -> PathBuf {
     directory().join("incomplete-copy")
 }
@@ -118,7 +121,8 @@ impl Fixture {
             .image()
     }
 
-    /// Whether the controller has the replica in a directory from which it cannot lead.
+    /// Returns whether the controller sees the replica's directory as offline, which prevents it
+    /// from leading.
     pub(crate) fn is_blocked(&self, member: usize) -> bool {
         let (image, id) = (self.image(), BrokerId(member as i32 + 1));
         let directory = self.partition().directory(id).expect("a replica");
@@ -262,7 +266,7 @@ impl Fixture {
         file.sync_data().expect("the flush succeeds");
     }
 
-    /// The newest stored record of each key, including tombstones.
+    /// Returns the latest stored value of each key, including tombstones.
     pub(crate) fn stored(&self, member: usize) -> Table {
         let mut table = Table::new();
         let files = self.files(member).into_iter();

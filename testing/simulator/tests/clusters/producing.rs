@@ -1,4 +1,4 @@
-//! What a broker takes from producers, what it refuses, and with which of Kafka's errors.
+//! Validation of produced records, and the Kafka error codes for rejected ones.
 
 use std::path::Path;
 use std::time::Duration;
@@ -31,10 +31,12 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 const OFFSETS: &str = "__consumer_offsets";
 
+// RENAME running start_broker
 fn running() -> Cluster {
     running_with("")
 }
 
+// RENAME running_with start_broker_with
 fn running_with(properties: &str) -> Cluster {
     let simulation = SimulationSettings {
         seed: 1,
@@ -109,6 +111,7 @@ fn batch(keys: &[Option<&[u8]>]) -> Bytes {
     builder.build()
 }
 
+// RENAME transactional transactional_batch
 fn transactional(base_offset: i64) -> Bytes {
     let builder = BatchBuilder::new(Offset(base_offset));
     let mut builder = builder
@@ -133,7 +136,6 @@ fn delete_below(cluster: &mut Cluster, topic: &str, offset: i64) -> i16 {
     answer.topics[0].partitions[0].error_code
 }
 
-/// How far a reader of committed transactions gets.
 fn last_stable_offset(cluster: &mut Cluster, topic: &str) -> i64 {
     let request = ListOffsetsRequest {
         replica_id: -1,
@@ -152,7 +154,7 @@ fn last_stable_offset(cluster: &mut Cluster, topic: &str) -> i64 {
     answer.topics[0].partitions[0].offset
 }
 
-/// Has the topic of groups created.
+/// Sends a FindCoordinator request, which creates `__consumer_offsets`.
 fn find_coordinator(cluster: &mut Cluster) -> FindCoordinatorResponse {
     let request = FindCoordinatorRequest {
         key: "readers".into(),
@@ -162,7 +164,7 @@ fn find_coordinator(cluster: &mut Cluster) -> FindCoordinatorResponse {
 }
 
 #[test]
-fn clients_change_no_records_of_internal_topics() {
+fn clients_cannot_write_or_delete_records_of_internal_topics() {
     let mut cluster = running();
     let _ = find_coordinator(&mut cluster);
     for name in ["__transaction_state", "__share_group_state"] {
@@ -177,7 +179,7 @@ fn clients_change_no_records_of_internal_topics() {
 }
 
 #[test]
-fn transactional_records_without_a_transaction_are_refused_with_their_whole_request() {
+fn transactional_batch_without_transactional_id_fails_whole_request() {
     let mut cluster = running();
     create(&mut cluster, "orders", &[]);
     create(&mut cluster, "events", &[]);
@@ -193,7 +195,7 @@ fn transactional_records_without_a_transaction_are_refused_with_their_whole_requ
 }
 
 #[test]
-fn an_open_transaction_of_a_kafka_ends_with_its_records() {
+fn open_transaction_from_kafka_ends_when_its_records_are_deleted() {
     let mut cluster = running();
     create(&mut cluster, "orders", &[]);
     for _ in 0..6 {
@@ -226,14 +228,14 @@ fn an_open_transaction_of_a_kafka_ends_with_its_records() {
     assert_eq!(delete_below(&mut cluster, "orders", 4), 0);
     assert_eq!(last_stable_offset(&mut cluster, "orders"), 6);
 
-    // It stays so when what is known of producers is read from the disk again.
+    // The same holds after producer state is reloaded from disk.
     assert!(cluster.stop(0, Duration::from_secs(30)));
     cluster.start(0).expect("it starts");
     assert_eq!(last_stable_offset(&mut cluster, "orders"), 6);
 }
 
 #[test]
-fn every_refused_record_of_a_batch_is_named() {
+fn response_lists_every_invalid_record_of_batch() {
     let mut cluster = running();
     create(&mut cluster, "latest", &[("cleanup.policy", "compact")]);
     let keys = [Some(&b"a"[..]), None, Some(b"c"), None];
@@ -254,6 +256,7 @@ fn every_refused_record_of_a_batch_is_named() {
     assert_eq!(with_message, 100);
 }
 
+// RENAME answer_to_many_without_keys produce_many_keyless_records
 fn answer_to_many_without_keys(cluster: &mut Cluster) -> Vec<bool> {
     let answer = produce(cluster, "latest", batch(&[None; 500]));
     let errors = answer.record_errors.iter();
@@ -263,7 +266,7 @@ fn answer_to_many_without_keys(cluster: &mut Cluster) -> Vec<bool> {
 }
 
 #[test]
-fn the_limits_of_sizes_hold_for_what_is_stored() {
+fn size_limits_apply_to_recompressed_batch() {
     let mut cluster = running();
     let mut zeros = BatchBuilder::new(Offset::ZERO).compression(Compression::Gzip);
     zeros.append(Timestamp(-1), Some(b"key"), Some(&vec![0; 2 << 20]), &[]);
@@ -288,7 +291,7 @@ fn the_limits_of_sizes_hold_for_what_is_stored() {
     }
 }
 
-/// Changes a setting of all brokers while they run.
+/// Changes the dynamic default of a setting for all brokers.
 fn set_for_brokers(cluster: &mut Cluster, name: &str, value: &str) {
     const BROKER: i8 = 4;
     let request = IncrementalAlterConfigsRequest {
@@ -308,7 +311,7 @@ fn set_for_brokers(cluster: &mut Cluster, name: &str, value: &str) {
 }
 
 #[test]
-fn a_changed_expiration_of_producers_holds_without_a_restart() {
+fn producer_id_expiration_changes_without_restart() {
     let properties = "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
     let mut cluster = running_with(properties);
     let stamped = [("message.timestamp.type", "LogAppendTime")];

@@ -1,4 +1,4 @@
-//! What clients are answered when they write and read: addresses, sessions, limits.
+//! Details of client responses: leader endpoints, fetch sessions, size limits and error precedence.
 
 use std::time::Duration;
 
@@ -27,14 +27,19 @@ use records::{Batch, BatchBuilder};
 use simulator::{Cluster, ClusterSettings};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp, Uuid};
 
+// RENAME CLIENTS CLIENT_PORT
 const CLIENTS: u16 = 9092;
+// RENAME BROKERS INTER_BROKER_PORT
 const BROKERS: u16 = 9094;
-/// By names; an answer names the leader.
+/// Uses topic names, and its response includes the current leader.
+// RENAME PRODUCE PRODUCE_VERSION
 const PRODUCE: i16 = 10;
-/// By ids; an answer names the leader.
+/// Uses topic IDs, and its response includes the current leader.
+// RENAME FETCH FETCH_VERSION
 const FETCH: i16 = 16;
 
-/// Nodes with one listener for clients and one for brokers, and a topic with these replicas of its partitions.
+/// Starts nodes with separate client and inter-broker listeners, and creates a topic with the given
+/// assignment.
 fn cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes,
@@ -68,7 +73,7 @@ fn cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
         timeout_ms: 10_000,
         ..CreateTopicsRequest::default()
     };
-    // Until all brokers are registered the assignment is refused.
+    // The assignment is rejected until all brokers are registered.
     let mut created = ask(&mut cluster, 0, 7, &request).topics.remove(0);
     for _ in 0..100 {
         if created.error_code == 0 {
@@ -99,7 +104,8 @@ fn produce(
     begin(cluster, at, PRODUCE, &request).answer::<ProduceRequest>(cluster)
 }
 
-/// A request that stores records in the first partition of a topic.
+/// Returns a Produce request for partition 0 of a topic.
+// RENAME one_batch produce_request
 fn one_batch(acks: i16, topic: &str, records: Records) -> ProduceRequest {
     let data = PartitionProduceData {
         index: 0,
@@ -118,7 +124,9 @@ fn one_batch(acks: i16, topic: &str, records: Records) -> ProduceRequest {
     }
 }
 
-/// A consumer's request for partitions from offsets, in a session.
+/// Returns a consumer's Fetch request in a session. `from` lists partitions and their fetch
+/// offsets.
+// RENAME fetch fetch_request
 fn fetch(topic: Uuid, (id, epoch): (i32, i32), from: &[(i32, i64)]) -> FetchRequest {
     let partition = |&(partition, offset): &(i32, i64)| FetchPartition {
         partition,
@@ -142,7 +150,8 @@ fn fetch(topic: Uuid, (id, epoch): (i32, i32), from: &[(i32, i64)]) -> FetchRequ
     }
 }
 
-/// The offset behind what each partition gave.
+/// Returns the next fetch offset of each partition that returned records.
+// RENAME read next_offsets
 fn read(answer: FetchResponse) -> Vec<(i32, i64)> {
     let partitions = answer.responses.into_iter().flat_map(|it| it.partitions);
     let next = partitions.filter_map(|data| {
@@ -154,7 +163,7 @@ fn read(answer: FetchResponse) -> Vec<(i32, i64)> {
 }
 
 #[test]
-fn an_answer_names_the_leader_by_the_listener_of_the_request() {
+fn leader_hint_uses_listener_of_request() {
     let (mut cluster, topic) = cluster(2, &[&[1]]);
     for port in [CLIENTS, BROKERS] {
         let answer = produce(&mut cluster, (1, port), 0, 10);
@@ -171,7 +180,7 @@ fn an_answer_names_the_leader_by_the_listener_of_the_request() {
 }
 
 #[test]
-fn so_does_the_answer_to_a_fetch_that_waited_while_the_leader_moved() {
+fn delayed_fetch_names_new_leader_after_reassignment() {
     let (mut cluster, topic) = cluster(2, &[&[1]]);
     let request = FetchRequest {
         max_wait_ms: 600_000,
@@ -201,7 +210,7 @@ fn so_does_the_answer_to_a_fetch_that_waited_while_the_leader_moved() {
 }
 
 #[test]
-fn batches_above_the_limit_come_while_other_partitions_have_more() {
+fn oversized_batches_are_not_starved_by_other_partitions() {
     let (mut cluster, topic) = cluster(1, &[&[1][..]; 5]);
     for partition in 0..5 {
         let is_large = [1, 2].contains(&partition);
@@ -223,7 +232,7 @@ fn batches_above_the_limit_come_while_other_partitions_have_more() {
 }
 
 #[test]
-fn a_fetch_does_not_wait_for_bytes_that_its_limits_rule_out() {
+fn fetch_does_not_wait_for_more_bytes_than_its_limits_allow() {
     let (mut cluster, topic) = cluster(1, &[&[1]]);
     for _ in 0..6 {
         produce(&mut cluster, (0, CLIENTS), 0, 20_000);
@@ -244,7 +253,7 @@ fn a_fetch_does_not_wait_for_bytes_that_its_limits_rule_out() {
 }
 
 #[test]
-fn a_session_ends_with_its_last_partition() {
+fn fetch_session_closes_when_last_partition_is_removed() {
     let (mut cluster, topic) = cluster(1, &[&[1]]);
     let opened = ask(&mut cluster, 0, FETCH, &fetch(topic, (0, 0), &[(0, 0)]));
     let request = FetchRequest {
@@ -264,7 +273,7 @@ fn a_session_ends_with_its_last_partition() {
 }
 
 #[test]
-fn a_partition_that_list_offsets_names_twice_is_refused() {
+fn list_offsets_rejects_duplicate_partition() {
     let (mut cluster, _) = cluster(1, &[&[1], &[1]]);
     let asked = |(partition_index, timestamp)| ListOffsetsPartition {
         partition_index,
@@ -287,7 +296,7 @@ fn a_partition_that_list_offsets_names_twice_is_refused() {
 }
 
 #[test]
-fn a_broker_that_died_stays_in_the_list_until_clients_know_the_new_leaders() {
+fn dead_broker_stays_in_topic_metadata_for_one_session() {
     let (mut cluster, _) = cluster(3, &[&[1, 2, 3]]);
     let topic = MetadataRequestTopic {
         name: Some("read".into()),
@@ -325,7 +334,7 @@ fn a_broker_that_died_stays_in_the_list_until_clients_know_the_new_leaders() {
 }
 
 #[test]
-fn a_session_that_names_topics_takes_no_ids() {
+fn fetch_session_with_topic_names_rejects_topic_ids() {
     let (mut cluster, topic) = cluster(1, &[&[1]]);
     let mut by_name = fetch(topic, (0, 0), &[(0, 0)]);
     by_name.topics[0].topic = "read".into();
@@ -339,7 +348,7 @@ fn a_session_that_names_topics_takes_no_ids() {
 }
 
 #[test]
-fn a_refused_batch_is_answered_with_the_start_of_the_log() {
+fn rejected_batch_response_includes_log_start_offset() {
     const FAR_AHEAD: Timestamp = Timestamp(i64::MAX / 2);
     let (mut cluster, _) = cluster(1, &[&[1]]);
     let mut batch = BatchBuilder::new(Offset(0));
@@ -352,7 +361,7 @@ fn a_refused_batch_is_answered_with_the_start_of_the_log() {
 }
 
 #[test]
-fn a_topic_that_does_not_exist_is_reported_before_invalid_acks() {
+fn unknown_topic_takes_precedence_over_invalid_acks() {
     let (mut cluster, _) = cluster(1, &[&[1]]);
     for (topic, error) in [
         ("read", ErrorCode::InvalidRequiredAcks),
@@ -365,9 +374,9 @@ fn a_topic_that_does_not_exist_is_reported_before_invalid_acks() {
 }
 
 #[test]
-fn a_special_time_is_checked_before_the_topic() {
+fn unsupported_special_timestamp_takes_precedence_over_unknown_topic() {
     let (mut cluster, _) = cluster(1, &[&[1]]);
-    // The record with the latest time is known from version 7 on, and nothing is below -6.
+    // `MAX_TIMESTAMP` (-3) needs version 7, and no special value is below -6.
     for (version, timestamp) in [(6, -3), (10, -7)] {
         let asked = ListOffsetsPartition {
             timestamp,
@@ -389,7 +398,7 @@ fn a_special_time_is_checked_before_the_topic() {
 }
 
 #[test]
-fn a_follower_lists_the_producers_of_a_partition() {
+fn follower_describes_producers_of_partition() {
     let (mut cluster, _) = cluster(2, &[&[1, 2]]);
     let mut batch = BatchBuilder::new(Offset(0)).producer(ProducerId(77), ProducerEpoch(3), 0);
     batch.append(Timestamp(1), None, Some(b"one"), &[]);
@@ -417,7 +426,7 @@ fn a_follower_lists_the_producers_of_a_partition() {
 }
 
 #[test]
-fn a_batch_that_no_broker_takes_is_refused_by_any() {
+fn invalid_batch_takes_precedence_over_not_leader_error() {
     let (mut cluster, _) = cluster(2, &[&[1]]);
     for (records, error) in [
         (batch(1), ErrorCode::NotLeaderOrFollower),
@@ -430,7 +439,7 @@ fn a_batch_that_no_broker_takes_is_refused_by_any() {
 }
 
 #[test]
-fn aborted_transactions_are_null_with_errors_of_a_partition_that_exists() {
+fn aborted_transactions_are_null_on_error_of_known_partition() {
     let (mut cluster, topic) = cluster(2, &[&[1]]);
     let missing = Uuid([7; 16]);
     for (topic, error, is_null) in [

@@ -1,4 +1,4 @@
-//! Nodes of two releases in one cluster, which is upgraded and downgraded node by node while a client writes.
+//! Rolling upgrades and downgrades between two releases while a client produces.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +9,8 @@ use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings, checkers};
 const NODES: usize = 3;
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// Runs until the client has written so many values more.
+/// Runs until 20 more records are acknowledged.
+// RENAME goes_on assert_progress
 fn goes_on(cluster: &mut Cluster, workload: &Arc<Workload>, what: &str) {
     let until = workload.acknowledged() + 20;
     let went_on = cluster
@@ -18,6 +19,7 @@ fn goes_on(cluster: &mut Cluster, workload: &Arc<Workload>, what: &str) {
     assert!(went_on, "{what}: nothing is acknowledged in {LIMIT:?}");
 }
 
+// RENAME upgraded_and_downgraded upgrade_and_downgrade
 fn upgraded_and_downgraded(seed: u64) {
     let simulation = SimulationSettings {
         seed,
@@ -40,7 +42,7 @@ fn upgraded_and_downgraded(seed: u64) {
     goes_on(&mut cluster, &workload, "earlier release");
     for is_older in [false, true] {
         for member in 0..NODES {
-            assert!(cluster.stop(member, LIMIT), "node {member} stops in order");
+            assert!(cluster.stop(member, LIMIT), "node {member} shuts down cleanly");
             cluster.change_release(member, is_older);
             cluster.start(member).expect("its own disk starts");
             goes_on(
@@ -64,7 +66,7 @@ fn upgraded_and_downgraded(seed: u64) {
 }
 
 #[test]
-fn a_cluster_is_upgraded_and_downgraded_node_by_node() {
+fn rolling_upgrade_and_downgrade_lose_no_records() {
     for seed in 1..4 {
         upgraded_and_downgraded(seed);
     }

@@ -1,7 +1,8 @@
-//! Three brokers that replicate to each other, over crashes of the processes and a network that delays and breaks.
+//! Replication among three brokers with crashes and an unreliable network.
 //!
-//! `SEEDS=200 cargo test -p highwater-simulator --test clusters replication` tries more histories; `SEED=17` runs that one alone, and
-//! `RUST_LOG=debug` shows what its nodes log; `TRACE=file` keeps the trace of a history that does not get on.
+//! `SEEDS=200 cargo test -p highwater-simulator --test clusters
+//! replication` runs more histories, and `SEED=17` runs a single one. `RUST_LOG=debug` shows the nodes' logs. `TRACE=file`
+//! saves the trace of a history that stops making progress.
 
 use std::time::Duration;
 
@@ -9,7 +10,8 @@ use crate::story::{History, NODES, Story, seeds};
 use environment_sim::{Crash, NetworkSettings};
 use simulator::{Cluster, ClusterSettings};
 
-/// Crashes one node after another, chosen by chance, and starts it again.
+/// Crashes and restarts a random node three times.
+// RENAME crashes run_with_crashes
 fn crashes(seed: u64, network: NetworkSettings, configs: &[(&str, &str)], crash: Crash) -> History {
     let mut story = Story::begin(seed, network, "", configs);
     for round in 0..3 {
@@ -29,7 +31,8 @@ fn crashes(seed: u64, network: NetworkSettings, configs: &[(&str, &str)], crash:
     story.end()
 }
 
-/// Crashes all machines at once, and starts them again.
+/// Crashes and restarts all machines at once, three times.
+// RENAME power_cuts run_with_power_failures
 fn power_cuts(seed: u64, configs: &[(&str, &str)]) -> History {
     let mut story = Story::begin(seed, NetworkSettings::default(), "", configs);
     for round in 0..3 {
@@ -46,6 +49,7 @@ fn power_cuts(seed: u64, configs: &[(&str, &str)]) -> History {
     story.end()
 }
 
+// RENAME MIN_TWO MIN_ISR_2
 const MIN_TWO: &[(&str, &str)] = &[("min.insync.replicas", "2")];
 const FLUSHED: &[(&str, &str)] = &[("min.insync.replicas", "2"), ("flush.messages", "1")];
 
@@ -58,7 +62,7 @@ fn bad_network() -> NetworkSettings {
 }
 
 #[test]
-fn what_is_acknowledged_survives_crashes_of_single_processes() {
+fn acked_records_survive_single_process_crashes() {
     for seed in seeds(10) {
         let history = crashes(seed, NetworkSettings::default(), MIN_TWO, Crash::Process);
         assert_eq!(history.violations, [""; 0], "seed {seed}");
@@ -66,7 +70,7 @@ fn what_is_acknowledged_survives_crashes_of_single_processes() {
 }
 
 #[test]
-fn so_it_does_over_a_bad_network() {
+fn acked_records_survive_crashes_on_unreliable_network() {
     for seed in seeds(10) {
         let history = crashes(seed, bad_network(), MIN_TWO, Crash::Process);
         assert_eq!(history.violations, [""; 0], "seed {seed}");
@@ -74,7 +78,7 @@ fn so_it_does_over_a_bad_network() {
 }
 
 #[test]
-fn it_survives_crashes_of_single_machines() {
+fn acked_records_survive_single_machine_crashes() {
     for seed in seeds(10) {
         let history = crashes(seed, NetworkSettings::default(), MIN_TWO, Crash::Machine);
         assert_eq!(history.violations, [""; 0], "seed {seed}");
@@ -82,7 +86,7 @@ fn it_survives_crashes_of_single_machines() {
 }
 
 #[test]
-fn what_is_flushed_before_it_is_acknowledged_survives_power_cuts() {
+fn flushed_acked_records_survive_power_failures() {
     for seed in seeds(10) {
         let history = power_cuts(seed, FLUSHED);
         assert_eq!(history.violations, [""; 0], "seed {seed}");
@@ -90,7 +94,7 @@ fn what_is_flushed_before_it_is_acknowledged_survives_power_cuts() {
 }
 
 #[test]
-fn flushed_or_not_a_crash_of_one_process_loses_nothing() {
+fn flushed_topic_survives_crashes_on_unreliable_network() {
     for seed in seeds(10) {
         let history = crashes(seed, bad_network(), FLUSHED, Crash::Process);
         assert_eq!(history.violations, [""; 0], "seed {seed}");
@@ -98,7 +102,7 @@ fn flushed_or_not_a_crash_of_one_process_loses_nothing() {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_trace() {
+fn same_seed_produces_same_trace() {
     for seed in seeds(1) {
         let (first, second) = (
             crashes(seed, bad_network(), MIN_TWO, Crash::Process),
@@ -113,7 +117,7 @@ fn the_same_seed_gives_the_same_trace() {
     }
 }
 
-/// What a node listens on, for clients and for brokers.
+/// Returns the listener settings of a node.
 fn listeners(member: usize, (clients, brokers): (u16, u16), between_brokers: &str) -> String {
     let host = format!("n{}", member + 1);
     format!(
@@ -124,7 +128,7 @@ fn listeners(member: usize, (clients, brokers): (u16, u16), between_brokers: &st
 }
 
 #[test]
-fn the_listener_between_brokers_changes_with_a_rolling_restart() {
+fn inter_broker_listener_can_change_in_rolling_restart() {
     // Each write needs all three replicas.
     let configs = &[("min.insync.replicas", "3")];
     for (seed, ports_after) in [(1, (9092, 9094)), (2, (9094, 9092))] {

@@ -1,9 +1,9 @@
-//! Clusters whose nodes and clients log in.
+//! A cluster whose nodes and clients authenticate with SCRAM.
 
 use crate::story::Story;
 use environment_sim::{Crash, NetworkSettings};
 
-/// Everybody has the same user, and logs in again every few seconds.
+/// All nodes and clients share one user, and reauthenticate every few seconds.
 const SCRAM: &str = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
     sasl.enabled.mechanisms=SCRAM-SHA-256\nsasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n\
     sasl.mechanism.controller.protocol=SCRAM-SHA-256\nconnections.max.reauth.ms=3000\n\
@@ -13,7 +13,7 @@ const SCRAM: &str = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CON
     username=\"node\" password=\"secret\";\n";
 
 #[test]
-fn a_cluster_with_logins_survives_the_loss_of_each_node() {
+fn scram_cluster_survives_loss_of_each_node() {
     for seed in crate::story::seeds(2) {
         let mut story = Story::begin(seed, NetworkSettings::default(), SCRAM, &[]);
         story.progress(200, "at the start");
@@ -21,7 +21,7 @@ fn a_cluster_with_logins_survives_the_loss_of_each_node() {
             story.cluster.crash(victim, Crash::Process);
             story.progress(200, "without a node");
             story.restart(victim);
-            // Longer than a login is valid.
+            // Longer than `connections.max.reauth.ms`.
             story
                 .cluster
                 .simulation

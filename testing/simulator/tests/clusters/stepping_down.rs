@@ -24,7 +24,8 @@ const ACKS_ALL: i16 = -1;
 const BY_RACK: &str =
     "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
 
-/// A cluster with one partition and `min.insync.replicas=2`. Nodes are named by their ids.
+/// A cluster with one partition and `min.insync.replicas=2`. Its methods take node IDs, not
+/// indexes.
 struct Fixture {
     cluster: Cluster,
 }
@@ -132,6 +133,7 @@ impl Fixture {
         self.cluster.simulation.run_for(duration);
     }
 
+    // RENAME cut disconnect
     fn cut(&mut self, node: i32, others: &[i32]) {
         for &other in others {
             let [one, other] = [node, other].map(|id| self.cluster.process(index(id)));
@@ -140,6 +142,7 @@ impl Fixture {
         }
     }
 
+    // RENAME active active_controller
     fn active(&self) -> i32 {
         let is_active = |node: &i32| {
             let controller = self.cluster.controller(index(*node));
@@ -161,7 +164,7 @@ impl Fixture {
         (**partition.expect("the partition exists")).clone()
     }
 
-    /// The leader and the sorted ISR.
+    /// Returns the leader and the sorted ISR.
     fn state(&self) -> (i32, Vec<i32>) {
         let partition = self.partition();
         let mut isr: Vec<_> = partition.in_sync.iter().map(|id| id.0).collect();
@@ -255,7 +258,7 @@ fn leader_without_followers_hands_over_and_rejoins() {
 }
 
 #[test]
-fn follower_of_an_idle_partition_stays_out_of_the_isr_until_it_fetches() {
+fn idle_follower_stays_out_of_isr_until_it_fetches() {
     let mut fixture = Fixture::new("");
     fixture.cut(2, &[3]);
     fixture.run(20);
@@ -267,7 +270,7 @@ fn follower_of_an_idle_partition_stays_out_of_the_isr_until_it_fetches() {
 }
 
 #[test]
-fn fenced_follower_of_an_idle_partition_rejoins_with_its_old_fetch_session() {
+fn fenced_idle_follower_rejoins_with_old_fetch_session() {
     let mut fixture = Fixture::new("");
     fixture.cut(3, &[1]);
     fixture.run(6);
@@ -278,7 +281,7 @@ fn fenced_follower_of_an_idle_partition_rejoins_with_its_old_fetch_session() {
 }
 
 #[test]
-fn short_cut_changes_nothing() {
+fn short_network_partition_changes_nothing() {
     let mut fixture = Fixture::new("");
     fixture.cut(2, &[3, 4]);
     fixture.run(3);
@@ -288,7 +291,7 @@ fn short_cut_changes_nothing() {
 }
 
 #[test]
-fn follower_that_cannot_reach_its_leader_leaves_the_isr_early() {
+fn follower_that_cannot_reach_leader_leaves_isr_early() {
     let mut fixture = Fixture::new("");
     fixture.cut(2, &[3]);
     fixture.assert_writes_resume(&[2]);
@@ -296,7 +299,7 @@ fn follower_that_cannot_reach_its_leader_leaves_the_isr_early() {
 }
 
 #[test]
-fn leader_that_loses_its_followers_one_by_one_hands_over_to_the_last() {
+fn leader_losing_followers_one_by_one_hands_over_to_last() {
     let mut fixture = Fixture::new("");
     fixture.cut(2, &[3]);
     fixture.assert_writes_resume(&[2]);
@@ -306,7 +309,7 @@ fn leader_that_loses_its_followers_one_by_one_hands_over_to_the_last() {
 }
 
 #[test]
-fn leadership_moves_at_most_once_when_all_links_are_cut() {
+fn leadership_moves_at_most_once_when_all_links_are_down() {
     let mut fixture = Fixture::new("leader.imbalance.check.interval.seconds=5\n");
     fixture.cut(2, &[3, 4]);
     fixture.cut(3, &[4]);
@@ -321,7 +324,7 @@ fn leadership_moves_at_most_once_when_all_links_are_cut() {
 }
 
 #[test]
-fn leader_keeps_its_partition_when_its_followers_hang() {
+fn leader_stays_leader_when_followers_hang() {
     let mut fixture = Fixture::new("");
     for follower in [3, 4] {
         let process = fixture.cluster.process(index(follower));
@@ -334,7 +337,7 @@ fn leader_keeps_its_partition_when_its_followers_hang() {
 }
 
 #[test]
-fn leader_keeps_its_partition_when_its_followers_flush_slowly() {
+fn leader_stays_leader_when_followers_flush_slowly() {
     // With this lag time the followers do not withdraw because of their disks.
     let mut fixture =
         Fixture::new("log.flush.interval.messages=1\nreplica.lag.time.max.ms=30000\n");
@@ -354,7 +357,7 @@ fn leader_keeps_its_partition_when_its_followers_flush_slowly() {
 }
 
 #[test]
-fn isolated_leader_rejects_writes_and_sends_clients_elsewhere() {
+fn isolated_leader_rejects_writes_and_redirects_clients() {
     let mut fixture = Fixture::new("");
     fixture.cut(2, &[1, 3, 4]);
     fixture.run(6);
@@ -368,7 +371,7 @@ fn isolated_leader_rejects_writes_and_sends_clients_elsewhere() {
 }
 
 #[test]
-fn isolated_leader_fails_the_produce_requests_that_are_waiting() {
+fn isolated_leader_fails_pending_produce_requests() {
     let mut fixture = Fixture::new("");
     fixture.cut(2, &[1, 3, 4]);
     let error = fixture.produce_with_timeout(2, ACKS_ALL, 6000);
@@ -376,7 +379,7 @@ fn isolated_leader_fails_the_produce_requests_that_are_waiting() {
 }
 
 #[test]
-fn leader_without_a_controller_serves_while_a_follower_fetches() {
+fn leader_without_controller_serves_while_follower_fetches() {
     let mut fixture = Fixture::new("");
     let controller = fixture.cluster.process(0);
     let simulation = &mut fixture.cluster.simulation;
@@ -393,7 +396,7 @@ fn leader_without_a_controller_serves_while_a_follower_fetches() {
 }
 
 #[test]
-fn cut_off_follower_sends_consumers_back_until_it_is_in_sync() {
+fn isolated_follower_redirects_consumers_until_back_in_sync() {
     // In the second case the follower does not learn that it has left the ISR.
     for unreachable in [&[2][..], &[1, 2]] {
         let mut fixture = Fixture::new(BY_RACK);
@@ -418,7 +421,7 @@ fn zookeeper_controller_without_peers_resigns() {
 }
 
 #[test]
-fn zookeeper_controllers_stop_resigning_when_all_links_are_cut() {
+fn zookeeper_controllers_stop_resigning_when_all_links_are_down() {
     let (mut fixture, [one, two, three]) = Fixture::on_zookeeper();
     fixture.cut(one, &[two, three]);
     fixture.cut(two, &[three]);
@@ -430,7 +433,7 @@ fn zookeeper_controllers_stop_resigning_when_all_links_are_cut() {
 }
 
 #[test]
-fn only_controller_fences_no_broker_during_a_short_isolation() {
+fn sole_controller_fences_no_broker_during_short_isolation() {
     let mut fixture = Fixture::with_dedicated_controllers(1);
     fixture.cut(1, &[2, 3, 4]);
     fixture.run(8);
@@ -453,7 +456,7 @@ fn quorum_leader_without_brokers_resigns() {
 }
 
 #[test]
-fn controller_resigns_when_a_partition_needs_a_broker_that_it_cannot_hear() {
+fn controller_resigns_if_partition_needs_unreachable_broker() {
     let mut fixture = Fixture::with_dedicated_controllers(3);
     let controller = fixture.active();
     fixture.cut(controller, &[5]);
@@ -476,7 +479,7 @@ fn zookeeper_controller_that_loses_its_peers_one_by_one_resigns() {
 }
 
 #[test]
-fn brokers_that_are_really_down_cause_one_controller_election() {
+fn crashed_brokers_cause_only_one_controller_election() {
     let mut fixture = Fixture::with_dedicated_controllers(3);
     let epoch = fixture.image().position().epoch;
     fixture.cluster.crash(index(5), Crash::Machine);
@@ -486,7 +489,7 @@ fn brokers_that_are_really_down_cause_one_controller_election() {
 }
 
 #[test]
-fn follower_reaches_a_new_leader_without_a_name_server() {
+fn follower_reaches_new_leader_during_dns_outage() {
     let mut fixture = Fixture::new("");
     let silent = NameServer {
         delay: Duration::from_secs(20),
@@ -501,7 +504,7 @@ fn follower_reaches_a_new_leader_without_a_name_server() {
 }
 
 #[test]
-fn repeated_pauses_do_not_extend_the_session() {
+fn repeated_pauses_do_not_extend_broker_session() {
     let mut fixture = Fixture::new("");
     let leader = fixture.cluster.process(index(2));
     let simulation = &mut fixture.cluster.simulation;
@@ -534,7 +537,7 @@ fn broker_that_receives_no_metadata_is_fenced_until_it_does() {
 }
 
 #[test]
-fn brokers_stay_in_service_when_most_receive_no_metadata() {
+fn brokers_stay_unfenced_if_most_receive_no_metadata() {
     let mut fixture = Fixture::new("");
     for node in [2, 3, 4] {
         let process = fixture.cluster.process(index(node));
@@ -546,7 +549,7 @@ fn brokers_stay_in_service_when_most_receive_no_metadata() {
 }
 
 #[test]
-fn elr_member_replaces_an_unreachable_leader_only_soon_after_it_left_the_isr() {
+fn only_recent_elr_member_replaces_unreachable_leader() {
     for (absence, expected) in [(5, (4, vec![3, 4])), (60, (2, vec![2]))] {
         let mut fixture = Fixture::new("");
         for follower in [3, 4] {

@@ -1,7 +1,8 @@
-//! Disks that damage what they were given, fill up, or come back from another time, under brokers that replicate.
+//! Corrupt, full, slow and restored disks in a replicated cluster.
 //!
-//! `SEEDS=200 cargo test -p highwater-simulator --test clusters storage_faults` tries more histories; `SEED=17` runs that one alone, and
-//! `RUST_LOG=warn` shows what its nodes log.
+//! `SEEDS=200 cargo test -p highwater-simulator --test clusters
+//! storage_faults` runs more histories, and `SEED=17` runs a single one. `RUST_LOG=warn` shows the
+//! nodes' logs.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -34,6 +35,7 @@ fn seeds(few: u64) -> Range<u64> {
     }
 }
 
+// RENAME Story Fixture
 struct Story {
     seed: u64,
     nodes: usize,
@@ -42,6 +44,7 @@ struct Story {
 }
 
 impl Story {
+    // RENAME begin start
     fn begin(seed: u64, nodes: usize, properties: &str, padding_bytes_max: u64) -> Self {
         simulator::logging::install(None);
         let simulation = SimulationSettings {
@@ -77,6 +80,7 @@ impl Story {
         }
     }
 
+    // RENAME progress wait_for_acks
     fn progress(&mut self, records: usize) {
         let wanted = self.workload.acknowledged() + records;
         let workload = self.workload.clone();
@@ -88,6 +92,7 @@ impl Story {
         assert!(went_on, "seed {}: stuck, {errors:?}", self.seed);
     }
 
+    // RENAME below random_below
     fn below(&mut self, bound: u64) -> u64 {
         self.cluster.simulation.random().below(bound)
     }
@@ -96,7 +101,9 @@ impl Story {
         self.cluster.simulation.disk(self.cluster.process(member))
     }
 
-    /// The batches of a replica, once there are some: a partition whose leader is let in last gets its records last.
+    /// Waits until a segment has more than five batches, and returns them. A partition gets records
+    /// late if its leader is the last to be unfenced.
+    // RENAME some_batches wait_for_batches
     fn some_batches(&mut self, member: usize, path: &Path) -> Vec<Batch> {
         for _ in 0..100 {
             let content = self.disk(member).read(path).unwrap_or_default();
@@ -109,7 +116,9 @@ impl Story {
         panic!("seed {}: {} stays empty", self.seed, path.display());
     }
 
-    /// Flips a bit of a batch that is neither the first nor the last of a replica; its offsets.
+    /// Flips a bit in a batch other than the first or last of a replica. Returns the batch's
+    /// offsets.
+    // RENAME damage corrupt_batch
     fn damage(&mut self, member: usize, partition: i32) -> Range<i64> {
         let path = PathBuf::from(format!(
             "/data/{TOPIC}-{partition}/00000000000000000000.log"
@@ -129,7 +138,8 @@ impl Story {
         header.base_offset.0..header.next_offset().0
     }
 
-    /// Those of the topic, as `asked` says.
+    /// Returns the topic's partitions from the Metadata response of node `via`.
+    // RENAME asked via
     fn partitions(&mut self, asked: usize) -> Vec<MetadataResponsePartition> {
         let request = MetadataRequest {
             topics: None,
@@ -141,6 +151,7 @@ impl Story {
         topic.map(|topic| topic.partitions).unwrap_or_default()
     }
 
+    // RENAME asked via
     fn leader(&mut self, asked: usize, partition: i32) -> usize {
         for _ in 0..100 {
             let partitions = self.partitions(asked);
@@ -151,10 +162,11 @@ impl Story {
             }
             self.cluster.simulation.run_for(Duration::from_millis(50));
         }
-        panic!("seed {}: nobody leads", self.seed);
+        panic!("seed {}: the partition has no leader", self.seed);
     }
 
-    /// How many partitions it leads, as another says.
+    /// Returns how many partitions `member` leads, according to another node.
+    // RENAME led_by count_led_partitions
     fn led_by(&mut self, member: usize) -> usize {
         let asked = (member + 1) % self.nodes;
         let partitions = self.partitions(asked);
@@ -163,7 +175,6 @@ impl Story {
         partitions.iter().filter(leads).count()
     }
 
-    /// Has flushes of a node take so long.
     fn slow_down_flushes(&mut self, member: usize, flush: Duration) {
         let process = self.cluster.process(member);
         let operation = Duration::ZERO;
@@ -185,9 +196,12 @@ impl Story {
         logs
     }
 
-    /// Reads everything back, and waits until every replica has everything, whole.
+    /// Reads all records back, waits until all replicas are complete and intact, and checks the
+    /// invariants.
+    // RENAME end verify
     fn end(mut self) {
-        // No checksum covers the base offset of a batch: until a pass has seen it, a reader may be led astray.
+        // The CRC does not cover the base offset, so a consumer can be misled until the scrubber
+        // has checked the batch.
         self.cluster.simulation.run_for(Duration::from_secs(6));
         self.workload.read_back();
         let workload = self.workload.clone();
@@ -215,7 +229,8 @@ impl Story {
     }
 }
 
-/// Batches whose checksums do not hold.
+/// Returns a message for each log that contains an invalid batch.
+// RENAME broken find_corrupt_logs
 fn broken(logs: &Logs) -> Vec<String> {
     let mut broken = Vec::new();
     for ((partition, member), log) in logs {
@@ -230,11 +245,12 @@ fn broken(logs: &Logs) -> Vec<String> {
     broken
 }
 
-/// A pass takes two seconds.
+/// With this interval, a scrub pass takes two seconds.
+// RENAME SCRUBBED FAST_SCRUB
 const SCRUBBED: &str = "highwater.scrub.interval.ms=4000\n";
 
 #[test]
-fn damage_is_found_and_repaired_from_another_replica_while_clients_go_on() {
+fn corruption_is_repaired_from_another_replica_under_load() {
     for seed in seeds(15) {
         let mut story = Story::begin(seed, 3, SCRUBBED, 500);
         story.progress(200);
@@ -250,7 +266,7 @@ fn damage_is_found_and_repaired_from_another_replica_while_clients_go_on() {
 }
 
 #[test]
-fn a_leader_with_damage_transfers_leadership_first() {
+fn corrupt_leader_transfers_leadership_before_repair() {
     for seed in seeds(6) {
         let mut story = Story::begin(seed, 3, SCRUBBED, 500);
         story.progress(200);
@@ -263,7 +279,7 @@ fn a_leader_with_damage_transfers_leadership_first() {
         }
         assert!(handed_over, "seed {seed}");
         assert!(broken(&story.logs()).is_empty(), "seed {seed}");
-        // It serves again, and is in sync.
+        // The repaired replica is online and back in the ISR.
         for partition in story.partitions(0) {
             assert_eq!(
                 (partition.isr_nodes.len(), partition.offline_replicas.len()),
@@ -276,12 +292,12 @@ fn a_leader_with_damage_transfers_leadership_first() {
 }
 
 #[test]
-fn damage_that_a_start_finds_is_repaired_too() {
+fn corruption_found_at_startup_is_repaired() {
     for seed in seeds(6) {
         let mut story = Story::begin(seed, 3, "", 500);
         story.progress(200);
         let member = usize::try_from(story.below(3)).expect("few");
-        // The start scans what the last checkpoint does not say is flushed.
+        // Recovery scans the data after the last checkpointed recovery point.
         story.cluster.simulation.run_for(Duration::from_secs(6));
         story.cluster.crash(member, Crash::Machine);
         story.damage(member, 0);
@@ -296,7 +312,7 @@ fn damage_that_a_start_finds_is_repaired_too() {
 }
 
 #[test]
-fn without_another_replica_damage_is_informed_and_the_rest_is_served() {
+fn sole_replica_fails_only_reads_of_corrupt_offsets() {
     for seed in seeds(6) {
         let mut story = Story::begin(seed, 1, SCRUBBED, 500);
         story.progress(200);
@@ -318,7 +334,7 @@ fn without_another_replica_damage_is_informed_and_the_rest_is_served() {
                 "seed {seed}, offset {offset}, damaged {damaged:?}"
             );
         }
-        // Writes go on, and a start cuts nothing.
+        // Writes continue, and a restart truncates nothing.
         story.progress(50);
         assert!(story.cluster.stop(0, LIMIT));
         story.cluster.start(0).expect("it starts");
@@ -332,7 +348,7 @@ fn without_another_replica_damage_is_informed_and_the_rest_is_served() {
 }
 
 #[test]
-fn a_full_disk_keeps_its_reserve_for_what_must_go_on() {
+fn full_disk_keeps_reserve_for_metadata_and_deletion() {
     for seed in seeds(4) {
         let mut story = Story::begin(seed, 1, "highwater.disk.reserve.bytes=100000\n", 3000);
         story.progress(3000);
@@ -354,7 +370,7 @@ fn a_full_disk_keeps_its_reserve_for_what_must_go_on() {
             (60_000..space).contains(&left),
             "seed {seed}: {left} bytes are left of the reserve"
         );
-        // Metadata go on, and deleting makes space.
+        // Metadata changes, including topic deletion, still succeed.
         let made = make_topic(&mut story.cluster, 0, "other");
         assert_eq!(made, 0);
         let deleted = ask(&mut story.cluster, 0, 6, &deletion_of("other"));
@@ -365,9 +381,9 @@ fn a_full_disk_keeps_its_reserve_for_what_must_go_on() {
     }
 }
 
-/// Others commit without a voter that has no space, and it follows when there is space again.
+/// The other voters keep committing, and the full voter catches up once it has space.
 #[test]
-fn a_voter_with_a_full_disk_goes_on_without_the_newest_metadata() {
+fn voter_with_full_disk_keeps_running_and_catches_up() {
     for seed in seeds(4) {
         let mut story = Story::begin(seed, 3, "", 100);
         story.progress(100);
@@ -401,7 +417,7 @@ fn a_voter_with_a_full_disk_goes_on_without_the_newest_metadata() {
 }
 
 #[test]
-fn a_disk_restored_from_another_time_leads_nothing_before_it_has_caught_up() {
+fn disk_restored_from_old_backup_does_not_lead_until_caught_up() {
     for seed in seeds(6) {
         let mut story = Story::begin(seed, 3, "", 500);
         story.progress(100);
@@ -428,7 +444,7 @@ fn a_disk_restored_from_another_time_leads_nothing_before_it_has_caught_up() {
 }
 
 #[test]
-fn a_clock_that_jumps_years_ahead_and_back_costs_no_record() {
+fn clock_jumping_years_ahead_and_back_loses_no_records() {
     let years = 6 * 365 * 24 * 3600 * 1000;
     for seed in seeds(3) {
         let properties = "log.retention.check.interval.ms=1000\nlog.segment.bytes=1048576\n";
@@ -445,7 +461,7 @@ fn a_clock_that_jumps_years_ahead_and_back_costs_no_record() {
 }
 
 #[test]
-fn a_leader_on_a_slow_disk_transfers_leadership_and_comes_back_when_it_keeps_pace() {
+fn leader_on_slow_disk_hands_over_and_rejoins_after_recovery() {
     for seed in seeds(4) {
         let mut story = Story::begin(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
         story.progress(200);
@@ -453,7 +469,7 @@ fn a_leader_on_a_slow_disk_transfers_leadership_and_comes_back_when_it_keeps_pac
         story.slow_down_flushes(leader, Duration::from_secs(4));
         story.cluster.simulation.run_for(Duration::from_secs(6));
         assert_eq!(story.led_by(leader), 0, "seed {seed}");
-        // Without it all goes on at once.
+        // Writes continue at full speed without the slow broker.
         story.progress(500);
         story.slow_down_flushes(leader, Duration::ZERO);
         story.end();
@@ -461,7 +477,7 @@ fn a_leader_on_a_slow_disk_transfers_leadership_and_comes_back_when_it_keeps_pac
 }
 
 #[test]
-fn a_slow_disk_is_kept_where_nobody_can_stand_in() {
+fn slow_leader_stays_leader_if_no_replica_can_replace_it() {
     for seed in seeds(4) {
         let mut story = Story::begin(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
         story.progress(200);

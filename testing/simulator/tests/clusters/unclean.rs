@@ -1,6 +1,7 @@
-//! An unclean election: the replica that had the records reports what it costs.
+//! Unclean leader election, and the former leader's report of the lost records.
 //!
-//! Five nodes, so that the controllers keep their majority while both followers of a partition are away.
+//! The cluster has five nodes, so that the controllers keep their majority while both followers are
+//! down.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -59,6 +60,7 @@ fn partition(cluster: &Cluster) -> Option<PartitionRegistration> {
     Some((**registered).clone())
 }
 
+// RENAME until wait_for_partition
 fn until(cluster: &mut Cluster, what: &str, wanted: impl Fn(&PartitionRegistration) -> bool) {
     for _ in 0..6_000 {
         if partition(cluster).is_some_and(|it| wanted(&it)) {
@@ -66,9 +68,10 @@ fn until(cluster: &mut Cluster, what: &str, wanted: impl Fn(&PartitionRegistrati
         }
         cluster.simulation.run_for(Duration::from_millis(10));
     }
-    panic!("{what} does not come, {:?}", partition(cluster));
+    panic!("timed out waiting for {what}, {:?}", partition(cluster));
 }
 
+// RENAME progress wait_for_acks
 fn progress(cluster: &mut Cluster, workload: &Workload, records: usize) {
     let wanted = workload.acknowledged() + records;
     let limit = Duration::from_secs(60);
@@ -78,13 +81,16 @@ fn progress(cluster: &mut Cluster, workload: &Workload, records: usize) {
     assert!(went_on, "stuck, {:?}", workload.observed().errors);
 }
 
-/// The leader goes on alone, with acknowledged records that nobody else has, and dies; then its followers return.
+/// Stops both followers, lets the leader acknowledge more records alone, crashes it, and restarts
+/// the followers. Returns the leader and the followers.
+// RENAME leave_the_followers_behind fail_leader_ahead_of_followers
 fn leave_the_followers_behind(cluster: &mut Cluster, workload: &Workload) -> (usize, [usize; 2]) {
     progress(cluster, workload, 30);
     until(cluster, "everybody", |it| it.in_sync.len() == 3);
     leave_the_followers_now(cluster, workload)
 }
 
+// RENAME leave_the_followers_now fail_leader_without_waiting_for_isr
 fn leave_the_followers_now(cluster: &mut Cluster, workload: &Workload) -> (usize, [usize; 2]) {
     let before = partition(cluster).expect("there");
     let member = |id: &types::BrokerId| usize::try_from(id.0 - 1).expect("a broker");
@@ -103,7 +109,8 @@ fn leave_the_followers_now(cluster: &mut Cluster, workload: &Workload) -> (usize
     (leader, [followers[0], followers[1]])
 }
 
-/// What a broker tells `highwater explain`.
+/// Returns the losses that a broker reports to `highwater explain`.
+// RENAME losses_asked_for describe_losses
 fn losses_asked_for(cluster: &mut Cluster, member: usize) -> Vec<String> {
     let key = "highwater.losses.0";
     let resource = |keys: Option<Vec<_>>| DescribeConfigsResource {
@@ -129,7 +136,7 @@ fn losses_asked_for(cluster: &mut Cluster, member: usize) -> Vec<String> {
 }
 
 #[test]
-fn what_an_unclean_election_costs_is_what_is_reported() {
+fn former_leader_reports_records_lost_in_unclean_election() {
     for seed in 0..5 {
         let (mut cluster, workload) = cluster(seed, "true", "");
         let (old, _) = leave_the_followers_behind(&mut cluster, &workload);
@@ -188,7 +195,7 @@ fn what_an_unclean_election_costs_is_what_is_reported() {
     }
 }
 
-/// How the replicas differ below the high watermark.
+/// Returns the differences between the replicas below the high watermark.
 fn differences(cluster: &Cluster, workload: &Workload) -> Vec<String> {
     let mut logs = Logs::new();
     for member in 0..NODES {
@@ -198,7 +205,8 @@ fn differences(cluster: &Cluster, workload: &Workload) -> Vec<String> {
     checkers::replicas_agree(&logs, &workload.high_watermarks())
 }
 
-/// Runs in steps that are shorter than any round trip, and stops at the first moment at which the condition holds.
+/// Runs in steps shorter than any round trip, so that it stops as soon as the condition holds.
+// RENAME until_the_moment step_until
 fn until_the_moment(cluster: &mut Cluster, what: &str, holds: impl Fn(&Cluster) -> bool) {
     for _ in 0..1_000_000 {
         if holds(cluster) {
@@ -206,12 +214,13 @@ fn until_the_moment(cluster: &mut Cluster, what: &str, holds: impl Fn(&Cluster) 
         }
         cluster.simulation.run_for(Duration::from_micros(20));
     }
-    panic!("{what} does not come");
+    panic!("timed out waiting for {what}");
 }
 
-/// The replicas have no record in common, so the former leader deletes its log. It finds no space for the new first segment.
+/// The replicas have no record in common, so the former leader deletes its log, and then has no
+/// space for the new first segment.
 #[test]
-fn a_follower_whose_truncation_met_a_full_disk_copies_all_records_of_its_leader() {
+fn follower_copies_whole_log_after_truncation_on_full_disk() {
     let (mut cluster, workload) = cluster(0, "true", "");
     until_the_moment(&mut cluster, "the topic", |it| partition(it).is_some());
     let (old, _) = leave_the_followers_now(&mut cluster, &workload);
@@ -232,7 +241,7 @@ fn a_follower_whose_truncation_met_a_full_disk_copies_all_records_of_its_leader(
     until_the_moment(&mut cluster, "the truncation", |it| {
         !it.simulation.disk(it.process(old)).exists(&segment)
     });
-    // Any change of the topic makes the follower read its position again.
+    // Any topic change makes the follower reread its fetch position.
     turn_on(&mut cluster, old, "preallocate");
     until(&mut cluster, "everybody", |it| it.in_sync.len() == 3);
     workload.read_back();
@@ -244,7 +253,7 @@ fn a_follower_whose_truncation_met_a_full_disk_copies_all_records_of_its_leader(
 }
 
 #[test]
-fn without_unclean_elections_the_partition_waits_and_loses_nothing() {
+fn partition_stays_offline_and_loses_nothing_without_unclean_election() {
     for seed in 0..5 {
         let (mut cluster, workload) = cluster(seed, "false", "");
         let (old, followers) = leave_the_followers_behind(&mut cluster, &workload);
@@ -270,7 +279,8 @@ fn without_unclean_elections_the_partition_waits_and_loses_nothing() {
     }
 }
 
-/// Turns a setting of the topic on while it is in use.
+/// Sets a topic setting to `true`.
+// RENAME turn_on enable_topic_setting
 fn turn_on(cluster: &mut Cluster, member: usize, key: &str) {
     let request = IncrementalAlterConfigsRequest {
         resources: vec![AlterConfigsResource {
@@ -289,13 +299,13 @@ fn turn_on(cluster: &mut Cluster, member: usize, key: &str) {
 }
 
 #[test]
-fn a_topic_that_comes_to_allow_it_has_its_election_with_the_next_look() {
+fn enabling_unclean_election_takes_effect_at_next_check() {
     for (interval_ms, is_soon) in [(2_000, true), (600_000, false)] {
         let property = format!("unclean.leader.election.interval.ms={interval_ms}\n");
         let (mut cluster, workload) = cluster(3, "false", &property);
         let (_, followers) = leave_the_followers_behind(&mut cluster, &workload);
         until(&mut cluster, "no leader", |it| !it.has_leader());
-        // A broker that comes into service has elections of its own.
+        // Unfencing a broker also triggers elections, so let that finish first.
         cluster.simulation.run_for(Duration::from_secs(10));
         turn_on(&mut cluster, followers[0], "unclean.leader.election.enable");
         cluster.simulation.run_for(Duration::from_secs(10));

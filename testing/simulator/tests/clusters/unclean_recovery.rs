@@ -1,4 +1,5 @@
-//! Every replica restarts uncleanly or from a backup, and the most complete log becomes the leader.
+//! After all replicas restart uncleanly or from backups, the replica with the most complete log is
+//! elected.
 
 use std::time::Duration;
 
@@ -109,7 +110,7 @@ fn power_failure_loses_nothing_if_one_follower_kept_its_records() {
 }
 
 #[test]
-fn last_leader_with_an_empty_disk_is_not_elected() {
+fn last_leader_with_empty_disk_is_not_elected() {
     on_both_stores(|mut story| {
         let nodes = fail_power(&mut story, 2);
         disk(&story, nodes[0]).wipe();
@@ -120,7 +121,7 @@ fn last_leader_with_an_empty_disk_is_not_elected() {
 }
 
 #[test]
-fn recovery_without_one_replica_survives_a_controller_restart() {
+fn recovery_with_missing_replica_survives_controller_restart() {
     on_both_stores(|mut story| {
         let nodes @ [leader, complete, other] = fail_power(&mut story, 1);
         start_followers(&mut story, nodes);
@@ -150,7 +151,7 @@ fn recovery_without_one_replica_survives_a_controller_restart() {
 }
 
 #[test]
-fn restore_from_rolling_backups_keeps_the_newest_copy() {
+fn restore_from_rolling_backups_keeps_newest_copy() {
     on_both_stores(|mut story| {
         let log = |story: &Story, node| {
             let log = story.cluster.log_on_disk(node, TOPIC, 0);

@@ -1,4 +1,4 @@
-//! Three brokers on a model of a ZooKeeper ensemble: the cluster forms, fails over and heals.
+//! Bootstrap, failover and recovery of three brokers on a simulated ZooKeeper ensemble.
 
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use environment_sim::{Crash, EnsembleModel, NetworkSettings};
 use simulator::{Cluster, ClusterSettings};
 use types::BrokerId;
 
+// RENAME begin start_cluster
 fn begin(seed: u64) -> Story {
     let model = EnsembleModel {
         seed,
@@ -20,6 +21,7 @@ fn begin(seed: u64) -> Story {
     story
 }
 
+// RENAME end assert_no_violations
 fn end(story: Story) {
     let seed = story.seed;
     let history = story.end();
@@ -27,7 +29,7 @@ fn end(story: Story) {
 }
 
 #[test]
-fn brokers_die_and_come_back_one_after_the_other() {
+fn cluster_survives_crash_of_each_broker() {
     for seed in seeds(3) {
         let mut story = begin(seed);
         for victim in 0..NODES {
@@ -42,7 +44,7 @@ fn brokers_die_and_come_back_one_after_the_other() {
     }
 }
 
-/// Two listeners of a node, and which of them it uses between brokers.
+/// Returns the settings for two listeners, with `between_brokers` as the inter-broker listener.
 fn listeners(member: usize, between_brokers: &str) -> String {
     let host = format!("n{}", member + 1);
     format!(
@@ -53,7 +55,7 @@ fn listeners(member: usize, between_brokers: &str) -> String {
 }
 
 #[test]
-fn the_listener_between_brokers_changes_with_a_rolling_restart() {
+fn inter_broker_listener_can_change_in_rolling_restart() {
     let cluster = |settings: &ClusterSettings| {
         let mut cluster = Cluster::on_zookeeper(settings, EnsembleModel::default());
         for member in 0..NODES {
@@ -76,7 +78,7 @@ fn the_listener_between_brokers_changes_with_a_rolling_restart() {
 }
 
 #[test]
-fn a_dead_controller_is_replaced_long_before_its_session_ends() {
+fn killed_controller_is_replaced_long_before_session_expires() {
     for seed in seeds(10) {
         let mut story = begin(seed);
         let victim = story.active().expect("somebody leads");
@@ -87,7 +89,7 @@ fn a_dead_controller_is_replaced_long_before_its_session_ends() {
             !it.in_sync.contains(&gone) && it.has_leader() && member(it.leader) != victim
         });
         let took = story.cluster.simulation.now().since(began);
-        // The dials of the proof, an election, a snapshot and one commit.
+        // Connection probes, an election, a snapshot and one commit.
         assert!(took < Duration::from_millis(200), "seed {seed}: {took:?}");
         story.restart(victim);
         end(story);
@@ -95,7 +97,7 @@ fn a_dead_controller_is_replaced_long_before_its_session_ends() {
 }
 
 #[test]
-fn a_paused_controller_is_replaced_when_its_session_has_ended() {
+fn paused_controller_is_replaced_after_session_expires() {
     for seed in seeds(5) {
         let mut story = begin(seed);
         let victim = story.active().expect("somebody leads");
@@ -119,14 +121,14 @@ fn a_paused_controller_is_replaced_when_its_session_has_ended() {
             }
         }
         let took = story.cluster.simulation.now().since(began);
-        // The session's time-out, one tick of the ensemble, and what a failover takes.
+        // The session timeout, one ZooKeeper tick and the failover itself.
         assert!(took < Duration::from_millis(8_300), "seed {seed}: {took:?}");
         end(story);
     }
 }
 
 #[test]
-fn without_a_majority_of_the_ensemble_writes_go_on_and_nobody_is_elected() {
+fn writes_continue_without_controller_while_zookeeper_has_no_quorum() {
     for seed in seeds(5) {
         let mut story = begin(seed);
         story
@@ -151,7 +153,7 @@ fn without_a_majority_of_the_ensemble_writes_go_on_and_nobody_is_elected() {
 }
 
 #[test]
-fn an_ensemble_that_was_restored_from_an_older_state_has_no_controller_until_that_is_wanted() {
+fn restored_zookeeper_has_no_controller_until_epoch_is_raised() {
     for seed in seeds(3) {
         let mut story = begin(seed);
         let write_epoch = |story: &mut Story, epoch: &'static str| {
@@ -174,10 +176,10 @@ fn an_ensemble_that_was_restored_from_an_older_state_has_no_controller_until_tha
             story.restart(member);
         }
         story.cluster.simulation.run_for(Duration::from_secs(20));
-        assert_eq!(story.active(), None, "seed {seed}: an older state is led");
+        assert_eq!(story.active(), None, "seed {seed}: a controller is active on the restored state");
         write_epoch(&mut story, "1");
         story.until("all are in sync", 0, |it| it.in_sync.len() == NODES);
-        story.progress(50, "the older state is gone on with");
+        story.progress(50, "after accepting the restored state");
         end(story);
     }
 }

@@ -1,4 +1,4 @@
-//! Changes while nodes run: what follows them, and what is refused.
+//! Applying and validating dynamic configuration changes.
 
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
@@ -10,7 +10,7 @@ use protocol::messages::incremental_alter_configs::request::{
 use crate::stage::{BROKERS, Given, Layout, Stage};
 
 #[test]
-fn limits_of_connections_are_given_to_the_driver_from_every_level() {
+fn connection_limits_reach_driver_from_every_level() {
     for (key, value, limited) in [
         ("max.connections", "70", (70, 2_147_483_647, 0)),
         ("max.connections.per.ip", "70", (2_147_483_647, 70, 0)),
@@ -31,7 +31,8 @@ fn limits_of_connections_are_given_to_the_driver_from_every_level() {
                     })
                 };
                 assert_eq!(limits(stage.first, "broker"), Some(limited), "{given:?}");
-                // The driver of a controller begins with those of the file.
+                // The controller's driver gets its static limits at startup, so only dynamic
+                // changes are observed.
                 let changed = matches!(given, Given::AllBrokers(..));
                 let is_node = matches!(given, Given::OneBroker(..)) && stage.first == 0;
                 let expected = (changed || is_node).then_some(limited);
@@ -42,7 +43,7 @@ fn limits_of_connections_are_given_to_the_driver_from_every_level() {
 }
 
 #[test]
-fn numbers_of_threads_change_in_steps() {
+fn thread_count_can_at_most_double_or_halve() {
     let mut stage = Stage::running(Layout::Separate(1), "num.io.threads=10\n");
     let refused = ErrorCode::InvalidRequest.code();
     let mut change = |broker, value| stage.change((BROKERS, broker), "num.io.threads", value);
@@ -54,14 +55,14 @@ fn numbers_of_threads_change_in_steps() {
             "{said}"
         );
     }
-    // The next step begins where the last one ended.
+    // Each limit is relative to the previous value.
     for (value, error) in [("20", 0), ("40", 0), ("10", refused)] {
         assert_eq!(change("2", value).0, error, "{value}");
     }
 }
 
 #[test]
-fn a_step_that_is_too_large_is_refused_alone() {
+fn excessive_thread_count_change_fails_only_its_own_resource() {
     let mut stage = Stage::running(Layout::Separate(1), "num.io.threads=10\n");
     let resource = |name: &str, key: &str, value: &str| AlterConfigsResource {
         resource_type: BROKERS,
@@ -87,7 +88,7 @@ fn a_step_that_is_too_large_is_refused_alone() {
 }
 
 #[test]
-fn a_group_without_a_name_cannot_be_described() {
+fn describe_configs_rejects_empty_group_name() {
     const GROUPS: i8 = 32;
     let mut stage = Stage::running(Layout::Combined(1), "");
     let mut describe = |name: &str| {

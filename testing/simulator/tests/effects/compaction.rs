@@ -1,4 +1,4 @@
-//! What decides which records a compacted topic keeps, and when.
+//! Log compaction settings.
 
 use std::path::Path;
 
@@ -7,16 +7,19 @@ use types::{Offset, Timestamp};
 
 use crate::stage::{Given, Stage, TOPIC, WALL_MS};
 
-/// A compacted topic whose segments end with each record that is a day newer, looked at every 100 ms.
+/// Enables compaction, and rolls a segment for each record that is a day newer than the previous
+/// one.
 const BASE: &str = "log.cleanup.policy=compact\nlog.roll.hours=23\nlog.initial.task.delay.ms=100\n\
                     log.flush.scheduler.interval.ms=100\n";
+// RENAME SOON SHORT_BACKOFF
 const SOON: &str = "log.cleaner.backoff.ms=100\n";
 const DAY_MS: i64 = 24 * 3_600_000;
 
 struct Case {
     key: &'static str,
     value: &'static str,
-    /// Other lines of the file.
+    /// Additional lines of `server.properties`.
+    // RENAME others extra_properties
     others: &'static str,
     has_effect: fn(&mut Stage) -> bool,
 }
@@ -57,7 +60,7 @@ impl Case {
 }
 
 #[test]
-fn settings_of_compacted_topics_have_their_effect_from_every_level() {
+fn topic_compaction_settings_apply_from_every_level() {
     let cases = [
         case("delete.retention.ms", "100", forgets_tombstones),
         case("max.compaction.lag.ms", "3600000", cleans_active_segment)
@@ -73,7 +76,7 @@ fn settings_of_compacted_topics_have_their_effect_from_every_level() {
 }
 
 #[test]
-fn settings_of_the_cleaner_have_their_effect_from_every_level() {
+fn log_cleaner_settings_apply_from_every_level() {
     let cases = [
         case("log.cleaner.enable", "false", |stage| !cleans(stage)),
         case("log.cleaner.backoff.ms", "100", |stage| {
@@ -83,7 +86,8 @@ fn settings_of_the_cleaner_have_their_effect_from_every_level() {
         case("log.cleaner.io.max.bytes.per.second", "100", |stage| {
             !cleans(stage)
         }),
-        // Two keys a slot too many: of eight keys only some fit, until too little is left to go on.
+        // The offset map holds only some of the eight keys, so cleaning stops once too little of
+        // the log is dirty.
         case("log.cleaner.dedupe.buffer.size", "48", |stage| {
             cleaned_of_eight(stage) < 7
         }),
@@ -99,7 +103,7 @@ fn settings_of_the_cleaner_have_their_effect_from_every_level() {
     }
 }
 
-/// Writes a record whose time is so many days after the start.
+/// Writes a record with a timestamp of `days` after the start of the simulation.
 fn write(stage: &mut Stage, topic: &str, days: i64, key: &str, value: Option<&[u8]>) {
     let mut builder = BatchBuilder::new(Offset::ZERO);
     let time = Timestamp(WALL_MS + days * DAY_MS);
@@ -107,7 +111,7 @@ fn write(stage: &mut Stage, topic: &str, days: i64, key: &str, value: Option<&[u
     assert_eq!(stage.produce(topic, builder.build()).error_code, 0);
 }
 
-/// The keys of all records on the disk, and whether they have a value.
+/// Returns the key of each stored record and whether it has a value.
 fn keys(stage: &Stage) -> Vec<(String, bool)> {
     let log = stage.cluster.log_on_disk(0, TOPIC, 0);
     let log = log.expect("the disk is well").expect("a log");
@@ -120,8 +124,8 @@ fn keys(stage: &Stage) -> Vec<(String, bool)> {
         .collect()
 }
 
-/// Writes four versions of a record into as many segments; whether only the newest two are left within some seconds: the
-/// segment that is appended to has one of them.
+/// Writes four versions of a key to four segments. Returns whether compaction soon leaves only the
+/// latest two, one of which is in the active segment.
 fn cleans(stage: &mut Stage) -> bool {
     versions_left(stage) == 2
 }
@@ -139,6 +143,7 @@ fn versions_left(stage: &mut Stage) -> usize {
     keys(stage).len()
 }
 
+// RENAME forgets_tombstones removes_tombstones
 fn forgets_tombstones(stage: &mut Stage) -> bool {
     write(stage, TOPIC, -9, "gone", Some(b"value"));
     write(stage, TOPIC, -8, "gone", None);
@@ -147,12 +152,13 @@ fn forgets_tombstones(stage: &mut Stage) -> bool {
     }
     stage.run(3000);
     assert!(!keys(stage).contains(&("gone".into(), true)));
-    // The next cleaning finds that the time of the tombstone is over, or not.
+    // The next pass removes the tombstone if it has expired.
     cleans(stage);
     !keys(stage).contains(&("gone".into(), false))
 }
 
-/// Writes eight keys into as many segments; how many of these are clean within some seconds.
+/// Writes eight keys to eight segments. Returns the cleaner's checkpoint offset after five seconds.
+// RENAME cleaned_of_eight cleaned_offset_of_eight_keys
 fn cleaned_of_eight(stage: &mut Stage) -> i64 {
     for days in -8..0 {
         write(stage, TOPIC, days, &days.to_string(), Some(&[b'.'; 1000]));
@@ -174,7 +180,7 @@ fn cleans_two_topics_at_once(stage: &mut Stage) -> bool {
             write(stage, topic, days, "key", Some(&[b'.'; 1000]));
         }
     }
-    // A cleaning that is held back has an unfinished segment for a long time.
+    // A throttled cleaner keeps its `.cleaned` file for a long time.
     let mut most = 0;
     for _ in 0..60 {
         stage.run(3000);

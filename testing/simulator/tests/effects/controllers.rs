@@ -1,4 +1,4 @@
-//! Controllers: elections among them, their log, and how they watch over brokers.
+//! Settings for controller elections, the metadata log and broker sessions.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,9 @@ use crate::stage::{Given, Layout, Stage};
 
 const METADATA: &str = "/data/__cluster_metadata-0";
 
-/// Milliseconds until a condition holds, at most a minute.
+/// Runs until the condition holds and returns the elapsed milliseconds. Panics after a minute.
+// RENAME until run_until
+// RENAME is_so condition
 fn until(stage: &mut Stage, is_so: impl Fn(&Stage) -> bool) -> u64 {
     for waited in 0..6000 {
         if is_so(stage) {
@@ -22,11 +24,11 @@ fn until(stage: &mut Stage, is_so: impl Fn(&Stage) -> bool) -> u64 {
         }
         stage.run(10);
     }
-    panic!("it never happens");
+    panic!("the condition was not met within a minute");
 }
 
 #[test]
-fn a_silent_active_controller_is_replaced_after_the_fetch_timeout() {
+fn unresponsive_active_controller_is_replaced_after_fetch_timeout() {
     let takes = |line: &str| {
         let mut stage = Stage::running(Layout::Combined(3), line);
         stage.run(2000);
@@ -46,7 +48,7 @@ fn a_silent_active_controller_is_replaced_after_the_fetch_timeout() {
             })
         })
     };
-    // An answer may have come half of the time before.
+    // The last fetch response may have arrived up to half a timeout before the pause.
     let by_default = takes("");
     assert!((500..2000).contains(&by_default), "{by_default}");
     let late = takes("controller.quorum.fetch.timeout.ms=8000\n");
@@ -54,9 +56,9 @@ fn a_silent_active_controller_is_replaced_after_the_fetch_timeout() {
 }
 
 #[test]
-fn a_candidate_that_nobody_answers_asks_again_after_the_election_timeout() {
+fn candidate_without_responses_retries_after_election_timeout() {
     let asked = |line: &str| {
-        // Within one election it asks nobody again.
+        // Prevents retries within one election.
         let once = "controller.quorum.retry.backoff.ms=60000\n";
         let mut stage = Stage::running(Layout::Combined(3), &format!("{once}{line}"));
         stage.run(2000);
@@ -72,9 +74,8 @@ fn a_candidate_that_nobody_answers_asks_again_after_the_election_timeout() {
     assert!(rarely * 3 < by_default, "{by_default}, {rarely}");
 }
 
-/// A controller's settings of the quorum.
 #[test]
-fn a_quorum_gets_its_longest_pause_from_the_file() {
+fn election_backoff_max_is_read_from_config() {
     let longest = |line: &str| {
         let properties = Properties::parse(line).expect("well formed");
         let config = BrokerConfig::from_properties(&properties, "box");
@@ -93,7 +94,7 @@ fn a_quorum_gets_its_longest_pause_from_the_file() {
 }
 
 #[test]
-fn a_controller_pauses_before_it_tries_another_again() {
+fn controller_backs_off_before_reconnecting_to_voter() {
     let dials = |line: &str| {
         let mut stage = Stage::running(Layout::Combined(3), line);
         stage.run(2000);
@@ -109,7 +110,9 @@ fn a_controller_pauses_before_it_tries_another_again() {
     assert!(rarely * 3 < by_default, "{by_default}, {rarely}");
 }
 
-/// Files of the metadata log of the only controller, by their end, after it has created topics for some time.
+/// Creates topics for ten seconds, and returns the number of metadata log files with the given
+/// suffix.
+// RENAME end suffix
 fn metadata_files(line: &str, end: &str) -> usize {
     let mut stage = Stage::running(Layout::Combined(1), line);
     for number in 0..20 {
@@ -121,7 +124,7 @@ fn metadata_files(line: &str, end: &str) -> usize {
 }
 
 #[test]
-fn a_snapshot_of_the_metadata_is_written_by_size_and_by_time() {
+fn metadata_snapshot_is_triggered_by_size_or_time() {
     assert_eq!(metadata_files("", ".checkpoint"), 0);
     for line in [
         "metadata.log.max.record.bytes.between.snapshots=1000\n",
@@ -132,11 +135,11 @@ fn a_snapshot_of_the_metadata_is_written_by_size_and_by_time() {
 }
 
 #[test]
-fn a_segment_of_the_metadata_log_ends_by_time_and_by_size() {
+fn metadata_segment_rolls_by_time_or_size() {
     assert_eq!(metadata_files("", ".log"), 1);
     assert!(metadata_files("metadata.log.segment.ms=1000\n", ".log") > 1);
 
-    // Nine megabytes, without a snapshot in which they would be.
+    // Writes 9 MB of metadata, with snapshots disabled so that no segment is deleted.
     let no_snapshots = "metadata.log.max.record.bytes.between.snapshots=1000000000\n";
     for (line, segments) in [("", 1), ("metadata.log.segment.bytes=8388608\n", 2)] {
         let mut stage = Stage::running(Layout::Combined(1), &format!("{no_snapshots}{line}"));
@@ -150,7 +153,7 @@ fn a_segment_of_the_metadata_log_ends_by_time_and_by_size() {
     }
 }
 
-/// Milliseconds until a broker is fenced that was crashed or paused.
+/// Crashes or pauses a broker, and returns the milliseconds until it is fenced.
 fn fenced_after(layout: Layout, lines: &str, pauses: bool) -> u64 {
     let mut stage = Stage::running(layout, lines);
     stage.run(2000);
@@ -179,7 +182,7 @@ fn fenced_after(layout: Layout, lines: &str, pauses: bool) -> u64 {
 }
 
 #[test]
-fn a_silent_broker_is_fenced_after_its_session_and_a_dead_one_at_once() {
+fn paused_broker_is_fenced_after_session_and_killed_broker_at_once() {
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
         let silent = fenced_after(layout, "", true);
         assert!((2000..4000).contains(&silent), "{layout:?}: {silent}");
@@ -194,7 +197,7 @@ fn a_silent_broker_is_fenced_after_its_session_and_a_dead_one_at_once() {
 }
 
 #[test]
-fn a_broker_sends_heartbeats_as_often_as_its_file_says() {
+fn broker_sends_heartbeats_at_configured_interval() {
     for (line, expected) in [("", 20), ("broker.heartbeat.interval.ms=1000\n", 10)] {
         let mut stage = Stage::with_replicas(Layout::Separate(1), 1, line, &Given::Nowhere);
         stage.run(2000);

@@ -1,4 +1,4 @@
-//! What topics are like that are created without numbers of their own, or by a broker.
+//! Defaults for new topics, automatic topic creation and internal topics.
 
 use std::time::Duration;
 
@@ -11,7 +11,8 @@ use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, Metada
 use crate::asking::deletion_of;
 use crate::stage::{Given, Layout, Stage, TOPIC};
 
-/// A topic as the first broker knows it; `creates` has a missing one created.
+/// Returns the metadata of a topic from the first broker. If `creates` is set, a missing topic is
+/// created.
 fn topic(stage: &mut Stage, name: &str, creates: bool) -> MetadataResponseTopic {
     let request = MetadataRequest {
         topics: Some(vec![MetadataRequestTopic {
@@ -24,7 +25,9 @@ fn topic(stage: &mut Stage, name: &str, creates: bool) -> MetadataResponseTopic 
     stage.ask(12, &request).topics.remove(0)
 }
 
-/// Partitions, and replicas of the first one; none of a topic that does not come.
+/// Returns the partition count and replication factor of a topic, or zeros if it is not created in
+/// time.
+// RENAME shape topic_dimensions
 fn shape(stage: &mut Stage, name: &str) -> (usize, usize) {
     for _ in 0..20 {
         let found = topic(stage, name, true);
@@ -36,6 +39,7 @@ fn shape(stage: &mut Stage, name: &str) -> (usize, usize) {
     (0, 0)
 }
 
+// RENAME created create_with_defaults
 fn created(stage: &mut Stage, name: &str) -> (usize, usize) {
     let request = CreateTopicsRequest {
         topics: vec![CreatableTopic {
@@ -53,7 +57,7 @@ fn created(stage: &mut Stage, name: &str) -> (usize, usize) {
 }
 
 #[test]
-fn a_topic_without_numbers_of_its_own_gets_those_of_the_file() {
+fn new_topic_uses_default_partition_count_and_replication_factor() {
     for layout in [Layout::Combined(2), Layout::Separate(2)] {
         for (line, expected) in [
             ("", (1, 1)),
@@ -68,7 +72,7 @@ fn a_topic_without_numbers_of_its_own_gets_those_of_the_file() {
 }
 
 #[test]
-fn unknown_topics_are_created_unless_the_file_forbids_it() {
+fn unknown_topic_is_auto_created_unless_disabled() {
     for (line, expected) in [("", 1), ("auto.create.topics.enable=false\n", 0)] {
         let mut stage = Stage::running(Layout::Separate(1), line);
         assert_eq!(shape(&mut stage, "used").0, expected, "{line}");
@@ -76,7 +80,7 @@ fn unknown_topics_are_created_unless_the_file_forbids_it() {
 }
 
 #[test]
-fn topics_are_deleted_unless_the_file_forbids_it() {
+fn topic_can_be_deleted_unless_disabled() {
     let disabled = ErrorCode::TopicDeletionDisabled.code();
     for layout in [Layout::Combined(1), Layout::Separate(1)] {
         for (line, error) in [("", 0), ("delete.topic.enable=false\n", disabled)] {
@@ -87,7 +91,7 @@ fn topics_are_deleted_unless_the_file_forbids_it() {
     }
 }
 
-/// The value of a topic's setting.
+// RENAME value topic_config_value
 fn value(stage: &mut Stage, topic: &str, key: &str) -> Option<Text> {
     let request = DescribeConfigsRequest {
         resources: vec![DescribeConfigsResource {
@@ -102,7 +106,7 @@ fn value(stage: &mut Stage, topic: &str, key: &str) -> Option<Text> {
 }
 
 #[test]
-fn topics_of_coordinators_are_created_as_the_file_says() {
+fn internal_topics_use_configured_settings() {
     let lines = "offsets.topic.num.partitions=2\noffsets.topic.replication.factor=1\n\
                  offsets.topic.segment.bytes=2000000\n\
                  transaction.state.log.num.partitions=3\ntransaction.state.log.replication.factor=1\n\
@@ -136,7 +140,7 @@ fn topics_of_coordinators_are_created_as_the_file_says() {
 }
 
 #[test]
-fn internal_topics_get_all_replicas_although_a_broker_is_down_at_first_use() {
+fn internal_topics_get_all_replicas_despite_broker_outage() {
     let mut stage = Stage::running(Layout::Separate(3), "");
     let names = ["__consumer_offsets", "__transaction_state"];
     assert!(stage.cluster.stop(3, Duration::from_secs(30)));
@@ -152,7 +156,7 @@ fn internal_topics_get_all_replicas_although_a_broker_is_down_at_first_use() {
 }
 
 #[test]
-fn internal_topics_are_created_in_a_one_broker_cluster() {
+fn internal_topics_are_created_in_single_broker_cluster() {
     let mut stage = Stage::running(Layout::Combined(1), "");
     for name in ["__consumer_offsets", "__transaction_state"] {
         assert_eq!(shape(&mut stage, name), (50, 1), "{name}");

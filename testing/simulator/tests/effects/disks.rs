@@ -1,4 +1,4 @@
-//! What a broker does with its logs in the background.
+//! Settings for background log maintenance.
 
 use std::path::Path;
 
@@ -13,11 +13,12 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use crate::asking::{deletion_of, fetch_of};
 use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS, record};
 
-/// Retention looks every 100 ms, and after the start too.
+/// Runs the retention check every 100 ms, starting right after startup.
+// RENAME OFTEN FREQUENT_RETENTION_CHECKS
 const OFTEN: &str = "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
 
 #[test]
-fn producers_are_forgotten_after_their_time_from_every_level() {
+fn producer_id_expiration_applies_from_every_level() {
     let key = "producer.id.expiration.ms";
     let gap = ErrorCode::OutOfOrderSequenceNumber.code();
     let mut ways = vec![(Given::Nowhere, gap)];
@@ -38,18 +39,19 @@ fn producers_are_forgotten_after_their_time_from_every_level() {
             answer.error_code
         };
         assert_eq!(write(0), 0);
-        // A producer that is not known may begin with any number.
+        // An unknown producer may start at any sequence number.
         assert_eq!(write(100), error, "{given:?}");
     }
 }
 
-/// Whether the record at the start can be read.
+/// Returns whether the first record can be fetched.
+// RENAME reads can_fetch
 fn reads(stage: &mut Stage) -> bool {
     stage.ask(12, &fetch_of(TOPIC, 0, 0)).responses[0].partitions[0].error_code == 0
 }
 
 #[test]
-fn damage_is_looked_for_as_often_and_as_fast_as_the_file_says() {
+fn scrubber_uses_configured_interval_and_rate() {
     let often = "highwater.scrub.interval.ms=4000\n";
     let slowly = "highwater.scrub.interval.ms=4000\nhighwater.scrub.bytes.per.second=1\n";
     for (lines, is_found) in [("", false), (often, true), (slowly, false)] {
@@ -66,7 +68,7 @@ fn damage_is_looked_for_as_often_and_as_fast_as_the_file_says() {
 }
 
 #[test]
-fn logs_of_replicas_that_went_elsewhere_are_kept_as_long_as_the_file_says() {
+fn stray_log_is_kept_for_configured_retention() {
     for (line, is_kept) in [("", true), ("highwater.stray.retention.ms=1000\n", false)] {
         let lines = format!("{OFTEN}{line}");
         let mut stage = Stage::with_replicas(Layout::Separate(2), 2, &lines, &Given::Nowhere);
@@ -100,7 +102,7 @@ fn logs_of_replicas_that_went_elsewhere_are_kept_as_long_as_the_file_says() {
 }
 
 #[test]
-fn no_more_files_of_logs_are_open_than_the_file_says() {
+fn open_log_files_stay_below_configured_limit() {
     let open = |line: &str| {
         let mut stage = Stage::running(Layout::Combined(1), line);
         for number in 0..150 {
@@ -116,7 +118,7 @@ fn no_more_files_of_logs_are_open_than_the_file_says() {
 }
 
 #[test]
-fn a_deleted_topic_leaves_the_disk_after_its_delay_without_a_check_of_retention() {
+fn deleted_topic_is_removed_after_delay_without_retention_check() {
     let mut stage = Stage::with("log.segment.delete.delay.ms=2000\n", &Given::Nowhere);
     assert!(stage.write(0, 10));
     assert_eq!(stage.ask(6, &deletion_of(TOPIC)).responses[0].error_code, 0);

@@ -1,4 +1,4 @@
-//! Groups of consumers and the offsets that they commit.
+//! Settings for consumer groups and committed offsets.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use crate::stage::{Given, Layout, Stage, TOPIC};
 const GROUP: &str = "billing";
 const OFFSETS: &str = "offsets.topic.num.partitions=1\n";
 
-/// A broker that coordinates the group.
+/// Starts a broker and waits until it coordinates the group.
 fn coordinator(properties: &str) -> Stage {
     let properties = format!("{OFFSETS}{properties}");
     let mut stage = Stage::with(&properties, &Given::Nowhere);
@@ -27,7 +27,9 @@ fn coordinator(properties: &str) -> Stage {
     stage
 }
 
-/// Finds the coordinator, which creates its topic, and waits until it has loaded its groups.
+/// Finds the coordinator, which creates `__consumer_offsets`, and waits until it has loaded its
+/// groups.
+// RENAME find find_coordinator
 fn find(stage: &mut Stage) -> i32 {
     let request = FindCoordinatorRequest {
         key: GROUP.into(),
@@ -47,6 +49,7 @@ fn own_id(stage: &Stage) -> i32 {
     i32::try_from(stage.first).expect("few") + 1
 }
 
+// RENAME member join_request
 fn member(session_timeout_ms: i32) -> JoinGroupRequest {
     JoinGroupRequest {
         group_id: GROUP.into(),
@@ -62,10 +65,11 @@ fn member(session_timeout_ms: i32) -> JoinGroupRequest {
 }
 
 fn join(stage: &mut Stage, session_timeout_ms: i32) -> JoinGroupResponse {
-    // Later versions ask new members to come again with an id.
+    // Later versions require a second request with the assigned member ID.
     stage.ask(3, &member(session_timeout_ms))
 }
 
+// RENAME commitment commit_request
 fn commitment(metadata: &str) -> OffsetCommitRequest {
     OffsetCommitRequest {
         group_id: GROUP.into(),
@@ -85,13 +89,14 @@ fn commitment(metadata: &str) -> OffsetCommitRequest {
     }
 }
 
-/// The error of a commit.
+/// Commits an offset and returns the error code.
 fn commit(stage: &mut Stage, metadata: &str) -> i16 {
     let answer = stage.ask(8, &commitment(metadata));
     answer.topics[0].partitions[0].error_code
 }
 
-/// The error, and the offset that is committed: -1 for none.
+/// Returns the error code and the committed offset, which is -1 if there is none.
+// RENAME committed fetch_committed_offset
 fn committed(stage: &mut Stage) -> (i16, i64) {
     let request = OffsetFetchRequest {
         group_id: GROUP.into(),
@@ -109,7 +114,7 @@ fn committed(stage: &mut Stage) -> (i16, i64) {
 }
 
 #[test]
-fn members_are_refused_beyond_the_limits_of_a_group() {
+fn join_is_rejected_outside_session_timeout_and_size_limits() {
     let invalid = ErrorCode::InvalidSessionTimeout.code();
     let full = ErrorCode::GroupMaxSizeReached.code();
     for (line, timeout_ms, second) in [
@@ -131,7 +136,7 @@ fn members_are_refused_beyond_the_limits_of_a_group() {
 }
 
 #[test]
-fn a_new_group_waits_for_more_members() {
+fn new_group_waits_for_initial_rebalance_delay() {
     for delay_ms in [0, 3000, 10_000] {
         let line = format!("group.initial.rebalance.delay.ms={delay_ms}\n");
         let mut stage = coordinator(&line);
@@ -146,7 +151,7 @@ fn a_new_group_waits_for_more_members() {
 }
 
 #[test]
-fn the_metadata_of_a_commit_has_a_limit() {
+fn oversized_offset_metadata_is_rejected() {
     let too_large = ErrorCode::OffsetMetadataTooLarge.code();
     for (line, error) in [("", 0), ("offset.metadata.max.bytes=3\n", too_large)] {
         let mut stage = coordinator(line);
@@ -155,7 +160,7 @@ fn the_metadata_of_a_commit_has_a_limit() {
 }
 
 #[test]
-fn offsets_are_stored_in_the_codec_of_the_file() {
+fn offsets_topic_uses_configured_compression_codec() {
     let cases = [
         ("", Compression::None),
         ("offsets.topic.compression.codec=1\n", Compression::Gzip),
@@ -171,7 +176,7 @@ fn offsets_are_stored_in_the_codec_of_the_file() {
 }
 
 #[test]
-fn offsets_of_a_group_without_members_expire_when_they_are_looked_for() {
+fn offsets_of_empty_group_expire_at_retention_check() {
     let (short, often) = (
         "offsets.retention.minutes=1\n",
         "offsets.retention.check.interval.ms=1000\n",
@@ -191,7 +196,7 @@ fn offsets_of_a_group_without_members_expire_when_they_are_looked_for() {
 }
 
 #[test]
-fn a_coordinator_loads_its_offsets_in_steps_of_the_buffer() {
+fn coordinator_loads_offsets_in_chunks_of_load_buffer_size() {
     let loading_took = |line: &str| {
         let mut stage = coordinator(line);
         for _ in 0..200 {
@@ -214,8 +219,8 @@ fn a_coordinator_loads_its_offsets_in_steps_of_the_buffer() {
 }
 
 #[test]
-fn a_commit_waits_for_its_replicas_and_not_for_ever() {
-    // A follower that is silent stays in sync, so that nothing is committed.
+fn offset_commit_times_out_waiting_for_replicas() {
+    // The paused follower stays in the ISR, so the high watermark cannot advance.
     let patient = "broker.session.timeout.ms=60000\nreplica.lag.time.max.ms=60000\n\
                    controlled.shutdown.enable=false\noffsets.topic.replication.factor=2\n";
     for (line, limit_ms) in [("", 5000), ("offsets.commit.timeout.ms=1500\n", 1500)] {

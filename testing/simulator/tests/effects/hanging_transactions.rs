@@ -39,7 +39,8 @@ enum Outcome {
     Aborted,
 }
 
-/// The first broker is the coordinator, and the second leads the test topic.
+/// Starts a cluster whose first broker is the coordinator and whose second broker leads the test
+/// topic.
 fn cluster() -> Stage {
     let mut stage = Stage::running(Layout::Separate(2), &format!("{STATE}{PROPERTIES}"));
     stage.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
@@ -106,7 +107,7 @@ fn commit(stage: &mut Stage, version: i16, producer: &InitProducerIdResponse) {
     assert_eq!(stage.ask(version, &request).error_code, 0);
 }
 
-/// The outcome of the first transaction in the test topic, once the leader has had time to end it.
+/// Gives the leader time to end the first transaction in the test topic, and returns its outcome.
 fn outcome(stage: &mut Stage) -> Outcome {
     stage.run(DETECTION_MS);
     current_outcome(stage)
@@ -187,7 +188,7 @@ fn unfiltered_lookup_requires_cluster_action() {
 }
 
 #[test]
-fn transaction_stays_open_if_the_producer_writes_during_the_lookup() {
+fn transaction_stays_open_if_producer_writes_during_lookup() {
     let lookups = |stage: &Stage| {
         let seen = &stage.seen;
         seen.requests::<ListTransactionsRequest>(stage.first).len()
@@ -219,7 +220,7 @@ fn transaction_stays_open_if_the_producer_writes_during_the_lookup() {
 }
 
 #[test]
-fn hanging_transaction_is_not_committed_because_a_restarted_producer_committed() {
+fn commit_of_restarted_producer_does_not_commit_hanging_transaction() {
     let mut stage = cluster();
     let producer = init(&mut stage, TIMEOUT_MS);
     write_record(&mut stage, &producer);
@@ -230,7 +231,7 @@ fn hanging_transaction_is_not_committed_because_a_restarted_producer_committed()
 }
 
 #[test]
-fn hanging_transaction_is_aborted_before_the_marker_of_a_later_epoch_commits_it() {
+fn hanging_transaction_is_aborted_before_later_epoch_commits() {
     let mut stage = cluster();
     let producer = init(&mut stage, TIMEOUT_MS);
     write_record(&mut stage, &producer);
@@ -241,7 +242,7 @@ fn hanging_transaction_is_aborted_before_the_marker_of_a_later_epoch_commits_it(
 }
 
 #[test]
-fn hanging_transaction_is_committed_if_its_commit_bumped_the_epoch() {
+fn hanging_transaction_is_committed_if_commit_bumped_epoch() {
     let mut stage = cluster();
     let producer = init(&mut stage, TIMEOUT_MS);
     write_record(&mut stage, &producer);

@@ -1,4 +1,4 @@
-//! Who a node is, where it listens, and where it keeps what.
+//! Settings for a node's ID, roles, listeners and directories.
 
 use std::path::Path;
 
@@ -8,7 +8,8 @@ use protocol::messages::metadata::{MetadataRequest, MetadataResponse};
 use crate::asking::begin;
 use crate::stage::{Layout, Stage, TOPIC};
 
-/// A node whose whole file is this.
+/// Starts a single node with `properties` as its entire configuration.
+// RENAME alone start_single_node
 fn alone(properties: &str) -> Stage {
     let mut stage = Stage::new(Layout::Combined(1), "");
     stage.cluster.replace_properties(0, properties);
@@ -17,7 +18,8 @@ fn alone(properties: &str) -> Stage {
     stage
 }
 
-/// What the first broker answers at a port about the cluster.
+/// Returns the Metadata response of the first broker's listener on `port`.
+// RENAME described request_metadata
 fn described(stage: &mut Stage, port: u16) -> MetadataResponse {
     let at = (stage.first, port);
     let asked = begin(&mut stage.cluster, at, 12, &MetadataRequest::default());
@@ -28,7 +30,7 @@ const LISTENERS: &str = "log.dirs=/data\nlisteners=PLAINTEXT://n1:9092,CONTROLLE
                          controller.listener.names=CONTROLLER\n";
 
 #[test]
-fn a_broker_has_the_id_and_the_rack_of_its_file() {
+fn broker_uses_configured_id_and_rack() {
     for (line, id) in [("", 1), ("node.id=7\n", 7), ("broker.id=8\n", 8)] {
         let mut stage = alone(&format!("{LISTENERS}{line}broker.rack=east\n"));
         let answer = described(&mut stage, 9092);
@@ -38,20 +40,20 @@ fn a_broker_has_the_id_and_the_rack_of_its_file() {
 }
 
 #[test]
-fn a_node_has_the_roles_of_its_file() {
+fn node_runs_configured_roles() {
     let separate = Stage::running(Layout::Separate(1), "");
     let (controller, broker) = (0, 1);
     assert!(separate.cluster.broker(controller).is_none());
     assert!(separate.cluster.controller(controller).is_some());
     assert!(separate.cluster.broker(broker).is_some());
     assert!(separate.cluster.controller(broker).is_none());
-    // One file for both.
+    // Without `process.roles`, a node has both roles.
     let both = alone(LISTENERS);
     assert!(both.cluster.broker(0).is_some() && both.cluster.controller(0).is_some());
 }
 
 #[test]
-fn clients_are_sent_to_the_advertised_listener_of_their_own() {
+fn metadata_advertises_address_of_request_listener() {
     let lines = "log.dirs=/data\ncontroller.listener.names=CONTROLLER\n\
                  listeners=CLIENTS://n1:9092,BROKERS://n1:9094,CONTROLLER://n1:9093\n\
                  listener.security.protocol.map=CLIENTS:PLAINTEXT,BROKERS:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
@@ -66,7 +68,7 @@ fn clients_are_sent_to_the_advertised_listener_of_their_own() {
 }
 
 #[test]
-fn brokers_use_the_listener_that_the_file_names() {
+fn replication_uses_configured_inter_broker_listener() {
     let file = |member: usize, line: &str| {
         let id = member + 1;
         format!(
@@ -78,7 +80,7 @@ fn brokers_use_the_listener_that_the_file_names() {
     for (line, port) in [
         ("inter.broker.listener.name=PLAINTEXT\n", 9092),
         ("inter.broker.listener.name=SSL\n", 9094),
-        // Without a name it is the listener of this protocol.
+        // Without a listener name, the listener named after this protocol is used.
         ("security.inter.broker.protocol=SSL\n", 9094),
     ] {
         let mut stage = Stage::new(Layout::Separate(2), "");
@@ -98,8 +100,8 @@ fn brokers_use_the_listener_that_the_file_names() {
 }
 
 #[test]
-fn a_quorum_is_formed_by_the_voters_of_the_file() {
-    // Listener names and voters that are not those of the other tests.
+fn quorum_consists_of_configured_voters() {
+    // The listener name and voter IDs differ from the defaults of the other tests.
     let names = "controller.listener.names=QUORUM\nlistener.security.protocol.map=QUORUM:PLAINTEXT,PLAINTEXT:PLAINTEXT\n";
     let own = "log.dirs=/data\nprocess.roles=broker,controller\nnode.id=5\n\
                listeners=PLAINTEXT://n1:9092,QUORUM://n1:9093\n";
@@ -111,7 +113,7 @@ fn a_quorum_is_formed_by_the_voters_of_the_file() {
         assert_eq!(stage.active(), Some(0), "{quorum}");
         assert_eq!(described(&mut stage, 9092).brokers[0].node_id, 5);
     }
-    // A voter that does not exist has half of the votes.
+    // With one of two voters missing, there is no majority.
     let stage = alone(&format!(
         "{own}{names}controller.quorum.voters=5@n1:9093,6@n2:9093\n"
     ));
@@ -119,7 +121,7 @@ fn a_quorum_is_formed_by_the_voters_of_the_file() {
 }
 
 #[test]
-fn logs_and_metadata_lie_where_the_file_says() {
+fn logs_and_metadata_are_stored_in_configured_directories() {
     let listener = "listeners=PLAINTEXT://n1:9092,CONTROLLER://n1:9093\ncontroller.listener.names=CONTROLLER\n";
     for (lines, logs, metadata) in [
         ("log.dir=/one\n", "/one", "/one"),

@@ -1,4 +1,4 @@
-//! What one answer to a client holds, and how long a broker waits for a controller.
+//! Settings for response size limits, fetch sessions and the controller request timeout.
 
 use environment_sim::Crash;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
@@ -9,7 +9,7 @@ use records::Batch;
 use crate::asking::begin;
 use crate::stage::{Given, Layout, Stage, TOPIC};
 
-/// Opens a session, and reads from the start as much as there may be.
+/// Opens a fetch session and fetches up to 1 MiB from the start of the log.
 fn fetch(stage: &mut Stage) -> FetchResponse {
     let partition = FetchPartition {
         current_leader_epoch: -1,
@@ -32,7 +32,7 @@ fn fetch(stage: &mut Stage) -> FetchResponse {
 }
 
 #[test]
-fn a_fetch_returns_no_more_than_the_broker_allows() {
+fn fetch_response_is_limited_by_fetch_max_bytes() {
     for (line, batches) in [("", 4), ("fetch.max.bytes=2500\n", 2)] {
         let mut stage = Stage::with(line, &Given::Nowhere);
         for _ in 0..4 {
@@ -47,7 +47,7 @@ fn a_fetch_returns_no_more_than_the_broker_allows() {
 }
 
 #[test]
-fn a_broker_keeps_as_many_fetch_sessions_as_its_file_says() {
+fn fetch_session_is_not_created_without_cache_slots() {
     let key = "max.incremental.fetch.session.cache.slots";
     for (line, opens) in [(String::new(), true), (format!("{key}=0\n"), false)] {
         let mut stage = Stage::with(&line, &Given::Nowhere);
@@ -57,7 +57,7 @@ fn a_broker_keeps_as_many_fetch_sessions_as_its_file_says() {
 }
 
 #[test]
-fn a_description_of_topics_has_no_more_partitions_than_the_file_says() {
+fn describe_topic_partitions_is_limited_by_partition_size_limit() {
     for (line, partitions) in [("", 5), ("max.request.partition.size.limit=2\n", 2)] {
         let mut stage = Stage::running(Layout::Combined(1), &format!("num.partitions=5\n{line}"));
         let request = CreateTopicsRequest {
@@ -83,7 +83,7 @@ fn a_description_of_topics_has_no_more_partitions_than_the_file_says() {
 }
 
 #[test]
-fn a_broker_waits_for_a_controller_as_long_as_its_file_says() {
+fn forwarded_request_fails_after_request_timeout() {
     for (line, limit_ms) in [("", 30_000), ("request.timeout.ms=4000\n", 4000)] {
         let mut stage = Stage::running(Layout::Separate(1), line);
         stage.cluster.crash(0, Crash::Process);

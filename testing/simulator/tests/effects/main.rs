@@ -1,11 +1,14 @@
-//! Every supported setting has its effect, wherever it is set. `crates/base/settings/tests/effects/table.rs` says which test sees which one.
+//! Checks that every supported setting takes effect at every level at which it can be set.
+//! `crates/base/settings/tests/effects/table.rs` maps the settings to these tests.
 
 #[path = "../clusters/asking/mod.rs"]
 mod asking;
 mod audit;
+// RENAME changes dynamic_configs
 mod changes;
 mod compaction;
 mod controllers;
+// RENAME creating topic_creation
 mod creating;
 mod disks;
 mod groups;
@@ -16,6 +19,7 @@ mod metadata_fetches;
 mod permissions;
 mod quotas;
 mod replication;
+// RENAME stage fixture
 mod stage;
 mod topics;
 mod transactions;

@@ -9,7 +9,7 @@ use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
 use crate::stage::{Layout, Stage};
 
 #[test]
-fn brokers_and_controllers_fetch_metadata_in_the_configured_size() {
+fn metadata_fetches_use_configured_max_bytes() {
     for (line, expected) in [
         ("", 1 << 20),
         ("controller.quorum.fetch.max.bytes=300\n", 300),
@@ -28,7 +28,7 @@ fn brokers_and_controllers_fetch_metadata_in_the_configured_size() {
 }
 
 #[test]
-fn brokers_and_controllers_fetch_snapshots_in_the_configured_size() {
+fn snapshot_fetches_use_configured_max_bytes() {
     let properties = "controller.quorum.fetch.snapshot.max.bytes=400\n\
                       metadata.log.max.record.bytes.between.snapshots=1000\n\
                       metadata.log.segment.ms=500\n";

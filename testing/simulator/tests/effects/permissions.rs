@@ -1,4 +1,4 @@
-//! Who has no permission: every API refuses it, and tells it nothing of what exists.
+//! Every API denies an unauthorized client without revealing which resources exist.
 
 use std::fmt::Debug;
 
@@ -9,17 +9,23 @@ use crate::stage::{Layout, Stage, TOPIC, WALL_MS, record};
 
 pub(crate) const AUTHORIZER: &str =
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
-/// What there is no ACL for is open, so that a test can make what it needs.
+/// Allows access to resources without ACLs, so that a test can set itself up.
+// RENAME OPEN ALLOW_IF_NO_ACL
 pub(crate) const OPEN: &str = "allow.everyone.if.no.acl.found=true\n";
 const GROUP: &str = "billing";
 const TOPICS: i8 = 2;
 
+// RENAME NO_TOPIC TOPIC_DENIED
 const NO_TOPIC: ErrorCode = ErrorCode::TopicAuthorizationFailed;
+// RENAME NO_GROUP GROUP_DENIED
 const NO_GROUP: ErrorCode = ErrorCode::GroupAuthorizationFailed;
+// RENAME NO_ID TXN_ID_DENIED
 const NO_ID: ErrorCode = ErrorCode::TransactionalIdAuthorizationFailed;
+// RENAME NO_CLUSTER CLUSTER_DENIED
 const NO_CLUSTER: ErrorCode = ErrorCode::ClusterAuthorizationFailed;
 
-/// ACLs for the node itself: from then on nobody else may do anything.
+/// Creates ACLs that allow only the node's own host, which denies everything to the test client.
+// RENAME close deny_test_client
 pub(crate) fn close(stage: &mut Stage) {
     let all = [(2, "*"), (3, "*"), (4, "kafka-cluster"), (5, "*")];
     let creation = |(resource_type, name): (i8, &str)| create_acls::AclCreation {
@@ -42,7 +48,8 @@ pub(crate) fn close(stage: &mut Stage) {
     stage.run(1000);
 }
 
-/// Whether an answer has this error, and no other one.
+/// Asserts that `error` is the only error code in a response.
+// RENAME assert_only assert_only_error
 fn assert_only(api: ApiKey, answer: &impl Debug, error: ErrorCode) {
     let text = format!("{answer:?}");
     let codes = text.split("error_code: ").skip(1);
@@ -52,6 +59,7 @@ fn assert_only(api: ApiKey, answer: &impl Debug, error: ErrorCode) {
     assert_eq!(codes, [error.code().to_string()], "{api}: {text}");
 }
 
+// RENAME Refused ApiCheck
 struct Refused<'a> {
     stage: &'a mut Stage,
     api: ApiKey,
@@ -59,6 +67,7 @@ struct Refused<'a> {
 }
 
 impl Refused<'_> {
+    // RENAME with send
     fn with<R: Request>(&mut self, version: i16, request: &R, error: ErrorCode)
     where
         R::Response: Debug,
@@ -71,7 +80,9 @@ impl Refused<'_> {
     }
 }
 
-/// Asks for something that exists, and something that does not: both are refused alike.
+/// Sends a topic request. Existing and missing topics must be denied in the same way. Returns
+/// `false` for other APIs.
+// RENAME refuses_topics check_topic_api
 fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
     match refused.api {
         ApiKey::Produce => {
@@ -211,6 +222,7 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
     true
 }
 
+// RENAME refuses_groups check_group_api
 fn refuses_groups(refused: &mut Refused<'_>) -> bool {
     let group_id = || GROUP.into();
     match refused.api {
@@ -300,6 +312,7 @@ fn refuses_groups(refused: &mut Refused<'_>) -> bool {
     true
 }
 
+// RENAME refuses_transactions check_transaction_api
 fn refuses_transactions(refused: &mut Refused<'_>) -> bool {
     let id = || "payments".into();
     match refused.api {
@@ -314,7 +327,7 @@ fn refuses_transactions(refused: &mut Refused<'_>) -> bool {
                 ..Default::default()
             };
             refused.with(3, &request, NO_ID);
-            // As brokers ask.
+            // The version that brokers use.
             let request = add_partitions_to_txn::AddPartitionsToTxnRequest::default();
             refused.with(5, &request, NO_CLUSTER);
         }
@@ -370,6 +383,7 @@ fn refuses_transactions(refused: &mut Refused<'_>) -> bool {
     true
 }
 
+// RENAME refuses_cluster check_cluster_api
 fn refuses_cluster(refused: &mut Refused<'_>) -> bool {
     macro_rules! whole {
         ($version:literal, $request:path) => {
@@ -467,16 +481,17 @@ fn refuses_cluster(refused: &mut Refused<'_>) -> bool {
     true
 }
 
-/// APIs that answer everybody, or nobody yet.
+/// APIs that need no permission or are not supported yet.
+// RENAME WITHOUT UNCHECKED_APIS
 const WITHOUT: [ApiKey; 13] = [
     ApiKey::ApiVersions,
     ApiKey::SaslHandshake,
     ApiKey::SaslAuthenticate,
-    // They leave out what the client may not see.
+    // These omit the resources that the client may not describe.
     ApiKey::ListGroups,
     ApiKey::ListTransactions,
     ApiKey::DescribeCluster,
-    // They refuse everybody who has not logged in.
+    // These reject all unauthenticated clients.
     ApiKey::CreateDelegationToken,
     ApiKey::RenewDelegationToken,
     ApiKey::ExpireDelegationToken,
@@ -501,7 +516,7 @@ pub(crate) fn send_requests(stage: &mut Stage, api: ApiKey, is_denied: bool) -> 
 }
 
 #[test]
-fn every_api_refuses_who_has_no_permission() {
+fn every_api_denies_unauthorized_client() {
     let mut stage = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
     stage.create(TOPIC, 1, &[]);
     assert!(stage.write(0, 10));
@@ -513,7 +528,7 @@ fn every_api_refuses_who_has_no_permission() {
         let api = ApiKey::from_code(served.api_key).expect("a known one");
         assert!(
             send_requests(&mut stage, api, true),
-            "nobody has written down which permission {api} needs"
+            "{api} is served but has no permission test"
         );
     }
     let all = stage.ask(12, &metadata::MetadataRequest::default());
@@ -521,7 +536,7 @@ fn every_api_refuses_who_has_no_permission() {
 }
 
 #[test]
-fn a_super_user_needs_no_acl() {
+fn super_user_needs_no_acl() {
     let properties = format!("{AUTHORIZER}super.users=User:ANONYMOUS\n");
     let mut stage = Stage::running(Layout::Combined(1), &properties);
     stage.create(TOPIC, 1, &[]);
@@ -530,7 +545,7 @@ fn a_super_user_needs_no_acl() {
 }
 
 #[test]
-fn follower_lists_offsets_with_cluster_action_alone() {
+fn follower_list_offsets_needs_only_cluster_action() {
     let mut stage = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
     stage.create(TOPIC, 1, &[]);
     // The cluster has no ACL, so ClusterAction stays allowed while the topic is restricted.

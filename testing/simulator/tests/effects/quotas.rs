@@ -1,4 +1,4 @@
-//! Quotas: who is throttled for how long, and how fast replicas may catch up.
+//! Settings for client quotas and replication throttles.
 
 use protocol::ErrorCode;
 use protocol::messages::alter_client_quotas::request::{EntityData, EntryData};
@@ -16,7 +16,8 @@ use types::PartitionIndex;
 use crate::asking::fetch_of;
 use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS, record};
 
-/// Gives all users a quota.
+/// Sets the default user quota.
+// RENAME limit set_default_quota
 fn limit(stage: &mut Stage, key: &str, value: f64) {
     let everybody = EntityData {
         entity_type: "user".into(),
@@ -38,12 +39,13 @@ fn limit(stage: &mut Stage, key: &str, value: f64) {
     stage.run(1000);
 }
 
+// RENAME bytes batch_of_size
 fn bytes(count: usize) -> bytes::Bytes {
     record(WALL_MS, &vec![b'.'; count])
 }
 
 #[test]
-fn producers_and_consumers_are_throttled_by_the_windows_of_the_file() {
+fn byte_rate_quotas_use_configured_windows() {
     for (line, seconds) in [
         ("", 10),
         ("quota.window.num=3\n", 2),
@@ -55,12 +57,13 @@ fn producers_and_consumers_are_throttled_by_the_windows_of_the_file() {
         let asked = stage.begin_produce(TOPIC, bytes(50_000));
         let answer = asked.answer::<ProduceRequest>(&mut stage.cluster);
         assert_eq!(answer.responses[0].partition_responses[0].error_code, 0);
-        // 50 KB take 50 s, and all whole windows count from the beginning.
+        // 50 KB take 50 s at this rate, minus the full windows that count from the start.
         let expected = 50_000 - seconds * 1000;
         let throttled = answer.throttle_time_ms;
         assert!((throttled - expected).abs() < 1000, "{line}{throttled}");
 
-        // A consumer gets nothing while it is above its quota. The first batch is never too large.
+        // A throttled consumer gets an empty response. The first batch counts even though it
+        // exceeds `max_bytes`.
         let fetch = fetch_of(TOPIC, 0, 0);
         let answer = stage.ask::<FetchRequest>(12, &fetch);
         assert!(answer.responses.is_empty(), "{answer:?}");
@@ -70,7 +73,7 @@ fn producers_and_consumers_are_throttled_by_the_windows_of_the_file() {
 }
 
 #[test]
-fn partitions_are_created_as_fast_as_the_windows_of_the_file_allow() {
+fn controller_mutation_quota_uses_configured_windows() {
     let create = |stage: &mut Stage, version, name: &str, partitions| -> CreateTopicsResponse {
         let topic = CreatableTopic {
             name: name.into(),
@@ -102,7 +105,8 @@ fn partitions_are_created_as_fast_as_the_windows_of_the_file_allow() {
         assert_eq!(answer.topics[0].error_code, refused, "{answer:?}");
         let (expected, throttled) = (30_000 - seconds * 1000, answer.throttle_time_ms);
         assert!((throttled - expected).abs() < 1000, "{line}{throttled}");
-        // Who does not know that error gets its topic, and is throttled too.
+        // Older versions do not know this error, so the topic is created and the client is
+        // throttled.
         let answer = create(&mut stage, 5, "b", 1);
         assert_eq!(answer.topics[0].error_code, 0, "{answer:?}");
         assert!(answer.throttle_time_ms > throttled, "{answer:?}");
@@ -110,7 +114,7 @@ fn partitions_are_created_as_fast_as_the_windows_of_the_file_allow() {
 }
 
 #[test]
-fn rates_of_connections_are_given_to_the_driver_from_every_level() {
+fn connection_rates_reach_driver_from_every_level() {
     for given in Given::to_brokers("max.connection.creation.rate", "70") {
         let stage = Stage::with(
             "listener.name.plaintext.max.connection.creation.rate=7\n",
@@ -144,7 +148,10 @@ fn rates_of_connections_are_given_to_the_driver_from_every_level() {
     assert_eq!(rates.by_address, [([10, 1, 0, 7].into(), 5.0)].into());
 }
 
-/// A cluster in which a partition of so many batches gets a second replica, on the second broker.
+/// Starts a cluster, writes `batches` batches to a partition, and adds a replica on the second
+/// broker.
+// RENAME reassigned start_reassignment
+// RENAME one configured_node
 fn reassigned(properties: &str, given: &Given, batches: usize, one: usize) -> Stage {
     let all = format!(
         "replica.fetch.max.bytes=50000\n{properties}{}",
@@ -184,7 +191,7 @@ fn reassigned(properties: &str, given: &Given, batches: usize, one: usize) -> St
     stage
 }
 
-/// Lets seconds go by, and says whether the new replica has all records.
+/// Runs for `seconds`, and returns whether the new replica has joined the ISR.
 fn catches_up(stage: &mut Stage, seconds: u64) -> bool {
     stage.run(seconds * 1000);
     let controller = stage.cluster.controller(0).expect("it runs");
@@ -195,7 +202,7 @@ fn catches_up(stage: &mut Stage, seconds: u64) -> bool {
 }
 
 #[test]
-fn new_replicas_catch_up_as_fast_as_the_throttles_allow_from_every_level() {
+fn replication_throttles_apply_from_every_level() {
     let mut stage = reassigned("", &Given::Nowhere, 20, 1);
     assert!(catches_up(&mut stage, 5), "nothing is throttled");
     for (key, one) in [
@@ -212,13 +219,13 @@ fn new_replicas_catch_up_as_fast_as_the_throttles_allow_from_every_level() {
 }
 
 #[test]
-fn throttled_replication_is_measured_over_the_windows_of_the_file() {
+fn replication_throttle_uses_configured_windows() {
     for (line, in_20_s, in_100_s) in [
         ("", false, true),
         ("replication.quota.window.num=1\n", true, true),
         ("replication.quota.window.size.seconds=5\n", false, false),
     ] {
-        // Each of the batches takes 50 s, if what was replicated is known for so long.
+        // Each batch delays the next by 50 s, provided that the quota windows span that long.
         let throttle = format!("{line}follower.replication.throttled.rate=1000\n");
         let mut stage = reassigned(&throttle, &Given::Nowhere, 5, 1);
         assert_eq!(catches_up(&mut stage, 20), in_20_s, "{line}");

@@ -1,4 +1,4 @@
-//! Replicas: what a follower asks its leader for, who is in sync, who leads.
+//! Settings for replica fetches, the ISR and leader election.
 
 use std::time::Duration;
 
@@ -9,14 +9,15 @@ use types::{BrokerId, PartitionIndex};
 
 use crate::stage::{BROKERS, Given, Layout, Stage, TOPIC, WALL_MS, record};
 
-/// A node that is silent keeps its session and its place for a minute.
+/// Keeps an unresponsive broker unfenced and in the ISR for a minute.
+// RENAME PATIENT LONG_TIMEOUTS
 const PATIENT: &str = "broker.session.timeout.ms=60000\nreplica.lag.time.max.ms=60000\n";
 
 fn two_replicas(properties: &str) -> Stage {
     Stage::with_replicas(Layout::Separate(2), 2, properties, &Given::Nowhere)
 }
 
-/// Leader and in-sync replicas of the test's partition, as a controller knows them.
+/// Returns the leader and the ISR of the test partition on the active controller.
 fn state(stage: &Stage) -> (i32, Vec<i32>) {
     let active = stage.active().expect("somebody leads");
     let image = stage.cluster.controller(active).expect("it runs").image();
@@ -27,7 +28,8 @@ fn state(stage: &Stage) -> (i32, Vec<i32>) {
 }
 
 #[test]
-fn a_follower_asks_for_what_its_file_says() {
+fn follower_fetches_use_configured_limits() {
+    // RENAME Number FetchField
     type Number = fn(&FetchRequest) -> Option<i32>;
     let of_partition: Number = |request| {
         let partition = request.topics.first()?.partitions.first()?;
@@ -59,7 +61,7 @@ fn a_follower_asks_for_what_its_file_says() {
 }
 
 #[test]
-fn a_follower_pauses_between_attempts_to_reach_a_dead_leader() {
+fn follower_backs_off_between_connections_to_dead_leader() {
     let often = |line: &str| {
         let mut stage = two_replicas(&format!(
             "{PATIENT}highwater.fence.on.refused=false\n{line}"
@@ -73,7 +75,7 @@ fn a_follower_pauses_between_attempts_to_reach_a_dead_leader() {
 }
 
 #[test]
-fn a_follower_gives_a_silent_leader_up() {
+fn follower_fetch_times_out_on_unresponsive_leader() {
     for (line, gives_up) in [
         ("", true),
         ("replica.socket.timeout.ms=30000\n", false),
@@ -91,7 +93,7 @@ fn a_follower_gives_a_silent_leader_up() {
 }
 
 #[test]
-fn a_follower_that_lags_leaves_the_in_sync_set() {
+fn lagging_follower_leaves_isr_after_max_lag_time() {
     let session = "broker.session.timeout.ms=60000\n";
     for (line, in_sync) in [("", 2), ("replica.lag.time.max.ms=3000\n", 1)] {
         let mut stage = two_replicas(&format!("{session}{line}"));
@@ -109,7 +111,7 @@ fn a_follower_that_lags_leaves_the_in_sync_set() {
 }
 
 #[test]
-fn high_watermarks_are_written_as_often_as_the_file_says() {
+fn high_watermark_is_checkpointed_at_configured_interval() {
     let key = "replica.high.watermark.checkpoint.interval.ms";
     for (line, is_written) in [
         (format!("{key}=60000\n"), false),
@@ -132,7 +134,7 @@ fn high_watermarks_are_written_as_often_as_the_file_says() {
 }
 
 #[test]
-fn leadership_returns_to_the_first_replica_when_the_file_says() {
+fn auto_rebalance_restores_preferred_leader_if_enabled() {
     let often = "leader.imbalance.check.interval.seconds=5\n";
     let never = "leader.imbalance.check.interval.seconds=5\nauto.leader.rebalance.enable=false\n";
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
@@ -152,7 +154,7 @@ fn leadership_returns_to_the_first_replica_when_the_file_says() {
 }
 
 #[test]
-fn writes_need_the_minimum_of_replicas_from_every_level() {
+fn min_isr_applies_from_every_level() {
     let key = "min.insync.replicas";
     let refused = ErrorCode::NotEnoughReplicas.code();
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
@@ -161,7 +163,8 @@ fn writes_need_the_minimum_of_replicas_from_every_level() {
         ways.extend(others.map(|way| (way, refused)));
         for (given, error) in ways {
             if let Given::OneBroker(key, value) = &given {
-                // As in Kafka: leader and controllers need the same value to know the eligible leaders.
+                // Rejected as in Kafka: the leader and the controller must use the same value to
+                // maintain the ELR.
                 let mut stage = Stage::running(layout, "");
                 let (error, said) = stage.change((BROKERS, "2"), key, value);
                 assert_eq!(error, ErrorCode::InvalidConfig.code(), "{said}");
@@ -178,7 +181,7 @@ fn writes_need_the_minimum_of_replicas_from_every_level() {
 }
 
 #[test]
-fn unclean_elections_are_allowed_from_every_level() {
+fn unclean_election_setting_applies_from_every_level() {
     let key = "unclean.leader.election.enable";
     for layout in [Layout::Separate(2), Layout::Combined(5)] {
         let mut ways = vec![(Given::Nowhere, false)];
@@ -191,7 +194,7 @@ fn unclean_elections_are_allowed_from_every_level() {
             let mut stage = Stage::running(layout, given.line());
             stage.one = stage.active().expect("somebody leads");
             if stage.one == stage.first || stage.one == stage.first + 1 {
-                // The controller that decides stays.
+                // Keep the replicas off the active controller's node, so that it is not crashed.
                 stage.first = stage.one + 1;
             }
             stage.create(TOPIC, 2, &[]);

@@ -1,4 +1,4 @@
-//! A small cluster, and the ways to give it a setting.
+//! A small test cluster, and the levels at which a setting can be applied to it.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -25,32 +25,36 @@ use types::{Offset, Timestamp};
 
 use crate::asking::{Asked, ask, begin};
 
-/// Wall time at the start of a simulation.
+/// Unix time in milliseconds at the start of a simulation.
+// RENAME WALL_MS START_TIME_MS
 pub(crate) const WALL_MS: i64 = 1_767_225_600_000;
-/// The topic of a test.
 pub(crate) const TOPIC: &str = "orders";
 const HOUR_MS: i64 = 3_600_000;
+// RENAME TOPICS TOPIC_RESOURCE
 const TOPICS: i8 = 2;
-/// The type of a broker's settings in requests.
+/// The `BROKER` config resource type.
+// RENAME BROKERS BROKER_RESOURCE
 pub(crate) const BROKERS: i8 = 4;
 
-/// Where a value is set.
+/// A setting and the level at which it is applied.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Given ConfigSource
 pub(crate) enum Given {
-    /// Nowhere: the default applies.
+    /// The setting keeps its default.
+    // RENAME Nowhere Unset
     Nowhere,
     /// A line of `server.properties`.
     File(String),
-    /// A change for all brokers while they run.
+    /// A dynamic default for all brokers.
     AllBrokers(String, String),
-    /// A change for one broker while it runs: the first, or the controller that acts on it.
+    /// A dynamic setting for the node [`Fixture::configured_node`].
     OneBroker(String, String),
-    /// A change for the topic.
+    /// A topic setting.
     Topic(String, String),
 }
 
 impl Given {
-    /// What it adds to the file.
+    /// Returns the line to add to `server.properties`, if any.
     pub(crate) fn line(&self) -> &str {
         match self {
             Self::File(line) => line,
@@ -58,7 +62,8 @@ impl Given {
         }
     }
 
-    /// All ways to set a broker's setting to a value.
+    /// Returns a source for each level at which a broker setting can be set.
+    // RENAME to_brokers for_broker_setting
     pub(crate) fn to_brokers(key: &str, value: &str) -> Vec<Self> {
         let setting = broker_setting(key).expect("a setting of brokers");
         let (name, value) = (|| key.to_owned(), || value.to_owned());
@@ -72,7 +77,8 @@ impl Given {
         ways
     }
 
-    /// All ways to set a topic's setting to a value: the topic's own, and each of the broker's that it comes from.
+    /// Returns a source for the topic setting itself and for each level of each broker synonym.
+    // RENAME to_topic for_topic_setting
     pub(crate) fn to_topic(key: &str, value: &str) -> Vec<Self> {
         let setting = topic_setting(key).expect("a setting of topics");
         let mut ways = vec![Self::Topic(key.to_owned(), value.to_owned())];
@@ -87,26 +93,29 @@ impl Given {
     }
 }
 
-/// Which roles the nodes have.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Layout {
-    /// So many nodes that are broker and controller.
+    /// This many combined broker and controller nodes.
     Combined(usize),
-    /// One controller, and so many brokers.
+    /// One dedicated controller and this many brokers.
     Separate(usize),
 }
 
-/// A cluster, and the member that clients ask: its first broker.
+/// A cluster whose first broker receives the test's requests.
+// RENAME Stage Fixture
 pub(crate) struct Stage {
     pub(crate) cluster: Cluster,
+    // RENAME seen recorded
     pub(crate) seen: Arc<Seen>,
+    // RENAME first first_broker
     pub(crate) first: usize,
-    /// The node that [`Given::OneBroker`] is for.
+    /// Index of the node that [`ConfigSource::OneBroker`] applies to.
+    // RENAME one configured_node
     pub(crate) one: usize,
 }
 
 impl Stage {
-    /// Nodes that do not run yet.
+    /// Creates the nodes without starting them.
     pub(crate) fn new(layout: Layout, properties: &str) -> Self {
         let settings = |nodes| ClusterSettings {
             nodes,
@@ -134,14 +143,14 @@ impl Stage {
         }
     }
 
-    /// Nodes that run, with all brokers in service.
+    /// Creates and starts the nodes.
     pub(crate) fn running(layout: Layout, properties: &str) -> Self {
         let mut stage = Self::new(layout, properties);
         stage.start();
         stage
     }
 
-    /// Starts all nodes, and waits until all brokers are in service.
+    /// Starts all nodes and waits until all brokers are unfenced.
     pub(crate) fn start(&mut self) {
         for member in 0..self.cluster.len() {
             self.cluster.start(member).expect("an empty disk starts");
@@ -154,15 +163,16 @@ impl Stage {
             }
             self.run(100);
         }
-        panic!("not all brokers come into service");
+        panic!("not all brokers were unfenced");
     }
 
-    /// One node that is broker and controller, with a topic of one partition.
+    /// Starts one combined node with a single-partition topic, and applies a setting.
+    // RENAME with single_node
     pub(crate) fn with(properties: &str, given: &Given) -> Self {
         Self::with_replicas(Layout::Combined(1), 1, properties, given)
     }
 
-    /// A cluster with a topic of one partition, where a setting is given.
+    /// Starts a cluster with a single-partition topic, and applies a setting.
     pub(crate) fn with_replicas(
         layout: Layout,
         replicas: i16,
@@ -175,7 +185,8 @@ impl Stage {
         stage
     }
 
-    /// The member whose controller is active.
+    /// Returns the node of the active controller.
+    // RENAME active active_controller
     pub(crate) fn active(&self) -> Option<usize> {
         let is_active = |member: &usize| {
             let controller = self.cluster.controller(*member);
@@ -184,14 +195,14 @@ impl Stage {
         (0..self.cluster.len()).find(is_active)
     }
 
-    /// Lets milliseconds go by.
     pub(crate) fn run(&mut self, milliseconds: u64) {
         self.cluster
             .simulation
             .run_for(Duration::from_millis(milliseconds));
     }
 
-    /// Lets milliseconds go by, and counts the lines of the trace that have all of these words.
+    /// Runs for `milliseconds`, and counts the new trace lines that contain all `words`.
+    // RENAME happens count_events
     pub(crate) fn happens(&mut self, milliseconds: u64, words: &[&str]) -> usize {
         let before = self.cluster.simulation.trace().lines().len();
         self.run(milliseconds);
@@ -200,12 +211,13 @@ impl Stage {
         lines.filter(has_all).count()
     }
 
-    /// Asks the first broker.
+    /// Sends a request to the first broker and waits for the response.
     pub(crate) fn ask<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
         ask(&mut self.cluster, self.first, version, request)
     }
 
-    /// Makes a change that needs no restart.
+    /// Applies a setting if it is dynamic.
+    // RENAME give apply
     pub(crate) fn give(&mut self, given: &Given) {
         match given {
             Given::Nowhere | Given::File(_) => {}
@@ -216,7 +228,7 @@ impl Stage {
             }
             Given::Topic(key, value) => self.alter((TOPICS, TOPIC), key, value),
         }
-        // The brokers follow the controller.
+        // Wait for the change to reach the brokers.
         self.run(1000);
     }
 
@@ -225,7 +237,8 @@ impl Stage {
         assert_eq!(error, 0, "{key}: {said}");
     }
 
-    /// Asks for a change; the error and what is said of it.
+    /// Sends an IncrementalAlterConfigs request. Returns the error code and message.
+    // RENAME change try_alter
     pub(crate) fn change(
         &mut self,
         (kind, name): (i8, &str),
@@ -249,7 +262,8 @@ impl Stage {
         (response.error_code, said.to_string())
     }
 
-    /// Creates a topic of one partition, whose first replica is at the first broker.
+    /// Creates a single-partition topic whose preferred leader is the first broker.
+    // RENAME create create_topic
     pub(crate) fn create(&mut self, name: &str, replicas: i16, configs: &[(&str, &str)]) {
         let config = |(key, value): &(&str, &str)| CreatableTopicConfig {
             name: (*key).into(),
@@ -274,14 +288,13 @@ impl Stage {
         assert_eq!(answer.topics[0].error_code, 0, "{answer:?}");
     }
 
-    /// Writes a batch into a topic.
     pub(crate) fn produce(&mut self, topic: &str, batch: Bytes) -> PartitionProduceResponse {
         let asked = self.begin_produce(topic, batch);
         let mut answer = asked.answer::<ProduceRequest>(&mut self.cluster);
         answer.responses.remove(0).partition_responses.remove(0)
     }
 
-    /// Sends a batch, whose answer may not come.
+    /// Produces a batch without waiting for the response.
     pub(crate) fn begin_produce(&mut self, topic: &str, batch: Bytes) -> Asked {
         let request = ProduceRequest {
             acks: -1,
@@ -301,7 +314,8 @@ impl Stage {
         begin(&mut self.cluster, (self.first, 9092), 9, &request)
     }
 
-    /// Writes a record of so many bytes whose time is so many hours after the start, and says whether it was accepted.
+    /// Writes a record of `bytes` with a timestamp of `hours` after the start. Returns whether it
+    /// was accepted.
     pub(crate) fn write(&mut self, hours: i64, bytes: usize) -> bool {
         let batch = record(WALL_MS + hours * HOUR_MS, &vec![b'.'; bytes]);
         self.produce(TOPIC, batch).error_code == 0
@@ -312,14 +326,17 @@ impl Stage {
         self.cluster.simulation.disk(process).clone()
     }
 
-    /// Files of the test's partition whose names end like this.
+    /// Counts the files of the test partition that have the given suffix.
+    // RENAME files count_files
+    // RENAME end suffix
     pub(crate) fn files(&self, end: &str) -> usize {
         let folder = format!("/data/{TOPIC}-0");
         let files = self.disk().files_below(Path::new(&folder));
         files.iter().filter(|path| path.ends_with(end)).count()
     }
 
-    /// Bytes of one file of a partition.
+    /// Returns the size of a file of partition 0, or 0 if it does not exist.
+    // RENAME size file_size
     pub(crate) fn size(&self, topic: &str, file: &str) -> usize {
         let path = format!("/data/{topic}-0/{file}");
         let size = self.disk().look_at(Path::new(&path), <[u8]>::len);
@@ -327,7 +344,7 @@ impl Stage {
     }
 }
 
-/// A batch of one record.
+/// Returns a batch with one record.
 pub(crate) fn record(time: i64, value: &[u8]) -> Bytes {
     let mut builder = BatchBuilder::new(Offset::ZERO);
     builder.append(Timestamp(time), Some(b"key"), Some(value), &[]);

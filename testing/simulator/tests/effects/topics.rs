@@ -1,4 +1,4 @@
-//! What a topic can set: the same effect from the topic, from all brokers, from one broker and from the file.
+//! Topic settings have the same effect as their dynamic and static broker synonyms.
 
 use std::time::Duration;
 
@@ -12,11 +12,12 @@ use crate::stage::{Given, Stage, TOPIC, WALL_MS, record};
 const SEGMENT: &str = "00000000000000000000.log";
 const INDEX: &str = "00000000000000000000.index";
 
-/// A setting with a value that differs from its default, and what that value changes.
+/// A non-default value of a setting, and a check for its effect.
 struct Case {
     key: &'static str,
     value: &'static str,
-    /// Other lines of the file.
+    /// Additional lines of `server.properties`.
+    // RENAME others extra_properties
     others: &'static str,
     has_effect: fn(&mut Stage) -> bool,
 }
@@ -37,14 +38,15 @@ impl Case {
     }
 }
 
-/// Retention looks every 100 ms.
+/// Runs the retention check every 100 ms.
 const RETENTION: &str = "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
-/// A segment ends with each record that is a day newer than its first.
+/// Like [`RETENTION`], and rolls a segment when a record is a day newer than its first record.
+// RENAME DAYS DAILY_SEGMENTS
 const DAYS: &str =
     "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\nlog.roll.hours=23\n";
 
 #[test]
-fn settings_of_topics_have_their_effect_from_every_level() {
+fn topic_settings_apply_from_every_level() {
     let cases = [
         case("cleanup.policy", "compact", refuses_records_without_keys),
         case("compression.type", "zstd", stores_zstd),
@@ -96,6 +98,7 @@ fn settings_of_topics_have_their_effect_from_every_level() {
     }
 }
 
+// RENAME refuses_records_without_keys rejects_keyless_records
 fn refuses_records_without_keys(stage: &mut Stage) -> bool {
     let mut builder = BatchBuilder::new(Offset::ZERO);
     builder.append(Timestamp(WALL_MS), None, Some(b"value"), &[]);
@@ -111,7 +114,7 @@ fn stores_zstd(stage: &mut Stage) -> bool {
     batch.header().compression() == Ok(Compression::Zstd)
 }
 
-/// Less text for the same records takes more time: a lower level stores more bytes.
+/// Returns whether the topic stores more bytes than one with the default compression level.
 fn stores_more_than_by_default(stage: &mut Stage) -> bool {
     let text: String = (0..20_000)
         .map(|number| format!("{} ", number * number % 977))
@@ -128,7 +131,8 @@ fn stores_more_than_by_default(stage: &mut Stage) -> bool {
     stage.size(TOPIC, SEGMENT) > stage.size("reference", SEGMENT)
 }
 
-/// Whether the log is flushed soon after a record: the flush fails, which ends a node with one disk.
+/// Returns whether a write is flushed soon. The injected flush error stops the node, which has only
+/// one disk.
 fn flushes(stage: &mut Stage) -> bool {
     stage.disk().inject(DiskFault {
         operation: DiskOperation::Flush,
@@ -151,6 +155,7 @@ fn indexes_every_batch(stage: &mut Stage) -> bool {
     stage.size(TOPIC, INDEX) > 0
 }
 
+// RENAME stamps_records sets_log_append_time
 fn stamps_records(stage: &mut Stage) -> bool {
     let answer = stage.produce(TOPIC, record(WALL_MS, b"value"));
     answer.log_append_time_ms > WALL_MS
@@ -161,7 +166,8 @@ fn reserves_space(stage: &mut Stage) -> bool {
     stage.disk().reserved() > 1 << 20
 }
 
-/// Writes records of two days into two segments; whether the first one goes within some seconds.
+/// Writes two segments two days apart, and returns whether the first is deleted within five
+/// seconds.
 fn deletes_the_first_segment(stage: &mut Stage) -> bool {
     assert!(stage.write(-48, 2000) && stage.write(-1, 500));
     stage.run(5000);
@@ -189,7 +195,8 @@ fn has_small_indexes(stage: &mut Stage) -> bool {
     stage.files(".log") > 1
 }
 
-/// Segments of records of 600 KB with these hours.
+/// Writes 600 KB records with timestamps at the given hours, and returns the number of segments.
+// RENAME segments_of count_segments
 fn segments_of(stage: &mut Stage, hours: [i64; 3]) -> usize {
     for hours in hours {
         assert!(stage.write(hours, 600_000));
@@ -197,7 +204,9 @@ fn segments_of(stage: &mut Stage, hours: [i64; 3]) -> usize {
     stage.files(".log")
 }
 
-/// Sixty records, one for each hour, in segments of ten hours and a little more: eleven records each without jitter.
+/// Writes 60 hourly records. Without jitter, a roll time of ten hours puts eleven records in each
+/// segment.
+// RENAME ends_segments_early rolls_segments_early
 fn ends_segments_early(stage: &mut Stage) -> bool {
     for hour in -60..0 {
         assert!(stage.write(hour, 10));
@@ -205,7 +214,8 @@ fn ends_segments_early(stage: &mut Stage) -> bool {
     stage.files(".log") > 6
 }
 
-/// Whether a record is refused that is small only while it is compressed.
+/// Returns whether a record is rejected because of its decompressed size.
+// RENAME refuses_records_that_inflate rejects_large_decompressed_records
 fn refuses_records_that_inflate(stage: &mut Stage) -> bool {
     let mut builder = BatchBuilder::new(Offset::ZERO).compression(Compression::Zstd);
     let value = [b'.'; 2000];

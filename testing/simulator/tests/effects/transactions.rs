@@ -1,4 +1,4 @@
-//! Transactions, as their coordinator handles them.
+//! Settings and behavior of the transaction coordinator.
 
 use std::time::Duration;
 
@@ -20,17 +20,20 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use crate::asking;
 use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS};
 
+// RENAME ID TRANSACTIONAL_ID
 pub(crate) const ID: &str = "payments";
 const TRANSACTION: i8 = 1;
+// RENAME STATE SINGLE_STATE_PARTITION
 pub(crate) const STATE: &str = "transaction.state.log.num.partitions=1\n";
 
-/// A broker that coordinates transactions.
+/// Starts a broker and waits until it coordinates transactions.
 fn coordinator(properties: &str) -> Stage {
     let stage = Stage::with(&format!("{STATE}{properties}"), &Given::Nowhere);
     coordinating(stage)
 }
 
 /// Waits until the first broker of a cluster coordinates transactions.
+// RENAME coordinating wait_for_coordinator
 pub(crate) fn coordinating(mut stage: Stage) -> Stage {
     let request = FindCoordinatorRequest {
         key: ID.into(),
@@ -47,6 +50,7 @@ pub(crate) fn coordinating(mut stage: Stage) -> Stage {
     panic!("there is no coordinator");
 }
 
+// RENAME init init_producer
 pub(crate) fn init(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
     let request = InitProducerIdRequest {
         transactional_id: Some(ID.into()),
@@ -56,7 +60,8 @@ pub(crate) fn init(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse
     stage.ask(4, &request)
 }
 
-/// Begins a transaction that may take this long.
+/// Initializes a producer and begins a transaction with the given timeout.
+// RENAME begin begin_transaction
 pub(crate) fn begin(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
     let producer = init(stage, timeout_ms);
     assert_eq!(producer.error_code, 0);
@@ -77,7 +82,7 @@ pub(crate) fn begin(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdRespons
     producer
 }
 
-/// Writes the first record of a transaction, of this time.
+/// Writes the first record of a transaction with the timestamp `time`. Returns the error code.
 pub(crate) fn write(stage: &mut Stage, version: i16, (id, epoch): (i64, i16), time: i64) -> i16 {
     let response = stage.ask(version, &produce_request((id, epoch), 0, time));
     response.responses[0].partition_responses[0].error_code
@@ -105,7 +110,7 @@ pub(crate) fn produce_request((id, epoch): (i64, i16), sequence: i32, time: i64)
     }
 }
 
-/// The error, and where the transactional id is.
+/// Returns the error code and the transaction state from DescribeTransactions.
 pub(crate) fn state(stage: &mut Stage) -> (i16, String) {
     let request = DescribeTransactionsRequest {
         transactional_ids: vec![ID.into()],
@@ -116,7 +121,7 @@ pub(crate) fn state(stage: &mut Stage) -> (i16, String) {
 }
 
 #[test]
-fn a_producer_may_not_ask_for_a_longer_time_than_the_file_allows() {
+fn transaction_timeout_above_maximum_is_rejected() {
     let refused = ErrorCode::InvalidTransactionTimeout.code();
     for (line, error) in [("", 0), ("transaction.max.timeout.ms=5000\n", refused)] {
         let mut stage = coordinator(line);
@@ -126,7 +131,7 @@ fn a_producer_may_not_ask_for_a_longer_time_than_the_file_allows() {
 }
 
 #[test]
-fn a_transaction_that_takes_too_long_is_aborted_when_it_is_looked_for() {
+fn timed_out_transaction_is_aborted_at_cleanup_interval() {
     for (line, is_open) in [
         ("", true),
         (
@@ -144,7 +149,7 @@ fn a_transaction_that_takes_too_long_is_aborted_when_it_is_looked_for() {
 }
 
 #[test]
-fn an_unused_transactional_id_expires_when_it_is_looked_for() {
+fn unused_transactional_id_expires_at_cleanup_interval() {
     let (short, often) = (
         "transactional.id.expiration.ms=60000\n",
         "transaction.remove.expired.transaction.cleanup.interval.ms=1000\n",
@@ -165,7 +170,7 @@ fn an_unused_transactional_id_expires_when_it_is_looked_for() {
 }
 
 #[test]
-fn a_coordinator_loads_its_transactions_in_steps_of_the_buffer() {
+fn coordinator_loads_transactions_in_chunks_of_load_buffer_size() {
     let loading_took = |line: &str| {
         let mut stage = coordinator(line);
         for _ in 0..200 {
@@ -188,7 +193,7 @@ fn a_coordinator_loads_its_transactions_in_steps_of_the_buffer() {
 }
 
 #[test]
-fn leaders_verify_partitions_of_transactions_unless_that_is_off_on_any_level() {
+fn partition_verification_can_be_disabled_at_every_level() {
     let key = "transaction.partition.verification.enable";
     let refused = ErrorCode::InvalidTxnState.code();
     let mut ways = vec![(Given::Nowhere, refused)];
@@ -197,16 +202,18 @@ fn leaders_verify_partitions_of_transactions_unless_that_is_off_on_any_level() {
     for (given, error) in ways {
         let mut stage = coordinating(Stage::with(STATE, &given));
         let producer = init(&mut stage, 60_000);
-        // A version whose clients add partitions by themselves, which this one has not done.
+        // In this Produce version the client must add the partition to the transaction, and it has
+        // not.
         let producer = (producer.producer_id, producer.producer_epoch);
         assert_eq!(write(&mut stage, 9, producer, WALL_MS), error, "{given:?}");
     }
 }
 
-/// The leader of a partition adds it to a transaction while the one before is ending: a follower is silent, so that its marker is not
-/// committed.
+/// The leader tries to add the partition to a new transaction while the previous one is still
+/// ending, because a paused follower keeps its marker uncommitted.
 #[test]
-fn a_leader_asks_the_coordinator_again_as_often_and_as_long_as_the_file_says() {
+fn leader_retries_add_partitions_with_configured_backoff() {
+    // RENAME questions count_requests
     let questions = |lines: &str| {
         let mut stage = Stage::running(Layout::Separate(2), lines);
         stage.create(TOPIC, 2, &[]);
@@ -249,7 +256,7 @@ fn a_leader_asks_the_coordinator_again_as_often_and_as_long_as_the_file_says() {
 }
 
 #[test]
-fn a_transaction_whose_producer_is_silent_for_long_is_counted_as_late() {
+fn long_idle_transaction_is_counted_as_late() {
     let late = |stage: &Stage| {
         let mut text = metrics::Exposition::default();
         let broker = stage.cluster.broker(stage.first).expect("it runs");
@@ -267,7 +274,7 @@ fn a_transaction_whose_producer_is_silent_for_long_is_counted_as_late() {
         assert_eq!(write(&mut stage, 9, producer, time), 0);
         stage.run(30_000);
         assert_eq!(late(&stage).as_deref(), Some(count));
-        // The coordinator aborts it after its time-out.
+        // The coordinator aborts the transaction after its timeout.
         stage.run(60_000);
         assert_eq!(late(&stage).as_deref(), Some("0"));
     }
@@ -311,7 +318,7 @@ fn batch_overtaken_by_abort_marker_gets_invalid_producer_epoch() {
 }
 
 #[test]
-fn fetch_lists_only_the_aborted_transactions_of_its_records() {
+fn fetch_lists_only_aborted_transactions_of_returned_records() {
     let mut stage = coordinator("");
     for _ in 0..5 {
         let producer = begin(&mut stage, 60_000);

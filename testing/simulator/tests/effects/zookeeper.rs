@@ -1,4 +1,4 @@
-//! Clusters that are kept in ZooKeeper, over a model of an ensemble.
+//! ZooKeeper settings, tested against a simulated ensemble.
 
 use std::time::Duration;
 
@@ -7,6 +7,7 @@ use settings::{BrokerConfig, Properties};
 use simulator::{Cluster, ClusterSettings};
 use types::BrokerId;
 
+// RENAME running start_cluster
 fn running(nodes: usize, properties: &str) -> Cluster {
     let settings = ClusterSettings {
         nodes,
@@ -22,7 +23,7 @@ fn running(nodes: usize, properties: &str) -> Cluster {
 }
 
 #[test]
-fn a_cluster_is_kept_where_the_file_says() {
+fn metadata_is_stored_under_configured_chroot() {
     for (line, root) in [("", ""), ("zookeeper.connect=zk:2181/one\n", "/one")] {
         let cluster = running(1, line);
         let paths = cluster.simulation.ensemble().expect("an ensemble").paths();
@@ -31,16 +32,17 @@ fn a_cluster_is_kept_where_the_file_says() {
     }
 }
 
-/// Its controller is asked for its versions before the broker behind the same listener serves anybody.
+/// The controller must respond to ApiVersions before the broker on the same listener serves
+/// requests.
 #[test]
-fn a_node_that_is_alone_lets_itself_in() {
+fn single_node_registers_with_its_own_controller() {
     let cluster = running(1, "");
     let controller = cluster.controller(0).expect("it runs");
     assert!(controller.image().is_active(BrokerId(1)));
 }
 
 #[test]
-fn a_silent_controller_is_replaced_after_the_session_of_its_file() {
+fn unresponsive_controller_is_replaced_after_session_timeout() {
     let takes = |line: &str| {
         let mut cluster = running(3, line);
         let is_active = |cluster: &Cluster, member: usize| {
@@ -57,7 +59,7 @@ fn a_silent_controller_is_replaced_after_the_session_of_its_file() {
             }
             cluster.simulation.run_for(Duration::from_secs(1));
         }
-        panic!("nobody takes over");
+        panic!("no controller took over");
     };
     let by_default = takes("");
     assert!((5..=9).contains(&by_default), "{by_default}");
@@ -65,9 +67,8 @@ fn a_silent_controller_is_replaced_after_the_session_of_its_file() {
     assert!((19..=23).contains(&late), "{late}");
 }
 
-/// The driver's settings for the ensemble.
 #[test]
-fn a_session_is_opened_as_the_file_says() {
+fn connection_timeout_and_tls_protocols_reach_driver() {
     let opened = |lines: &str| {
         let text = format!(
             "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.client.enable=true\n\

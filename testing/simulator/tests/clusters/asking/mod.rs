@@ -1,4 +1,4 @@
-//! A client with one question, for tests.
+//! A simulated client that sends a single request, and builders for common requests.
 
 #![allow(dead_code, reason = "each test uses a part of it")]
 
@@ -17,7 +17,6 @@ use types::{BrokerId, Now};
 
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// A client with one question.
 #[derive(Debug)]
 struct Asker {
     question: Mutex<Option<Output>>,
@@ -45,20 +44,20 @@ impl Node for Asker {
     }
 }
 
-/// A question that is under way.
+/// A request in flight.
 pub(crate) struct Asked {
     asker: Arc<Asker>,
     version: i16,
 }
 
 impl Asked {
-    /// Whether there is an answer, or nobody to give one.
+    /// Returns whether the request has completed or failed.
     pub(crate) fn has_ended(&self) -> bool {
         let answer = self.asker.answer.lock();
         answer.unwrap_or_else(PoisonError::into_inner).is_some()
     }
 
-    /// Waits for the answer.
+    /// Runs the simulation until the response arrives.
     pub(crate) fn answer<R: Request>(self, cluster: &mut Cluster) -> R::Response {
         let answered = || {
             let answer = self.asker.answer.lock();
@@ -69,13 +68,13 @@ impl Asked {
             answer = answer.take().or_else(answered);
             answer.is_some()
         });
-        let bytes = answer.expect("answered").expect("there is somebody");
-        let (_, response) = decode_response::<R>(self.version, bytes).expect("it can be read");
+        let bytes = answer.expect("a response").expect("the node is reachable");
+        let (_, response) = decode_response::<R>(self.version, bytes).expect("a valid response");
         response
     }
 }
 
-/// Asks a node, and waits for the answer.
+/// Sends a request to a node and waits for the response.
 pub(crate) fn ask<R: Request>(
     cluster: &mut Cluster,
     member: usize,
@@ -85,14 +84,14 @@ pub(crate) fn ask<R: Request>(
     begin(cluster, (member, 9092), version, request).answer::<R>(cluster)
 }
 
-/// Asks a node by the listener at a port.
+/// Sends a request to a port of a node without waiting for the response.
 pub(crate) fn begin<R: Request>(
     cluster: &mut Cluster,
     (member, port): (usize, u16),
     version: i16,
     request: &R,
 ) -> Asked {
-    let frame = encode_request(version, 1, Some("asker"), request).expect("it fits its version");
+    let frame = encode_request(version, 1, Some("asker"), request).expect("a valid request");
     let endpoint = Endpoint {
         host: format!("n{}", member + 1),
         port,
@@ -121,7 +120,7 @@ pub(crate) fn begin<R: Request>(
     Asked { asker, version }
 }
 
-/// Has a topic of one partition on one broker made; the error code.
+/// Creates a topic with one partition and one replica. Returns the error code.
 pub(crate) fn make_topic(cluster: &mut Cluster, member: usize, name: &str) -> i16 {
     let request = CreateTopicsRequest {
         topics: vec![CreatableTopic {
@@ -136,7 +135,6 @@ pub(crate) fn make_topic(cluster: &mut Cluster, member: usize, name: &str) -> i1
     ask(cluster, member, 7, &request).topics[0].error_code
 }
 
-/// Asks for the deletion of a topic.
 pub(crate) fn deletion_of(topic: &str) -> DeleteTopicsRequest {
     DeleteTopicsRequest {
         topics: vec![DeleteTopicState {
@@ -148,7 +146,7 @@ pub(crate) fn deletion_of(topic: &str) -> DeleteTopicsRequest {
     }
 }
 
-/// Asks for the one batch of a partition that has this offset.
+/// Returns a Fetch request for the single batch that contains `offset`.
 pub(crate) fn fetch_of(topic: &str, partition: i32, offset: i64) -> FetchRequest {
     let partition = FetchPartition {
         partition,

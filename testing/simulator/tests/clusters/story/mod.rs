@@ -1,4 +1,4 @@
-//! Three brokers with a workload, and what is known of them while a test goes on. Shared by several tests.
+//! A shared fixture of three brokers with a running workload.
 
 #![allow(dead_code, reason = "each test uses its part")]
 
@@ -15,7 +15,8 @@ use types::{BrokerId, PartitionIndex};
 pub(crate) const NODES: usize = 3;
 pub(crate) const TOPIC: &str = "events";
 
-/// Seeds from `SEED` or `SEEDS`, else a few.
+/// Returns the seeds selected by `SEED` or `SEEDS`, or else `default_count` seeds.
+// RENAME few default_count
 pub(crate) fn seeds(few: u64) -> Range<u64> {
     let number = |name| {
         std::env::var(name)
@@ -28,7 +29,7 @@ pub(crate) fn seeds(few: u64) -> Range<u64> {
     }
 }
 
-/// A history that goes on.
+// RENAME Story WorkloadFixture
 pub(crate) struct Story {
     pub(crate) seed: u64,
     pub(crate) cluster: Cluster,
@@ -36,6 +37,7 @@ pub(crate) struct Story {
 }
 
 impl Story {
+    // RENAME begin start
     pub(crate) fn begin(
         seed: u64,
         network: NetworkSettings,
@@ -45,7 +47,8 @@ impl Story {
         Self::begin_from(seed, network, properties, configs, "")
     }
 
-    /// As [`Story::begin`], with consumers in a rack.
+    /// Like [`Self::start`], with the consumers in `rack`.
+    // RENAME begin_from start_in_rack
     pub(crate) fn begin_from(
         seed: u64,
         network: NetworkSettings,
@@ -56,14 +59,15 @@ impl Story {
         Self::begin_with(seed, network, properties, configs, rack, Cluster::new)
     }
 
-    /// As [`Story::begin`], on a ZooKeeper ensemble.
+    /// Like [`Self::start`], with ZooKeeper as the metadata store.
     pub(crate) fn on_zookeeper(seed: u64, model: EnsembleModel) -> Self {
         let network = NetworkSettings::default();
         let cluster = |settings: &ClusterSettings| Cluster::on_zookeeper(settings, model);
         Self::begin_with(seed, network, "", &[], "", cluster)
     }
 
-    /// As [`Story::begin_from`], in a cluster that the caller makes.
+    /// Like [`Self::start_in_rack`], with a cluster that the caller constructs.
+    // RENAME begin_with start_with
     pub(crate) fn begin_with(
         seed: u64,
         network: NetworkSettings,
@@ -103,6 +107,8 @@ impl Story {
         }
     }
 
+    /// Runs until `records` more records are acknowledged. `phase` labels the failure message.
+    // RENAME progress wait_for_acks
     pub(crate) fn progress(&mut self, records: usize, what: &str) {
         let wanted = self.workload.acknowledged() + records;
         let workload = self.workload.clone();
@@ -146,7 +152,8 @@ impl Story {
         logs
     }
 
-    /// Reads everything back and waits until all replicas have everything.
+    /// Reads all records back, waits for the replicas to converge, and checks the invariants.
+    // RENAME end finish
     pub(crate) fn end(mut self) -> History {
         self.workload.read_back();
         let workload = self.workload.clone();
@@ -181,7 +188,7 @@ impl Story {
     }
 }
 
-/// How a history ended.
+/// The result of a run.
 pub(crate) struct History {
     pub(crate) violations: Vec<String>,
     pub(crate) observed: Observed,
@@ -190,7 +197,8 @@ pub(crate) struct History {
 }
 
 impl Story {
-    /// The node whose controller is active.
+    /// Returns the node of the active controller.
+    // RENAME active active_controller
     pub(crate) fn active(&self) -> Option<usize> {
         let active = |member: &usize| {
             let controller = self.cluster.controller(*member);
@@ -199,7 +207,7 @@ impl Story {
         (0..NODES).find(active)
     }
 
-    /// A partition as the active controller has it.
+    /// Returns the state of a partition on the active controller.
     pub(crate) fn partition(&self, partition: i32) -> Option<PartitionRegistration> {
         let image = self.cluster.controller(self.active()?)?.image();
         let topic = image.topic(TOPIC)?;
@@ -207,11 +215,13 @@ impl Story {
         Some((**registered).clone())
     }
 
-    /// Runs until a partition is as wanted.
+    /// Runs until a partition satisfies `condition`.
+    // RENAME until wait_for_partition
     pub(crate) fn until(
         &mut self,
         what: &str,
         partition: i32,
+        // RENAME wanted condition
         wanted: impl Fn(&PartitionRegistration) -> bool,
     ) {
         for _ in 0..6_000 {
@@ -221,11 +231,11 @@ impl Story {
             self.cluster.simulation.run_for(Duration::from_millis(10));
         }
         let is = self.partition(partition);
-        panic!("seed {}: {what} does not come, {is:?}", self.seed);
+        panic!("seed {}: timed out waiting for {what}, {is:?}", self.seed);
     }
 }
 
-/// The node of a broker.
+/// Converts a broker ID to a node index.
 pub(crate) fn member(broker: BrokerId) -> usize {
     usize::try_from(broker.0 - 1).expect("a broker")
 }

@@ -10,7 +10,7 @@ use super::requests::{SECRET, acl, commit_offset, quota_request, reassignment, s
 use super::{BROKER_PORT, CONTROLLER_PORT, Store, ask_at, audited, open_cluster, served};
 use crate::stage::{BROKERS, Layout, Stage, TOPIC};
 
-/// The user whose quotas the walk changes.
+/// The user whose quotas the tests change.
 pub(super) const QUOTA_USER: &str = "dave";
 /// A topic on which the client is denied every operation except `Describe`.
 const PROTECTED: &str = "payroll";
@@ -471,7 +471,7 @@ fn check_changes(stage: &mut Stage, store: Store, api: ApiKey) {
         | UnregisterBroker
         | UnregisterController
         | UpdateFeatures => {}
-        // Producers, consumers and nodes at work.
+        // Regular traffic of producers, consumers and nodes, which is not audited.
         Produce
         | Fetch
         | OffsetCommit

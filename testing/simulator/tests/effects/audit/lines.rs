@@ -11,7 +11,6 @@ use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-/// Captured lines.
 #[derive(Default, Debug)]
 pub(super) struct Lines {
     pub(super) audit: Vec<Value>,

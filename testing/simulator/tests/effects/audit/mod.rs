@@ -1,4 +1,4 @@
-//! Walks through all APIs, allowed and denied, and compares the audit log with what happened.
+//! Sends every API, both allowed and denied, and compares the audit log with the actual changes.
 
 mod changes;
 mod lines;
@@ -38,6 +38,7 @@ fn settings(nodes: usize, properties: String) -> ClusterSettings {
     }
 }
 
+// RENAME started start_fixture
 fn started(mut cluster: Cluster) -> Stage {
     let seen = cluster.watch();
     let mut stage = Stage {
@@ -70,10 +71,12 @@ fn open_cluster(store: Store, nodes: usize) -> Stage {
     stage
 }
 
+// RENAME ask_at send_to_port
 fn ask_at<R: Request>(stage: &mut Stage, port: u16, version: i16, request: &R) -> R::Response {
     begin(&mut stage.cluster, (0, port), version, request).answer::<R>(&mut stage.cluster)
 }
 
+// RENAME served served_apis
 fn served(stage: &mut Stage, port: u16) -> Vec<ApiKey> {
     let response = ask_at(stage, port, 0, &api_versions::ApiVersionsRequest::default());
     let keys = response.api_keys.iter();
@@ -382,7 +385,7 @@ fn large_request_lists_every_change_without_an_authorizer() {
 }
 
 #[test]
-fn cut_and_unknown_commits_record_only_what_may_be_stored() {
+fn partial_and_unconfirmed_commits_audit_only_possible_changes() {
     let faults = MemoryFaults {
         cut_one_in: 4,
         unknown_one_in: 4,
@@ -423,7 +426,7 @@ fn cut_and_unknown_commits_record_only_what_may_be_stored() {
 }
 
 #[test]
-fn internal_topic_is_created_by_the_node_itself_without_an_acl() {
+fn internal_topic_is_created_by_node_principal_without_acl() {
     for store in [Store::Kraft, Store::Zookeeper] {
         let mut stage = open_cluster(store, 1);
         let creations = vec![requests::acl((3, "billing"), "User:*", 8, 3)];
