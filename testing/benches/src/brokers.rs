@@ -41,7 +41,7 @@ pub(crate) enum Side {
     Floor {
         bootstrap: String,
         running: Running,
-        folder: PathBuf,
+        directory: PathBuf,
     },
     Broker(Box<Broker>),
 }
@@ -55,14 +55,14 @@ pub(crate) struct Cost {
 
 impl Side {
     pub(crate) fn floor() -> Result<Self, Failure> {
-        let folder = target()
+        let directory = target()
             .join("brokers")
             .join(format!("floor-{}", std::process::id()));
-        let (running, bootstrap) = start_floor(&folder, 0)?;
+        let (running, bootstrap) = start_floor(&directory, 0)?;
         Ok(Self::Floor {
             bootstrap,
             running,
-            folder,
+            directory,
         })
     }
 
@@ -92,20 +92,20 @@ impl Side {
         passes: usize,
     ) -> Result<Cost, Failure> {
         let (bootstrap, process) = (self.bootstrap(), self.process()?);
-        let answers = match self {
+        let server_kind = match self {
             Self::Floor { .. } => Answers::Floor,
             Self::Broker(_) => Answers::Broker,
         };
         let frame = framed(PRODUCE_VERSION, &produce(topic, 0, 1, batch))?;
         match self {
-            Self::Floor { .. } => burst::produce(&bootstrap, &[create_file()], 1, answers)?,
+            Self::Floor { .. } => burst::produce(&bootstrap, &[create_file()], 1, server_kind)?,
             Self::Broker(_) => make_topic(&bootstrap, topic, 1, batch)?,
         }
         let frames = [frame];
         let before = processor_seconds(process)?;
-        burst::produce(&bootstrap, &frames, bytes / BATCH_BYTES, answers)?;
+        burst::produce(&bootstrap, &frames, bytes / BATCH_BYTES, server_kind)?;
         let between = processor_seconds(process)?;
-        burst::consume(&bootstrap, topic, bytes, passes, answers)?;
+        burst::consume(&bootstrap, topic, bytes, passes, server_kind)?;
         let after = processor_seconds(process)?;
         if matches!(self, Self::Broker(_)) {
             delete_topic(&bootstrap, topic)?;
@@ -119,14 +119,17 @@ impl Side {
 }
 
 /// Starts a floor server that waits for `followers` followers. Returns its process and address.
-pub(crate) fn start_floor(folder: &Path, followers: usize) -> Result<(Running, String), Failure> {
+pub(crate) fn start_floor(
+    directory: &Path,
+    followers: usize,
+) -> Result<(Running, String), Failure> {
     let port = TcpListener::bind("127.0.0.1:0")
         .and_then(|listener| listener.local_addr())
         .map_err(|error| error.to_string())?
         .port();
-    let words = [port.to_string(), folder.display().to_string()];
+    let words = [port.to_string(), directory.display().to_string()];
     let running = run_self(
-        folder,
+        directory,
         &["floor", &words[0], &words[1], &followers.to_string()],
     )?;
     let bootstrap = format!("127.0.0.1:{port}");
@@ -140,12 +143,12 @@ pub(crate) fn start_floor(folder: &Path, followers: usize) -> Result<(Running, S
 }
 
 /// Runs this executable in a child process that writes its output to a file in `directory`.
-pub(crate) fn run_self(folder: &Path, arguments: &[&str]) -> Result<Running, Failure> {
-    std::fs::create_dir_all(folder).map_err(|error| error.to_string())?;
+pub(crate) fn run_self(directory: &Path, arguments: &[&str]) -> Result<Running, Failure> {
+    std::fs::create_dir_all(directory).map_err(|error| error.to_string())?;
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
     Run::new(program)
         .args(arguments)
-        .start(&folder.join("floor.txt"))
+        .start(&directory.join("floor.txt"))
 }
 
 /// Produces and fetches 1 GiB on a broker that is already running.
@@ -169,12 +172,12 @@ pub(crate) fn create_file() -> Vec<u8> {
 impl Drop for Side {
     fn drop(&mut self) {
         if let Self::Floor {
-            running, folder, ..
+            running, directory, ..
         } = self
         {
             running.kill();
             // Best effort: a leftover directory is harmless.
-            drop(std::fs::remove_dir_all(folder));
+            drop(std::fs::remove_dir_all(directory));
         }
     }
 }

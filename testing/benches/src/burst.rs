@@ -73,34 +73,34 @@ pub(crate) fn produce(
     bootstrap: &str,
     frames: &[Vec<u8>],
     count: usize,
-    answers: Answers,
+    server_kind: Answers,
 ) -> Result<(), Failure> {
     let mut client = Client::open(bootstrap)?;
-    let mut answer = Vec::new();
-    let mut waiting = 0;
+    let mut buffer = Vec::new();
+    let mut in_flight = 0;
     for frame in frames.iter().cycle().take(count) {
-        if waiting == DEPTH {
-            client.receive(&mut answer)?;
-            check_produced(&answer, answers)?;
-            waiting -= 1;
+        if in_flight == DEPTH {
+            client.receive(&mut buffer)?;
+            check_produced(&buffer, server_kind)?;
+            in_flight -= 1;
         }
         client.send(frame)?;
-        waiting += 1;
+        in_flight += 1;
     }
-    for _ in 0..waiting {
-        client.receive(&mut answer)?;
-        check_produced(&answer, answers)?;
+    for _ in 0..in_flight {
+        client.receive(&mut buffer)?;
+        check_produced(&buffer, server_kind)?;
     }
     Ok(())
 }
 
 // RENAME check_produced check_produce_response
-pub(crate) fn check_produced(answer: &[u8], answers: Answers) -> Result<(), Failure> {
-    if answers == Answers::Floor {
+pub(crate) fn check_produced(buffer: &[u8], server_kind: Answers) -> Result<(), Failure> {
+    if server_kind == Answers::Floor {
         return Ok(());
     }
-    let answer = Bytes::copy_from_slice(answer);
-    let (_, response) = decode_response::<ProduceRequest>(PRODUCE_VERSION, answer)
+    let buffer = Bytes::copy_from_slice(buffer);
+    let (_, response) = decode_response::<ProduceRequest>(PRODUCE_VERSION, buffer)
         .map_err(|error| error.to_string())?;
     let parts = response
         .responses
@@ -119,24 +119,24 @@ pub(crate) fn consume(
     topic: &str,
     available: usize,
     passes: usize,
-    answers: Answers,
+    server_kind: Answers,
 ) -> Result<(), Failure> {
     let mut client = Client::open(bootstrap)?;
-    let mut answer = Vec::new();
+    let mut buffer = Vec::new();
     let batches = i64::try_from(FETCH_BYTES / BATCH_BYTES).unwrap_or(0);
     for pass in 0..passes {
         for block in 0..available / FETCH_BYTES {
             let offset = i64::try_from(block).unwrap_or(0) * batches * BATCH_RECORDS;
             client.send(&framed(FETCH_VERSION, &fetch(topic, offset))?)?;
-            client.receive(&mut answer)?;
-            if answer.len() < FETCH_BYTES {
+            client.receive(&mut buffer)?;
+            if buffer.len() < FETCH_BYTES {
                 return Err(format!(
                     "fetch at {offset}: the response has only {} bytes",
-                    answer.len()
+                    buffer.len()
                 ));
             }
-            if pass == 0 && answers == Answers::Broker {
-                check_fetched(&answer, offset)?;
+            if pass == 0 && server_kind == Answers::Broker {
+                check_fetched(&buffer, offset)?;
             }
         }
     }
@@ -144,9 +144,9 @@ pub(crate) fn consume(
 }
 
 // RENAME check_fetched check_fetch_response
-fn check_fetched(answer: &[u8], offset: i64) -> Result<(), Failure> {
-    let answer = Bytes::copy_from_slice(answer);
-    let (_, response) = decode_response::<FetchRequest>(FETCH_VERSION, answer)
+fn check_fetched(buffer: &[u8], offset: i64) -> Result<(), Failure> {
+    let buffer = Bytes::copy_from_slice(buffer);
+    let (_, response) = decode_response::<FetchRequest>(FETCH_VERSION, buffer)
         .map_err(|error| error.to_string())?;
     let partition = response
         .responses

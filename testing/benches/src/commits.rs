@@ -89,24 +89,27 @@ fn commit(number: i64) -> OffsetCommitRequest {
 /// stay in order.
 fn commit_all(bootstrap: &str, client: i64) -> Result<(), Failure> {
     let mut connection = Connection::open(bootstrap)?;
-    let mut waiting = 0;
+    let mut in_flight = 0;
     let receive = |connection: &mut Connection| -> Result<(), Failure> {
-        let answer = connection.receive::<OffsetCommitRequest>(COMMIT)?;
-        let mut partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
+        let response = connection.receive::<OffsetCommitRequest>(COMMIT)?;
+        let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
         match partitions.find(|it| it.error_code != 0) {
-            Some(refused) => Err(format!("OffsetCommit failed with error {}", refused.error_code)),
+            Some(failed) => Err(format!(
+                "OffsetCommit failed with error {}",
+                failed.error_code
+            )),
             None => Ok(()),
         }
     };
     for number in (0..COMMITS).filter(|number| number % GROUPS % CLIENTS == client) {
-        if waiting == DEPTH {
+        if in_flight == DEPTH {
             receive(&mut connection)?;
-            waiting -= 1;
+            in_flight -= 1;
         }
         connection.send(COMMIT, &commit(number))?;
-        waiting += 1;
+        in_flight += 1;
     }
-    (0..waiting).try_for_each(|_| receive(&mut connection))
+    (0..in_flight).try_for_each(|_| receive(&mut connection))
 }
 
 /// Polls the committed offset of the first group until the request succeeds, and compares it with
@@ -123,16 +126,20 @@ fn until_committed(bootstrap: &str, expected: Option<i64>) -> Result<(), Failure
     };
     let end = Instant::now() + LIMIT;
     loop {
-        let answer = Connection::open(bootstrap)?.call(FETCH, &request)?;
-        let mut partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
+        let response = Connection::open(bootstrap)?.call(FETCH, &request)?;
+        let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
         let found = partitions.next().map(|it| it.committed_offset);
-        match (answer.error_code, expected) {
+        match (response.error_code, expected) {
             (0, None) => return Ok(()),
             (0, Some(expected)) if found == Some(expected) => return Ok(()),
             (0, Some(expected)) => {
-                return Err(format!("the committed offset is {found:?}, expected {expected}"));
+                return Err(format!(
+                    "the committed offset is {found:?}, expected {expected}"
+                ));
             }
-            (code, _) if Instant::now() > end => return Err(format!("OffsetFetch keeps failing with error {code}")),
+            (code, _) if Instant::now() > end => {
+                return Err(format!("OffsetFetch keeps failing with error {code}"));
+            }
             _ => thread::sleep(Duration::from_millis(1)),
         }
     }

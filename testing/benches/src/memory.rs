@@ -37,8 +37,8 @@ pub(crate) struct Resident {
 /// Returns the results for Highwater and, if it is available, for Kafka.
 pub(crate) fn run() -> Result<(Resident, Option<Resident>), Failure> {
     let ours = one(highwater())?;
-    let theirs = kafka().ok().map(one).transpose()?;
-    Ok((ours, theirs))
+    let reference = kafka().ok().map(one).transpose()?;
+    Ok((ours, reference))
 }
 
 // RENAME one measure_broker
@@ -74,7 +74,9 @@ fn one(kind: Kind) -> Result<Resident, Failure> {
             .collect();
         done.store(true, Ordering::SeqCst);
         ended?;
-        watch.join().map_err(|_| "the memory sampler failed".to_owned())
+        watch
+            .join()
+            .map_err(|_| "the memory sampler failed".to_owned())
     })?;
     thread::sleep(IDLE);
     let idle = resident_megabytes(process)?;

@@ -162,13 +162,13 @@ fn open(directory: &LogDirectory, number: usize) -> Result<PartitionLog, Failure
 /// Measures log appends and reads on the real file system.
 // RENAME log time_log_operations
 fn log(batch: &Batch) -> Result<Vec<Line>, Failure> {
-    let folder = tempfile::tempdir_in(target()).map_err(|error| error.to_string())?;
+    let directory = tempfile::tempdir_in(target()).map_err(|error| error.to_string())?;
     let files = Arc::new(FileCache::new(Arc::new(OsDisk), 1000));
     let identity = ClusterIdentity {
         cluster_id: None,
         node_id: BrokerId(1),
     };
-    let directory = LogDirectory::open(files, &OsEntropy, folder.path(), &identity)
+    let directory = LogDirectory::open(files, &OsEntropy, directory.path(), &identity)
         .map_err(|error| error.to_string())?;
     let clock = OsClock::new();
     let count = APPENDED_BYTES / BATCH_BYTES;

@@ -54,10 +54,10 @@ pub(crate) fn run(rounds: usize) -> Result<Pairs, Failure> {
     let mut pairs = Pairs::default();
     let floor = Side::floor()?;
     let ours = Side::Broker(Box::new(start(highwater())?));
-    let theirs = match kafka().and_then(start) {
+    let reference = match kafka().and_then(start) {
         Ok(broker) => Some(Side::Broker(Box::new(broker))),
-        Err(why) => {
-            pairs.no_kafka = Some(why);
+        Err(error) => {
+            pairs.no_kafka = Some(error);
             None
         }
     };
@@ -67,8 +67,8 @@ pub(crate) fn run(rounds: usize) -> Result<Pairs, Failure> {
         floor.burst(&topic, &batch, BURST_BYTES, BURST_PASSES)?;
         ours.burst(&topic, &batch, BURST_BYTES, BURST_PASSES)?;
     }
-    if let Some(theirs) = &theirs {
-        pairs.kafka_warming = warm_kafka(theirs, &batch)?;
+    if let Some(reference) = &reference {
+        pairs.kafka_warming = warm_kafka(reference, &batch)?;
     }
     for round in 0..rounds {
         let topic = format!("round-{round}");
@@ -78,8 +78,8 @@ pub(crate) fn run(rounds: usize) -> Result<Pairs, Failure> {
         };
         pairs.floor.push(burst(&floor)?);
         pairs.ours.push(burst(&ours)?);
-        if let Some(theirs) = &theirs {
-            pairs.kafka.push(burst(theirs)?);
+        if let Some(reference) = &reference {
+            pairs.kafka.push(burst(reference)?);
         }
         pairs.floor_again.push(burst(&floor)?);
         eprintln!(

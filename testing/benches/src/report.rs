@@ -140,7 +140,7 @@ fn ratio_goal(
         what,
         measured: median(&ratios),
         shown: match (&pairs.no_kafka, ratios.is_empty()) {
-            (Some(why), true) => format!("not measured: {why}"),
+            (Some(error), true) => format!("not measured: {error}"),
             _ => spread(&ratios, 2),
         },
         at_most,

@@ -207,7 +207,9 @@ pub(crate) fn until_acknowledged(
         }
         std::thread::sleep(Duration::from_millis(1));
     }
-    Err(format!("{topic}-{partition} did not accept a batch in time"))
+    Err(format!(
+        "{topic}-{partition} did not accept a batch in time"
+    ))
 }
 
 pub(crate) fn delete_topic(bootstrap: &str, topic: &str) -> Result<(), Failure> {

@@ -57,9 +57,9 @@ fn free_port() -> Result<u16, Failure> {
 
 fn start(kind: &Kind, batch: &Bytes) -> Result<f64, Failure> {
     let (port, controller) = (free_port()?, free_port()?);
-    let folder = target().join("brokers").join(format!("start-{port}"));
-    std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
-    let properties = folder.join("server.properties");
+    let directory = target().join("brokers").join(format!("start-{port}"));
+    std::fs::create_dir_all(&directory).map_err(|error| error.to_string())?;
+    let properties = directory.join("server.properties");
     let text = format!(
         "process.roles=broker,controller\nnode.id=0\n\
          listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}\n\
@@ -68,12 +68,12 @@ fn start(kind: &Kind, batch: &Bytes) -> Result<f64, Failure> {
          listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
          controller.quorum.bootstrap.servers=127.0.0.1:{controller}\n\
          log.dirs={}\n",
-        folder.join("data").display()
+        directory.join("data").display()
     );
     std::fs::write(&properties, text).map_err(|error| error.to_string())?;
-    let time = first_acknowledgement(kind, &properties, &folder, port, batch);
+    let time = first_acknowledgement(kind, &properties, &directory, port, batch);
     // Best effort: a leftover directory is harmless.
-    drop(std::fs::remove_dir_all(&folder));
+    drop(std::fs::remove_dir_all(&directory));
     time
 }
 
@@ -81,7 +81,7 @@ fn start(kind: &Kind, batch: &Bytes) -> Result<f64, Failure> {
 fn first_acknowledgement(
     kind: &Kind,
     properties: &Path,
-    folder: &Path,
+    directory: &Path,
     port: u16,
     batch: &Bytes,
 ) -> Result<f64, Failure> {
@@ -104,7 +104,7 @@ fn first_acknowledgement(
         }
     };
     let began = Instant::now();
-    let mut running = run.start(&folder.join("broker.log"))?;
+    let mut running = run.start(&directory.join("broker.log"))?;
     let bootstrap = format!("127.0.0.1:{port}");
     while began.elapsed() < START_LIMIT {
         if acknowledged(&bootstrap, batch).is_ok() {

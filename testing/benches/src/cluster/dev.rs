@@ -22,9 +22,9 @@ fn start(number: usize) -> Result<f64, Failure> {
     let Kind::Highwater(program) = highwater() else {
         return Err("expected a Highwater binary".to_owned());
     };
-    let folder = target().join("brokers");
-    std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
-    let log = folder.join(format!("dev-{}-{number}.log", std::process::id()));
+    let directory = target().join("brokers");
+    std::fs::create_dir_all(&directory).map_err(|error| error.to_string())?;
+    let log = directory.join(format!("dev-{}-{number}.log", std::process::id()));
     let begun = Instant::now();
     let mut running = Run::new(program).args(["dev"]).start(&log)?;
     let took = loop {

@@ -47,10 +47,10 @@ fn measure() -> Result<Costs, Failure> {
     let batch = batch();
     let mut costs = Costs::default();
     let (floor, ours) = (Side::floor()?, Side::of(&highwater())?);
-    let theirs = match kafka().and_then(|kind| Side::of(&kind)) {
+    let reference = match kafka().and_then(|kind| Side::of(&kind)) {
         Ok(side) => Some(side),
-        Err(why) => {
-            costs.no_kafka = Some(why);
+        Err(error) => {
+            costs.no_kafka = Some(error);
             None
         }
     };
@@ -62,15 +62,15 @@ fn measure() -> Result<Costs, Failure> {
         burst(&floor, &format!("warm-{warmed}"))?;
         burst(&ours, &format!("warm-{warmed}"))?;
     }
-    if let Some(theirs) = &theirs {
-        costs.kafka_warming = warm(theirs, &batch)?;
+    if let Some(reference) = &reference {
+        costs.kafka_warming = warm(reference, &batch)?;
     }
     for round in 0..ROUNDS {
         let topic = format!("round-{round}");
         costs.floor.push(burst(&floor, &topic)?);
         costs.ours.push(burst(&ours, &topic)?);
-        if let Some(theirs) = &theirs {
-            costs.kafka.push(burst(theirs, &topic)?);
+        if let Some(reference) = &reference {
+            costs.kafka.push(burst(reference, &topic)?);
         }
         costs.floor_again.push(burst(&floor, &topic)?);
         eprintln!(

@@ -37,7 +37,7 @@ fn goals(costs: &Costs, idle: Idle, dev: &[f64]) -> Vec<Goal> {
         let ratios = ratios(&costs.ours, to);
         let goal = format!("≤ {limit}");
         match (&costs.no_kafka, ratios.is_empty()) {
-            (Some(why), true) => Goal::new(figure, goal, why, Verdict::Missing),
+            (Some(error), true) => Goal::new(figure, goal, error, Verdict::Missing),
             _ => {
                 let met = Verdict::of(middle(&ratios) <= limit);
                 Goal::new(figure, goal, spread(&ratios, 2), met)

@@ -26,7 +26,7 @@ pub(super) enum Side {
     Floor {
         bootstrap: String,
         running: Vec<Running>,
-        folder: PathBuf,
+        directory: PathBuf,
     },
     Brokers(Box<Cluster>),
 }
@@ -34,20 +34,24 @@ pub(super) enum Side {
 impl Side {
     /// Starts a floor server and its followers.
     pub(super) fn floor() -> Result<Self, Failure> {
-        let folder = target()
+        let directory = target()
             .join("brokers")
             .join(format!("floors-{}", std::process::id()));
-        let (leader, bootstrap) = start_floor(&folder.join("0"), COPIES - 1)?;
+        let (leader, bootstrap) = start_floor(&directory.join("0"), COPIES - 1)?;
         let mut running = vec![leader];
         for number in 1..COPIES {
-            let folder = folder.join(number.to_string());
-            let words = ["floor-follower", &bootstrap, &folder.display().to_string()];
-            running.push(run_self(&folder, &words)?);
+            let directory = directory.join(number.to_string());
+            let words = [
+                "floor-follower",
+                &bootstrap,
+                &directory.display().to_string(),
+            ];
+            running.push(run_self(&directory, &words)?);
         }
         Ok(Self::Floor {
             bootstrap,
             running,
-            folder,
+            directory,
         })
     }
 
@@ -73,7 +77,7 @@ impl Side {
 
     /// Produces `bytes` with `acks=all`, and returns the total CPU seconds per GB.
     pub(super) fn burst(&self, topic: &str, batch: &Bytes, bytes: usize) -> Result<f64, Failure> {
-        let (bootstrap, answers) = match self {
+        let (bootstrap, server_kind) = match self {
             Self::Floor { bootstrap, .. } => {
                 burst::produce(bootstrap, &[create_file()], 1, Answers::Floor)?;
                 (bootstrap.clone(), Answers::Floor)
@@ -90,7 +94,7 @@ impl Side {
         };
         let frames = [framed(PRODUCE_VERSION, &produce(topic, 0, -1, batch))?];
         let before = self.used()?;
-        burst::produce(&bootstrap, &frames, bytes / BATCH_BYTES, answers)?;
+        burst::produce(&bootstrap, &frames, bytes / BATCH_BYTES, server_kind)?;
         let used = self.used()? - before;
         if matches!(self, Self::Brokers(_)) {
             delete_topic(&bootstrap, topic)?;
@@ -102,12 +106,12 @@ impl Side {
 impl Drop for Side {
     fn drop(&mut self) {
         if let Self::Floor {
-            running, folder, ..
+            running, directory, ..
         } = self
         {
             running.iter_mut().for_each(Running::kill);
             // Best effort: a leftover directory is harmless.
-            drop(std::fs::remove_dir_all(folder));
+            drop(std::fs::remove_dir_all(directory));
         }
     }
 }

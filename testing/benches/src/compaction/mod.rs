@@ -172,8 +172,8 @@ fn goals(all: &[Measured]) -> Vec<Goal> {
             Verdict::of(ours.wrong.is_none()),
         ),
     ];
-    if let Some(theirs) = all.iter().find(|it| it.name != ours.name) {
-        let ratio = ours.cost() / theirs.cost();
+    if let Some(reference) = all.iter().find(|it| it.name != ours.name) {
+        let ratio = ours.cost() / reference.cost();
         goals.push(Goal::new(
             "CPU time per GB cleaned, relative to Kafka",
             format!("at most {RATIO_MAX}"),

@@ -78,25 +78,25 @@ impl Updates {
         load: &Load,
     ) -> Result<(), Failure> {
         let mut client = Client::open(bootstrap)?;
-        let (mut answer, mut waiting) = (Vec::new(), 0);
+        let (mut response, mut in_flight) = (Vec::new(), 0);
         let (began, first) = (Instant::now(), self.next);
         while self.next <= load.updates {
             let frame = framed(PRODUCE_VERSION, &produce(topic, 0, 1, &self.next_batch()))?;
-            if waiting == DEPTH {
-                client.receive(&mut answer)?;
-                check_produced(&answer, Answers::Broker)?;
-                waiting -= 1;
+            if in_flight == DEPTH {
+                client.receive(&mut response)?;
+                check_produced(&response, Answers::Broker)?;
+                in_flight -= 1;
             }
             client.send(&frame)?;
-            waiting += 1;
+            in_flight += 1;
             let due = Duration::from_secs_f64((self.next - first) as f64 / load.rate as f64);
             if let Some(early) = due.checked_sub(began.elapsed()) {
                 std::thread::sleep(early);
             }
         }
-        for _ in 0..waiting {
-            client.receive(&mut answer)?;
-            check_produced(&answer, Answers::Broker)?;
+        for _ in 0..in_flight {
+            client.receive(&mut response)?;
+            check_produced(&response, Answers::Broker)?;
         }
         Ok(())
     }

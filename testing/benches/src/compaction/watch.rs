@@ -28,6 +28,11 @@ pub(super) struct Watched {
     pub(super) processor: f64,
 }
 
+struct ThreadUsage {
+    bytes_read: u64,
+    cpu_seconds: f64,
+}
+
 // RENAME Watch Monitor
 pub(super) struct Watch {
     // RENAME seen stats
@@ -49,8 +54,8 @@ impl Watch {
             while !over.load(Ordering::Relaxed) {
                 let disk = on_disk(&log);
                 look_at_threads(process, &mut threads);
-                let sum = threads.values().fold((0, 0.0), |sum, it: &(u64, f64)| {
-                    (sum.0 + it.0, sum.1 + it.1)
+                let sum = threads.values().fold((0, 0.0), |sum, it: &ThreadUsage| {
+                    (sum.0 + it.bytes_read, sum.1 + it.cpu_seconds)
                 });
                 {
                     let mut seen = shared.lock().unwrap_or_else(PoisonError::into_inner);
@@ -87,8 +92,8 @@ impl Watch {
     }
 }
 
-fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> {
-    let listed = std::fs::read_dir(folder).into_iter().flatten().flatten();
+fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> {
+    let listed = std::fs::read_dir(directory).into_iter().flatten().flatten();
     listed.map(|entry| entry.path())
 }
 
@@ -100,7 +105,7 @@ fn on_disk(log: &Path) -> u64 {
 }
 
 // RENAME look_at_threads sample_threads
-fn look_at_threads(process: u32, threads: &mut BTreeMap<PathBuf, (u64, f64)>) {
+fn look_at_threads(process: u32, threads: &mut BTreeMap<PathBuf, ThreadUsage>) {
     let per_second = rustix::param::clock_ticks_per_second() as f64;
     for thread in entries(Path::new(&format!("/proc/{process}/task"))) {
         let read = |file: &str| std::fs::read_to_string(thread.join(file)).unwrap_or_default();
@@ -115,7 +120,13 @@ fn look_at_threads(process: u32, threads: &mut BTreeMap<PathBuf, (u64, f64)>) {
         let fields: Vec<&str> = fields.split_whitespace().collect();
         let ticks = |at: usize| fields.get(at).and_then(|field| field.parse::<f64>().ok());
         if let (Some(bytes), Some(user), Some(system)) = (bytes, ticks(11), ticks(12)) {
-            threads.insert(thread, (bytes, (user + system) / per_second));
+            threads.insert(
+                thread,
+                ThreadUsage {
+                    bytes_read: bytes,
+                    cpu_seconds: (user + system) / per_second,
+                },
+            );
         }
     }
 }

@@ -16,21 +16,22 @@ use crate::requests::FETCH_BYTES;
 const HEAD_BYTES: usize = 4 + FETCH_ANSWER_BYTES;
 
 /// Replicates until this process or the leader is killed.
-pub(crate) fn run(leader: &str, folder: &str) -> Result<(), Failure> {
-    follow(leader, Path::new(folder)).map_err(|error| format!("a follower of the floor: {error}"))
+pub(crate) fn run(leader: &str, directory: &str) -> Result<(), Failure> {
+    follow(leader, Path::new(directory))
+        .map_err(|error| format!("a follower of the floor: {error}"))
 }
 
-fn follow(leader: &str, folder: &Path) -> std::io::Result<()> {
+fn follow(leader: &str, directory: &Path) -> std::io::Result<()> {
     let mut stream = TcpStream::connect(leader)?;
     stream.set_nodelay(true)?;
-    let mut log = Log::new(folder)?;
+    let mut log = Log::new(directory)?;
     let mut generation = 0;
     let mut buffer = vec![0; HEAD_BYTES + FETCH_BYTES];
     loop {
         stream.write_all(&request(generation, log.end))?;
         let bytes = receive(&mut stream, &mut buffer)?;
-        let answer = buffer.get(..bytes).unwrap_or_default();
-        let (head, body) = answer.split_at_checked(HEAD_BYTES).unwrap_or_default();
+        let response = buffer.get(..bytes).unwrap_or_default();
+        let (head, body) = response.split_at_checked(HEAD_BYTES).unwrap_or_default();
         let named = head.get(4..).and_then(<[u8]>::first_chunk);
         let named = u32::from_be_bytes(*named.ok_or(ErrorKind::InvalidData)?);
         if named == generation {

@@ -9,7 +9,7 @@ use rustix::fs::FallocateFlags;
 const RESERVE_BYTES: u64 = 64 << 20;
 
 pub(super) struct Log {
-    folder: PathBuf,
+    directory: PathBuf,
     pub(super) file: File,
     pub(super) end: u64,
     reserved: u64,
@@ -17,8 +17,8 @@ pub(super) struct Log {
 
 impl Log {
     /// Creates an empty log, replacing any existing one.
-    pub(super) fn new(folder: &Path) -> std::io::Result<Self> {
-        let path = folder.join("floor.log");
+    pub(super) fn new(directory: &Path) -> std::io::Result<Self> {
+        let path = directory.join("floor.log");
         // Delete the file instead of truncating it: truncation blocks until its pages are freed.
         if path.exists() {
             std::fs::remove_file(&path)?;
@@ -31,7 +31,7 @@ impl Log {
             .truncate(true)
             .open(&path)?;
         Ok(Self {
-            folder: folder.to_owned(),
+            directory: directory.to_owned(),
             file,
             end: 0,
             reserved: 0,
@@ -39,7 +39,7 @@ impl Log {
     }
 
     pub(super) fn clear(&mut self) -> std::io::Result<()> {
-        *self = Self::new(&self.folder.clone())?;
+        *self = Self::new(&self.directory.clone())?;
         Ok(())
     }
 

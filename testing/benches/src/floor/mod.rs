@@ -43,8 +43,8 @@ const SEND_BUFFER_BYTES: usize = 102_400;
 const LISTENER: u64 = 0;
 
 /// Serves requests until the process is killed.
-pub(crate) fn run(port: &str, folder: &str, followers: usize) -> Result<(), Failure> {
-    serve(port, Path::new(folder), followers).map_err(|error| format!("the floor: {error}"))
+pub(crate) fn run(port: &str, directory: &str, followers: usize) -> Result<(), Failure> {
+    serve(port, Path::new(directory), followers).map_err(|error| format!("the floor: {error}"))
 }
 
 /// The log and its replication progress.
@@ -76,6 +76,13 @@ impl Leader {
     }
 }
 
+#[derive(Clone, Copy)]
+struct FollowerFetch {
+    generation: u32,
+    /// End position of the follower's log.
+    position: u64,
+}
+
 struct Peer {
     // RENAME name id
     name: u64,
@@ -96,12 +103,12 @@ struct Peer {
     /// End positions of the Produce requests that wait for replication.
     // RENAME unanswered pending_produces
     unanswered: VecDeque<u64>,
-    /// Generation and start position of a follower's fetch that waits for data.
+    /// A follower's fetch that waits for data.
     // RENAME parked pending_fetch
-    parked: Option<(u32, u64)>,
+    parked: Option<FollowerFetch>,
 }
 
-fn serve(port: &str, folder: &Path, followers: usize) -> std::io::Result<()> {
+fn serve(port: &str, directory: &Path, followers: usize) -> std::io::Result<()> {
     let port: u16 = port.parse().map_err(std::io::Error::other)?;
     let listener = TcpListener::bind(("127.0.0.1", port))?;
     let poll = epoll::create(epoll::CreateFlags::CLOEXEC)?;
@@ -112,7 +119,7 @@ fn serve(port: &str, folder: &Path, followers: usize) -> std::io::Result<()> {
         epoll::EventFlags::IN,
     )?;
     let mut leader = Leader {
-        log: Log::new(folder)?,
+        log: Log::new(directory)?,
         generation: 0,
         followers,
         positions: BTreeMap::new(),
@@ -191,9 +198,14 @@ impl Peer {
     fn is_due(&self, leader: &Leader) -> bool {
         let copied = self.unanswered.front();
         copied.is_some_and(|end| *end <= leader.replicated())
-            || self.parked.is_some_and(|(generation, from)| {
-                generation != leader.generation || from < leader.log.end
-            })
+            || self.parked.is_some_and(
+                |FollowerFetch {
+                     generation,
+                     position,
+                 }| {
+                    generation != leader.generation || position < leader.log.end
+                },
+            )
     }
 
     /// Queues the responses to all waiting requests that can be completed.
@@ -205,14 +217,17 @@ impl Peer {
             self.unanswered.pop_front();
             self.head(PRODUCE_ANSWER_BYTES, 0);
         }
-        if let Some((generation, from)) = self.parked
+        if let Some(FollowerFetch {
+            generation,
+            position,
+        }) = self.parked
             && self.is_due(leader)
         {
             self.parked = None;
-            self.position = from;
-            let there = usize::try_from(leader.log.end.saturating_sub(from)).unwrap_or(0);
+            self.position = position;
+            let available = usize::try_from(leader.log.end.saturating_sub(position)).unwrap_or(0);
             if generation == leader.generation {
-                self.left = there.min(FETCH_BYTES);
+                self.left = available.min(FETCH_BYTES);
             }
             self.head(FETCH_ANSWER_BYTES, leader.generation);
         }
@@ -302,11 +317,11 @@ impl Peer {
                 self.head(FETCH_ANSWER_BYTES, 0);
             }
             Some(&REPLICATE) => {
-                let asked = asked(request).ok_or(ErrorKind::InvalidData)?;
-                let is_this = asked.0 == leader.generation;
-                let copied = if is_this { asked.1 } else { 0 };
+                let fetch = asked(request).ok_or(ErrorKind::InvalidData)?;
+                let is_current = fetch.generation == leader.generation;
+                let copied = if is_current { fetch.position } else { 0 };
                 leader.positions.insert(self.name, copied);
-                self.parked = Some(asked);
+                self.parked = Some(fetch);
             }
             Some(&CREATE_TOPICS) => {
                 leader.start_again()?;
@@ -349,11 +364,11 @@ impl Peer {
 
 /// Parses the log generation and end position from a follower's fetch.
 // RENAME asked parse_follower_fetch
-fn asked(request: &[u8]) -> Option<(u32, u64)> {
+fn asked(request: &[u8]) -> Option<FollowerFetch> {
     let (generation, rest) = request.get(2..)?.split_first_chunk()?;
     let position = rest.first_chunk()?;
-    Some((
-        u32::from_be_bytes(*generation),
-        u64::from_be_bytes(*position),
-    ))
+    Some(FollowerFetch {
+        generation: u32::from_be_bytes(*generation),
+        position: u64::from_be_bytes(*position),
+    })
 }

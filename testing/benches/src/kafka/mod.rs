@@ -76,7 +76,7 @@ fn compare(rows: impl Iterator<Item = Row>, effort: Effort) -> Result<Vec<Measur
     let java = tools::java().map_err(|missing| missing.to_string())?;
     let python = tools::python().map_err(|missing| missing.to_string())?;
     let mut ours = Side::start(&highwater(), &java, &python)?;
-    let mut theirs = Side::start(&kafka()?, &java, &python)?;
+    let mut reference = Side::start(&kafka()?, &java, &python)?;
     let mut measure = |row: Row, pairs: usize, pace: u32| {
         let mut measured = Measured {
             row,
@@ -84,7 +84,7 @@ fn compare(rows: impl Iterator<Item = Row>, effort: Effort) -> Result<Vec<Measur
             kafka: Vec::new(),
         };
         for _ in 0..pairs {
-            let pair = (ours.measure(&row, pace)?, theirs.measure(&row, pace)?);
+            let pair = (ours.measure(&row, pace)?, reference.measure(&row, pace)?);
             eprintln!("{}: {pair:.2?}", row.name);
             measured.highwater.push(pair.0);
             measured.kafka.push(pair.1);

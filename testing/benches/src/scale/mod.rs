@@ -49,7 +49,7 @@ pub(crate) fn run(scenario: Option<Scenario>) -> Result<(), Failure> {
 
 fn step<T>(name: &str, run: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
     let begun = Instant::now();
-    let result = run().map_err(|why| format!("{name}: {why}"))?;
+    let result = run().map_err(|error| format!("{name}: {error}"))?;
     println!("  {name}: {:.2} s", begun.elapsed().as_secs_f64());
     Ok(result)
 }

@@ -101,8 +101,8 @@ impl Topics {
         };
         request.topic_data[0].partition_data = partitions.iter().map(data).collect();
         let topics = leader.call(PRODUCE_VERSION, &request)?.responses;
-        let answers = topics.iter().flat_map(|topic| &topic.partition_responses);
-        Ok(answers
+        let responses = topics.iter().flat_map(|topic| &topic.partition_responses);
+        Ok(responses
             .filter(|it| it.error_code == 0)
             .map(|it| it.index)
             .collect())
@@ -123,8 +123,8 @@ impl Topics {
         };
         request.topics[0].partitions = partitions.iter().map(from_start).collect();
         let topics = leader.call(FETCH_VERSION, &request)?.responses;
-        let answers = topics.into_iter().flat_map(|topic| topic.partitions);
-        let whole = answers.filter_map(|it| {
+        let responses = topics.into_iter().flat_map(|topic| topic.partitions);
+        let whole = responses.filter_map(|it| {
             let bytes = it.records?.into_bytes().ok()?;
             bytes
                 .ends_with(&self.batch[HEADER_LEN..])
