@@ -48,7 +48,7 @@ fn write_down(arguments: &[String], lines: &[String]) -> Result<(), String> {
     command.extend_from_slice(arguments);
     let mut text = format!(
         "# Fuzzing\n\nWritten by `{}` on {}. Nothing panicked, took longer than a minute or allocated more than its bound. An \
-         input is *taken for good* when the parser has nothing against it.\n\n| target | inputs | |\n|---|---|---|\n",
+         input is *accepted* if the parser reports no error.\n\n| target | inputs | |\n|---|---|---|\n",
         command.join(" "),
         today()
     );

@@ -67,31 +67,33 @@ pub(crate) fn crc(bytes: &[u8]) -> u32 {
 // RENAME damage mutate
 pub(crate) fn damage(random: &mut Random, bytes: &mut Vec<u8>) {
     for _ in 0..=random.below(4) {
-        let place = random.below(bytes.len() + 1);
+        let position = random.below(bytes.len() + 1);
         match random.below(8) {
-            0 if place < bytes.len() => bytes[place] ^= 1 << random.below(8),
-            1 if place < bytes.len() => bytes[place] = *random.one_of(&[0, 1, 0x7f, 0x80, 0xff]),
-            2 if place < bytes.len() => bytes[place] = random.next().to_le_bytes()[0],
-            3 => bytes.truncate(place),
+            0 if position < bytes.len() => bytes[position] ^= 1 << random.below(8),
+            1 if position < bytes.len() => {
+                bytes[position] = *random.one_of(&[0, 1, 0x7f, 0x80, 0xff])
+            }
+            2 if position < bytes.len() => bytes[position] = random.next().to_le_bytes()[0],
+            3 => bytes.truncate(position),
             4 => {
-                let evil = random.one_of(&EVIL);
-                let end = (place + evil.len()).min(bytes.len());
-                bytes.splice(place..end, evil.iter().copied());
+                let value = random.one_of(&EVIL);
+                let end = (position + value.len()).min(bytes.len());
+                bytes.splice(position..end, value.iter().copied());
             }
             5 => {
-                let evil = random.one_of(&EVIL);
-                bytes.splice(place..place, evil.iter().copied());
+                let value = random.one_of(&EVIL);
+                bytes.splice(position..position, value.iter().copied());
             }
             6 => {
-                let end = (place + random.below(40)).min(bytes.len());
-                let copied: Vec<u8> = bytes[place..end].to_vec();
+                let end = (position + random.below(40)).min(bytes.len());
+                let copied: Vec<u8> = bytes[position..end].to_vec();
                 let target = random.below(bytes.len() + 1);
                 bytes.splice(target..target, copied);
             }
             _ => {
                 let filler = *random.one_of(&[0, 1, 2, 0xff]);
                 let count = random.below(200);
-                bytes.splice(place..place, std::iter::repeat_n(filler, count));
+                bytes.splice(position..position, std::iter::repeat_n(filler, count));
             }
         }
     }

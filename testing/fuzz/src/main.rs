@@ -73,9 +73,9 @@ fn run_targets(mut options: Options) -> Result<(), String> {
     loop {
         let mut next = from;
         for target in &options.targets {
-            let tried = run(target, from, budget)?;
-            println!("{tried}");
-            next = next.max(tried.next);
+            let stats = run(target, from, budget)?;
+            println!("{stats}");
+            next = next.max(stats.next);
         }
         if !options.for_ever {
             return Ok(());
@@ -92,15 +92,15 @@ mod tests {
     #[test]
     fn every_target_passes_short_run() {
         for target in TARGETS {
-            let tried = run(target, 0, Budget::Inputs(400)).unwrap_or_else(|why| panic!("{why}"));
-            println!("{tried}");
+            let stats = run(target, 0, Budget::Inputs(400)).unwrap_or_else(|why| panic!("{why}"));
+            println!("{stats}");
             assert!(
-                tried.taken > 0,
+                stats.taken > 0,
                 "{}: every input was rejected, so the parser is barely exercised",
                 target.name
             );
             assert!(
-                tried.taken < tried.inputs,
+                stats.taken < stats.inputs,
                 "{}: no input was rejected",
                 target.name
             );

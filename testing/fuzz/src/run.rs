@@ -65,7 +65,7 @@ impl fmt::Display for Tried {
 /// Runs the regression inputs, and then the inputs starting at number `from`.
 pub(crate) fn run(target: &'static Target, from: u64, budget: Budget) -> Result<Tried, String> {
     let begun = Instant::now();
-    let mut tried = Tried {
+    let mut stats = Tried {
         name: target.name,
         inputs: 0,
         taken: 0,
@@ -74,23 +74,23 @@ pub(crate) fn run(target: &'static Target, from: u64, budget: Budget) -> Result<
         longest: Duration::ZERO,
         took: Duration::ZERO,
     };
-    let watch = Watch::over(target.name);
+    let watchdog = Watch::over(target.name);
     for number in kept(target.name) {
-        try_one(target, number, &watch, &mut tried)?;
+        try_one(target, number, &watchdog, &mut stats)?;
     }
     loop {
         let is_over = match budget {
-            Budget::Inputs(inputs) => tried.next >= from + inputs,
+            Budget::Inputs(inputs) => stats.next >= from + inputs,
             Budget::Time(time) => begun.elapsed() >= time,
         };
         if is_over {
             break;
         }
-        try_one(target, tried.next, &watch, &mut tried)?;
-        tried.next += 1;
+        try_one(target, stats.next, &watchdog, &mut stats)?;
+        stats.next += 1;
     }
-    tried.took = begun.elapsed();
-    Ok(tried)
+    stats.took = begun.elapsed();
+    Ok(stats)
 }
 
 // RENAME kept regression_inputs
@@ -102,7 +102,12 @@ fn kept(target: &str) -> impl Iterator<Item = u64> {
 }
 
 // RENAME try_one run_input
-fn try_one(target: &Target, number: u64, watch: &Watch, tried: &mut Tried) -> Result<(), String> {
+fn try_one(
+    target: &Target,
+    number: u64,
+    watchdog: &Watch,
+    stats: &mut Tried,
+) -> Result<(), String> {
     let input = Bytes::from((target.make)(&mut Random::new(number)));
     let failed = |why: &str| {
         let shown = &input[..input.len().min(SHOWN_BYTES)];
@@ -112,13 +117,13 @@ fn try_one(target: &Target, number: u64, watch: &Watch, tried: &mut Tried) -> Re
             input.len()
         ))
     };
-    watch.begin(number);
+    watchdog.begin(number);
     let begun = Instant::now();
     let before = ALLOCATOR.total_allocated();
     let read = catch_unwind(AssertUnwindSafe(|| (target.read)(&input)));
     let allocated = ALLOCATOR.total_allocated() - before;
     let time = begun.elapsed();
-    watch.end();
+    watchdog.end();
     let Ok(taken) = read else {
         return failed("the parser panicked");
     };
@@ -128,10 +133,10 @@ fn try_one(target: &Target, number: u64, watch: &Watch, tried: &mut Tried) -> Re
             "the parser allocated {allocated} bytes, more than {allowed}"
         ));
     }
-    tried.inputs += 1;
-    tried.taken += u64::from(taken);
-    tried.allocated_max = tried.allocated_max.max(allocated);
-    tried.longest = tried.longest.max(time);
+    stats.inputs += 1;
+    stats.taken += u64::from(taken);
+    stats.allocated_max = stats.allocated_max.max(allocated);
+    stats.longest = stats.longest.max(time);
     Ok(())
 }
 

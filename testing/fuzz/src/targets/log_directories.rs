@@ -51,16 +51,22 @@ pub(super) const KILLED: Target = Target {
 /// File paths and contents.
 type Files = Vec<(PathBuf, Vec<u8>)>;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Shutdown {
+    Clean,
+    Killed,
+}
+
 // RENAME closed closed_files
 fn closed() -> &'static Files {
-    static WHOLE: OnceLock<Files> = OnceLock::new();
-    WHOLE.get_or_init(|| whole(true))
+    static VALID: OnceLock<Files> = OnceLock::new();
+    VALID.get_or_init(|| whole(Shutdown::Clean))
 }
 
 // RENAME killed killed_files
 fn killed() -> &'static Files {
-    static WHOLE: OnceLock<Files> = OnceLock::new();
-    WHOLE.get_or_init(|| whole(false))
+    static VALID: OnceLock<Files> = OnceLock::new();
+    VALID.get_or_init(|| whole(Shutdown::Killed))
 }
 
 fn partition() -> TopicPartition {
@@ -109,7 +115,7 @@ fn append(log: &mut PartitionLog, number: i64, epoch: i32) -> Result<(), LogErro
 
 /// Builds an intact log directory with several segments, leader epochs and producers.
 // RENAME whole build_directory
-fn whole(is_closed: bool) -> Files {
+fn whole(shutdown: Shutdown) -> Files {
     let disk = SimDisk::new();
     let built = open(&disk).and_then(|(directory, mut log)| {
         for number in 0..BATCHES {
@@ -125,7 +131,7 @@ fn whole(is_closed: bool) -> Files {
                 directory.write_checkpoints()?;
             }
         }
-        if is_closed {
+        if shutdown == Shutdown::Clean {
             log.close_clean()?;
             directory.close_clean(BrokerEpoch(7))?;
         }
@@ -146,11 +152,11 @@ fn whole(is_closed: bool) -> Files {
 fn make(random: &mut Random, whole: &Files) -> Vec<u8> {
     let mut files = whole.clone();
     for _ in 0..=random.below(3) {
-        let place = random.below(files.len());
+        let position = random.below(files.len());
         if random.below(8) == 0 {
-            files.remove(place);
+            files.remove(position);
         } else {
-            damage(random, &mut files[place].1);
+            damage(random, &mut files[position].1);
         }
     }
     let mut input = Vec::new();
@@ -214,8 +220,9 @@ fn read(input: &Bytes) -> bool {
     drop(log);
     if closed.is_ok() {
         let again = open(&disk);
-        let (_, again) =
-            again.unwrap_or_else(|error| panic!("the log does not reopen after a clean shutdown: {error}"));
+        let (_, again) = again.unwrap_or_else(|error| {
+            panic!("the log does not reopen after a clean shutdown: {error}")
+        });
         assert_eq!(
             (again.log_start_offset(), again.log_end_offset()),
             (start, end),
@@ -228,8 +235,8 @@ fn read(input: &Bytes) -> bool {
 /// Scrubs the flushed data twice. The second pass must not report any corruption again.
 fn scrub(log: &mut PartitionLog) {
     for is_known in [false, true] {
-        let mut place = None;
-        while let Ok(Some(slice)) = log.begin_scrub(place, 700) {
+        let mut position = None;
+        while let Ok(Some(slice)) = log.begin_scrub(position, 700) {
             let finished = slice.run().map(|()| log.finish_scrub(&slice));
             let Ok(Ok(scrubbed)) = finished else {
                 return;
@@ -239,7 +246,7 @@ fn scrub(log: &mut PartitionLog) {
                 "{:?} is found again",
                 scrubbed.found
             );
-            place = scrubbed.next;
+            position = scrubbed.next;
         }
     }
 }

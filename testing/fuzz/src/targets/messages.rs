@@ -21,8 +21,8 @@ pub(super) const MESSAGES: Target = Target {
 /// Returns valid messages that Kafka serialized.
 // RENAME whole valid_messages
 fn whole() -> &'static [(&'static str, i16, Vec<u8>)] {
-    static WHOLE: OnceLock<Vec<(&str, i16, Vec<u8>)>> = OnceLock::new();
-    WHOLE.get_or_init(|| {
+    static VALID: OnceLock<Vec<(&str, i16, Vec<u8>)>> = OnceLock::new();
+    VALID.get_or_init(|| {
         golden(include_str!(
             "../../../../crates/formats/protocol/tests/golden.txt"
         ))
@@ -32,21 +32,21 @@ fn whole() -> &'static [(&'static str, i16, Vec<u8>)] {
 /// Returns the index of a valid message, followed by its corrupted bytes.
 // RENAME make generate
 fn make(random: &mut Random) -> Vec<u8> {
-    let place = random.below(whole().len());
-    let mut bytes = whole()[place].2.clone();
+    let position = random.below(whole().len());
+    let mut bytes = whole()[position].2.clone();
     damage(random, &mut bytes);
-    let mut input = u32::try_from(place).unwrap_or(0).to_be_bytes().to_vec();
+    let mut input = u32::try_from(position).unwrap_or(0).to_be_bytes().to_vec();
     input.extend_from_slice(&bytes);
     input
 }
 
 // RENAME read parse
 fn read(input: &Bytes) -> bool {
-    let Some((place, bytes)) = input.split_first_chunk::<4>() else {
+    let Some((position, bytes)) = input.split_first_chunk::<4>() else {
         return false;
     };
-    let place = usize::try_from(u32::from_be_bytes(*place)).unwrap_or(usize::MAX);
-    let Some((name, version, _)) = whole().get(place) else {
+    let position = usize::try_from(u32::from_be_bytes(*position)).unwrap_or(usize::MAX);
+    let Some((name, version, _)) = whole().get(position) else {
         return false;
     };
     let mut reader = Reader::new(input.slice_ref(bytes));

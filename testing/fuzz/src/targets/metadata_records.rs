@@ -22,8 +22,8 @@ pub(super) const RECORDS: Target = Target {
 /// Returns valid records that Kafka serialized, with frames added.
 // RENAME whole valid_records
 fn whole() -> &'static [Vec<u8>] {
-    static WHOLE: OnceLock<Vec<Vec<u8>>> = OnceLock::new();
-    WHOLE.get_or_init(|| {
+    static VALID: OnceLock<Vec<Vec<u8>>> = OnceLock::new();
+    VALID.get_or_init(|| {
         let lines = golden(include_str!(
             "../../../../crates/formats/metadata/tests/golden.txt"
         ));

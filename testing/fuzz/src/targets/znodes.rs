@@ -37,8 +37,8 @@ const OURS: &str = r#"/highwater/features 1 {"version":1,"features":{"metadata.v
 /// Returns Kafka's tree before and after Highwater has taken it over.
 // RENAME whole valid_trees
 fn whole() -> &'static [Vec<u8>] {
-    static WHOLE: OnceLock<Vec<Vec<u8>>> = OnceLock::new();
-    WHOLE.get_or_init(|| {
+    static VALID: OnceLock<Vec<Vec<u8>>> = OnceLock::new();
+    VALID.get_or_init(|| {
         let writes = survey(&parse(KAFKAS)).map(|survey| survey.writes.concat());
         let mut ours = format!("{KAFKAS}{OURS}");
         for write in writes.unwrap_or_default() {
@@ -82,7 +82,10 @@ fn read(input: &Bytes) -> bool {
                 Write::Create { path, .. } => !tree.contains_key(path),
                 _ => false,
             };
-            assert!(survey.writes.concat().iter().all(adds), "a takeover must only create new znodes");
+            assert!(
+                survey.writes.concat().iter().all(adds),
+                "a takeover must only create new znodes"
+            );
             true
         }
         Err(obstacles) => {
