@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::asking::ask;
+use crate::test_client::send_request;
 use environment_sim::SimulationSettings;
 use protocol::ErrorCode;
 use protocol::messages::api_versions::ApiVersionsRequest;
@@ -20,7 +20,7 @@ fn cluster() -> Cluster {
         properties: String::new(),
         simulation: SimulationSettings::default(),
     });
-    cluster.start(0).expect("an empty disk starts");
+    cluster.start(0).expect("the node starts");
     cluster.simulation.run_for(Duration::from_secs(1));
     cluster
 }
@@ -28,16 +28,16 @@ fn cluster() -> Cluster {
 #[test]
 fn unsupported_group_protocol_and_sasl_return_errors() {
     let cluster = &mut cluster();
-    let answer = ask(cluster, 0, 1, &ConsumerGroupHeartbeatRequest::default());
-    assert_eq!(answer.error_code, ErrorCode::UnsupportedVersion.code());
-    let message = answer.error_message.expect("a remedy");
+    let response = send_request(cluster, 0, 1, &ConsumerGroupHeartbeatRequest::default());
+    assert_eq!(response.error_code, ErrorCode::UnsupportedVersion.code());
+    let message = response.error_message.expect("a remedy");
     assert!(message.contains("group.protocol=classic"), "{message}");
 
-    let answer = ask(cluster, 0, 1, &SaslHandshakeRequest::default());
-    assert_eq!(answer.error_code, ErrorCode::IllegalSaslState.code());
-    assert!(answer.mechanisms.is_empty());
-    let answer = ask(cluster, 0, 2, &SaslAuthenticateRequest::default());
-    assert_eq!(answer.error_code, ErrorCode::IllegalSaslState.code());
+    let response = send_request(cluster, 0, 1, &SaslHandshakeRequest::default());
+    assert_eq!(response.error_code, ErrorCode::IllegalSaslState.code());
+    assert!(response.mechanisms.is_empty());
+    let response = send_request(cluster, 0, 2, &SaslAuthenticateRequest::default());
+    assert_eq!(response.error_code, ErrorCode::IllegalSaslState.code());
 }
 
 #[test]
@@ -49,7 +49,7 @@ fn api_versions_v3_omits_features_with_min_version_zero() {
         ..ApiVersionsRequest::default()
     };
     let mut lowest = |version| {
-        let features = ask(cluster, 0, version, &request).supported_features;
+        let features = send_request(cluster, 0, version, &request).supported_features;
         let levels = features
             .into_iter()
             .map(|it| ((*it.name).to_owned(), it.min_version));
@@ -69,16 +69,16 @@ fn api_versions_v3_omits_features_with_min_version_zero() {
 
 #[test]
 fn unknown_topic_id_has_no_authorized_operations() {
-    let asked = MetadataRequestTopic {
+    let topic = MetadataRequestTopic {
         topic_id: Uuid([7; 16]),
         ..MetadataRequestTopic::default()
     };
     let request = MetadataRequest {
-        topics: Some(vec![asked]),
+        topics: Some(vec![topic]),
         include_topic_authorized_operations: true,
         ..MetadataRequest::default()
     };
-    let topics = ask(&mut cluster(), 0, 13, &request).topics;
+    let topics = send_request(&mut cluster(), 0, 13, &request).topics;
     let found = (topics[0].error_code, topics[0].topic_authorized_operations);
     assert_eq!(found, (ErrorCode::UnknownTopicId.code(), i32::MIN));
 }
@@ -87,17 +87,17 @@ fn unknown_topic_id_has_no_authorized_operations() {
 fn rejected_token_response_names_owner_and_requester() {
     let cluster = &mut cluster();
     for (version, requester) in [(2, ""), (3, "ANONYMOUS")] {
-        let answer = ask(
+        let response = send_request(
             cluster,
             0,
             version,
             &CreateDelegationTokenRequest::default(),
         );
         assert_eq!(
-            answer.error_code,
+            response.error_code,
             ErrorCode::DelegationTokenRequestNotAllowed.code()
         );
-        assert_eq!(answer.principal_name.as_str(), "ANONYMOUS");
-        assert_eq!(answer.token_requester_principal_name.as_str(), requester);
+        assert_eq!(response.principal_name.as_str(), "ANONYMOUS");
+        assert_eq!(response.token_requester_principal_name.as_str(), requester);
     }
 }

@@ -11,30 +11,28 @@ use simulator::histories::{
 
 const EDITION: u32 = 16;
 
+/// The size of the batches that the producers send.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Batches {
+    Small,
+    Large,
+}
+
 /// Runs one episode in a quorum of three nodes with one partition.
-fn run_episode(
-    durability: Durability,
-    has_large_batches: bool,
-    faults: &[LastingFault],
-) -> Outcome {
-    run_episode_with_pauses(
-        durability,
-        has_large_batches,
-        faults,
-        Duration::from_secs(3),
-    )
+fn run_episode(durability: Durability, batches: Batches, faults: &[LastingFault]) -> Outcome {
+    run_episode_with_pauses(durability, batches, faults, Duration::from_secs(3))
 }
 
 /// Like [`run_episode`], but waits for `pause` before each fault.
 fn run_episode_with_pauses(
     durability: Durability,
-    has_large_batches: bool,
+    batches: Batches,
     faults: &[LastingFault],
     pause: Duration,
 ) -> Outcome {
     let is_suitable = |plan: &Plan| {
         let availability = plan.availability.as_ref();
-        availability.is_some_and(|it| it.request_memory.is_some() == has_large_batches)
+        availability.is_some_and(|it| it.request_memory.is_some() == (batches == Batches::Large))
             && (plan.nodes, plan.ensemble, plan.durability) == (3, None, durability)
     };
     let mut plans = (0..).map(|seed| Plan::of_edition(EDITION, seed));
@@ -53,7 +51,7 @@ fn liveness_checker_measures_wait_and_keeps_healthy_majority() {
         LastingFault::Isolate(Target::Leader, Flow::Both),
         LastingFault::Crash(Target::Follower, Crash::Process),
     ];
-    let outcome = run_episode(Durability::PageCache, false, &faults);
+    let outcome = run_episode(Durability::PageCache, Batches::Small, &faults);
     assert!(outcome.longest_write_wait > Duration::from_secs(2));
     for counter in [
         "liveness checked: partition with a healthy majority",
@@ -68,7 +66,7 @@ fn follower_on_slow_link_leaves_isr_in_time() {
     let limit = NonZeroU32::new(2_000).expect("not zero");
     run_episode(
         Durability::PageCache,
-        true,
+        Batches::Large,
         &[LastingFault::SlowLinks(Target::Follower, limit)],
     );
 }
@@ -79,7 +77,7 @@ fn writes_resume_when_two_consecutive_flushes_are_slow() {
     for target in [Target::Leader, Target::Follower] {
         run_episode(
             Durability::Flushed,
-            true,
+            Batches::Large,
             &[LastingFault::Disk(target, fault)],
         );
     }
@@ -90,7 +88,7 @@ fn leader_with_read_errors_is_replaced() {
     let fault = LastingDiskFault::Errors(DiskOperation::Read);
     let outcome = run_episode(
         Durability::PageCache,
-        false,
+        Batches::Small,
         &[LastingFault::Disk(Target::Leader, fault)],
     );
     assert_eq!(outcome.sometimes.get("lasting: disk errors"), Some(&1));
@@ -102,7 +100,8 @@ fn assert_plan_holds(seed: u64) {
     assert_eq!(outcome.violations, [""; 0], "seed {seed}");
 }
 
-/// After a pause, a follower waited 30 s on a silent connection while another replica's disk was full.
+/// After a pause, a follower waited 30 s on a silent connection while another replica's disk was
+/// full.
 #[test]
 fn paused_follower_replaces_its_silent_connections() {
     assert_plan_holds(4028);
@@ -115,7 +114,7 @@ fn full_leader_hands_over_after_unreachable_follower_left_isr() {
         LastingFault::Disk(Target::Leader, LastingDiskFault::Full),
     ];
     let pause = Duration::from_secs(12);
-    let outcome = run_episode_with_pauses(Durability::PageCache, true, &faults, pause);
+    let outcome = run_episode_with_pauses(Durability::PageCache, Batches::Large, &faults, pause);
     assert_eq!(outcome.sometimes.get("lasting: full disk"), Some(&1));
 }
 

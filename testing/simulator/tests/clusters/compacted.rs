@@ -9,8 +9,8 @@ use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset};
 
-use crate::asking::ask;
 use crate::one_partition::{FOLLOWER, Fixture, LIMIT, Table, directory, marker};
+use crate::test_client::send_request;
 
 const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
                           allow.everyone.if.no.acl.found=true\n";
@@ -125,7 +125,7 @@ fn repair_needs_only_cluster_action_permission() {
         operation: 2,
         permission_type: 3,
     }];
-    ask(&mut fixture.cluster, 0, 3, &CreateAclsRequest { creations });
+    send_request(&mut fixture.cluster, 0, 3, &CreateAclsRequest { creations });
     fixture.kill(FOLLOWER);
     fixture.corrupt_segment(FOLLOWER, 1);
     fixture.start(FOLLOWER);

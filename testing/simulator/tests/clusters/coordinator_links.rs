@@ -10,8 +10,8 @@ use records::BatchBuilder;
 use simulator::{Cluster, ClusterSettings};
 use types::{Offset, ProducerEpoch, ProducerId};
 
-use crate::asking::ask;
 use crate::one_partition::Fixture;
+use crate::test_client::send_request;
 
 fn coordinator_of(fixture: &mut Fixture, transactional_id: &str) -> i32 {
     let request = FindCoordinatorRequest {
@@ -19,7 +19,7 @@ fn coordinator_of(fixture: &mut Fixture, transactional_id: &str) -> i32 {
         key_type: 1,
         ..FindCoordinatorRequest::default()
     };
-    ask(&mut fixture.cluster, 0, 3, &request).node_id
+    send_request(&mut fixture.cluster, 0, 3, &request).node_id
 }
 
 fn transactional_produce(cluster: &Cluster, transactional_id: &str) -> ProduceRequest {
@@ -62,7 +62,7 @@ fn leader_stops_waiting_for_replaced_transaction_coordinator() {
     fixture.cluster.simulation.cut(coordinator, leader);
     let deadline = fixture.cluster.simulation.now() + Duration::from_secs(8);
     let request = transactional_produce(&fixture.cluster, &id);
-    ask(&mut fixture.cluster, 1, 9, &request);
+    send_request(&mut fixture.cluster, 1, 9, &request);
     assert!(fixture.cluster.simulation.now() < deadline);
     assert_eq!(coordinator_of(&mut fixture, &id), 1);
 }

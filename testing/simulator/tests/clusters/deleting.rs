@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::asking::{ask, deletion_of};
+use crate::test_client::{delete_topic_request, send_request};
 use environment::{Disk, OpenMode};
 use environment_sim::{DiskDelay, SimulationSettings};
 use simulator::{Cluster, ClusterSettings, WorkloadSettings};
@@ -21,7 +21,7 @@ fn topic_deletion_during_first_flush_does_not_stop_broker() {
     // The controller runs on another node, so that the deletion overtakes the slow flush.
     let mut cluster = Cluster::with_controllers(&settings, 1);
     for member in 0..2 {
-        cluster.start(member).expect("an empty disk starts");
+        cluster.start(member).expect("the node starts");
     }
     let process = cluster.process(1);
     cluster.start_workload(WorkloadSettings {
@@ -47,7 +47,7 @@ fn topic_deletion_during_first_flush_does_not_stop_broker() {
     assert!(is_written);
 
     assert_eq!(
-        ask(&mut cluster, 0, 6, &deletion_of("events")).responses[0].error_code,
+        send_request(&mut cluster, 0, 6, &delete_topic_request("events")).responses[0].error_code,
         0
     );
     cluster.simulation.run_for(Duration::from_secs(5));

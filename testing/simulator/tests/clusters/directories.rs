@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::asking::{ask, deletion_of, make_topic};
+use crate::test_client::{delete_topic_request, send_request, try_create_topic};
 use environment::Disk;
 use environment_sim::{Crash, DiskFault, DiskOperation, SimulationSettings};
 use protocol::ErrorCode;
@@ -45,7 +45,7 @@ fn cluster_with(seed: u64, nodes: usize, more: &str) -> Cluster {
 // RENAME running start_with_workload
 fn running(seed: u64) -> (Cluster, Arc<Workload>) {
     let mut cluster = cluster(seed, 1);
-    cluster.start(0).expect("an empty disk starts");
+    cluster.start(0).expect("the node starts");
     let workload = cluster.start_workload(WorkloadSettings {
         partitions: 4,
         configs: vec![("flush.messages".into(), "1".into())],
@@ -87,31 +87,39 @@ fn partitions_in(cluster: &Cluster, directory: &str) -> Vec<i32> {
         .simulation
         .disk(cluster.process(0))
         .list(Path::new(directory));
-    let entries = entries.expect("it is there");
+    let entries = entries.expect("it exists");
     let names = entries
         .iter()
         .filter_map(|entry| entry.name.strip_prefix("events-"));
     names.filter_map(|number| number.parse().ok()).collect()
 }
 
-/// Returns the index, leader and offline status of each partition of the workload's topic.
-fn partitions(cluster: &mut Cluster) -> Vec<(i32, i32, bool)> {
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct PartitionState {
+    index: i32,
+    leader: i32,
+    is_offline: bool,
+}
+
+/// Returns the state of each partition of the workload's topic.
+fn partitions(cluster: &mut Cluster) -> Vec<PartitionState> {
     let request = MetadataRequest {
         topics: None,
         ..MetadataRequest::default()
     };
-    let response: MetadataResponse = ask(cluster, 0, 12, &request);
+    let response: MetadataResponse = send_request(cluster, 0, 12, &request);
     let topic = response
         .topics
         .iter()
         .find(|topic| topic.name.as_deref() == Some("events"));
     let mut found: Vec<_> = topic
-        .expect("it is there")
+        .expect("it exists")
         .partitions
         .iter()
-        .map(|partition| {
-            let offline = partition.offline_replicas == [1];
-            (partition.partition_index, partition.leader_id, offline)
+        .map(|partition| PartitionState {
+            index: partition.partition_index,
+            leader: partition.leader_id,
+            is_offline: partition.offline_replicas == [1],
         })
         .collect();
     found.sort_unstable();
@@ -120,7 +128,7 @@ fn partitions(cluster: &mut Cluster) -> Vec<(i32, i32, bool)> {
 
 // RENAME described describe_log_dirs
 fn described(cluster: &mut Cluster) -> DescribeLogDirsResponse {
-    ask(cluster, 0, 4, &DescribeLogDirsRequest { topics: None })
+    send_request(cluster, 0, 4, &DescribeLogDirsRequest { topics: None })
 }
 
 fn read_back(cluster: &mut Cluster, workload: &Workload) {
@@ -130,7 +138,7 @@ fn read_back(cluster: &mut Cluster, workload: &Workload) {
         .run_until(LIMIT * 2, |_| workload.has_read_all());
     assert!(
         read,
-        "not read to the end, {:?}",
+        "the consumer did not reach the log end, {:?}",
         workload.observed().errors
     );
     assert_eq!(checkers::all(&workload.observed()), [""; 0]);
@@ -171,8 +179,8 @@ fn wish(cluster: &mut Cluster) -> Vec<Option<ErrorCode>> {
             }],
         }],
     };
-    let answer = ask(cluster, 1, 2, &request);
-    let partitions = answer.results.iter().flat_map(|topic| &topic.partitions);
+    let response = send_request(cluster, 1, 2, &request);
+    let partitions = response.results.iter().flat_map(|topic| &topic.partitions);
     partitions
         .map(|it| ErrorCode::from_code(it.error_code))
         .collect()
@@ -182,7 +190,7 @@ fn wish(cluster: &mut Cluster) -> Vec<Option<ErrorCode>> {
 fn reassigned_replica_is_created_in_requested_directory() {
     let mut cluster = cluster(7, 2);
     for member in 0..2 {
-        cluster.start(member).expect("an empty disk starts");
+        cluster.start(member).expect("the node starts");
     }
     cluster.simulation.run_for(Duration::from_secs(5));
     let on_first = |index| CreatableReplicaAssignment {
@@ -200,7 +208,10 @@ fn reassigned_replica_is_created_in_requested_directory() {
         timeout_ms: 2000,
         ..CreateTopicsRequest::default()
     };
-    assert_eq!(ask(&mut cluster, 0, 7, &create).topics[0].error_code, 0);
+    assert_eq!(
+        send_request(&mut cluster, 0, 7, &create).topics[0].error_code,
+        0
+    );
     cluster.simulation.run_for(Duration::from_secs(1));
     assert_eq!(
         wish(&mut cluster),
@@ -218,10 +229,10 @@ fn reassigned_replica_is_created_in_requested_directory() {
         }],
         ..AlterPartitionReassignmentsRequest::default()
     };
-    assert_eq!(ask(&mut cluster, 0, 0, &reassign).error_code, 0);
+    assert_eq!(send_request(&mut cluster, 0, 0, &reassign).error_code, 0);
     cluster.simulation.run_for(Duration::from_secs(5));
     let described: DescribeLogDirsResponse =
-        ask(&mut cluster, 1, 4, &DescribeLogDirsRequest { topics: None });
+        send_request(&mut cluster, 1, 4, &DescribeLogDirsRequest { topics: None });
     let of = |directory: &str| {
         let results = described.results.iter();
         let here = results.filter(|result| &*result.log_dir == directory);
@@ -242,7 +253,7 @@ fn failed_directory_takes_only_its_own_replicas_offline() {
         let is_down = |cluster: &mut Cluster| {
             partitions(cluster)
                 .iter()
-                .filter(|(_, leader, _)| *leader == -1)
+                .filter(|it| it.leader == -1)
                 .count()
                 == lost.len()
         };
@@ -252,10 +263,15 @@ fn failed_directory_takes_only_its_own_replicas_offline() {
                 break;
             }
         }
-        for (index, leader, offline) in partitions(&mut cluster) {
+        for PartitionState {
+            index,
+            leader,
+            is_offline,
+        } in partitions(&mut cluster)
+        {
             let is_lost = lost.contains(&index);
             assert_eq!(
-                (leader, offline),
+                (leader, is_offline),
                 if is_lost { (-1, true) } else { (1, false) }
             );
         }
@@ -270,8 +286,8 @@ fn failed_directory_takes_only_its_own_replicas_offline() {
                 .count()
         };
         for index in 0..4 {
-            let goes_on = written(&after, index) > written(&before, index) + 10;
-            assert_eq!(goes_on, !lost.contains(&index), "partition {index}");
+            let has_progressed = written(&after, index) > written(&before, index) + 10;
+            assert_eq!(has_progressed, !lost.contains(&index), "partition {index}");
         }
         assert!(
             after.errors.keys().any(|error| error.contains("Storage")),
@@ -290,12 +306,8 @@ fn failed_directory_takes_only_its_own_replicas_offline() {
         );
         // All records are available after a restart with a healthy disk.
         assert!(cluster.stop(0, LIMIT));
-        cluster.start(0).expect("both disks are whole");
-        let served = |cluster: &mut Cluster| {
-            partitions(cluster)
-                .iter()
-                .all(|(_, leader, _)| *leader == 1)
-        };
+        cluster.start(0).expect("the node restarts");
+        let served = |cluster: &mut Cluster| partitions(cluster).iter().all(|it| it.leader == 1);
         for _ in 0..200 {
             cluster.simulation.run_for(Duration::from_millis(50));
             if served(&mut cluster) {
@@ -309,10 +321,10 @@ fn failed_directory_takes_only_its_own_replicas_offline() {
 #[test]
 fn broker_exits_if_directory_failure_cannot_be_reported_in_time() {
     let setting = "log.dir.failure.timeout.ms=20000";
-    for can_be_informed in [true, false] {
+    for has_quorum in [true, false] {
         let mut cluster = cluster_with(8, 3, setting);
         for member in 0..3 {
-            cluster.start(member).expect("an empty disk starts");
+            cluster.start(member).expect("the node starts");
         }
         let workload = cluster.start_workload(WorkloadSettings {
             partitions: 6,
@@ -326,7 +338,7 @@ fn broker_exits_if_directory_failure_cannot_be_reported_in_time() {
         assert!(written, "{:?}", workload.observed().errors);
         let process = cluster.process(0);
         cluster.crash(1, Crash::Process);
-        if !can_be_informed {
+        if !has_quorum {
             cluster.crash(2, Crash::Process);
         }
         fail(&cluster, DiskOperation::Write, "/data2/events", 1);
@@ -336,8 +348,8 @@ fn broker_exits_if_directory_failure_cannot_be_reported_in_time() {
         assert_eq!(cluster.simulation.exited(process), None);
         cluster.simulation.run_for(Duration::from_secs(12));
         let exited = cluster.simulation.exited(process).map(str::to_owned);
-        assert_eq!(exited.is_none(), can_be_informed, "{exited:?}");
-        assert!(exited.is_none_or(|why| why.contains(setting)));
+        assert_eq!(exited.is_none(), has_quorum, "{exited:?}");
+        assert!(exited.is_none_or(|reason| reason.contains(setting)));
     }
 }
 
@@ -366,7 +378,7 @@ fn unopenable_directory_is_offline_until_disk_recovers() {
     fail(&cluster, DiskOperation::Open, "/data2/meta.properties", 1);
     cluster.start(0).expect("one directory is enough");
     cluster.simulation.run_for(Duration::from_secs(5));
-    for (index, leader, _) in partitions(&mut cluster) {
+    for PartitionState { index, leader, .. } in partitions(&mut cluster) {
         assert_eq!(leader, if lost.contains(&index) { -1 } else { 1 });
     }
     // The offline replicas are not recreated in the other directory.
@@ -376,7 +388,7 @@ fn unopenable_directory_is_offline_until_disk_recovers() {
             .all(|index| !lost.contains(index))
     );
     assert!(cluster.stop(0, LIMIT));
-    cluster.start(0).expect("both disks are whole");
+    cluster.start(0).expect("the node restarts");
     cluster.simulation.run_for(Duration::from_secs(5));
     read_back(&mut cluster, &workload);
 }
@@ -385,7 +397,7 @@ fn unopenable_directory_is_offline_until_disk_recovers() {
 fn startup_without_usable_directory_reports_every_error() {
     let mut cluster = cluster(5, 1);
     fail(&cluster, DiskOperation::Directory, "/data", 100);
-    let error = cluster.start(0).expect_err("nothing can be used");
+    let error = cluster.start(0).expect_err("no directory is usable");
     assert!(error.contains("none of log.dirs can be used"), "{error}");
     for directory in [FIRST, SECOND] {
         let reason = format!("writing {directory}/meta.properties failed");
@@ -407,12 +419,15 @@ fn topic_recreated_while_disk_is_offline_keeps_new_records() {
     fail(&cluster, DiskOperation::Write, "/data2/", 1);
     cluster.simulation.run_for(Duration::from_secs(1));
     // A disk failure is only detected by a write.
-    assert_eq!(make_topic(&mut cluster, 0, "nudge"), 0);
+    assert_eq!(try_create_topic(&mut cluster, 0, "nudge"), 0);
     cluster.simulation.run_for(Duration::from_secs(10));
     let results = described(&mut cluster).results;
     assert_eq!(results[1].error_code, ErrorCode::KafkaStorageError.code());
-    let delete = deletion_of("events");
-    assert_eq!(ask(&mut cluster, 0, 6, &delete).responses[0].error_code, 0);
+    let delete = delete_topic_request("events");
+    assert_eq!(
+        send_request(&mut cluster, 0, 6, &delete).responses[0].error_code,
+        0
+    );
     cluster.simulation.run_for(Duration::from_secs(1));
     let second = cluster.start_workload(WorkloadSettings {
         partitions: 4,
@@ -425,7 +440,7 @@ fn topic_recreated_while_disk_is_offline_keeps_new_records() {
     );
     assert_eq!(partitions_in(&cluster, FIRST), [0, 1, 2, 3]);
     assert!(cluster.stop(0, LIMIT));
-    cluster.start(0).expect("both disks are whole");
+    cluster.start(0).expect("the node restarts");
     cluster.simulation.run_for(Duration::from_secs(5));
     read_back(&mut cluster, &second);
     assert_eq!(partitions_in(&cluster, FIRST), [0, 1, 2, 3]);
@@ -448,7 +463,7 @@ fn machine_crash_after_failed_flush_loses_no_acked_record() {
         fail(&cluster, DiskOperation::Flush, "/data2/events", 1);
         cluster.simulation.run_for(Duration::from_secs(2));
         cluster.crash(0, Crash::Machine);
-        cluster.start(0).expect("both disks are whole");
+        cluster.start(0).expect("the node restarts");
         cluster.simulation.run_for(Duration::from_secs(5));
         read_back(&mut cluster, &workload);
     }

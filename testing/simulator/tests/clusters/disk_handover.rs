@@ -10,9 +10,9 @@ use protocol::ErrorCode;
 use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset};
 
-use crate::asking::{ask, fetch_of};
 use crate::one_partition::{FOLLOWER, Fixture};
 use crate::story::member;
+use crate::test_client::{send_request, single_batch_fetch};
 
 const LEADER: usize = 0;
 const HUNG: Duration = Duration::from_secs(3600);
@@ -66,7 +66,12 @@ fn assert_writes_resume(fixture: &mut Fixture, seconds: u64) {
 
 fn assert_readable(fixture: &mut Fixture) {
     let leader = member(fixture.partition().leader);
-    let response = ask(&mut fixture.cluster, leader, 12, &fetch_of("users", 0, 0));
+    let response = send_request(
+        &mut fixture.cluster,
+        leader,
+        12,
+        &single_batch_fetch("users", 0, 0),
+    );
     let partition = &response.responses[0].partitions[0];
     assert_eq!(partition.error_code, 0);
     assert!(partition.records.as_ref().is_some_and(|it| !it.is_empty()));

@@ -29,7 +29,7 @@ fn begin(seed: u64) -> Cluster {
     let mut cluster = Cluster::with_controllers(&settings, 1);
     cluster.copy_id(DUPLICATE, BROKER);
     for member in [CONTROLLER, 1, BROKER] {
-        cluster.start(member).expect("an empty disk starts");
+        cluster.start(member).expect("the node starts");
     }
     assert!(becomes(&mut cluster, BROKER, Duration::from_secs(20)));
     cluster.start(DUPLICATE).expect("the duplicate starts");
@@ -40,7 +40,7 @@ fn begin(seed: u64) -> Cluster {
 fn owner(cluster: &Cluster) -> Option<usize> {
     let controller = cluster.controller(CONTROLLER)?;
     let image = controller.image();
-    let id = i32::try_from(BROKER + 1).expect("few");
+    let id = i32::try_from(BROKER + 1).expect("a small number");
     let registered = image.broker(BrokerId(id)).filter(|it| !it.fenced)?;
     let host = &registered.endpoints.first()?.host;
     [BROKER, DUPLICATE]
@@ -86,7 +86,7 @@ fn restarted_broker_regains_id_but_duplicate_waits_for_session() {
         let mut cluster = begin(seed);
         cluster.crash(BROKER, Crash::Process);
         cluster.simulation.run_for(Duration::from_millis(100));
-        cluster.start(BROKER).expect("starts again");
+        cluster.start(BROKER).expect("the node restarts");
         let at_once = becomes(&mut cluster, BROKER, SESSION / 3);
         assert!(at_once, "seed {seed}");
         cluster.simulation.run_for(Duration::from_secs(1));

@@ -1,4 +1,5 @@
-//! Dynamic SASL settings on both stores: which node validates them, and how ZooKeeper stores passwords.
+//! Dynamic SASL settings on both stores: which node validates them, and how ZooKeeper stores
+//! passwords.
 
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use protocol::messages::incremental_alter_configs::{
 use simulator::{Cluster, ClusterSettings};
 use types::PartitionIndex;
 
-use crate::asking::{ask, begin};
+use crate::test_client::{send_request, start_request};
 
 const BROKER: i8 = 4;
 const JAAS: &str = "listener.name.users.plain.sasl.jaas.config";
@@ -60,7 +61,7 @@ fn start(store: Store) -> Cluster {
         };
         let lines = format!("listeners=PLAINTEXT://n{id}:9092,USERS://n{id}:9095{more}");
         cluster.configure(member, &lines);
-        cluster.start(member).expect("starts");
+        cluster.start(member).expect("the node starts");
     }
     cluster.simulation.run_for(Duration::from_secs(10));
     cluster
@@ -73,7 +74,7 @@ fn restart(cluster: &mut Cluster, lines: &str) {
     }
     cluster.configure(1, lines);
     for member in 0..NODES {
-        cluster.start(member).expect("starts");
+        cluster.start(member).expect("the node starts");
     }
     cluster.simulation.run_for(Duration::from_secs(20));
 }
@@ -116,7 +117,9 @@ fn send(
     member: usize,
     request: &IncrementalAlterConfigsRequest,
 ) -> Result<(), String> {
-    let response = ask(cluster, member, 1, request).responses.remove(0);
+    let response = send_request(cluster, member, 1, request)
+        .responses
+        .remove(0);
     outcome(response.error_code, response.error_message)
 }
 
@@ -139,7 +142,7 @@ fn replace(cluster: &mut Cluster, jaas: &str, validate_only: bool) -> Result<(),
         }],
         validate_only,
     };
-    let response = ask(cluster, 1, 2, &request).responses.remove(0);
+    let response = send_request(cluster, 1, 2, &request).responses.remove(0);
     outcome(response.error_code, response.error_message)
 }
 
@@ -155,7 +158,8 @@ fn znode(cluster: &Cluster, broker: usize) -> String {
     String::from_utf8_lossy(&znode.expect("a znode").0).into_owned()
 }
 
-/// Writes a JAAS configuration for broker 2 to ZooKeeper, as a release without validation would have.
+/// Writes a JAAS configuration for broker 2 to ZooKeeper, as a release without validation would
+/// have.
 fn store_unvalidated(cluster: &mut Cluster, jaas: &str) {
     let clear = serde_json::json!({"version": 1, "config": {JAAS: jaas}});
     let write = Write::Set {
@@ -242,8 +246,8 @@ fn other_nodes_accept_only_deletion_of_all_security_settings() {
         let both = change("2", &[(JAAS, Some(&alice)), (MECHANISMS, Some("PLAIN"))]);
         assert_eq!(send(cluster, 1, &both), Ok(()));
         let mut send_to_node_1 = |request: &IncrementalAlterConfigsRequest| {
-            let sent = begin(cluster, (0, port), 1, request);
-            let mut response = sent.answer::<IncrementalAlterConfigsRequest>(cluster);
+            let sent = start_request(cluster, (0, port), 1, request);
+            let mut response = sent.wait::<IncrementalAlterConfigsRequest>(cluster);
             let response = response.responses.remove(0);
             outcome(response.error_code, response.error_message)
         };
@@ -276,7 +280,7 @@ fn denied_change_is_not_validated() {
     restart(cluster, authorizer);
     for jaas in [module("alice"), "invalid".to_owned()] {
         let request = change("2", &[(JAAS, Some(&jaas))]);
-        let response = ask(cluster, 1, 1, &request).responses.remove(0);
+        let response = send_request(cluster, 1, 1, &request).responses.remove(0);
         let denied = ErrorCode::ClusterAuthorizationFailed.code();
         assert_eq!(
             (response.error_code, response.error_message),
@@ -308,7 +312,8 @@ fn zookeeper_passwords_are_encrypted_with_per_broker_secret() {
         assert_eq!(users(cluster, member).as_deref(), Some("alice"));
     }
 
-    // With a wrong secret the listener does not fall back to the file. Setting the value again repairs it.
+    // With a wrong secret the listener does not fall back to the file. Setting the value again
+    // repairs it.
     restart(cluster, "password.encoder.secret=secret1");
     assert_eq!(users(cluster, 1), None);
     assert_eq!(set_user(cluster, 1, "bob"), Ok(()));
@@ -401,9 +406,9 @@ fn concurrent_changes_are_validated_together() {
         change("2", &[(MECHANISMS, Some("PLAIN,SCRAM-SHA-256"))]),
         change("2", &[(SCRAM_JAAS, Some(&module("alice")))]),
     ];
-    let sent = requests.map(|request| begin(cluster, (1, 9092), 1, &request));
+    let sent = requests.map(|request| start_request(cluster, (1, 9092), 1, &request));
     let accepted = sent.map(|sent| {
-        let mut response = sent.answer::<IncrementalAlterConfigsRequest>(cluster);
+        let mut response = sent.wait::<IncrementalAlterConfigsRequest>(cluster);
         let response = response.responses.remove(0);
         outcome(response.error_code, response.error_message).is_ok()
     });
@@ -428,7 +433,10 @@ fn broker_with_closed_listener_does_not_lead() {
         timeout_ms: 5000,
         ..CreateTopicsRequest::default()
     };
-    assert_eq!(ask(cluster, 0, 5, &request).topics[0].error_code, 0);
+    assert_eq!(
+        send_request(cluster, 0, 5, &request).topics[0].error_code,
+        0
+    );
     let leaders_after = |cluster: &mut Cluster, seconds| {
         cluster.simulation.run_for(Duration::from_secs(seconds));
         let image = cluster.broker(0).expect("running").image();

@@ -20,7 +20,7 @@ const TOPIC: &str = "events";
 const STEP: Duration = Duration::from_millis(1);
 
 fn id(member: usize) -> BrokerId {
-    BrokerId(i32::try_from(member + 1).expect("few"))
+    BrokerId(i32::try_from(member + 1).expect("a small number"))
 }
 
 // RENAME Story Fixture
@@ -42,24 +42,24 @@ impl Story {
             simulation,
         });
         for member in 0..NODES {
-            cluster.start(member).expect("an empty disk starts");
+            cluster.start(member).expect("the node starts");
         }
         cluster.start_workload(WorkloadSettings {
             topic: TOPIC.into(),
             replication_factor: 3,
             ..WorkloadSettings::default()
         });
-        let mut story = Self { cluster };
-        let whole = |image: &Image| {
+        let mut fixture = Self { cluster };
+        let is_fully_replicated = |image: &Image| {
             let topic = image.topic(TOPIC);
             topic.is_some_and(|topic| {
                 let mut partitions = topic.partitions.values();
                 partitions.all(|partition| partition.has_leader() && partition.in_sync.len() == 3)
             })
         };
-        story.until(&[0, 1, 2], Duration::from_secs(20), whole);
-        story.cluster.simulation.run_for(Duration::from_secs(2));
-        story
+        fixture.until(&[0, 1, 2], Duration::from_secs(20), is_fully_replicated);
+        fixture.cluster.simulation.run_for(Duration::from_secs(2));
+        fixture
     }
 
     /// Runs until the metadata image of all `members` satisfies `condition`. Returns the elapsed
@@ -93,7 +93,7 @@ impl Story {
             let controller = self.cluster.controller(*member);
             controller.is_some_and(|controller| controller.is_active())
         };
-        (0..NODES).find(is_active).expect("somebody leads")
+        (0..NODES).find(is_active).expect("an active controller")
     }
 
     /// Kills a node and returns the time until the other nodes see it removed from all leaderships
@@ -116,9 +116,9 @@ impl Story {
 #[test]
 fn killed_broker_is_replaced_once_connections_are_refused() {
     for seed in 0..20 {
-        let mut story = Story::begin(seed);
-        let victim = (story.active() + 1) % NODES;
-        let took = story.kill(victim);
+        let mut fixture = Story::begin(seed);
+        let victim = (fixture.active() + 1) % NODES;
+        let took = fixture.kill(victim);
         // 50 ms of connection probes, and one commit.
         assert!(took < Duration::from_millis(100), "seed {seed}: {took:?}");
     }
@@ -127,9 +127,9 @@ fn killed_broker_is_replaced_once_connections_are_refused() {
 #[test]
 fn killed_active_controller_is_fenced_by_first_commit_of_successor() {
     for seed in 0..20 {
-        let mut story = Story::begin(seed);
-        let victim = story.active();
-        let took = story.kill(victim);
+        let mut fixture = Story::begin(seed);
+        let victim = fixture.active();
+        let took = fixture.kill(victim);
         // The connection probes run concurrently with the controller election.
         assert!(took < Duration::from_millis(150), "seed {seed}: {took:?}");
     }
@@ -138,15 +138,15 @@ fn killed_active_controller_is_fenced_by_first_commit_of_successor() {
 #[test]
 fn paused_active_controller_is_replaced_without_fencing_others() {
     for seed in 0..10 {
-        let mut story = Story::begin(seed);
-        let victim = story.active();
-        let process = story.cluster.process(victim);
-        story
+        let mut fixture = Story::begin(seed);
+        let victim = fixture.active();
+        let process = fixture.cluster.process(victim);
+        fixture
             .cluster
             .simulation
             .pause(process, Duration::from_secs(10));
         let others: Vec<_> = (0..NODES).filter(|member| *member != victim).collect();
-        let took = story.until(&others, Duration::from_secs(9), |image| {
+        let took = fixture.until(&others, Duration::from_secs(9), |image| {
             let topic = image.topic(TOPIC).expect("the topic");
             let mut partitions = topic.partitions.values();
             // The node may lead no partition, so also wait until it is fenced.
@@ -158,7 +158,11 @@ fn paused_active_controller_is_replaced_without_fencing_others() {
         let limit = Duration::from_millis(1_000 + 500 + 3_000 + 300);
         assert!(took < limit, "seed {seed}: {took:?}");
         for member in others {
-            let image = story.cluster.controller(member).expect("runs").image();
+            let image = fixture
+                .cluster
+                .controller(member)
+                .expect("a running node")
+                .image();
             let fenced = |it: &usize| image.broker(id(*it)).is_none_or(|broker| broker.fenced);
             let fenced: Vec<_> = (0..NODES).filter(fenced).collect();
             assert_eq!(fenced, [victim], "seed {seed}");
@@ -169,11 +173,11 @@ fn paused_active_controller_is_replaced_without_fencing_others() {
 #[test]
 fn graceful_shutdown_transfers_leadership_without_heartbeat_delay() {
     for seed in 0..10 {
-        let mut story = Story::begin(seed);
-        let victim = (story.active() + 1) % NODES;
-        let began = story.cluster.simulation.now();
-        assert!(story.cluster.stop(victim, Duration::from_secs(10)));
-        let took = story.cluster.simulation.now().since(began);
+        let mut fixture = Story::begin(seed);
+        let victim = (fixture.active() + 1) % NODES;
+        let began = fixture.cluster.simulation.now();
+        assert!(fixture.cluster.stop(victim, Duration::from_secs(10)));
+        let took = fixture.cluster.simulation.now().since(began);
         // Two commits, with one heartbeat from each broker in between.
         assert!(took < Duration::from_millis(150), "seed {seed}: {took:?}");
     }
@@ -185,8 +189,7 @@ fn graceful_shutdown_transfers_leadership_without_heartbeat_delay() {
 struct Asker {
     // RENAME of endpoint
     of: Endpoint,
-    // RENAME answers responses
-    answers: Mutex<Vec<(Instant, Vec<i32>)>>,
+    responses: Mutex<Vec<(Instant, Vec<i32>)>>,
 }
 
 impl Asker {
@@ -232,14 +235,14 @@ impl Node for Asker {
     }
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
-        if let Event::Called(CallId(asked), answer) = event {
-            let answer = answer.expect("the broker lives");
-            let decoded = decode_response::<MetadataRequest>(Self::VERSION, answer.frame);
-            let (_, response) = decoded.expect("an answer");
+        if let Event::Called(CallId(sent_at), result) = event {
+            let result = result.expect("the broker is running");
+            let decoded = decode_response::<MetadataRequest>(Self::VERSION, result.frame);
+            let (_, response) = decoded.expect("a valid response");
             let partitions = response.topics[0].partitions.iter();
             let leaders = partitions.map(|partition| partition.leader_id).collect();
-            let mut answers = self.answers.lock().expect("whole");
-            answers.push((Instant(asked), leaders));
+            let mut responses = self.responses.lock().expect("not poisoned");
+            responses.push((Instant(sent_at), leaders));
             out.push(Output::WakeAt(now.instant + Self::EVERY));
         }
     }
@@ -252,30 +255,36 @@ impl Node for Asker {
 #[test]
 fn metadata_requested_after_crash_never_names_dead_leader() {
     for seed in 0..10 {
-        let mut story = Story::begin(seed);
-        let victim = (story.active() + 1) % NODES;
-        let asked = (story.active() + 2) % NODES;
-        let asker = Arc::new(Asker {
+        let mut fixture = Story::begin(seed);
+        let victim = (fixture.active() + 1) % NODES;
+        let polled = (fixture.active() + 2) % NODES;
+        let poller = Arc::new(Asker {
             of: Endpoint {
-                host: format!("n{}", asked + 1),
+                host: format!("n{}", polled + 1),
                 port: 9092,
             },
-            answers: Mutex::default(),
+            responses: Mutex::default(),
         });
-        let process = story.cluster.simulation.add_process("asker");
+        let process = fixture.cluster.simulation.add_process("asker");
         let node = NodeSpec {
             name: "asker",
-            node: asker.clone(),
+            node: poller.clone(),
             first: Vec::new(),
             listeners: Vec::new(),
         };
-        story.cluster.simulation.start(process, vec![node]);
-        story.cluster.simulation.run_for(Duration::from_millis(200));
-        let died = story.cluster.simulation.now();
-        story.kill(victim);
-        story.cluster.simulation.run_for(Duration::from_millis(500));
-        let answers = asker.answers.lock().expect("whole");
-        let reported = answers.iter().filter(|(asked, _)| *asked > died);
+        fixture.cluster.simulation.start(process, vec![node]);
+        fixture
+            .cluster
+            .simulation
+            .run_for(Duration::from_millis(200));
+        let died = fixture.cluster.simulation.now();
+        fixture.kill(victim);
+        fixture
+            .cluster
+            .simulation
+            .run_for(Duration::from_millis(500));
+        let responses = poller.responses.lock().expect("not poisoned");
+        let reported = responses.iter().filter(|(sent_at, _)| *sent_at > died);
         let reported: Vec<_> = reported.map(|(_, leaders)| leaders).collect();
         let dead = id(victim).0;
         assert!(reported.len() > 10, "seed {seed}: {reported:?}");

@@ -15,15 +15,15 @@ fn follower_serves_only_committed_records() {
             ..NetworkSettings::default()
         };
         let min = [("min.insync.replicas", "2")];
-        let mut story = Story::begin_from(seed, network, BY_RACK, &min, "r2");
-        story.progress(100, "at first");
+        let mut fixture = Story::begin_from(seed, network, BY_RACK, &min, "r2");
+        fixture.progress(100, "at first");
         for victim in [0, 1, 2] {
-            story.cluster.crash(victim, Crash::Process);
-            story.progress(30, "without one");
-            story.restart(victim);
-            story.progress(60, "together again");
+            fixture.cluster.crash(victim, Crash::Process);
+            fixture.progress(30, "with one node down");
+            fixture.restart(victim);
+            fixture.progress(60, "after the restart");
         }
-        let history = story.end();
+        let history = fixture.end();
         assert_eq!(history.violations, [""; 0], "seed {seed}");
         let observed = history.observed;
         // Summed over all seeds, because there are no redirects if the leaders are in the
@@ -39,7 +39,7 @@ fn follower_serves_only_committed_records() {
 
 #[test]
 fn leader_serves_all_racks_without_replica_selector() {
-    let mut story = Story::begin_from(1, NetworkSettings::default(), "", &[], "r2");
-    story.progress(100, "at first");
-    assert_eq!(story.end().observed.redirects, 0);
+    let mut fixture = Story::begin_from(1, NetworkSettings::default(), "", &[], "r2");
+    fixture.progress(100, "at first");
+    assert_eq!(fixture.end().observed.redirects, 0);
 }

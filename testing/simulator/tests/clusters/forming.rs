@@ -26,7 +26,7 @@ fn cluster(seed: u64) -> Cluster {
 
 fn start_all(cluster: &mut Cluster) {
     for member in 0..NODES {
-        cluster.start(member).expect("starts");
+        cluster.start(member).expect("the node starts");
     }
 }
 
@@ -89,7 +89,7 @@ fn crashes_during_bootstrap_yield_single_cluster_id() {
             cluster.simulation.run_for(Duration::from_millis(more));
             let member = (seed as usize + round) % NODES;
             cluster.crash(member, Crash::Machine);
-            cluster.start(member).expect("starts again");
+            cluster.start(member).expect("the node restarts");
         }
         run_until_whole(&mut cluster, seed);
         let metas: Vec<_> = (0..NODES).map(|member| meta(&cluster, member)).collect();
@@ -101,11 +101,11 @@ fn crashes_during_bootstrap_yield_single_cluster_id() {
 #[test]
 fn two_of_three_empty_nodes_do_not_bootstrap_cluster() {
     let mut cluster = cluster(1);
-    cluster.start(0).expect("starts");
-    cluster.start(1).expect("starts");
+    cluster.start(0).expect("the node starts");
+    cluster.start(1).expect("the node starts");
     cluster.simulation.run_for(Duration::from_secs(30));
     assert_eq!(cluster_id(&meta(&cluster, 0)), None);
-    cluster.start(2).expect("starts");
+    cluster.start(2).expect("the node starts");
     run_until_whole(&mut cluster, 1);
 }
 
@@ -119,8 +119,8 @@ fn log_directory_of_another_cluster_is_rejected() {
     let disk = cluster.simulation.disk(cluster.process(2));
     disk.write_atomically(Path::new(META), other.as_bytes())
         .expect("written");
-    let refused = cluster.start(2).expect_err("refused");
-    assert!(refused.contains("cluster"), "{refused}");
+    let error = cluster.start(2).expect_err("startup fails");
+    assert!(error.contains("cluster"), "{error}");
 }
 
 #[test]
@@ -132,7 +132,7 @@ fn all_nodes_shut_down_one_by_one() {
         for member in 0..NODES {
             // The last two nodes cannot rely on a controller majority to transfer leadership.
             let stopped = cluster.stop(member, Duration::from_secs(10));
-            assert!(stopped, "seed {seed}: node {member} does not stop");
+            assert!(stopped, "seed {seed}: node {member} did not stop");
         }
     }
 }
@@ -145,14 +145,17 @@ fn unregistered_broker_exits_after_registration_timeout() {
         simulation: SimulationSettings::default(),
     });
     // One of three controllers cannot form a quorum.
-    cluster.start(0).expect("starts");
+    cluster.start(0).expect("the node starts");
     cluster.simulation.run_for(Duration::from_millis(4_900));
     let process = cluster.process(0);
     assert_eq!(cluster.simulation.exited(process), None);
     cluster.simulation.run_for(Duration::from_millis(200));
-    let why = cluster.simulation.exited(process).expect("it has given up");
+    let reason = cluster
+        .simulation
+        .exited(process)
+        .expect("the node has exited");
     let setting = "initial.broker.registration.timeout.ms=5000";
-    assert!(why.contains(setting), "{why}");
+    assert!(reason.contains(setting), "{reason}");
 }
 
 #[test]

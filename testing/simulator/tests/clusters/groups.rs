@@ -33,16 +33,16 @@ fn history_of(nodes: usize, seed: u64, crash: Crash, properties: &str) -> GroupO
         simulation,
     });
     for member in 0..nodes {
-        cluster.start(member).expect("an empty disk starts");
+        cluster.start(member).expect("the node starts");
     }
     let consumers = cluster.start_group(GroupSettings::default());
     for round in 0..3 {
         let before = consumers.commits();
-        let got_on = cluster.simulation.run_until(Duration::from_secs(120), |_| {
+        let has_progressed = cluster.simulation.run_until(Duration::from_secs(120), |_| {
             consumers.commits() >= before + 100
         });
         assert!(
-            got_on,
+            has_progressed,
             "seed {seed}, round {round}: stuck after {:?}",
             consumers.observed().errors
         );
@@ -52,7 +52,7 @@ fn history_of(nodes: usize, seed: u64, crash: Crash, properties: &str) -> GroupO
             .between(Duration::ZERO, Duration::from_millis(500));
         cluster.simulation.run_for(more);
         let victim = cluster.simulation.random().below(nodes as u64);
-        let victim = usize::try_from(victim).expect("few");
+        let victim = usize::try_from(victim).expect("a small number");
         cluster.crash(victim, crash);
         let away = if nodes == 1 { 300 } else { 10_000 };
         cluster.simulation.run_for(Duration::from_millis(away));

@@ -386,7 +386,8 @@ fn follower_of_compacted_log_truncates_uncommitted_records() {
     holds(12, 1_798_177_494_000_019);
 }
 
-/// An unclean election in `__transaction_state` left the coordinator with an older producer epoch than the partition has.
+/// An unclean election in `__transaction_state` left the coordinator with an older producer epoch
+/// than the partition has.
 #[test]
 fn transaction_ends_after_coordinator_lost_producer_epoch() {
     holds(12, 93_486_504_605_192);
@@ -397,7 +398,9 @@ fn transaction_ends_after_coordinator_lost_producer_epoch() {
 fn broker_rejoins_idle_partitions_after_zookeeper_session_expiry() {
     let in_zookeeper = |plan: &Plan| plan.ensemble.is_some();
     let mut plans = (0..).map(|seed| Plan::of_edition(15, seed));
-    let mut plan = plans.find(in_zookeeper).expect("a plan that uses ZooKeeper");
+    let mut plan = plans
+        .find(in_zookeeper)
+        .expect("a plan that uses ZooKeeper");
     plan.producers.clear();
     (plan.compacted, plan.retained) = (None, None);
     plan.group = false;
@@ -412,7 +415,8 @@ fn failed_truncation_keeps_leader_epochs() {
     holds(12, 194_834_537_619_851);
 }
 
-/// The backoff grew to a minute while the other replicas were down, and applied to each later step of the repair.
+/// The backoff grew to a minute while the other replicas were down, and applied to each later step
+/// of the repair.
 #[test]
 fn repair_resumes_soon_after_long_outage_of_other_replicas() {
     holds(16, 116_839_552_669_010);
@@ -425,7 +429,8 @@ fn unclean_leader_with_compacted_log_replaces_newer_epoch_batches() {
     holds(16, 1_798_297_984_000_261);
 }
 
-/// The checker did not allow a leader whose clock was an hour ahead to delete a record of the same millisecond.
+/// The checker did not allow a leader whose clock was an hour ahead to delete a record of the same
+/// millisecond.
 #[test]
 fn retention_deletes_new_records_if_clock_is_far_ahead() {
     holds(16, 1_798_309_432_000_058);

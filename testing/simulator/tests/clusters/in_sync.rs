@@ -8,10 +8,10 @@ use environment_sim::{Crash, NetworkSettings};
 /// Finds a partition whose leader is not on the active controller's node. Returns the partition,
 /// the leader and the third node.
 // RENAME apart_from_the_controller partition_not_led_by_controller
-fn apart_from_the_controller(story: &Story) -> Option<(i32, usize, usize)> {
-    let active = story.active()?;
+fn apart_from_the_controller(fixture: &Story) -> Option<(i32, usize, usize)> {
+    let active = fixture.active()?;
     let apart = |partition: i32| {
-        let leader = member(story.partition(partition)?.leader);
+        let leader = member(fixture.partition(partition)?.leader);
         let third = (0..NODES).find(|node| *node != active && *node != leader)?;
         (leader != active).then_some((partition, leader, third))
     };
@@ -22,25 +22,31 @@ fn apart_from_the_controller(story: &Story) -> Option<(i32, usize, usize)> {
 fn lagging_follower_leaves_and_rejoins_isr() {
     for seed in seeds(5) {
         let min = [("min.insync.replicas", "2")];
-        let mut story = Story::begin(seed, NetworkSettings::default(), "", &min);
-        story.progress(30, "at first");
+        let mut fixture = Story::begin(seed, NetworkSettings::default(), "", &min);
+        fixture.progress(30, "at first");
         for partition in 0..3 {
-            story.until("everybody", partition, |it| it.in_sync.len() == NODES);
+            fixture.until("a full ISR", partition, |it| it.in_sync.len() == NODES);
         }
-        let (partition, leader, third) = apart_from_the_controller(&story).expect("spread");
-        let (one, other) = (story.cluster.process(leader), story.cluster.process(third));
-        story.cluster.simulation.cut(one, other);
-        story.cluster.simulation.cut(other, one);
-        story.until("a smaller set", partition, |it| it.in_sync.len() == 2);
-        let after = story.partition(partition).expect("there");
+        let (partition, leader, third) =
+            apart_from_the_controller(&fixture).expect("a suitable partition");
+        let (one, other) = (
+            fixture.cluster.process(leader),
+            fixture.cluster.process(third),
+        );
+        fixture.cluster.simulation.cut(one, other);
+        fixture.cluster.simulation.cut(other, one);
+        fixture.until("a smaller ISR", partition, |it| it.in_sync.len() == 2);
+        let after = fixture.partition(partition).expect("it exists");
         assert!(
             member(after.leader) == leader && !after.in_sync.iter().any(|it| member(*it) == third)
         );
-        story.progress(60, "without the third");
-        story.cluster.simulation.heal();
-        story.until("everybody again", partition, |it| it.in_sync.len() == NODES);
-        story.progress(30, "in the end");
-        assert_eq!(story.end().violations, [""; 0], "seed {seed}");
+        fixture.progress(60, "without the lagging follower");
+        fixture.cluster.simulation.heal();
+        fixture.until("a full ISR again", partition, |it| {
+            it.in_sync.len() == NODES
+        });
+        fixture.progress(30, "in the end");
+        assert_eq!(fixture.end().violations, [""; 0], "seed {seed}");
     }
 }
 
@@ -48,33 +54,33 @@ fn lagging_follower_leaves_and_rejoins_isr() {
 fn partition_below_min_isr_accepts_and_exposes_no_new_records() {
     for seed in seeds(5) {
         let min = [("min.insync.replicas", "3")];
-        let mut story = Story::begin(seed, NetworkSettings::default(), "", &min);
-        story.progress(30, "at first");
-        story.cluster.crash(2, Crash::Process);
+        let mut fixture = Story::begin(seed, NetworkSettings::default(), "", &min);
+        fixture.progress(30, "at first");
+        fixture.cluster.crash(2, Crash::Process);
         for partition in 0..3 {
-            story.until("a smaller set", partition, |it| it.in_sync.len() == 2);
+            fixture.until("a smaller ISR", partition, |it| it.in_sync.len() == 2);
         }
-        story.cluster.simulation.run_for(Duration::from_secs(6));
-        let lengths = |story: &Story| {
+        fixture.cluster.simulation.run_for(Duration::from_secs(6));
+        let lengths = |fixture: &Story| {
             let length = |(node, partition)| {
-                let log = story
+                let log = fixture
                     .cluster
                     .log_on_disk(node, crate::story::TOPIC, partition);
-                log.expect("the disk is well").map_or(0, |log| log.len())
+                log.expect("a readable disk").map_or(0, |log| log.len())
             };
             let replicas = (0..2).flat_map(|node| (0..3).map(move |partition| (node, partition)));
             replicas.map(length).collect::<Vec<_>>()
         };
-        let before = (lengths(&story), story.workload.observed());
-        story.cluster.simulation.run_for(Duration::from_secs(6));
-        let after = (lengths(&story), story.workload.observed());
+        let before = (lengths(&fixture), fixture.workload.observed());
+        fixture.cluster.simulation.run_for(Duration::from_secs(6));
+        let after = (lengths(&fixture), fixture.workload.observed());
         assert_eq!(before.0, after.0, "seed {seed}: something was appended");
         assert_eq!(before.1.acknowledged, after.1.acknowledged);
         assert_eq!(before.1.read, after.1.read);
-        let refused = "plain producer: NotEnoughReplicas";
-        assert!(before.1.errors.get(refused) < after.1.errors.get(refused));
-        story.restart(2);
-        story.progress(60, "together again");
-        assert_eq!(story.end().violations, [""; 0], "seed {seed}");
+        let rejected = "plain producer: NotEnoughReplicas";
+        assert!(before.1.errors.get(rejected) < after.1.errors.get(rejected));
+        fixture.restart(2);
+        fixture.progress(60, "after the restart");
+        assert_eq!(fixture.end().violations, [""; 0], "seed {seed}");
     }
 }

@@ -22,7 +22,7 @@ use records::BatchBuilder;
 use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Now, Offset, PartitionIndex, Timestamp};
 
-use crate::asking::{ask, make_topic};
+use crate::test_client::{send_request, try_create_topic};
 
 /// The member that leads all test partitions. It is broker 2; member 0 is the only controller.
 const LEADER: usize = 1;
@@ -73,7 +73,10 @@ fn create_topic(cluster: &mut Cluster, name: &str, replicas: &[i32]) {
         timeout_ms: 5000,
         ..CreateTopicsRequest::default()
     };
-    assert_eq!(ask(cluster, LEADER, 7, &request).topics[0].error_code, 0);
+    assert_eq!(
+        send_request(cluster, LEADER, 7, &request).topics[0].error_code,
+        0
+    );
     cluster.simulation.run_for(SECOND);
 }
 
@@ -112,7 +115,7 @@ fn produce_request(cluster: &Cluster, topic: &str, value_bytes: usize) -> Produc
 fn produce(cluster: &mut Cluster, topic: &str, value_bytes: usize) -> Duration {
     let request = produce_request(cluster, topic, value_bytes);
     let start = cluster.simulation.now();
-    let response = ask(cluster, LEADER, 9, &request);
+    let response = send_request(cluster, LEADER, 9, &request);
     assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
     cluster.simulation.now().since(start)
 }
@@ -144,7 +147,7 @@ fn add_follower(cluster: &mut Cluster, topic: &str) {
         }],
         ..AlterPartitionReassignmentsRequest::default()
     };
-    let response = ask(cluster, LEADER, 0, &request);
+    let response = send_request(cluster, LEADER, 0, &request);
     assert_eq!(response.responses[0].partitions[0].error_code, 0);
 }
 
@@ -215,7 +218,7 @@ fn follower_reconnects_to_reregistered_leader() {
         timeout_ms: 5000,
         ..ElectLeadersRequest::default()
     };
-    ask(&mut cluster, FOLLOWER, 2, &election);
+    send_request(&mut cluster, FOLLOWER, 2, &election);
     cluster.simulation.run_for(SECOND);
     assert_eq!(partition(&cluster, "orders").leader, BrokerId(2));
     let delay = produce(&mut cluster, "orders", 1);
@@ -229,7 +232,7 @@ fn forwarded_request_is_resent_to_new_controller() {
     let active = cluster.process((0..3).find(is_active).unwrap());
     cluster.simulation.pause(active, 60 * SECOND);
     let start = cluster.simulation.now();
-    assert_eq!(make_topic(&mut cluster, 3, "orders"), 0);
+    assert_eq!(try_create_topic(&mut cluster, 3, "orders"), 0);
     let delay = cluster.simulation.now().since(start);
     assert!(delay < 10 * SECOND, "{delay:?}");
 }

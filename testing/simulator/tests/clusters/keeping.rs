@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::asking::ask;
+use crate::test_client::send_request;
 use environment::Disk;
 use environment_sim::SimulationSettings;
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
@@ -22,7 +22,7 @@ fn running(properties: &str) -> (Cluster, Arc<Workload>) {
         properties: properties.to_owned(),
         simulation: SimulationSettings::default(),
     });
-    cluster.start(0).expect("an empty disk starts");
+    cluster.start(0).expect("the node starts");
     let workload = cluster.start_workload(WorkloadSettings::default());
     write(&mut cluster, &workload, 50);
     (cluster, workload)
@@ -48,8 +48,8 @@ fn log_start(cluster: &mut Cluster) -> i64 {
         }],
         ..Default::default()
     };
-    let answer = ask(cluster, 0, 7, &request);
-    answer.topics[0].partitions[0].offset
+    let response = send_request(cluster, 0, 7, &request);
+    response.topics[0].partitions[0].offset
 }
 
 #[test]
@@ -72,15 +72,22 @@ fn retention_keeps_running_with_short_check_interval() {
 fn full_volume_reports_zero_usable_bytes_until_space_is_freed() {
     let (mut cluster, workload) = running("");
     let usable = |cluster: &mut Cluster| {
-        let answer = ask(cluster, 0, 4, &DescribeLogDirsRequest { topics: None });
-        answer.results[0].usable_bytes
+        let response = send_request(cluster, 0, 4, &DescribeLogDirsRequest { topics: None });
+        response.results[0].usable_bytes
     };
     assert!(usable(&mut cluster) > 0);
     let disk = cluster.simulation.disk(cluster.process(0)).clone();
-    let usage = disk.usage(Path::new("/data")).expect("known");
+    let usage = disk
+        .usage(Path::new("/data"))
+        .expect("disk usage is available");
     disk.set_capacity(usage.total - usage.available + 50_000);
     cluster.simulation.run_for(Duration::from_secs(5));
-    assert!(disk.usage(Path::new("/data")).expect("known").available > 0);
+    assert!(
+        disk.usage(Path::new("/data"))
+            .expect("disk usage is available")
+            .available
+            > 0
+    );
     assert_eq!(usable(&mut cluster), 0);
     disk.set_capacity(usage.total);
     write(&mut cluster, &workload, 50);

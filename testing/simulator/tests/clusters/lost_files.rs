@@ -6,8 +6,8 @@ use protocol::messages::elect_leaders::ElectLeadersRequest;
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use types::BrokerId;
 
-use crate::asking::ask;
 use crate::one_partition::{Fixture, LIMIT, directory};
+use crate::test_client::send_request;
 
 pub(crate) const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
@@ -123,7 +123,7 @@ fn replica_with_lost_files_can_be_elected_uncleanly() {
         topic_partitions: None,
         timeout_ms: 5000,
     };
-    ask(&mut fixture.cluster, 0, 2, &request);
+    send_request(&mut fixture.cluster, 0, 2, &request);
     fixture.run(5);
     assert_eq!(fixture.partition().leader, BrokerId(1));
     fixture.start(2);
@@ -157,7 +157,10 @@ fn last_isr_member_with_lost_files_leads_if_elr_is_disabled() {
         }],
         ..UpdateFeaturesRequest::default()
     };
-    assert_eq!(ask(&mut fixture.cluster, 0, 1, &request).error_code, 0);
+    assert_eq!(
+        send_request(&mut fixture.cluster, 0, 1, &request).error_code,
+        0
+    );
     assert!(fixture.cluster.stop(2, LIMIT));
     fixture.run(5);
     fixture.cluster.crash(0, Crash::Process);

@@ -35,7 +35,7 @@ impl Story {
             simulation,
         });
         for member in 0..nodes {
-            cluster.start(member).expect("an empty disk starts");
+            cluster.start(member).expect("the node starts");
         }
         let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
         let min = if nodes == 1 { "1" } else { "2" };
@@ -43,17 +43,17 @@ impl Story {
         let workload = cluster.start_workload(WorkloadSettings {
             topic: TOPIC.into(),
             partitions: 2,
-            replication_factor: i16::try_from(nodes).expect("few"),
+            replication_factor: i16::try_from(nodes).expect("a small number"),
             configs: configs.iter().map(own).collect(),
             ..WorkloadSettings::default()
         });
-        let mut story = Self {
+        let mut fixture = Self {
             nodes,
             cluster,
             workload,
         };
-        story.progress(100);
-        story
+        fixture.progress(100);
+        fixture
     }
 
     fn disk(&self, member: usize) -> &SimDisk {
@@ -65,8 +65,12 @@ impl Story {
         let wanted = self.workload.acknowledged() + records;
         let workload = self.workload.clone();
         let simulation = &mut self.cluster.simulation;
-        let went_on = simulation.run_until(LIMIT, |_| workload.acknowledged() >= wanted);
-        assert!(went_on, "stuck: {:?}", self.workload.observed().errors);
+        let has_progressed = simulation.run_until(LIMIT, |_| workload.acknowledged() >= wanted);
+        assert!(
+            has_progressed,
+            "stuck: {:?}",
+            self.workload.observed().errors
+        );
     }
 
     /// Returns a node's segment files of the topic, including those in stray directories.
@@ -76,7 +80,7 @@ impl Story {
         let all = disk.files_below(Path::new(DATA)).into_iter();
         let logs = all.filter(|path| path.contains(TOPIC) && path.ends_with(".log"));
         logs.map(|path| {
-            let content = disk.read(Path::new(&path)).expect("it is there");
+            let content = disk.read(Path::new(&path)).expect("it exists");
             (path, content)
         })
         .collect()
@@ -90,15 +94,14 @@ impl Story {
 
     fn lose_metadata(&self, member: usize) {
         let disk = self.disk(member);
-        disk.remove_dir_all(Path::new(METADATA))
-            .expect("it is there");
+        disk.remove_dir_all(Path::new(METADATA)).expect("it exists");
         disk.sync_dir(Path::new(DATA)).expect("flushed");
     }
 
     fn restore(&mut self, member: usize, copy: &DiskCopy) {
         let process = self.cluster.process(member);
         self.cluster.simulation.restore_disk(process, copy);
-        self.cluster.start(member).expect("it starts");
+        self.cluster.start(member).expect("the node starts");
     }
 
     // RENAME end verify
@@ -109,7 +112,11 @@ impl Story {
         let simulation = &mut self.cluster.simulation;
         let read = simulation.run_until(LIMIT * 2, |_| workload.has_read_all());
         let observed = workload.observed();
-        assert!(read, "not read to the end: {:?}", observed.errors);
+        assert!(
+            read,
+            "the consumer did not reach the log end: {:?}",
+            observed.errors
+        );
         assert_eq!(checkers::all(&observed), [""; 0]);
     }
 }
@@ -117,106 +124,106 @@ impl Story {
 #[test]
 fn single_node_without_metadata_log_fails_to_start() {
     for seed in 0..4 {
-        let mut story = Story::begin(seed, 1, "");
+        let mut fixture = Story::begin(seed, 1, "");
         match seed % 2 {
-            0 => assert!(story.cluster.stop(0, LIMIT)),
-            _ => story.cluster.crash(0, Crash::Process),
+            0 => assert!(fixture.cluster.stop(0, LIMIT)),
+            _ => fixture.cluster.crash(0, Crash::Process),
         }
-        let (copy, before) = (story.disk(0).copy(), story.records(0));
-        story.lose_metadata(0);
-        let refused = story.cluster.start(0).expect_err("it refuses");
+        let (copy, before) = (fixture.disk(0).copy(), fixture.records(0));
+        fixture.lose_metadata(0);
+        let error = fixture.cluster.start(0).expect_err("startup fails");
         for word in [METADATA, TOPIC, "Restore"] {
-            assert!(refused.contains(word), "{refused}");
+            assert!(error.contains(word), "{error}");
         }
-        assert_eq!(story.records(0), before, "seed {seed}");
-        story.restore(0, &copy);
-        story.end();
+        assert_eq!(fixture.records(0), before, "seed {seed}");
+        fixture.restore(0, &copy);
+        fixture.end();
     }
 }
 
 #[test]
 fn directory_with_partitions_but_no_meta_properties_is_rejected() {
-    let mut story = Story::begin(1, 3, "");
-    assert!(story.cluster.stop(1, LIMIT));
-    let (path, before) = (Path::new(DATA).join("meta.properties"), story.records(1));
-    let content = story.disk(1).read(&path).expect("it is there");
-    story.disk(1).remove_file(&path).expect("removed");
-    let refused = story.cluster.start(1).expect_err("it refuses");
+    let mut fixture = Story::begin(1, 3, "");
+    assert!(fixture.cluster.stop(1, LIMIT));
+    let (path, before) = (Path::new(DATA).join("meta.properties"), fixture.records(1));
+    let content = fixture.disk(1).read(&path).expect("it exists");
+    fixture.disk(1).remove_file(&path).expect("removed");
+    let error = fixture.cluster.start(1).expect_err("startup fails");
     for word in [DATA, "meta.properties", "restore"] {
-        assert!(refused.contains(word), "{refused}");
+        assert!(error.contains(word), "{error}");
     }
-    assert_eq!(story.records(1), before);
-    let disk = story.disk(1);
+    assert_eq!(fixture.records(1), before);
+    let disk = fixture.disk(1);
     disk.write_atomically(&path, &content).expect("written");
-    story.cluster.start(1).expect("it starts");
-    story.end();
+    fixture.cluster.start(1).expect("the node starts");
+    fixture.end();
 }
 
 #[test]
 fn voter_refetches_lost_metadata_but_total_loss_does_not_bootstrap() {
     for seed in 0..3 {
-        let mut story = Story::begin(seed, 3, "");
-        let member = usize::try_from(seed).expect("few");
-        story.cluster.crash(member, Crash::Process);
-        story.lose_metadata(member);
-        story.cluster.start(member).expect("others have it");
-        story.progress(100);
-        story.cluster.simulation.run_for(Duration::from_secs(5));
-        let filled = story.disk(member).files_below(Path::new(METADATA));
+        let mut fixture = Story::begin(seed, 3, "");
+        let member = usize::try_from(seed).expect("a small number");
+        fixture.cluster.crash(member, Crash::Process);
+        fixture.lose_metadata(member);
+        fixture.cluster.start(member).expect("the node restarts");
+        fixture.progress(100);
+        fixture.cluster.simulation.run_for(Duration::from_secs(5));
+        let filled = fixture.disk(member).files_below(Path::new(METADATA));
         assert!(
             filled.iter().any(|path| path.ends_with(".log")),
             "{filled:?}"
         );
 
         let mut before = Vec::new();
-        for member in 0..story.nodes {
-            story.cluster.crash(member, Crash::Process);
-            before.push((story.disk(member).copy(), story.records(member)));
-            story.lose_metadata(member);
+        for member in 0..fixture.nodes {
+            fixture.cluster.crash(member, Crash::Process);
+            before.push((fixture.disk(member).copy(), fixture.records(member)));
+            fixture.lose_metadata(member);
         }
-        for member in 0..story.nodes {
-            story.cluster.start(member).expect("another may have it");
+        for member in 0..fixture.nodes {
+            fixture.cluster.start(member).expect("the node restarts");
         }
-        story.cluster.simulation.run_for(Duration::from_secs(30));
+        fixture.cluster.simulation.run_for(Duration::from_secs(30));
         for (member, (_, records)) in before.iter().enumerate() {
-            assert_eq!(&story.records(member), records, "seed {seed}");
-            let controller = story.cluster.controller(member).expect("it runs");
+            assert_eq!(&fixture.records(member), records, "seed {seed}");
+            let controller = fixture.cluster.controller(member).expect("a running node");
             assert_eq!(controller.position().offset.0, -1, "seed {seed}");
         }
         for (member, (copy, _)) in before.iter().enumerate() {
-            story.cluster.crash(member, Crash::Process);
-            story.restore(member, copy);
+            fixture.cluster.crash(member, Crash::Process);
+            fixture.restore(member, copy);
         }
-        story.end();
+        fixture.end();
     }
 }
 
 #[test]
 fn corrupt_metadata_log_is_detected_and_replaced_by_snapshot() {
     for (seed, nodes) in [(0, 1), (1, 1), (2, 3), (3, 3), (4, 3)] {
-        let mut story = Story::begin(seed, nodes, "highwater.scrub.interval.ms=4000\n");
-        let member = usize::try_from(seed).expect("few") % nodes;
+        let mut fixture = Story::begin(seed, nodes, "highwater.scrub.interval.ms=4000\n");
+        let member = usize::try_from(seed).expect("a small number") % nodes;
         let path = Path::new(METADATA).join("00000000000000000000.log");
-        let length = story.disk(member).read(&path).expect("it is there").len();
-        let at = story.cluster.simulation.random().below(length as u64 / 2);
-        story
+        let length = fixture.disk(member).read(&path).expect("it exists").len();
+        let at = fixture.cluster.simulation.random().below(length as u64 / 2);
+        fixture
             .disk(member)
             .flip_bit(&path, at, 3)
-            .expect("there is such a byte");
-        story.cluster.simulation.run_for(Duration::from_secs(10));
-        assert_eq!(story.snapshots(member).len(), 1, "seed {seed}");
-        story.cluster.crash(member, Crash::Process);
-        let started = story.cluster.start(member);
+            .expect("the byte exists");
+        fixture.cluster.simulation.run_for(Duration::from_secs(10));
+        assert_eq!(fixture.snapshots(member).len(), 1, "seed {seed}");
+        fixture.cluster.crash(member, Crash::Process);
+        let started = fixture.cluster.start(member);
         started.unwrap_or_else(|error| panic!("seed {seed}, byte {at}: {error}"));
         // The snapshot is scrubbed too.
-        story.progress(20);
-        let snapshot = story.snapshots(member).pop().expect("one");
-        let flipped = story.disk(member).flip_bit(Path::new(&snapshot), 200, 3);
-        flipped.expect("there is such a byte");
-        story.cluster.simulation.run_for(Duration::from_secs(10));
-        story.cluster.crash(member, Crash::Process);
-        let started = story.cluster.start(member);
+        fixture.progress(20);
+        let snapshot = fixture.snapshots(member).pop().expect("a snapshot");
+        let flipped = fixture.disk(member).flip_bit(Path::new(&snapshot), 200, 3);
+        flipped.expect("the byte exists");
+        fixture.cluster.simulation.run_for(Duration::from_secs(10));
+        fixture.cluster.crash(member, Crash::Process);
+        let started = fixture.cluster.start(member);
         started.unwrap_or_else(|error| panic!("seed {seed}, snapshot: {error}"));
-        story.end();
+        fixture.end();
     }
 }

@@ -43,7 +43,7 @@ fn recreated_topic_never_inherits_old_records() {
     let mut survived = 0;
     for seed in 0..200 {
         let disk = SimDisk::new();
-        disk.create_dir_all(Path::new(DATA)).expect("made");
+        disk.create_dir_all(Path::new(DATA)).expect("created");
         disk.sync_dir(Path::new("/")).expect("flushed");
         let (directory, mut log) = open(&disk, 1);
         disk.sync_dir(Path::new(DATA)).expect("flushed");

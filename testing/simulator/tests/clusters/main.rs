@@ -3,12 +3,12 @@
 
 // RENAME answers unsupported_requests
 mod answers;
-mod asking;
 mod availability;
 mod blocked_threads;
 mod compacted;
 mod coordinator_links;
 mod corrupt_leader;
+mod test_client;
 // RENAME deleting topic_deletion
 mod deleting;
 // RENAME directories log_directories

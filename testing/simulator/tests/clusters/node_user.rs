@@ -10,8 +10,8 @@ use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
 
-use crate::asking::ask;
 use crate::story::{NODES, Story};
+use crate::test_client::send_request;
 
 /// Clients use the plaintext listener. Nodes authenticate on the controller listener.
 const SECURED: &str = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
@@ -28,21 +28,21 @@ fn login(listener: &str, user: &str, password: &str) -> String {
 /// Starts a cluster whose nodes use `node` on the controller listener.
 fn start() -> Story {
     let properties = format!("{SECURED}{}", login("controller", "node", "old"));
-    let mut story = Story::begin(1, NetworkSettings::default(), &properties, &[]);
-    story.progress(100, "at the start");
-    story
+    let mut fixture = Story::begin(1, NetworkSettings::default(), &properties, &[]);
+    fixture.progress(100, "at the start");
+    fixture
 }
 
 /// Restarts one node with more settings.
-fn restart(story: &mut Story, member: usize, settings: &str) {
-    story.cluster.stop(member, Duration::from_secs(30));
-    story.cluster.configure(member, settings);
-    story.restart(member);
-    story.cluster.simulation.run_for(Duration::from_secs(3));
+fn restart(fixture: &mut Story, member: usize, settings: &str) {
+    fixture.cluster.stop(member, Duration::from_secs(30));
+    fixture.cluster.configure(member, settings);
+    fixture.restart(member);
+    fixture.cluster.simulation.run_for(Duration::from_secs(3));
 }
 
-fn alter(story: &mut Story, request: &AlterUserScramCredentialsRequest) -> Vec<i16> {
-    let results = ask(&mut story.cluster, 0, 0, request).results;
+fn alter(fixture: &mut Story, request: &AlterUserScramCredentialsRequest) -> Vec<i16> {
+    let results = send_request(&mut fixture.cluster, 0, 0, request).results;
     results.iter().map(|result| result.error_code).collect()
 }
 
@@ -76,114 +76,123 @@ fn rejected() -> i16 {
 
 #[test]
 fn node_user_can_be_deleted_only_after_rolling_rotation() {
-    let mut story = start();
-    assert_eq!(alter(&mut story, &upsertion("node", "old")), [0]);
-    assert_eq!(alter(&mut story, &upsertion("node2", "new")), [0]);
-    assert_eq!(alter(&mut story, &deletion("node")), [rejected()]);
+    let mut fixture = start();
+    assert_eq!(alter(&mut fixture, &upsertion("node", "old")), [0]);
+    assert_eq!(alter(&mut fixture, &upsertion("node2", "new")), [0]);
+    assert_eq!(alter(&mut fixture, &deletion("node")), [rejected()]);
     for member in 0..NODES {
-        restart(&mut story, member, &login("controller", "node2", "new"));
-        story.progress(100, "during the rotation");
+        restart(&mut fixture, member, &login("controller", "node2", "new"));
+        fixture.progress(100, "during the rotation");
         if member == 0 {
             // The forwarding broker no longer has this user, but the active controller does.
-            assert_ne!(story.active(), Some(0));
-            assert_eq!(alter(&mut story, &deletion("node")), [rejected()]);
+            assert_ne!(fixture.active(), Some(0));
+            assert_eq!(alter(&mut fixture, &deletion("node")), [rejected()]);
         }
     }
-    assert_eq!(alter(&mut story, &deletion("node")), [0]);
-    story.end();
+    assert_eq!(alter(&mut fixture, &deletion("node")), [0]);
+    fixture.end();
 }
 
 #[test]
 fn broker_rejects_deletion_of_its_own_user() {
-    let mut story = start();
-    assert_eq!(alter(&mut story, &upsertion("node", "old")), [0]);
-    assert_eq!(alter(&mut story, &upsertion("first", "own")), [0]);
-    restart(&mut story, 0, &login("controller", "first", "own"));
-    assert_ne!(story.active(), Some(0));
+    let mut fixture = start();
+    assert_eq!(alter(&mut fixture, &upsertion("node", "old")), [0]);
+    assert_eq!(alter(&mut fixture, &upsertion("first", "own")), [0]);
+    restart(&mut fixture, 0, &login("controller", "first", "own"));
+    assert_ne!(fixture.active(), Some(0));
     let request = AlterUserScramCredentialsRequest {
         deletions: deletion("first").deletions,
         ..upsertion("alice", "secret")
     };
-    assert_eq!(alter(&mut story, &request), [rejected(), rejected()]);
+    assert_eq!(alter(&mut fixture, &request), [rejected(), rejected()]);
     let unknown = ErrorCode::ResourceNotFound.code();
-    assert_eq!(alter(&mut story, &deletion("alice")), [unknown]);
+    assert_eq!(alter(&mut fixture, &deletion("alice")), [unknown]);
 }
 
 #[test]
 fn new_configured_user_recovers_cluster_from_lost_password() {
-    let mut story = start();
-    assert_eq!(alter(&mut story, &upsertion("node", "forgotten")), [0]);
+    let mut fixture = start();
+    assert_eq!(alter(&mut fixture, &upsertion("node", "forgotten")), [0]);
     for member in 0..NODES {
-        restart(&mut story, member, &login("controller", "node2", "new"));
+        restart(&mut fixture, member, &login("controller", "node2", "new"));
     }
-    story.progress(100, "with the new user");
-    assert_eq!(alter(&mut story, &deletion("node")), [0]);
-    story.end();
+    fixture.progress(100, "with the new user");
+    assert_eq!(alter(&mut fixture, &deletion("node")), [0]);
+    fixture.end();
 }
 
-/// Stores `users` and waits for a snapshot that contains them. No node writes another snapshot afterwards.
+/// Stores `users` and waits for a snapshot that contains them. No node writes another snapshot
+/// afterwards.
 fn start_with_snapshot_of(users: &[(&str, &str)]) -> Story {
     const INTERVAL: &str = "metadata.log.max.record.bytes.between.snapshots";
     let node = login("controller", "node", "old");
     let properties = format!("{SECURED}{node}{INTERVAL}=1000\n");
-    let mut story = Story::begin(1, NetworkSettings::default(), &properties, &[]);
-    story.progress(100, "at the start");
+    let mut fixture = Story::begin(1, NetworkSettings::default(), &properties, &[]);
+    fixture.progress(100, "at the start");
     let padding = [("padding", "secret"); 20];
     for (user, password) in users.iter().chain(&padding) {
-        assert_eq!(alter(&mut story, &upsertion(user, password)), [0]);
+        assert_eq!(alter(&mut fixture, &upsertion(user, password)), [0]);
     }
-    story.cluster.simulation.run_for(Duration::from_secs(3));
+    fixture.cluster.simulation.run_for(Duration::from_secs(3));
     for member in 0..NODES {
-        restart(&mut story, member, &format!("{INTERVAL}=100000000\n"));
+        restart(&mut fixture, member, &format!("{INTERVAL}=100000000\n"));
     }
-    story
+    fixture
 }
 
 /// Stops all nodes, then starts each with its user and password.
-fn restart_all(story: &mut Story, logins: [(&str, &str); NODES]) {
+fn restart_all(fixture: &mut Story, logins: [(&str, &str); NODES]) {
     for member in 0..NODES {
-        story.cluster.crash(member, environment_sim::Crash::Process);
+        fixture
+            .cluster
+            .crash(member, environment_sim::Crash::Process);
     }
     for (member, (user, password)) in logins.into_iter().enumerate() {
         let settings = login("controller", user, password);
-        story.cluster.configure(member, &settings);
-        story.restart(member);
+        fixture.cluster.configure(member, &settings);
+        fixture.restart(member);
     }
-    story.progress(100, "after a full restart");
+    fixture.progress(100, "after a full restart");
 }
 
 #[test]
 fn quorum_forms_although_snapshot_has_old_password() {
-    let mut story = start_with_snapshot_of(&[("node", "old")]);
-    assert_eq!(alter(&mut story, &upsertion("node", "new")), [0]);
-    restart_all(&mut story, [("node", "new"); NODES]);
+    let mut fixture = start_with_snapshot_of(&[("node", "old")]);
+    assert_eq!(alter(&mut fixture, &upsertion("node", "new")), [0]);
+    restart_all(&mut fixture, [("node", "new"); NODES]);
 }
 
 #[test]
 fn quorum_forms_with_per_node_users_in_snapshot() {
     let own = [("first", "1"), ("second", "2"), ("third", "3")];
-    let mut story = start_with_snapshot_of(&[own[0], own[1], own[2], ("node", "old")]);
-    restart_all(&mut story, own);
+    let mut fixture = start_with_snapshot_of(&[own[0], own[1], own[2], ("node", "old")]);
+    restart_all(&mut fixture, own);
     for member in 0..NODES {
-        restart(&mut story, member, "");
-        assert_eq!(alter(&mut story, &upsertion("alice", "secret")), [0]);
+        restart(&mut fixture, member, "");
+        assert_eq!(alter(&mut fixture, &upsertion("alice", "secret")), [0]);
     }
-    story.cluster.simulation.run_for(Duration::from_secs(3));
-    let controller = |member| story.cluster.controller(member).expect("running");
+    fixture.cluster.simulation.run_for(Duration::from_secs(3));
+    let controller = |member| fixture.cluster.controller(member).expect("running");
     assert!((0..NODES).all(|member| controller(member).is_caught_up()));
-    story.cluster.crash(0, environment_sim::Crash::Process);
-    story.restart(0);
-    assert!(!story.cluster.controller(0).expect("running").is_caught_up());
+    fixture.cluster.crash(0, environment_sim::Crash::Process);
+    fixture.restart(0);
+    assert!(
+        !fixture
+            .cluster
+            .controller(0)
+            .expect("running")
+            .is_caught_up()
+    );
 }
 
 #[test]
 fn mistyped_node_password_keeps_quorum_and_can_be_corrected() {
-    let mut story = start();
-    assert_eq!(alter(&mut story, &upsertion("node", "mistyped")), [0]);
+    let mut fixture = start();
+    assert_eq!(alter(&mut fixture, &upsertion("node", "mistyped")), [0]);
     for member in 0..NODES {
-        restart(&mut story, member, "");
+        restart(&mut fixture, member, "");
     }
-    story.progress(100, "with the mistyped password");
-    assert_eq!(alter(&mut story, &upsertion("node", "old")), [0]);
-    story.end();
+    fixture.progress(100, "with the mistyped password");
+    assert_eq!(alter(&mut fixture, &upsertion("node", "old")), [0]);
+    fixture.end();
 }

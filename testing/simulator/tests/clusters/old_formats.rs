@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::asking::{ask, make_topic};
+use crate::test_client::{send_request, try_create_topic};
 use environment::{Disk, OpenMode};
 use environment_sim::{Crash, SimulationSettings};
 use protocol::messages::alter_partition_reassignments::{
@@ -28,7 +28,7 @@ fn in_sync(cluster: &mut Cluster) -> Vec<i32> {
         topics: None,
         ..MetadataRequest::default()
     };
-    let metadata = ask(cluster, 0, 12, &everything);
+    let metadata = send_request(cluster, 0, 12, &everything);
     let mut topics = metadata.topics.into_iter();
     let topic = topics.find(|topic| topic.name.as_deref() == Some(TOPIC));
     let partition = topic.and_then(|topic| topic.partitions.into_iter().next());
@@ -43,9 +43,9 @@ fn new_replica_copies_legacy_messages_byte_for_byte() {
         simulation: SimulationSettings::default(),
     });
     for member in 0..2 {
-        cluster.start(member).expect("an empty disk starts");
+        cluster.start(member).expect("the node starts");
     }
-    assert_eq!(make_topic(&mut cluster, 0, TOPIC), 0);
+    assert_eq!(try_create_topic(&mut cluster, 0, TOPIC), 0);
     cluster.simulation.run_for(Duration::from_secs(1));
     let &[leader] = &in_sync(&mut cluster)[..] else {
         panic!("it has one replica");
@@ -59,7 +59,7 @@ fn new_replica_copies_legacy_messages_byte_for_byte() {
     let file = disk.open(&path, OpenMode::Create).expect("opened");
     file.write_all_at(MESSAGES, 0).expect("written");
     drop(file);
-    cluster.start(source).expect("it starts");
+    cluster.start(source).expect("the node starts");
     cluster.simulation.run_for(Duration::from_secs(5));
 
     let request = AlterPartitionReassignmentsRequest {
@@ -72,17 +72,17 @@ fn new_replica_copies_legacy_messages_byte_for_byte() {
         }],
         ..Default::default()
     };
-    let answer = ask(&mut cluster, 0, 0, &request);
-    assert_eq!(answer.responses[0].partitions[0].error_code, 0);
+    let response = send_request(&mut cluster, 0, 0, &request);
+    assert_eq!(response.responses[0].partitions[0].error_code, 0);
     let deadline = cluster.simulation.now() + LIMIT;
     while in_sync(&mut cluster).len() < 2 {
         let now = cluster.simulation.now();
-        assert!(now < deadline, "the new replica does not get in sync");
+        assert!(now < deadline, "the new replica did not join the ISR");
         cluster.simulation.run_for(Duration::from_millis(100));
     }
     for member in 0..2 {
         let log = cluster.log_on_disk(member, TOPIC, 0);
-        let log = log.expect("the disk is well").expect("there is a replica");
+        let log = log.expect("a readable disk").expect("there is a replica");
         assert_eq!(log, MESSAGES.concat(), "node {member}");
     }
 }

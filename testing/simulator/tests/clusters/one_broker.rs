@@ -68,7 +68,7 @@ fn history(seed: u64, ends: &[End], configs: &[(&str, &str)]) -> History {
         properties,
         simulation,
     });
-    cluster.start(0).expect("an empty disk starts");
+    cluster.start(0).expect("the node starts");
     let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
     let configs = configs.iter().map(own).collect();
     let padding_bytes_max = if ends == ANY { 60_000 } else { 2000 };
@@ -81,24 +81,27 @@ fn history(seed: u64, ends: &[End], configs: &[(&str, &str)]) -> History {
     for round in 0..3 {
         let wanted = workload.acknowledged() + 100;
         let limit = Duration::from_secs(30);
-        let got_on = cluster
+        let has_progressed = cluster
             .simulation
             .run_until(limit, |_| workload.acknowledged() >= wanted);
         let exited = cluster.simulation.exited(cluster.process(0));
         let errors = workload.observed().errors;
         assert!(
-            got_on,
+            has_progressed,
             "seed {seed}, round {round}: stuck, {errors:?}, exited {exited:?}"
         );
         let random = cluster.simulation.random();
         let more = random.between(Duration::ZERO, Duration::from_millis(50));
-        let end = ends[usize::try_from(random.below(ends.len() as u64)).expect("few")];
+        let end = ends[usize::try_from(random.below(ends.len() as u64)).expect("a small number")];
         cluster.simulation.run_for(more);
         match end {
             End::Crash(crash) => cluster.crash(0, crash),
             End::Stop => {
                 let stopped = cluster.stop(0, Duration::from_secs(30));
-                assert!(stopped, "seed {seed}, round {round}: the shutdown timed out");
+                assert!(
+                    stopped,
+                    "seed {seed}, round {round}: the shutdown timed out"
+                );
             }
         }
         cluster.simulation.run_for(Duration::from_millis(300));
@@ -112,7 +115,7 @@ fn history(seed: u64, ends: &[End], configs: &[(&str, &str)]) -> History {
         .run_until(Duration::from_secs(60), |_| workload.has_read_all());
     assert!(
         read,
-        "seed {seed}: not read to the end, {:?}",
+        "seed {seed}: the consumer did not reach the log end, {:?}",
         workload.observed().errors
     );
     let trace = cluster.simulation.trace();
@@ -184,7 +187,7 @@ fn running(seed: u64, configs: &[(&str, &str)]) -> (Cluster, std::sync::Arc<simu
         properties,
         simulation,
     });
-    cluster.start(0).expect("an empty disk starts");
+    cluster.start(0).expect("the node starts");
     let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
     let configs = configs.iter().map(own).collect();
     let settings = WorkloadSettings {
@@ -208,7 +211,7 @@ fn read_back(cluster: &mut Cluster, workload: &simulator::Workload, seed: u64) {
         .run_until(Duration::from_secs(60), |_| workload.has_read_all());
     assert!(
         read,
-        "seed {seed}: not read to the end, {:?}",
+        "seed {seed}: the consumer did not reach the log end, {:?}",
         workload.observed().errors
     );
     assert_eq!(checkers::all(&workload.observed()), [""; 0], "seed {seed}");
@@ -251,7 +254,9 @@ fn full_disk_rejects_writes_and_keeps_node_running() {
     for seed in seeds(10) {
         let (mut cluster, workload) = running(seed, &[]);
         let disk = cluster.simulation.disk(cluster.process(0)).clone();
-        let usage = disk.usage(Path::new("/data")).expect("known");
+        let usage = disk
+            .usage(Path::new("/data"))
+            .expect("disk usage is available");
         disk.set_capacity(usage.total - usage.available + 50_000);
         cluster.simulation.run_for(Duration::from_secs(2));
         assert_eq!(

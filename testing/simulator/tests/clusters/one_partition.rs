@@ -27,8 +27,8 @@ use records::{Batch, BatchBuilder};
 use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset, PartitionIndex, Timestamp};
 
-use crate::asking::ask;
 use crate::story::member;
+use crate::test_client::send_request;
 
 const TOPIC: &str = "users";
 const WALL_START_MS: i64 = 1_767_225_600_000;
@@ -103,7 +103,10 @@ impl Fixture {
             timeout_ms: 5000,
             ..CreateTopicsRequest::default()
         };
-        assert_eq!(ask(&mut cluster, 0, 7, &request).topics[0].error_code, 0);
+        assert_eq!(
+            send_request(&mut cluster, 0, 7, &request).topics[0].error_code,
+            0
+        );
         cluster.simulation.run_for(Duration::from_secs(1));
         Self { cluster }
     }
@@ -145,7 +148,7 @@ impl Fixture {
             }],
             validate_only: false,
         };
-        let response = ask(&mut self.cluster, 0, 1, &request);
+        let response = send_request(&mut self.cluster, 0, 1, &request);
         assert_eq!(response.responses[0].error_code, 0);
         self.run(1);
     }
@@ -162,7 +165,7 @@ impl Fixture {
             timeout_ms: 5000,
         };
         let leader = member(self.partition().leader);
-        let response = ask(&mut self.cluster, leader, 2, &request);
+        let response = send_request(&mut self.cluster, leader, 2, &request);
         assert_eq!(response.topics[0].partitions[0].error_code, 0);
     }
 
@@ -178,7 +181,7 @@ impl Fixture {
             }],
             ..AlterPartitionReassignmentsRequest::default()
         };
-        let response = ask(&mut self.cluster, 0, 0, &request);
+        let response = send_request(&mut self.cluster, 0, 0, &request);
         assert_eq!(response.responses[0].partitions[0].error_code, 0);
     }
 
@@ -228,7 +231,7 @@ impl Fixture {
             ..ProduceRequest::default()
         };
         let leader = member(self.partition().leader);
-        let response = ask(&mut self.cluster, leader, 9, &request);
+        let response = send_request(&mut self.cluster, leader, 9, &request);
         self.cluster.simulation.run_for(Duration::from_millis(300));
         response.responses[0].partition_responses[0].error_code
     }
@@ -324,7 +327,8 @@ impl Fixture {
         }
     }
 
-    /// Removes the segment at offset 0 as the compaction race of release 0.2.0 did, without a trace.
+    /// Removes the segment at offset 0 as the compaction race of release 0.2.0 did, without a
+    /// trace.
     pub(crate) fn lose_first_segment(&mut self, member: usize) {
         self.cluster.crash(member, Crash::Process);
         for suffix in ["log", "index", "timeindex"] {

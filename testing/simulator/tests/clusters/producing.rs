@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::asking::ask;
+use crate::test_client::send_request;
 use bytes::Bytes;
 use codec::{Piece, Records};
 use environment::Disk as _;
@@ -47,7 +47,7 @@ fn running_with(properties: &str) -> Cluster {
         properties: properties.to_owned(),
         simulation,
     });
-    cluster.start(0).expect("an empty disk starts");
+    cluster.start(0).expect("the node starts");
     cluster
 }
 
@@ -67,8 +67,8 @@ fn create(cluster: &mut Cluster, name: &str, configs: &[(&str, &str)]) {
         timeout_ms: 2000,
         ..CreateTopicsRequest::default()
     };
-    let answer = ask(cluster, 0, 7, &request);
-    assert_eq!(answer.topics[0].error_code, 0, "{answer:?}");
+    let response = send_request(cluster, 0, 7, &request);
+    assert_eq!(response.topics[0].error_code, 0, "{response:?}");
 }
 
 fn produce_as(
@@ -92,8 +92,8 @@ fn produce_as(
         timeout_ms: 2000,
         topic_data: topics.iter().map(data).collect(),
     };
-    let answer = ask(cluster, 0, 9, &request);
-    let partitions = answer.responses.into_iter();
+    let response = send_request(cluster, 0, 9, &request);
+    let partitions = response.responses.into_iter();
     partitions
         .flat_map(|topic| topic.partition_responses)
         .collect()
@@ -132,8 +132,8 @@ fn delete_below(cluster: &mut Cluster, topic: &str, offset: i64) -> i16 {
         }],
         timeout_ms: 2000,
     };
-    let answer = ask(cluster, 0, 2, &request);
-    answer.topics[0].partitions[0].error_code
+    let response = send_request(cluster, 0, 2, &request);
+    response.topics[0].partitions[0].error_code
 }
 
 fn last_stable_offset(cluster: &mut Cluster, topic: &str) -> i64 {
@@ -150,8 +150,8 @@ fn last_stable_offset(cluster: &mut Cluster, topic: &str) -> i64 {
         }],
         ..ListOffsetsRequest::default()
     };
-    let answer = ask(cluster, 0, 7, &request);
-    answer.topics[0].partitions[0].offset
+    let response = send_request(cluster, 0, 7, &request);
+    response.topics[0].partitions[0].offset
 }
 
 /// Sends a FindCoordinator request, which creates `__consumer_offsets`.
@@ -160,7 +160,7 @@ fn find_coordinator(cluster: &mut Cluster) -> FindCoordinatorResponse {
         key: "readers".into(),
         ..FindCoordinatorRequest::default()
     };
-    ask(cluster, 0, 2, &request)
+    send_request(cluster, 0, 2, &request)
 }
 
 #[test]
@@ -172,8 +172,8 @@ fn clients_cannot_write_or_delete_records_of_internal_topics() {
     }
     let invalid = ErrorCode::InvalidTopicException.code();
     for name in [OFFSETS, "__transaction_state", "__share_group_state"] {
-        let answer = produce(&mut cluster, name, batch(&[Some(b"key")]));
-        assert_eq!(answer.error_code, invalid, "{name}: {answer:?}");
+        let response = produce(&mut cluster, name, batch(&[Some(b"key")]));
+        assert_eq!(response.error_code, invalid, "{name}: {response:?}");
         assert_eq!(delete_below(&mut cluster, name, 0), invalid, "{name}");
     }
 }
@@ -183,14 +183,14 @@ fn transactional_batch_without_transactional_id_fails_whole_request() {
     let mut cluster = running();
     create(&mut cluster, "orders", &[]);
     create(&mut cluster, "events", &[]);
-    let refused = ErrorCode::TransactionalIdAuthorizationFailed.code();
+    let rejected = ErrorCode::TransactionalIdAuthorizationFailed.code();
     let plain = batch(&[Some(b"key")]);
     let both = [("orders", plain.clone()), ("events", transactional(0))];
-    for answer in produce_as(&mut cluster, None, &both) {
-        assert_eq!(answer.error_code, refused, "{answer:?}");
+    for response in produce_as(&mut cluster, None, &both) {
+        assert_eq!(response.error_code, rejected, "{response:?}");
     }
-    let answer = produce(&mut cluster, "events", plain);
-    assert_eq!((answer.error_code, answer.base_offset), (0, 0));
+    let response = produce(&mut cluster, "events", plain);
+    assert_eq!((response.error_code, response.base_offset), (0, 0));
     assert_eq!(last_stable_offset(&mut cluster, "events"), 1);
 }
 
@@ -199,8 +199,8 @@ fn open_transaction_from_kafka_ends_when_its_records_are_deleted() {
     let mut cluster = running();
     create(&mut cluster, "orders", &[]);
     for _ in 0..6 {
-        let answer = produce(&mut cluster, "orders", batch(&[Some(b"key")]));
-        assert_eq!(answer.error_code, 0);
+        let response = produce(&mut cluster, "orders", batch(&[Some(b"key")]));
+        assert_eq!(response.error_code, 0);
     }
     let disk = cluster.simulation.disk(cluster.process(0)).clone();
     cluster.crash(0, Crash::Process);
@@ -220,7 +220,7 @@ fn open_transaction_from_kafka_ends_when_its_records_are_deleted() {
         .open(path, environment::OpenMode::Truncate)
         .expect("opened");
     file.write_all_at(&[&log], 0).expect("written");
-    cluster.start(0).expect("it starts");
+    cluster.start(0).expect("the node starts");
 
     assert_eq!(last_stable_offset(&mut cluster, "orders"), 1);
     assert_eq!(delete_below(&mut cluster, "orders", 3), 0);
@@ -230,7 +230,7 @@ fn open_transaction_from_kafka_ends_when_its_records_are_deleted() {
 
     // The same holds after producer state is reloaded from disk.
     assert!(cluster.stop(0, Duration::from_secs(30)));
-    cluster.start(0).expect("it starts");
+    cluster.start(0).expect("the node starts");
     assert_eq!(last_stable_offset(&mut cluster, "orders"), 6);
 }
 
@@ -239,12 +239,14 @@ fn response_lists_every_invalid_record_of_batch() {
     let mut cluster = running();
     create(&mut cluster, "latest", &[("cleanup.policy", "compact")]);
     let keys = [Some(&b"a"[..]), None, Some(b"c"), None];
-    let answer = produce(&mut cluster, "latest", batch(&keys));
-    assert_eq!(answer.error_code, ErrorCode::InvalidRecord.code());
-    let errors = answer.record_errors.iter();
+    let response = produce(&mut cluster, "latest", batch(&keys));
+    assert_eq!(response.error_code, ErrorCode::InvalidRecord.code());
+    let errors = response.record_errors.iter();
     let named: Vec<i32> = errors.map(|error| error.batch_index).collect();
     assert_eq!(named, [1, 3]);
-    let second = answer.record_errors[1].batch_index_error_message.as_deref();
+    let second = response.record_errors[1]
+        .batch_index_error_message
+        .as_deref();
     assert!(
         second.is_some_and(|why| why.contains("record 3")),
         "{second:?}"
@@ -258,8 +260,8 @@ fn response_lists_every_invalid_record_of_batch() {
 
 // RENAME answer_to_many_without_keys produce_many_keyless_records
 fn answer_to_many_without_keys(cluster: &mut Cluster) -> Vec<bool> {
-    let answer = produce(cluster, "latest", batch(&[None; 500]));
-    let errors = answer.record_errors.iter();
+    let response = produce(cluster, "latest", batch(&[None; 500]));
+    let errors = response.record_errors.iter();
     errors
         .map(|error| error.batch_index_error_message.is_some())
         .collect()
@@ -286,8 +288,8 @@ fn size_limits_apply_to_recompressed_batch() {
     ];
     for (name, configs, error) in cases {
         create(&mut cluster, name, configs);
-        let answer = produce(&mut cluster, name, zeros.clone());
-        assert_eq!(answer.error_code, error.code(), "{name}: {answer:?}");
+        let response = produce(&mut cluster, name, zeros.clone());
+        assert_eq!(response.error_code, error.code(), "{name}: {response:?}");
     }
 }
 
@@ -306,8 +308,8 @@ fn set_for_brokers(cluster: &mut Cluster, name: &str, value: &str) {
         }],
         ..IncrementalAlterConfigsRequest::default()
     };
-    let answer = ask(cluster, 0, 1, &request);
-    assert_eq!(answer.responses[0].error_code, 0, "{answer:?}");
+    let response = send_request(cluster, 0, 1, &request);
+    assert_eq!(response.responses[0].error_code, 0, "{response:?}");
 }
 
 #[test]

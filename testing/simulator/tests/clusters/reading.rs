@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::asking::{ask, begin};
+use crate::test_client::{send_request, start_request};
 use codec::Records;
 use environment_sim::{Crash, SimulationSettings};
 use protocol::ErrorCode;
@@ -54,7 +54,7 @@ fn cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
              inter.broker.listener.name=BROKERS\n"
         );
         cluster.configure(member, &lines);
-        cluster.start(member).expect("an empty disk starts");
+        cluster.start(member).expect("the node starts");
     }
     let assignments = replicas.iter().zip(0..);
     let assignments = assignments.map(|(replicas, index)| CreatableReplicaAssignment {
@@ -74,13 +74,13 @@ fn cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
         ..CreateTopicsRequest::default()
     };
     // The assignment is rejected until all brokers are registered.
-    let mut created = ask(&mut cluster, 0, 7, &request).topics.remove(0);
+    let mut created = send_request(&mut cluster, 0, 7, &request).topics.remove(0);
     for _ in 0..100 {
         if created.error_code == 0 {
             break;
         }
         cluster.simulation.run_for(Duration::from_millis(100));
-        created = ask(&mut cluster, 0, 7, &request).topics.remove(0);
+        created = send_request(&mut cluster, 0, 7, &request).topics.remove(0);
     }
     assert_eq!(created.error_code, 0, "{:?}", created.error_message);
     cluster.simulation.run_for(Duration::from_secs(1));
@@ -101,7 +101,7 @@ fn produce(
 ) -> ProduceResponse {
     let mut request = one_batch(1, "read", batch(bytes));
     request.topic_data[0].partition_data[0].index = partition;
-    begin(cluster, at, PRODUCE, &request).answer::<ProduceRequest>(cluster)
+    start_request(cluster, at, PRODUCE, &request).wait::<ProduceRequest>(cluster)
 }
 
 /// Returns a Produce request for partition 0 of a topic.
@@ -152,11 +152,11 @@ fn fetch(topic: Uuid, (id, epoch): (i32, i32), from: &[(i32, i64)]) -> FetchRequ
 
 /// Returns the next fetch offset of each partition that returned records.
 // RENAME read next_offsets
-fn read(answer: FetchResponse) -> Vec<(i32, i64)> {
-    let partitions = answer.responses.into_iter().flat_map(|it| it.partitions);
+fn read(response: FetchResponse) -> Vec<(i32, i64)> {
+    let partitions = response.responses.into_iter().flat_map(|it| it.partitions);
     let next = partitions.filter_map(|data| {
         let bytes = data.records?.into_bytes().expect("bytes");
-        let last = Batch::split_lenient(bytes).last()?.expect("whole");
+        let last = Batch::split_lenient(bytes).last()?.expect("valid data");
         Some((data.partition_index, last.header().next_offset().0))
     });
     next.collect()
@@ -166,15 +166,15 @@ fn read(answer: FetchResponse) -> Vec<(i32, i64)> {
 fn leader_hint_uses_listener_of_request() {
     let (mut cluster, topic) = cluster(2, &[&[1]]);
     for port in [CLIENTS, BROKERS] {
-        let answer = produce(&mut cluster, (1, port), 0, 10);
-        let place = &answer.responses[0].partition_responses[0];
+        let response = produce(&mut cluster, (1, port), 0, 10);
+        let place = &response.responses[0].partition_responses[0];
         assert_eq!(place.error_code, ErrorCode::NotLeaderOrFollower.code());
-        let named: Vec<_> = answer.node_endpoints.iter().map(|it| it.port).collect();
+        let named: Vec<_> = response.node_endpoints.iter().map(|it| it.port).collect();
         assert_eq!(named, [i32::from(port)]);
         let request = fetch(topic, (0, -1), &[(0, 0)]);
-        let answer = begin(&mut cluster, (1, port), FETCH, &request);
-        let answer = answer.answer::<FetchRequest>(&mut cluster);
-        let named: Vec<_> = answer.node_endpoints.iter().map(|it| it.port).collect();
+        let response = start_request(&mut cluster, (1, port), FETCH, &request);
+        let response = response.wait::<FetchRequest>(&mut cluster);
+        let named: Vec<_> = response.node_endpoints.iter().map(|it| it.port).collect();
         assert_eq!(named, [i32::from(port)]);
     }
 }
@@ -186,7 +186,7 @@ fn delayed_fetch_names_new_leader_after_reassignment() {
         max_wait_ms: 600_000,
         ..fetch(topic, (0, -1), &[(0, 0)])
     };
-    let waits = begin(&mut cluster, (0, CLIENTS), FETCH, &request);
+    let pending = start_request(&mut cluster, (0, CLIENTS), FETCH, &request);
     cluster.simulation.run_for(Duration::from_secs(1));
     let partition = ReassignablePartition {
         partition_index: 0,
@@ -200,13 +200,13 @@ fn delayed_fetch_names_new_leader_after_reassignment() {
         topics: vec![moved],
         ..AlterPartitionReassignmentsRequest::default()
     };
-    let answer = ask(&mut cluster, 0, 0, &request);
-    assert_eq!(answer.responses[0].partitions[0].error_code, 0);
-    let answer = waits.answer::<FetchRequest>(&mut cluster);
-    let place = &answer.responses[0].partitions[0];
+    let response = send_request(&mut cluster, 0, 0, &request);
+    assert_eq!(response.responses[0].partitions[0].error_code, 0);
+    let response = pending.wait::<FetchRequest>(&mut cluster);
+    let place = &response.responses[0].partitions[0];
     assert_eq!(place.error_code, ErrorCode::NotLeaderOrFollower.code());
     assert_eq!(place.current_leader.leader_id, 2);
-    assert_eq!(answer.node_endpoints[0].port, i32::from(CLIENTS));
+    assert_eq!(response.node_endpoints[0].port, i32::from(CLIENTS));
 }
 
 #[test]
@@ -223,9 +223,9 @@ fn oversized_batches_are_not_starved_by_other_partitions() {
     let (mut session, mut seen) = (0, Vec::new());
     for epoch in 0..8 {
         let request = fetch(topic, (session, epoch), &next);
-        let answer = ask(&mut cluster, 0, FETCH, &request);
-        session = answer.session_id;
-        next = read(answer);
+        let response = send_request(&mut cluster, 0, FETCH, &request);
+        session = response.session_id;
+        next = read(response);
         seen.extend(next.iter().map(|(partition, _)| *partition));
     }
     assert!(seen.contains(&1) && seen.contains(&2), "{seen:?}");
@@ -247,15 +247,15 @@ fn fetch_does_not_wait_for_more_bytes_than_its_limits_allow() {
             max_bytes,
             ..fetch(topic, (0, -1), &[(0, 0)])
         };
-        let answer = ask(&mut cluster, 0, FETCH, &request);
-        assert_eq!(read(answer), [(0, read_to)]);
+        let response = send_request(&mut cluster, 0, FETCH, &request);
+        assert_eq!(read(response), [(0, read_to)]);
     }
 }
 
 #[test]
 fn fetch_session_closes_when_last_partition_is_removed() {
     let (mut cluster, topic) = cluster(1, &[&[1]]);
-    let opened = ask(&mut cluster, 0, FETCH, &fetch(topic, (0, 0), &[(0, 0)]));
+    let opened = send_request(&mut cluster, 0, FETCH, &fetch(topic, (0, 0), &[(0, 0)]));
     let request = FetchRequest {
         max_wait_ms: 600_000,
         forgotten_topics_data: vec![ForgottenTopic {
@@ -265,32 +265,32 @@ fn fetch_session_closes_when_last_partition_is_removed() {
         }],
         ..fetch(topic, (opened.session_id, 1), &[])
     };
-    let ended = ask(&mut cluster, 0, FETCH, &request);
+    let ended = send_request(&mut cluster, 0, FETCH, &request);
     assert_eq!((ended.error_code, ended.session_id), (0, 0));
     let request = fetch(topic, (opened.session_id, 2), &[(0, 0)]);
-    let gone = ask(&mut cluster, 0, FETCH, &request).error_code;
+    let gone = send_request(&mut cluster, 0, FETCH, &request).error_code;
     assert_eq!(gone, ErrorCode::FetchSessionIdNotFound.code());
 }
 
 #[test]
 fn list_offsets_rejects_duplicate_partition() {
     let (mut cluster, _) = cluster(1, &[&[1], &[1]]);
-    let asked = |(partition_index, timestamp)| ListOffsetsPartition {
+    let partition = |(partition_index, timestamp)| ListOffsetsPartition {
         partition_index,
         timestamp,
         ..ListOffsetsPartition::default()
     };
     let topic = ListOffsetsTopic {
         name: "read".into(),
-        partitions: [(0, -1), (0, -2), (1, -1)].map(asked).into(),
+        partitions: [(0, -1), (0, -2), (1, -1)].map(partition).into(),
     };
     let request = ListOffsetsRequest {
         replica_id: -1,
         topics: vec![topic],
         ..ListOffsetsRequest::default()
     };
-    let answer = ask(&mut cluster, 0, 5, &request);
-    let errors = answer.topics[0].partitions.iter().map(|it| it.error_code);
+    let response = send_request(&mut cluster, 0, 5, &request);
+    let errors = response.topics[0].partitions.iter().map(|it| it.error_code);
     let invalid = ErrorCode::InvalidRequest.code();
     assert_eq!(errors.collect::<Vec<_>>(), [invalid, invalid, 0]);
 }
@@ -307,9 +307,9 @@ fn dead_broker_stays_in_topic_metadata_for_one_session() {
         ..MetadataRequest::default()
     };
     let listed = |cluster: &mut Cluster| {
-        let answer = ask(cluster, 1, 12, &request);
-        let brokers = answer.brokers.iter().map(|broker| broker.node_id);
-        let leader = answer.topics[0].partitions[0].leader_id;
+        let response = send_request(cluster, 1, 12, &request);
+        let brokers = response.brokers.iter().map(|broker| broker.node_id);
+        let leader = response.topics[0].partitions[0].leader_id;
         (leader, brokers.collect::<Vec<_>>())
     };
     assert_eq!(listed(&mut cluster), (1, vec![1, 2, 3]));
@@ -322,15 +322,19 @@ fn dead_broker_stays_in_topic_metadata_for_one_session() {
         cluster.simulation.run_for(Duration::from_millis(20));
         after = listed(&mut cluster);
     }
-    assert_eq!(after, (2, vec![1, 2, 3]), "it has no partitions any more");
+    assert_eq!(after, (2, vec![1, 2, 3]), "leadership has moved");
     let brokers_only = MetadataRequest {
         topics: Some(Vec::new()),
         ..MetadataRequest::default()
     };
-    let live = ask(&mut cluster, 1, 12, &brokers_only).brokers;
+    let live = send_request(&mut cluster, 1, 12, &brokers_only).brokers;
     assert!(live.iter().all(|broker| broker.node_id != 1));
     cluster.simulation.run_for(Duration::from_secs(4));
-    assert_eq!(listed(&mut cluster).1, [2, 3], "a session later it is gone");
+    assert_eq!(
+        listed(&mut cluster).1,
+        [2, 3],
+        "the broker is omitted after one session"
+    );
 }
 
 #[test]
@@ -339,12 +343,12 @@ fn fetch_session_with_topic_names_rejects_topic_ids() {
     let mut by_name = fetch(topic, (0, 0), &[(0, 0)]);
     by_name.topics[0].topic = "read".into();
     by_name.topics[0].topic_id = Uuid([0; 16]);
-    let opened = ask(&mut cluster, 0, 12, &by_name);
+    let opened = send_request(&mut cluster, 0, 12, &by_name);
     assert_eq!(opened.error_code, 0);
     let by_id = fetch(topic, (opened.session_id, 1), &[(0, 0)]);
-    let mixed = ask(&mut cluster, 0, FETCH, &by_id);
-    let refused = (ErrorCode::FetchSessionTopicIdError.code(), 0);
-    assert_eq!((mixed.error_code, mixed.session_id), refused);
+    let mixed = send_request(&mut cluster, 0, FETCH, &by_id);
+    let rejected = (ErrorCode::FetchSessionTopicIdError.code(), 0);
+    assert_eq!((mixed.error_code, mixed.session_id), rejected);
 }
 
 #[test]
@@ -354,10 +358,10 @@ fn rejected_batch_response_includes_log_start_offset() {
     let mut batch = BatchBuilder::new(Offset(0));
     batch.append(FAR_AHEAD, None, Some(b"late"), &[]);
     let request = one_batch(1, "read", batch.build().into());
-    let refused = ask(&mut cluster, 0, PRODUCE, &request);
-    let refused = &refused.responses[0].partition_responses[0];
-    assert_eq!(refused.error_code, ErrorCode::InvalidTimestamp.code());
-    assert_eq!(refused.log_start_offset, 0);
+    let rejected = send_request(&mut cluster, 0, PRODUCE, &request);
+    let rejected = &rejected.responses[0].partition_responses[0];
+    assert_eq!(rejected.error_code, ErrorCode::InvalidTimestamp.code());
+    assert_eq!(rejected.log_start_offset, 0);
 }
 
 #[test]
@@ -367,9 +371,9 @@ fn unknown_topic_takes_precedence_over_invalid_acks() {
         ("read", ErrorCode::InvalidRequiredAcks),
         ("missing", ErrorCode::UnknownTopicOrPartition),
     ] {
-        let answer = ask(&mut cluster, 0, PRODUCE, &one_batch(2, topic, batch(1)));
-        let answer = &answer.responses[0].partition_responses[0];
-        assert_eq!(answer.error_code, error.code(), "{topic}");
+        let response = send_request(&mut cluster, 0, PRODUCE, &one_batch(2, topic, batch(1)));
+        let response = &response.responses[0].partition_responses[0];
+        assert_eq!(response.error_code, error.code(), "{topic}");
     }
 }
 
@@ -378,21 +382,21 @@ fn unsupported_special_timestamp_takes_precedence_over_unknown_topic() {
     let (mut cluster, _) = cluster(1, &[&[1]]);
     // `MAX_TIMESTAMP` (-3) needs version 7, and no special value is below -6.
     for (version, timestamp) in [(6, -3), (10, -7)] {
-        let asked = ListOffsetsPartition {
+        let partition = ListOffsetsPartition {
             timestamp,
             ..ListOffsetsPartition::default()
         };
         let topic = ListOffsetsTopic {
             name: "missing".into(),
-            partitions: vec![asked],
+            partitions: vec![partition],
         };
         let request = ListOffsetsRequest {
             replica_id: -1,
             topics: vec![topic],
             ..ListOffsetsRequest::default()
         };
-        let answer = ask(&mut cluster, 0, version, &request);
-        let error = answer.topics[0].partitions[0].error_code;
+        let response = send_request(&mut cluster, 0, version, &request);
+        let error = response.topics[0].partitions[0].error_code;
         assert_eq!(error, ErrorCode::UnsupportedVersion.code(), "{timestamp}");
     }
 }
@@ -402,7 +406,7 @@ fn follower_describes_producers_of_partition() {
     let (mut cluster, _) = cluster(2, &[&[1, 2]]);
     let mut batch = BatchBuilder::new(Offset(0)).producer(ProducerId(77), ProducerEpoch(3), 0);
     batch.append(Timestamp(1), None, Some(b"one"), &[]);
-    let stored = ask(
+    let stored = send_request(
         &mut cluster,
         0,
         PRODUCE,
@@ -417,8 +421,8 @@ fn follower_describes_producers_of_partition() {
         topics: vec![topic],
     };
     for node in [0, 1] {
-        let answer = ask(&mut cluster, node, 0, &request);
-        let partition = &answer.topics[0].partitions[0];
+        let response = send_request(&mut cluster, node, 0, &request);
+        let partition = &response.topics[0].partitions[0];
         let listed = partition.active_producers.iter().map(|it| it.producer_id);
         let listed: Vec<i64> = listed.collect();
         assert_eq!((partition.error_code, listed), (0, vec![77]), "node {node}");
@@ -432,9 +436,9 @@ fn invalid_batch_takes_precedence_over_not_leader_error() {
         (batch(1), ErrorCode::NotLeaderOrFollower),
         (Records::default(), ErrorCode::InvalidRecord),
     ] {
-        let answer = ask(&mut cluster, 1, PRODUCE, &one_batch(1, "read", records));
-        let answer = &answer.responses[0].partition_responses[0];
-        assert_eq!(answer.error_code, error.code());
+        let response = send_request(&mut cluster, 1, PRODUCE, &one_batch(1, "read", records));
+        let response = &response.responses[0].partition_responses[0];
+        assert_eq!(response.error_code, error.code());
     }
 }
 
@@ -446,8 +450,8 @@ fn aborted_transactions_are_null_on_error_of_known_partition() {
         (topic, ErrorCode::NotLeaderOrFollower, true),
         (missing, ErrorCode::UnknownTopicId, false),
     ] {
-        let answer = ask(&mut cluster, 1, FETCH, &fetch(topic, (0, -1), &[(0, 0)]));
-        let partition = &answer.responses[0].partitions[0];
+        let response = send_request(&mut cluster, 1, FETCH, &fetch(topic, (0, -1), &[(0, 0)]));
+        let partition = &response.responses[0].partitions[0];
         assert_eq!(partition.error_code, error.code());
         assert_eq!(
             partition.aborted_transactions.is_none(),

@@ -13,10 +13,13 @@ const LIMIT: Duration = Duration::from_secs(30);
 // RENAME goes_on assert_progress
 fn goes_on(cluster: &mut Cluster, workload: &Arc<Workload>, what: &str) {
     let until = workload.acknowledged() + 20;
-    let went_on = cluster
+    let has_progressed = cluster
         .simulation
         .run_until(LIMIT, |_| workload.acknowledged() >= until);
-    assert!(went_on, "{what}: nothing is acknowledged in {LIMIT:?}");
+    assert!(
+        has_progressed,
+        "{what}: nothing is acknowledged in {LIMIT:?}"
+    );
 }
 
 // RENAME upgraded_and_downgraded upgrade_and_downgrade
@@ -32,7 +35,7 @@ fn upgraded_and_downgraded(seed: u64) {
     });
     for member in 0..NODES {
         cluster.change_release(member, true);
-        cluster.start(member).expect("an empty disk starts");
+        cluster.start(member).expect("the node starts");
     }
     let workload = cluster.start_workload(WorkloadSettings {
         topic: "t".into(),
@@ -42,9 +45,12 @@ fn upgraded_and_downgraded(seed: u64) {
     goes_on(&mut cluster, &workload, "earlier release");
     for is_older in [false, true] {
         for member in 0..NODES {
-            assert!(cluster.stop(member, LIMIT), "node {member} shuts down cleanly");
+            assert!(
+                cluster.stop(member, LIMIT),
+                "node {member} shuts down cleanly"
+            );
             cluster.change_release(member, is_older);
-            cluster.start(member).expect("its own disk starts");
+            cluster.start(member).expect("the node restarts");
             goes_on(
                 &mut cluster,
                 &workload,
@@ -59,7 +65,7 @@ fn upgraded_and_downgraded(seed: u64) {
         .run_until(LIMIT * 2, |_| workload.has_read_all());
     assert!(
         read,
-        "not read to the end, {:?}",
+        "the consumer did not reach the log end, {:?}",
         workload.observed().errors
     );
     assert_eq!(checkers::all(&workload.observed()), [""; 0]);

@@ -13,40 +13,43 @@ use simulator::{Cluster, ClusterSettings};
 /// Crashes and restarts a random node three times.
 // RENAME crashes run_with_crashes
 fn crashes(seed: u64, network: NetworkSettings, configs: &[(&str, &str)], crash: Crash) -> History {
-    let mut story = Story::begin(seed, network, "", configs);
+    let mut fixture = Story::begin(seed, network, "", configs);
     for round in 0..3 {
-        story.progress(60, &format!("round {round}"));
+        fixture.progress(60, &format!("round {round}"));
         let victim = {
-            let random = story.cluster.simulation.random();
+            let random = fixture.cluster.simulation.random();
             let more = random.between(Duration::ZERO, Duration::from_millis(50));
-            let victim = usize::try_from(random.below(NODES as u64)).expect("few");
-            story.cluster.simulation.run_for(more);
+            let victim = usize::try_from(random.below(NODES as u64)).expect("a small number");
+            fixture.cluster.simulation.run_for(more);
             victim
         };
-        story.cluster.crash(victim, crash);
-        story.progress(30, &format!("round {round}, without node {victim}"));
-        story.restart(victim);
+        fixture.cluster.crash(victim, crash);
+        fixture.progress(30, &format!("round {round}, without node {victim}"));
+        fixture.restart(victim);
     }
-    story.progress(60, "all together");
-    story.end()
+    fixture.progress(60, "with all nodes running");
+    fixture.end()
 }
 
 /// Crashes and restarts all machines at once, three times.
 // RENAME power_cuts run_with_power_failures
 fn power_cuts(seed: u64, configs: &[(&str, &str)]) -> History {
-    let mut story = Story::begin(seed, NetworkSettings::default(), "", configs);
+    let mut fixture = Story::begin(seed, NetworkSettings::default(), "", configs);
     for round in 0..3 {
-        story.progress(60, &format!("round {round}"));
+        fixture.progress(60, &format!("round {round}"));
         for member in 0..NODES {
-            story.cluster.crash(member, Crash::Machine);
+            fixture.cluster.crash(member, Crash::Machine);
         }
-        story.cluster.simulation.run_for(Duration::from_millis(300));
+        fixture
+            .cluster
+            .simulation
+            .run_for(Duration::from_millis(300));
         for member in 0..NODES {
-            story.restart(member);
+            fixture.restart(member);
         }
     }
-    story.progress(60, "all together");
-    story.end()
+    fixture.progress(60, "with all nodes running");
+    fixture.end()
 }
 
 // RENAME MIN_TWO MIN_ISR_2
@@ -140,16 +143,16 @@ fn inter_broker_listener_can_change_in_rolling_restart() {
             cluster
         };
         let network = NetworkSettings::default();
-        let mut story = Story::begin_with(seed, network, "", configs, "", cluster);
-        story.progress(60, "before the change");
+        let mut fixture = Story::begin_with(seed, network, "", configs, "", cluster);
+        fixture.progress(60, "before the change");
         for member in 0..NODES {
-            let stopped = story.cluster.stop(member, Duration::from_secs(30));
-            assert!(stopped, "seed {seed}: node {member} does not stop");
+            let stopped = fixture.cluster.stop(member, Duration::from_secs(30));
+            assert!(stopped, "seed {seed}: node {member} did not stop");
             let changed = listeners(member, ports_after, "BROKER");
-            story.cluster.configure(member, &changed);
-            story.restart(member);
-            story.progress(60, &format!("node {member} is changed"));
+            fixture.cluster.configure(member, &changed);
+            fixture.restart(member);
+            fixture.progress(60, &format!("node {member} is changed"));
         }
-        assert_eq!(story.end().violations, [""; 0], "seed {seed}");
+        assert_eq!(fixture.end().violations, [""; 0], "seed {seed}");
     }
 }

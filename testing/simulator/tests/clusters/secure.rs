@@ -15,18 +15,18 @@ const SCRAM: &str = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CON
 #[test]
 fn scram_cluster_survives_loss_of_each_node() {
     for seed in crate::story::seeds(2) {
-        let mut story = Story::begin(seed, NetworkSettings::default(), SCRAM, &[]);
-        story.progress(200, "at the start");
+        let mut fixture = Story::begin(seed, NetworkSettings::default(), SCRAM, &[]);
+        fixture.progress(200, "at the start");
         for victim in 0..crate::story::NODES {
-            story.cluster.crash(victim, Crash::Process);
-            story.progress(200, "without a node");
-            story.restart(victim);
+            fixture.cluster.crash(victim, Crash::Process);
+            fixture.progress(200, "without a node");
+            fixture.restart(victim);
             // Longer than `connections.max.reauth.ms`.
-            story
+            fixture
                 .cluster
                 .simulation
                 .run_for(std::time::Duration::from_secs(5));
-            story.progress(200, "with all nodes again");
+            fixture.progress(200, "with all nodes again");
         }
     }
 }

@@ -16,8 +16,8 @@ use records::BatchBuilder;
 use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset, PartitionIndex};
 
-use crate::asking::{ask, fetch_of};
 use crate::story::member;
+use crate::test_client::{send_request, single_batch_fetch};
 
 const TOPIC: &str = "orders";
 const ACKS_ALL: i16 = -1;
@@ -107,7 +107,7 @@ impl Fixture {
             timeout_ms: 5000,
             ..CreateTopicsRequest::default()
         };
-        let response = ask(&mut self.cluster, index(replicas[0]), 7, &request);
+        let response = send_request(&mut self.cluster, index(replicas[0]), 7, &request);
         assert_eq!(response.topics[0].error_code, 0);
         self.run(1);
         assert_eq!(self.produce(replicas[0], ACKS_ALL), ErrorCode::None);
@@ -125,7 +125,7 @@ impl Fixture {
             }],
             ..CreateTopicsRequest::default()
         };
-        ask(&mut self.cluster, index(node), 7, &request);
+        send_request(&mut self.cluster, index(node), 7, &request);
     }
 
     fn run(&mut self, seconds: u64) {
@@ -194,7 +194,7 @@ impl Fixture {
             }],
             ..ProduceRequest::default()
         };
-        let response = ask(&mut self.cluster, index(node), 9, &request);
+        let response = send_request(&mut self.cluster, index(node), 9, &request);
         let code = response.responses[0].partition_responses[0].error_code;
         ErrorCode::from_code(code).expect("a known error")
     }
@@ -205,9 +205,9 @@ impl Fixture {
         let rack = broker.and_then(|broker| broker.rack.clone());
         let request = FetchRequest {
             rack_id: (&*rack.expect("a broker with a rack")).into(),
-            ..fetch_of(TOPIC, 0, offset)
+            ..single_batch_fetch(TOPIC, 0, offset)
         };
-        let response = ask(&mut self.cluster, index(node), 12, &request);
+        let response = send_request(&mut self.cluster, index(node), 12, &request);
         let code = response.responses[0].partitions[0].error_code;
         ErrorCode::from_code(code).expect("a known error")
     }
@@ -221,10 +221,11 @@ impl Fixture {
             topics: Some(vec![topic]),
             ..MetadataRequest::default()
         };
-        ask(&mut self.cluster, index(node), 12, &request)
+        send_request(&mut self.cluster, index(node), 12, &request)
     }
 
-    /// Asserts that one of `nodes` acknowledges a write within 8 s, which leaves clients 2 s to find it.
+    /// Asserts that one of `nodes` acknowledges a write within 8 s, which leaves clients 2 s to
+    /// find it.
     fn assert_writes_resume(&mut self, nodes: &[i32]) {
         let deadline = self.cluster.simulation.now() + Duration::from_secs(8);
         while self.cluster.simulation.now() < deadline {

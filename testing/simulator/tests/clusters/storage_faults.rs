@@ -9,7 +9,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::asking::{ask, deletion_of, fetch_of, make_topic};
+use crate::test_client::{
+    delete_topic_request, send_request, single_batch_fetch, try_create_topic,
+};
 use environment::Disk;
 use environment_sim::{Crash, DiskDelay, NetworkSettings, SimulationSettings};
 use protocol::ErrorCode;
@@ -59,7 +61,7 @@ impl Story {
             simulation,
         });
         for member in 0..nodes {
-            cluster.start(member).expect("an empty disk starts");
+            cluster.start(member).expect("the node starts");
         }
         let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
         let min = if nodes == 1 { "1" } else { "2" };
@@ -67,7 +69,7 @@ impl Story {
         let workload = cluster.start_workload(WorkloadSettings {
             topic: TOPIC.into(),
             partitions: PARTITIONS,
-            replication_factor: i16::try_from(nodes).expect("few"),
+            replication_factor: i16::try_from(nodes).expect("a small number"),
             configs: configs.iter().map(own).collect(),
             padding_bytes_max,
             ..WorkloadSettings::default()
@@ -84,12 +86,12 @@ impl Story {
     fn progress(&mut self, records: usize) {
         let wanted = self.workload.acknowledged() + records;
         let workload = self.workload.clone();
-        let went_on = self
+        let has_progressed = self
             .cluster
             .simulation
             .run_until(LIMIT, |_| workload.acknowledged() >= wanted);
         let errors = workload.observed().errors;
-        assert!(went_on, "seed {}: stuck, {errors:?}", self.seed);
+        assert!(has_progressed, "seed {}: stuck, {errors:?}", self.seed);
     }
 
     // RENAME below random_below
@@ -124,37 +126,36 @@ impl Story {
             "/data/{TOPIC}-{partition}/00000000000000000000.log"
         ));
         let batches = self.some_batches(member, &path);
-        let chosen = 1 + usize::try_from(self.below(batches.len() as u64 - 2)).expect("few");
+        let chosen =
+            1 + usize::try_from(self.below(batches.len() as u64 - 2)).expect("a small number");
         let before: usize = batches
             .iter()
             .take(chosen)
             .map(|batch| batch.bytes().len())
             .sum();
         let at = before as u64 + self.below(batches[chosen].bytes().len() as u64);
-        let bit = u8::try_from(self.below(8)).expect("few");
+        let bit = u8::try_from(self.below(8)).expect("a small number");
         let flipped = self.disk(member).flip_bit(&path, at, bit);
-        flipped.expect("there is such a byte");
+        flipped.expect("the byte exists");
         let header = batches[chosen].header();
         header.base_offset.0..header.next_offset().0
     }
 
     /// Returns the topic's partitions from the Metadata response of node `via`.
-    // RENAME asked via
-    fn partitions(&mut self, asked: usize) -> Vec<MetadataResponsePartition> {
+    fn partitions(&mut self, via: usize) -> Vec<MetadataResponsePartition> {
         let request = MetadataRequest {
             topics: None,
             ..MetadataRequest::default()
         };
-        let metadata = ask(&mut self.cluster, asked, 12, &request);
+        let metadata = send_request(&mut self.cluster, via, 12, &request);
         let mut topics = metadata.topics.into_iter();
         let topic = topics.find(|topic| topic.name.as_deref() == Some(TOPIC));
         topic.map(|topic| topic.partitions).unwrap_or_default()
     }
 
-    // RENAME asked via
-    fn leader(&mut self, asked: usize, partition: i32) -> usize {
+    fn leader(&mut self, via: usize, partition: i32) -> usize {
         for _ in 0..100 {
-            let partitions = self.partitions(asked);
+            let partitions = self.partitions(via);
             let mut partitions = partitions.iter();
             let found = partitions.find(|found| found.partition_index == partition);
             if let Some(leader) = found.and_then(|found| usize::try_from(found.leader_id).ok()) {
@@ -168,8 +169,8 @@ impl Story {
     /// Returns how many partitions `member` leads, according to another node.
     // RENAME led_by count_led_partitions
     fn led_by(&mut self, member: usize) -> usize {
-        let asked = (member + 1) % self.nodes;
-        let partitions = self.partitions(asked);
+        let via = (member + 1) % self.nodes;
+        let partitions = self.partitions(via);
         let leads =
             |found: &&MetadataResponsePartition| usize::try_from(found.leader_id) == Ok(member + 1);
         partitions.iter().filter(leads).count()
@@ -189,7 +190,7 @@ impl Story {
                 let log = self.cluster.log_on_disk(member, TOPIC, partition);
                 logs.insert(
                     (partition, member),
-                    log.expect("the disk is well").unwrap_or_default(),
+                    log.expect("a readable disk").unwrap_or_default(),
                 );
             }
         }
@@ -212,7 +213,7 @@ impl Story {
         let observed = workload.observed();
         assert!(
             read,
-            "seed {}: not read to the end, {:?}",
+            "seed {}: the consumer did not reach the log end, {:?}",
             self.seed, observed.errors
         );
         let mut violations = Vec::new();
@@ -252,132 +253,146 @@ const SCRUBBED: &str = "highwater.scrub.interval.ms=4000\n";
 #[test]
 fn corruption_is_repaired_from_another_replica_under_load() {
     for seed in seeds(15) {
-        let mut story = Story::begin(seed, 3, SCRUBBED, 500);
-        story.progress(200);
+        let mut fixture = Story::begin(seed, 3, SCRUBBED, 500);
+        fixture.progress(200);
         for _ in 0..3 {
-            let member = usize::try_from(story.below(3)).expect("few");
-            let partition =
-                i32::try_from(story.below(PARTITIONS.unsigned_abs().into())).expect("few");
-            story.damage(member, partition);
-            story.progress(50);
+            let member = usize::try_from(fixture.below(3)).expect("a small number");
+            let partition = i32::try_from(fixture.below(PARTITIONS.unsigned_abs().into()))
+                .expect("a small number");
+            fixture.damage(member, partition);
+            fixture.progress(50);
         }
-        story.end();
+        fixture.end();
     }
 }
 
 #[test]
 fn corrupt_leader_transfers_leadership_before_repair() {
     for seed in seeds(6) {
-        let mut story = Story::begin(seed, 3, SCRUBBED, 500);
-        story.progress(200);
-        let leader = story.leader(0, 1);
-        story.damage(leader, 1);
+        let mut fixture = Story::begin(seed, 3, SCRUBBED, 500);
+        fixture.progress(200);
+        let leader = fixture.leader(0, 1);
+        fixture.damage(leader, 1);
         let mut handed_over = false;
         for _ in 0..100 {
-            story.cluster.simulation.run_for(Duration::from_millis(100));
-            handed_over |= story.leader(0, 1) != leader;
+            fixture
+                .cluster
+                .simulation
+                .run_for(Duration::from_millis(100));
+            handed_over |= fixture.leader(0, 1) != leader;
         }
         assert!(handed_over, "seed {seed}");
-        assert!(broken(&story.logs()).is_empty(), "seed {seed}");
+        assert!(broken(&fixture.logs()).is_empty(), "seed {seed}");
         // The repaired replica is online and back in the ISR.
-        for partition in story.partitions(0) {
+        for partition in fixture.partitions(0) {
             assert_eq!(
                 (partition.isr_nodes.len(), partition.offline_replicas.len()),
                 (3, 0),
                 "seed {seed}"
             );
         }
-        story.end();
+        fixture.end();
     }
 }
 
 #[test]
 fn corruption_found_at_startup_is_repaired() {
     for seed in seeds(6) {
-        let mut story = Story::begin(seed, 3, "", 500);
-        story.progress(200);
-        let member = usize::try_from(story.below(3)).expect("few");
+        let mut fixture = Story::begin(seed, 3, "", 500);
+        fixture.progress(200);
+        let member = usize::try_from(fixture.below(3)).expect("a small number");
         // Recovery scans the data after the last checkpointed recovery point.
-        story.cluster.simulation.run_for(Duration::from_secs(6));
-        story.cluster.crash(member, Crash::Machine);
-        story.damage(member, 0);
-        story.progress(50);
-        story
+        fixture.cluster.simulation.run_for(Duration::from_secs(6));
+        fixture.cluster.crash(member, Crash::Machine);
+        fixture.damage(member, 0);
+        fixture.progress(50);
+        fixture
             .cluster
             .start(member)
             .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-        story.progress(50);
-        story.end();
+        fixture.progress(50);
+        fixture.end();
     }
 }
 
 #[test]
 fn sole_replica_fails_only_reads_of_corrupt_offsets() {
     for seed in seeds(6) {
-        let mut story = Story::begin(seed, 1, SCRUBBED, 500);
-        story.progress(200);
-        let damaged = story.damage(0, 1);
-        story.cluster.simulation.run_for(Duration::from_secs(8));
-        let fetch = |story: &mut Story, offset: i64| {
-            let mut response = ask(&mut story.cluster, 0, 12, &fetch_of(TOPIC, 1, offset));
+        let mut fixture = Story::begin(seed, 1, SCRUBBED, 500);
+        fixture.progress(200);
+        let corrupt = fixture.damage(0, 1);
+        fixture.cluster.simulation.run_for(Duration::from_secs(8));
+        let fetch = |fixture: &mut Story, offset: i64| {
+            let mut response = send_request(
+                &mut fixture.cluster,
+                0,
+                12,
+                &single_batch_fetch(TOPIC, 1, offset),
+            );
             let data = response.responses.remove(0).partitions.remove(0);
             ErrorCode::from_code(data.error_code)
         };
-        for offset in 0..damaged.end + 3 {
-            let expected = match damaged.contains(&offset) {
+        for offset in 0..corrupt.end + 3 {
+            let expected = match corrupt.contains(&offset) {
                 true => ErrorCode::KafkaStorageError,
                 false => ErrorCode::None,
             };
             assert_eq!(
-                fetch(&mut story, offset),
+                fetch(&mut fixture, offset),
                 Some(expected),
-                "seed {seed}, offset {offset}, damaged {damaged:?}"
+                "seed {seed}, offset {offset}, corrupt {corrupt:?}"
             );
         }
         // Writes continue, and a restart truncates nothing.
-        story.progress(50);
-        assert!(story.cluster.stop(0, LIMIT));
-        story.cluster.start(0).expect("it starts");
-        story.progress(50);
+        fixture.progress(50);
+        assert!(fixture.cluster.stop(0, LIMIT));
+        fixture.cluster.start(0).expect("the node starts");
+        fixture.progress(50);
         assert_eq!(
-            fetch(&mut story, damaged.start),
+            fetch(&mut fixture, corrupt.start),
             Some(ErrorCode::KafkaStorageError)
         );
-        assert_eq!(fetch(&mut story, damaged.end), Some(ErrorCode::None));
+        assert_eq!(fetch(&mut fixture, corrupt.end), Some(ErrorCode::None));
     }
 }
 
 #[test]
 fn full_disk_keeps_reserve_for_metadata_and_deletion() {
     for seed in seeds(4) {
-        let mut story = Story::begin(seed, 1, "highwater.disk.reserve.bytes=100000\n", 3000);
-        story.progress(3000);
-        let disk = story.disk(0).clone();
+        let mut fixture = Story::begin(seed, 1, "highwater.disk.reserve.bytes=100000\n", 3000);
+        fixture.progress(3000);
+        let disk = fixture.disk(0).clone();
         let space = 150_000;
         disk.set_space(space);
-        story.cluster.simulation.run_for(Duration::from_secs(20));
-        let errors = story.workload.observed().errors;
+        fixture.cluster.simulation.run_for(Duration::from_secs(20));
+        let errors = fixture.workload.observed().errors;
         assert!(
             errors.keys().any(|error| error.contains("Storage")),
             "{errors:?}"
         );
         assert_eq!(
-            story.cluster.simulation.exited(story.cluster.process(0)),
+            fixture
+                .cluster
+                .simulation
+                .exited(fixture.cluster.process(0)),
             None
         );
-        let left = disk.usage(Path::new("/data")).expect("known").available;
+        let left = disk
+            .usage(Path::new("/data"))
+            .expect("disk usage is available")
+            .available;
         assert!(
             (60_000..space).contains(&left),
             "seed {seed}: {left} bytes are left of the reserve"
         );
         // Metadata changes, including topic deletion, still succeed.
-        let made = make_topic(&mut story.cluster, 0, "other");
+        let made = try_create_topic(&mut fixture.cluster, 0, "other");
         assert_eq!(made, 0);
-        let deleted = ask(&mut story.cluster, 0, 6, &deletion_of("other"));
+        let deleted = send_request(&mut fixture.cluster, 0, 6, &delete_topic_request("other"));
         assert_eq!(deleted.responses[0].error_code, 0);
         disk.set_space(1 << 30);
-        story.progress(100);
-        story.end();
+        fixture.progress(100);
+        fixture.end();
     }
 }
 
@@ -385,61 +400,61 @@ fn full_disk_keeps_reserve_for_metadata_and_deletion() {
 #[test]
 fn voter_with_full_disk_keeps_running_and_catches_up() {
     for seed in seeds(4) {
-        let mut story = Story::begin(seed, 3, "", 100);
-        story.progress(100);
+        let mut fixture = Story::begin(seed, 3, "", 100);
+        fixture.progress(100);
         let is_active = |member: &usize| {
-            let controller = story.cluster.controller(*member);
+            let controller = fixture.cluster.controller(*member);
             controller.is_some_and(|it| it.is_active())
         };
-        let active = (0..3).find(is_active).expect("there is one");
+        let active = (0..3).find(is_active).expect("an active controller");
         let full = (active + 1) % 3;
-        story.disk(full).set_space(0);
-        let made = make_topic(&mut story.cluster, active, "other");
+        fixture.disk(full).set_space(0);
+        let made = try_create_topic(&mut fixture.cluster, active, "other");
         assert_eq!(made, 0, "seed {seed}");
-        story.cluster.simulation.run_for(Duration::from_secs(5));
-        let process = story.cluster.process(full);
+        fixture.cluster.simulation.run_for(Duration::from_secs(5));
+        let process = fixture.cluster.process(full);
         assert_eq!(
-            story.cluster.simulation.exited(process),
+            fixture.cluster.simulation.exited(process),
             None,
             "seed {seed}"
         );
 
-        story.disk(full).set_space(1 << 30);
-        story.progress(100);
+        fixture.disk(full).set_space(1 << 30);
+        fixture.progress(100);
         let knows = |cluster: &Cluster| {
             let newest = cluster.controller(active).map(|it| it.position());
             cluster.controller(full).map(|it| it.position()) == newest
         };
-        story.cluster.simulation.run_for(Duration::from_secs(2));
-        assert!(knows(&story.cluster), "seed {seed}");
-        story.end();
+        fixture.cluster.simulation.run_for(Duration::from_secs(2));
+        assert!(knows(&fixture.cluster), "seed {seed}");
+        fixture.end();
     }
 }
 
 #[test]
 fn disk_restored_from_old_backup_does_not_lead_until_caught_up() {
     for seed in seeds(6) {
-        let mut story = Story::begin(seed, 3, "", 500);
-        story.progress(100);
-        let copy = story.disk(2).copy();
-        story.progress(100);
-        story.cluster.crash(2, Crash::Machine);
-        let process = story.cluster.process(2);
-        story.cluster.simulation.restore_disk(process, &copy);
-        story.progress(30);
-        story
+        let mut fixture = Story::begin(seed, 3, "", 500);
+        fixture.progress(100);
+        let copy = fixture.disk(2).copy();
+        fixture.progress(100);
+        fixture.cluster.crash(2, Crash::Machine);
+        let process = fixture.cluster.process(2);
+        fixture.cluster.simulation.restore_disk(process, &copy);
+        fixture.progress(30);
+        fixture
             .cluster
             .start(2)
             .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-        let victim = usize::try_from(story.below(2)).expect("few");
-        story.progress(50);
-        story.cluster.crash(victim, Crash::Process);
-        story.progress(50);
-        story
+        let victim = usize::try_from(fixture.below(2)).expect("a small number");
+        fixture.progress(50);
+        fixture.cluster.crash(victim, Crash::Process);
+        fixture.progress(50);
+        fixture
             .cluster
             .start(victim)
             .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-        story.end();
+        fixture.end();
     }
 }
 
@@ -448,49 +463,49 @@ fn clock_jumping_years_ahead_and_back_loses_no_records() {
     let years = 6 * 365 * 24 * 3600 * 1000;
     for seed in seeds(3) {
         let properties = "log.retention.check.interval.ms=1000\nlog.segment.bytes=1048576\n";
-        let mut story = Story::begin(seed, 1, properties, 3000);
-        story.progress(2000);
-        let process = story.cluster.process(0);
+        let mut fixture = Story::begin(seed, 1, properties, 3000);
+        fixture.progress(2000);
+        let process = fixture.cluster.process(0);
         for error in [years, 0, years] {
-            story.cluster.simulation.set_wall_error_ms(process, error);
-            story.cluster.simulation.run_for(Duration::from_secs(10));
+            fixture.cluster.simulation.set_wall_error_ms(process, error);
+            fixture.cluster.simulation.run_for(Duration::from_secs(10));
         }
-        story.cluster.simulation.set_wall_error_ms(process, 0);
-        story.end();
+        fixture.cluster.simulation.set_wall_error_ms(process, 0);
+        fixture.end();
     }
 }
 
 #[test]
 fn leader_on_slow_disk_hands_over_and_rejoins_after_recovery() {
     for seed in seeds(4) {
-        let mut story = Story::begin(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
-        story.progress(200);
-        let leader = story.leader(0, 1);
-        story.slow_down_flushes(leader, Duration::from_secs(4));
-        story.cluster.simulation.run_for(Duration::from_secs(6));
-        assert_eq!(story.led_by(leader), 0, "seed {seed}");
+        let mut fixture = Story::begin(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
+        fixture.progress(200);
+        let leader = fixture.leader(0, 1);
+        fixture.slow_down_flushes(leader, Duration::from_secs(4));
+        fixture.cluster.simulation.run_for(Duration::from_secs(6));
+        assert_eq!(fixture.led_by(leader), 0, "seed {seed}");
         // Writes continue at full speed without the slow broker.
-        story.progress(500);
-        story.slow_down_flushes(leader, Duration::ZERO);
-        story.end();
+        fixture.progress(500);
+        fixture.slow_down_flushes(leader, Duration::ZERO);
+        fixture.end();
     }
 }
 
 #[test]
 fn slow_leader_stays_leader_if_no_replica_can_replace_it() {
     for seed in seeds(4) {
-        let mut story = Story::begin(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
-        story.progress(200);
-        let leader = story.leader(0, 1);
+        let mut fixture = Story::begin(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
+        fixture.progress(200);
+        let leader = fixture.leader(0, 1);
         let follower = (leader + 1) % 3;
-        story.cluster.crash(follower, Crash::Process);
-        story.cluster.simulation.run_for(Duration::from_secs(10));
-        let leader = story.leader(leader, 1);
-        story.slow_down_flushes(leader, Duration::from_secs(4));
-        story.cluster.simulation.run_for(Duration::from_secs(10));
-        assert_eq!(story.leader(leader, 1), leader, "seed {seed}");
-        story.slow_down_flushes(leader, Duration::ZERO);
-        story.cluster.start(follower).expect("its disk is well");
-        story.end();
+        fixture.cluster.crash(follower, Crash::Process);
+        fixture.cluster.simulation.run_for(Duration::from_secs(10));
+        let leader = fixture.leader(leader, 1);
+        fixture.slow_down_flushes(leader, Duration::from_secs(4));
+        fixture.cluster.simulation.run_for(Duration::from_secs(10));
+        assert_eq!(fixture.leader(leader, 1), leader, "seed {seed}");
+        fixture.slow_down_flushes(leader, Duration::ZERO);
+        fixture.cluster.start(follower).expect("the node restarts");
+        fixture.end();
     }
 }

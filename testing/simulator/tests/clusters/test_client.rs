@@ -1,6 +1,6 @@
 //! A simulated client that sends a single request, and builders for common requests.
 
-#![allow(dead_code, reason = "each test uses a part of it")]
+#![allow(dead_code, reason = "each test binary uses only some helpers")]
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -18,26 +18,26 @@ use types::{BrokerId, Now};
 const LIMIT: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
-struct Asker {
-    question: Mutex<Option<Output>>,
-    answer: Mutex<Option<Result<Bytes, CallError>>>,
+struct OneShotClient {
+    call: Mutex<Option<Output>>,
+    response: Mutex<Option<Result<Bytes, CallError>>>,
 }
 
-impl Node for Asker {
+impl Node for OneShotClient {
     fn on(&self, _: Now, event: Event, _: &mut Vec<Output>) {
-        if let Event::Called(_, answer) = event {
-            *self.answer.lock().unwrap_or_else(PoisonError::into_inner) =
-                Some(answer.map(|answer| answer.frame));
+        if let Event::Called(_, result) = event {
+            *self.response.lock().unwrap_or_else(PoisonError::into_inner) =
+                Some(result.map(|response| response.frame));
         }
     }
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
-        let question = self
-            .question
+        let call = self
+            .call
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .take();
-        if let Some(Output::Call(mut call)) = question {
+        if let Some(Output::Call(mut call)) = call {
             call.deadline = now.instant + LIMIT;
             out.push(Output::Call(call));
         }
@@ -45,52 +45,52 @@ impl Node for Asker {
 }
 
 /// A request in flight.
-pub(crate) struct Asked {
-    asker: Arc<Asker>,
+pub(crate) struct PendingRequest {
+    client: Arc<OneShotClient>,
     version: i16,
 }
 
-impl Asked {
+impl PendingRequest {
     /// Returns whether the request has completed or failed.
-    pub(crate) fn has_ended(&self) -> bool {
-        let answer = self.asker.answer.lock();
-        answer.unwrap_or_else(PoisonError::into_inner).is_some()
+    pub(crate) fn is_finished(&self) -> bool {
+        let response = self.client.response.lock();
+        response.unwrap_or_else(PoisonError::into_inner).is_some()
     }
 
     /// Runs the simulation until the response arrives.
-    pub(crate) fn answer<R: Request>(self, cluster: &mut Cluster) -> R::Response {
-        let answered = || {
-            let answer = self.asker.answer.lock();
-            answer.unwrap_or_else(PoisonError::into_inner).take()
+    pub(crate) fn wait<R: Request>(self, cluster: &mut Cluster) -> R::Response {
+        let take_result = || {
+            let response = self.client.response.lock();
+            response.unwrap_or_else(PoisonError::into_inner).take()
         };
-        let mut answer = None;
+        let mut result = None;
         cluster.simulation.run_until(LIMIT, |_| {
-            answer = answer.take().or_else(answered);
-            answer.is_some()
+            result = result.take().or_else(take_result);
+            result.is_some()
         });
-        let bytes = answer.expect("a response").expect("the node is reachable");
+        let bytes = result.expect("a response").expect("the node is reachable");
         let (_, response) = decode_response::<R>(self.version, bytes).expect("a valid response");
         response
     }
 }
 
 /// Sends a request to a node and waits for the response.
-pub(crate) fn ask<R: Request>(
+pub(crate) fn send_request<R: Request>(
     cluster: &mut Cluster,
     member: usize,
     version: i16,
     request: &R,
 ) -> R::Response {
-    begin(cluster, (member, 9092), version, request).answer::<R>(cluster)
+    start_request(cluster, (member, 9092), version, request).wait::<R>(cluster)
 }
 
 /// Sends a request to a port of a node without waiting for the response.
-pub(crate) fn begin<R: Request>(
+pub(crate) fn start_request<R: Request>(
     cluster: &mut Cluster,
     (member, port): (usize, u16),
     version: i16,
     request: &R,
-) -> Asked {
+) -> PendingRequest {
     let frame = encode_request(version, 1, Some("asker"), request).expect("a valid request");
     let endpoint = Endpoint {
         host: format!("n{}", member + 1),
@@ -105,23 +105,23 @@ pub(crate) fn begin<R: Request>(
         question: Arc::new(frame),
         deadline: types::Instant(0),
     };
-    let asker = Arc::new(Asker {
-        question: Mutex::new(Some(Output::Call(call))),
-        answer: Mutex::default(),
+    let client = Arc::new(OneShotClient {
+        call: Mutex::new(Some(Output::Call(call))),
+        response: Mutex::default(),
     });
     let process = cluster.simulation.add_process("asker");
     let node = NodeSpec {
         name: "asker",
-        node: asker.clone() as Arc<dyn Node>,
+        node: client.clone() as Arc<dyn Node>,
         first: Vec::new(),
         listeners: Vec::new(),
     };
     cluster.simulation.start(process, vec![node]);
-    Asked { asker, version }
+    PendingRequest { client, version }
 }
 
 /// Creates a topic with one partition and one replica. Returns the error code.
-pub(crate) fn make_topic(cluster: &mut Cluster, member: usize, name: &str) -> i16 {
+pub(crate) fn try_create_topic(cluster: &mut Cluster, member: usize, name: &str) -> i16 {
     let request = CreateTopicsRequest {
         topics: vec![CreatableTopic {
             name: name.into(),
@@ -132,10 +132,10 @@ pub(crate) fn make_topic(cluster: &mut Cluster, member: usize, name: &str) -> i1
         timeout_ms: 2000,
         ..CreateTopicsRequest::default()
     };
-    ask(cluster, member, 7, &request).topics[0].error_code
+    send_request(cluster, member, 7, &request).topics[0].error_code
 }
 
-pub(crate) fn deletion_of(topic: &str) -> DeleteTopicsRequest {
+pub(crate) fn delete_topic_request(topic: &str) -> DeleteTopicsRequest {
     DeleteTopicsRequest {
         topics: vec![DeleteTopicState {
             name: Some(topic.into()),
@@ -147,7 +147,7 @@ pub(crate) fn deletion_of(topic: &str) -> DeleteTopicsRequest {
 }
 
 /// Returns a Fetch request for the single batch that contains `offset`.
-pub(crate) fn fetch_of(topic: &str, partition: i32, offset: i64) -> FetchRequest {
+pub(crate) fn single_batch_fetch(topic: &str, partition: i32, offset: i64) -> FetchRequest {
     let partition = FetchPartition {
         partition,
         fetch_offset: offset,

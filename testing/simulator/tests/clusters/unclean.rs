@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::asking::ask;
+use crate::test_client::send_request;
 use environment::Disk as _;
 use environment_sim::{Crash, DiskFault, DiskOperation, SimulationSettings};
 use metadata::PartitionRegistration;
@@ -35,7 +35,7 @@ fn cluster(seed: u64, unclean: &str, properties: &str) -> (Cluster, Arc<Workload
         simulation,
     });
     for member in 0..NODES {
-        cluster.start(member).expect("an empty disk starts");
+        cluster.start(member).expect("the node starts");
     }
     let configs = [
         ("min.insync.replicas", "1"),
@@ -75,10 +75,10 @@ fn until(cluster: &mut Cluster, what: &str, wanted: impl Fn(&PartitionRegistrati
 fn progress(cluster: &mut Cluster, workload: &Workload, records: usize) {
     let wanted = workload.acknowledged() + records;
     let limit = Duration::from_secs(60);
-    let went_on = cluster
+    let has_progressed = cluster
         .simulation
         .run_until(limit, |_| workload.acknowledged() >= wanted);
-    assert!(went_on, "stuck, {:?}", workload.observed().errors);
+    assert!(has_progressed, "stuck, {:?}", workload.observed().errors);
 }
 
 /// Stops both followers, lets the leader acknowledge more records alone, crashes it, and restarts
@@ -86,13 +86,13 @@ fn progress(cluster: &mut Cluster, workload: &Workload, records: usize) {
 // RENAME leave_the_followers_behind fail_leader_ahead_of_followers
 fn leave_the_followers_behind(cluster: &mut Cluster, workload: &Workload) -> (usize, [usize; 2]) {
     progress(cluster, workload, 30);
-    until(cluster, "everybody", |it| it.in_sync.len() == 3);
+    until(cluster, "a full ISR", |it| it.in_sync.len() == 3);
     leave_the_followers_now(cluster, workload)
 }
 
 // RENAME leave_the_followers_now fail_leader_without_waiting_for_isr
 fn leave_the_followers_now(cluster: &mut Cluster, workload: &Workload) -> (usize, [usize; 2]) {
-    let before = partition(cluster).expect("there");
+    let before = partition(cluster).expect("it exists");
     let member = |id: &types::BrokerId| usize::try_from(id.0 - 1).expect("a broker");
     let leader = member(&before.leader);
     let others = before.replicas.iter().map(member);
@@ -100,11 +100,11 @@ fn leave_the_followers_now(cluster: &mut Cluster, workload: &Workload) -> (usize
     for &follower in &followers {
         cluster.crash(follower, Crash::Process);
     }
-    until(cluster, "the leader alone", |it| it.in_sync.len() == 1);
+    until(cluster, "an ISR of one", |it| it.in_sync.len() == 1);
     progress(cluster, workload, 30);
     cluster.crash(leader, Crash::Process);
     for &follower in &followers {
-        cluster.start(follower).expect("starts");
+        cluster.start(follower).expect("the node starts");
     }
     (leader, [followers[0], followers[1]])
 }
@@ -122,13 +122,13 @@ fn losses_asked_for(cluster: &mut Cluster, member: usize) -> Vec<String> {
         resources: vec![resource(Some(vec![key.into()])), resource(None)],
         ..Default::default()
     };
-    let answer = ask(cluster, member, 4, &request);
-    let [asked, all] = answer.results.as_slice() else {
-        panic!("{answer:?}");
+    let response = send_request(cluster, member, 4, &request);
+    let [requested, all] = response.results.as_slice() else {
+        panic!("{response:?}");
     };
     assert!(all.configs.iter().all(|it| it.name.as_str() != key));
-    let [reported] = asked.configs.as_slice() else {
-        panic!("{asked:?}");
+    let [reported] = requested.configs.as_slice() else {
+        panic!("{requested:?}");
     };
     assert_eq!((reported.name.as_str(), reported.read_only), (key, true));
     let lines = reported.value.as_ref().expect("a value");
@@ -141,12 +141,12 @@ fn former_leader_reports_records_lost_in_unclean_election() {
         let (mut cluster, workload) = cluster(seed, "true", "");
         let (old, _) = leave_the_followers_behind(&mut cluster, &workload);
         until(&mut cluster, "another leader", |it| {
-            it.has_leader() && it.leader.0 != i32::try_from(old).expect("few") + 1
+            it.has_leader() && it.leader.0 != i32::try_from(old).expect("a small number") + 1
         });
         let reported = workload.observed().acknowledged;
         progress(&mut cluster, &workload, 30);
-        cluster.start(old).expect("starts");
-        until(&mut cluster, "everybody again", |it| it.in_sync.len() == 3);
+        cluster.start(old).expect("the node starts");
+        until(&mut cluster, "a full ISR again", |it| it.in_sync.len() == 3);
         assert_eq!(
             partition(&cluster).map(|it| it.leader_recovery_state),
             Some(metadata::LeaderRecoveryState::Recovered)
@@ -166,7 +166,7 @@ fn former_leader_reports_records_lost_in_unclean_election() {
             .map(|((_, offset), _)| *offset)
             .collect();
         assert!(!lost.is_empty(), "seed {seed}: nothing was lost");
-        let losses = cluster.broker(old).expect("runs").losses();
+        let losses = cluster.broker(old).expect("a running node").losses();
         assert!(
             losses.iter().all(|loss| loss.is_unclean),
             "seed {seed}: {losses:?}"
@@ -185,9 +185,11 @@ fn former_leader_reports_records_lost_in_unclean_election() {
         let reported: Vec<String> = losses.iter().map(ToString::to_string).collect();
         assert_eq!(losses_asked_for(&mut cluster, old), reported, "seed {seed}");
         cluster.crash(old, Crash::Process);
-        until(&mut cluster, "it is out", |it| it.in_sync.len() == 2);
-        cluster.start(old).expect("starts");
-        until(&mut cluster, "everybody once more", |it| {
+        until(&mut cluster, "the old leader to leave the ISR", |it| {
+            it.in_sync.len() == 2
+        });
+        cluster.start(old).expect("the node starts");
+        until(&mut cluster, "a full ISR after the restart", |it| {
             it.in_sync.len() == 3
         });
         assert_eq!(losses_asked_for(&mut cluster, old), reported, "seed {seed}");
@@ -200,7 +202,7 @@ fn differences(cluster: &Cluster, workload: &Workload) -> Vec<String> {
     let mut logs = Logs::new();
     for member in 0..NODES {
         let log = cluster.log_on_disk(member, TOPIC, 0);
-        logs.extend(log.expect("the disk is well").map(|log| ((0, member), log)));
+        logs.extend(log.expect("a readable disk").map(|log| ((0, member), log)));
     }
     checkers::replicas_agree(&logs, &workload.high_watermarks())
 }
@@ -225,7 +227,7 @@ fn follower_copies_whole_log_after_truncation_on_full_disk() {
     until_the_moment(&mut cluster, "the topic", |it| partition(it).is_some());
     let (old, _) = leave_the_followers_now(&mut cluster, &workload);
     progress(&mut cluster, &workload, 200);
-    cluster.start(old).expect("starts");
+    cluster.start(old).expect("the node starts");
     until_the_moment(&mut cluster, "the replica", |it| {
         it.broker(old)
             .is_some_and(|broker| !broker.replica_views().is_empty())
@@ -243,7 +245,7 @@ fn follower_copies_whole_log_after_truncation_on_full_disk() {
     });
     // Any topic change makes the follower reread its fetch position.
     turn_on(&mut cluster, old, "preallocate");
-    until(&mut cluster, "everybody", |it| it.in_sync.len() == 3);
+    until(&mut cluster, "a full ISR", |it| it.in_sync.len() == 3);
     workload.read_back();
     let limit = Duration::from_secs(60);
     let simulation = &mut cluster.simulation;
@@ -262,9 +264,9 @@ fn partition_stays_offline_and_loses_nothing_without_unclean_election() {
         cluster.simulation.run_for(Duration::from_secs(20));
         assert_eq!(workload.acknowledged(), before, "seed {seed}");
         assert!(partition(&cluster).is_some_and(|it| !it.has_leader()));
-        cluster.start(old).expect("starts");
+        cluster.start(old).expect("the node starts");
         progress(&mut cluster, &workload, 30);
-        until(&mut cluster, "everybody again", |it| it.in_sync.len() == 3);
+        until(&mut cluster, "a full ISR again", |it| it.in_sync.len() == 3);
         workload.read_back();
         let limit = Duration::from_secs(60);
         assert!(
@@ -274,7 +276,7 @@ fn partition_stays_offline_and_loses_nothing_without_unclean_election() {
         );
         assert_eq!(checkers::all(&workload.observed()), [""; 0], "seed {seed}");
         for member in [old, followers[0], followers[1]] {
-            assert_eq!(cluster.broker(member).expect("runs").losses(), []);
+            assert_eq!(cluster.broker(member).expect("a running node").losses(), []);
         }
     }
 }
@@ -294,8 +296,8 @@ fn turn_on(cluster: &mut Cluster, member: usize, key: &str) {
         }],
         ..Default::default()
     };
-    let answer = ask(cluster, member, 1, &request);
-    assert_eq!(answer.responses[0].error_code, 0, "{answer:?}");
+    let response = send_request(cluster, member, 1, &request);
+    assert_eq!(response.responses[0].error_code, 0, "{response:?}");
 }
 
 #[test]

@@ -15,32 +15,34 @@ fn begin(seed: u64) -> Story {
         seed,
         ..EnsembleModel::default()
     };
-    let mut story = Story::on_zookeeper(seed, model);
-    story.progress(50, "the cluster forms");
-    story.until("all are in sync", 0, |it| it.in_sync.len() == NODES);
-    story
+    let mut fixture = Story::on_zookeeper(seed, model);
+    fixture.progress(50, "the cluster forms");
+    fixture.until("a full ISR", 0, |it| it.in_sync.len() == NODES);
+    fixture
 }
 
 // RENAME end assert_no_violations
-fn end(story: Story) {
-    let seed = story.seed;
-    let history = story.end();
+fn end(fixture: Story) {
+    let seed = fixture.seed;
+    let history = fixture.end();
     assert_eq!(history.violations, Vec::<String>::new(), "seed {seed}");
 }
 
 #[test]
 fn cluster_survives_crash_of_each_broker() {
     for seed in seeds(3) {
-        let mut story = begin(seed);
+        let mut fixture = begin(seed);
         for victim in 0..NODES {
-            story.cluster.crash(victim, Crash::Process);
-            story.progress(50, "without one");
-            let gone = BrokerId(i32::try_from(victim).expect("few") + 1);
-            story.until("the dead one is out", 0, |it| !it.in_sync.contains(&gone));
-            story.restart(victim);
-            story.until("all are in sync again", 0, |it| it.in_sync.len() == NODES);
+            fixture.cluster.crash(victim, Crash::Process);
+            fixture.progress(50, "with one node down");
+            let gone = BrokerId(i32::try_from(victim).expect("a small number") + 1);
+            fixture.until("the crashed broker to leave the ISR", 0, |it| {
+                !it.in_sync.contains(&gone)
+            });
+            fixture.restart(victim);
+            fixture.until("a full ISR again", 0, |it| it.in_sync.len() == NODES);
         }
-        end(story);
+        end(fixture);
     }
 }
 
@@ -64,55 +66,55 @@ fn inter_broker_listener_can_change_in_rolling_restart() {
         cluster
     };
     let network = NetworkSettings::default();
-    let mut story = Story::begin_with(1, network, "", &[], "", cluster);
-    story.progress(50, "the cluster forms");
+    let mut fixture = Story::begin_with(1, network, "", &[], "", cluster);
+    fixture.progress(50, "the cluster forms");
     for member in 0..NODES {
-        assert!(story.cluster.stop(member, Duration::from_secs(30)));
-        story
+        assert!(fixture.cluster.stop(member, Duration::from_secs(30)));
+        fixture
             .cluster
             .configure(member, &listeners(member, "BROKER"));
-        story.restart(member);
-        story.until("all are in sync again", 0, |it| it.in_sync.len() == NODES);
+        fixture.restart(member);
+        fixture.until("a full ISR again", 0, |it| it.in_sync.len() == NODES);
     }
-    end(story);
+    end(fixture);
 }
 
 #[test]
 fn killed_controller_is_replaced_long_before_session_expires() {
     for seed in seeds(10) {
-        let mut story = begin(seed);
-        let victim = story.active().expect("somebody leads");
-        let began = story.cluster.simulation.now();
-        story.cluster.crash(victim, Crash::Process);
-        let gone = BrokerId(i32::try_from(victim).expect("few") + 1);
-        story.until("it is out of every in-sync set", 0, |it| {
+        let mut fixture = begin(seed);
+        let victim = fixture.active().expect("an active controller");
+        let began = fixture.cluster.simulation.now();
+        fixture.cluster.crash(victim, Crash::Process);
+        let gone = BrokerId(i32::try_from(victim).expect("a small number") + 1);
+        fixture.until("the crashed controller to leave the ISR", 0, |it| {
             !it.in_sync.contains(&gone) && it.has_leader() && member(it.leader) != victim
         });
-        let took = story.cluster.simulation.now().since(began);
+        let took = fixture.cluster.simulation.now().since(began);
         // Connection probes, an election, a snapshot and one commit.
         assert!(took < Duration::from_millis(200), "seed {seed}: {took:?}");
-        story.restart(victim);
-        end(story);
+        fixture.restart(victim);
+        end(fixture);
     }
 }
 
 #[test]
 fn paused_controller_is_replaced_after_session_expires() {
     for seed in seeds(5) {
-        let mut story = begin(seed);
-        let victim = story.active().expect("somebody leads");
-        let process = story.cluster.process(victim);
-        let began = story.cluster.simulation.now();
-        story
+        let mut fixture = begin(seed);
+        let victim = fixture.active().expect("an active controller");
+        let process = fixture.cluster.process(victim);
+        let began = fixture.cluster.simulation.now();
+        fixture
             .cluster
             .simulation
             .pause(process, Duration::from_secs(30));
-        let gone = BrokerId(i32::try_from(victim).expect("few") + 1);
+        let gone = BrokerId(i32::try_from(victim).expect("a small number") + 1);
         for _ in 0..30_000 {
-            story.cluster.simulation.run_for(Duration::from_millis(1));
+            fixture.cluster.simulation.run_for(Duration::from_millis(1));
             let others = (0..NODES).filter(|member| *member != victim);
             let fenced = |other: usize| {
-                let controller = story.cluster.controller(other).expect("it runs");
+                let controller = fixture.cluster.controller(other).expect("a running node");
                 let image = controller.image();
                 controller.is_active() && image.broker(gone).is_some_and(|it| it.fenced)
             };
@@ -120,66 +122,70 @@ fn paused_controller_is_replaced_after_session_expires() {
                 break;
             }
         }
-        let took = story.cluster.simulation.now().since(began);
+        let took = fixture.cluster.simulation.now().since(began);
         // The session timeout, one ZooKeeper tick and the failover itself.
         assert!(took < Duration::from_millis(8_300), "seed {seed}: {took:?}");
-        end(story);
+        end(fixture);
     }
 }
 
 #[test]
 fn writes_continue_without_controller_while_zookeeper_has_no_quorum() {
     for seed in seeds(5) {
-        let mut story = begin(seed);
-        story
+        let mut fixture = begin(seed);
+        fixture
             .cluster
             .simulation
             .with_ensemble(|ensemble, now| ensemble.set_majority(now, false));
-        story.progress(50, "without a majority");
-        story.cluster.simulation.run_for(Duration::from_secs(60));
+        fixture.progress(50, "without a majority");
+        fixture.cluster.simulation.run_for(Duration::from_secs(60));
         assert_eq!(
-            story.active(),
+            fixture.active(),
             None,
             "seed {seed}: a controller without an ensemble"
         );
-        story.progress(50, "a minute later");
-        story
+        fixture.progress(50, "a minute later");
+        fixture
             .cluster
             .simulation
             .with_ensemble(|ensemble, now| ensemble.set_majority(now, true));
-        story.until("all are in sync", 0, |it| it.in_sync.len() == NODES);
-        end(story);
+        fixture.until("a full ISR", 0, |it| it.in_sync.len() == NODES);
+        end(fixture);
     }
 }
 
 #[test]
 fn restored_zookeeper_has_no_controller_until_epoch_is_raised() {
     for seed in seeds(3) {
-        let mut story = begin(seed);
-        let write_epoch = |story: &mut Story, epoch: &'static str| {
+        let mut fixture = begin(seed);
+        let write_epoch = |fixture: &mut Story, epoch: &'static str| {
             let set = Write::Set {
                 path: "/controller_epoch".to_owned(),
                 data: Bytes::from_static(epoch.as_bytes()),
                 version: None,
             };
-            let written = story
+            let written = fixture
                 .cluster
                 .simulation
                 .with_ensemble(|ensemble, now| ensemble.write_by_hand(now, &[set]));
             assert!(written.is_ok());
         };
         for member in 0..NODES {
-            story.cluster.crash(member, Crash::Process);
+            fixture.cluster.crash(member, Crash::Process);
         }
-        write_epoch(&mut story, "0");
+        write_epoch(&mut fixture, "0");
         for member in 0..NODES {
-            story.restart(member);
+            fixture.restart(member);
         }
-        story.cluster.simulation.run_for(Duration::from_secs(20));
-        assert_eq!(story.active(), None, "seed {seed}: a controller is active on the restored state");
-        write_epoch(&mut story, "1");
-        story.until("all are in sync", 0, |it| it.in_sync.len() == NODES);
-        story.progress(50, "after accepting the restored state");
-        end(story);
+        fixture.cluster.simulation.run_for(Duration::from_secs(20));
+        assert_eq!(
+            fixture.active(),
+            None,
+            "seed {seed}: a controller is active on the restored state"
+        );
+        write_epoch(&mut fixture, "1");
+        fixture.until("a full ISR", 0, |it| it.in_sync.len() == NODES);
+        fixture.progress(50, "after accepting the restored state");
+        end(fixture);
     }
 }

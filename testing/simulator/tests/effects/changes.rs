@@ -21,22 +21,22 @@ fn connection_limits_reach_driver_from_every_level() {
         ),
     ] {
         for layout in [Layout::Combined(1), Layout::Separate(1)] {
-            for given in Given::to_brokers(key, value) {
-                let stage = Stage::with_replicas(layout, 1, "", &given);
+            for source in Given::to_brokers(key, value) {
+                let fixture = Stage::with_replicas(layout, 1, "", &source);
                 let limits = |member, node| {
-                    let limits = stage.seen.connection_limits(member, node);
+                    let limits = fixture.seen.connection_limits(member, node);
                     limits.map(|(total, per_ip, overrides)| {
                         let of_host = overrides.get("127.0.0.1");
                         (total, per_ip, of_host.copied().unwrap_or_default())
                     })
                 };
-                assert_eq!(limits(stage.first, "broker"), Some(limited), "{given:?}");
+                assert_eq!(limits(fixture.first, "broker"), Some(limited), "{source:?}");
                 // The controller's driver gets its static limits at startup, so only dynamic
                 // changes are observed.
-                let changed = matches!(given, Given::AllBrokers(..));
-                let is_node = matches!(given, Given::OneBroker(..)) && stage.first == 0;
+                let changed = matches!(source, Given::AllBrokers(..));
+                let is_node = matches!(source, Given::OneBroker(..)) && fixture.first == 0;
                 let expected = (changed || is_node).then_some(limited);
-                assert_eq!(limits(0, "controller"), expected, "{layout:?}, {given:?}");
+                assert_eq!(limits(0, "controller"), expected, "{layout:?}, {source:?}");
             }
         }
     }
@@ -44,26 +44,26 @@ fn connection_limits_reach_driver_from_every_level() {
 
 #[test]
 fn thread_count_can_at_most_double_or_halve() {
-    let mut stage = Stage::running(Layout::Separate(1), "num.io.threads=10\n");
-    let refused = ErrorCode::InvalidRequest.code();
-    let mut change = |broker, value| stage.change((BROKERS, broker), "num.io.threads", value);
+    let mut fixture = Stage::running(Layout::Separate(1), "num.io.threads=10\n");
+    let rejected = ErrorCode::InvalidRequest.code();
+    let mut change = |broker, value| fixture.change((BROKERS, broker), "num.io.threads", value);
     for broker in ["", "2"] {
-        let (error, said) = change(broker, "21");
-        assert_eq!(error, refused);
+        let (error, message) = change(broker, "21");
+        assert_eq!(error, rejected);
         assert!(
-            said.contains("from 10 to 5 at least and 20 at most"),
-            "{said}"
+            message.contains("from 10 to 5 at least and 20 at most"),
+            "{message}"
         );
     }
     // Each limit is relative to the previous value.
-    for (value, error) in [("20", 0), ("40", 0), ("10", refused)] {
+    for (value, error) in [("20", 0), ("40", 0), ("10", rejected)] {
         assert_eq!(change("2", value).0, error, "{value}");
     }
 }
 
 #[test]
 fn excessive_thread_count_change_fails_only_its_own_resource() {
-    let mut stage = Stage::running(Layout::Separate(1), "num.io.threads=10\n");
+    let mut fixture = Stage::running(Layout::Separate(1), "num.io.threads=10\n");
     let resource = |name: &str, key: &str, value: &str| AlterConfigsResource {
         resource_type: BROKERS,
         resource_name: name.into(),
@@ -80,17 +80,18 @@ fn excessive_thread_count_change_fails_only_its_own_resource() {
         ],
         ..IncrementalAlterConfigsRequest::default()
     };
-    let answers = stage.ask(1, &request).responses.into_iter();
-    let answers = answers.map(|answer| (answer.resource_name.to_string(), answer.error_code));
-    let refused = ErrorCode::InvalidRequest.code();
-    let expected = [("2".to_owned(), refused), (String::new(), 0)];
-    assert_eq!(answers.collect::<Vec<_>>(), expected);
+    let responses = fixture.send(1, &request).responses.into_iter();
+    let responses =
+        responses.map(|response| (response.resource_name.to_string(), response.error_code));
+    let rejected = ErrorCode::InvalidRequest.code();
+    let expected = [("2".to_owned(), rejected), (String::new(), 0)];
+    assert_eq!(responses.collect::<Vec<_>>(), expected);
 }
 
 #[test]
 fn describe_configs_rejects_empty_group_name() {
     const GROUPS: i8 = 32;
-    let mut stage = Stage::running(Layout::Combined(1), "");
+    let mut fixture = Stage::running(Layout::Combined(1), "");
     let mut describe = |name: &str| {
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
@@ -100,7 +101,7 @@ fn describe_configs_rejects_empty_group_name() {
             }],
             ..DescribeConfigsRequest::default()
         };
-        stage.ask(4, &request).results.remove(0).error_code
+        fixture.send(4, &request).results.remove(0).error_code
     };
     assert_eq!(describe(""), ErrorCode::InvalidRequest.code());
     assert_eq!(describe("g"), 0);

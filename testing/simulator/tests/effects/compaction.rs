@@ -39,22 +39,22 @@ impl Case {
         self
     }
 
-    fn check(&self, ways: Vec<Given>) {
+    fn check(&self, sources: Vec<Given>) {
         let soon = if self.key == "log.cleaner.backoff.ms" {
             ""
         } else {
             SOON
         };
         let properties = format!("{BASE}{soon}{}", self.others);
-        let mut stage = Stage::with(&properties, &Given::Nowhere);
+        let mut fixture = Stage::with(&properties, &Given::Nowhere);
         assert!(
-            !(self.has_effect)(&mut stage),
+            !(self.has_effect)(&mut fixture),
             "{} at its default",
             self.key
         );
-        for given in ways {
-            let mut stage = Stage::with(&properties, &given);
-            assert!((self.has_effect)(&mut stage), "{}: {given:?}", self.key);
+        for source in sources {
+            let mut fixture = Stage::with(&properties, &source);
+            assert!((self.has_effect)(&mut fixture), "{}: {source:?}", self.key);
         }
     }
 }
@@ -65,9 +65,9 @@ fn topic_compaction_settings_apply_from_every_level() {
         case("delete.retention.ms", "100", forgets_tombstones),
         case("max.compaction.lag.ms", "3600000", cleans_active_segment)
             .with("log.cleaner.min.cleanable.ratio=1\n"),
-        case("min.cleanable.dirty.ratio", "1", |stage| !cleans(stage)),
-        case("min.compaction.lag.ms", "2592000000", |stage| {
-            !cleans(stage)
+        case("min.cleanable.dirty.ratio", "1", |fixture| !cleans(fixture)),
+        case("min.compaction.lag.ms", "2592000000", |fixture| {
+            !cleans(fixture)
         }),
     ];
     for case in cases {
@@ -78,21 +78,21 @@ fn topic_compaction_settings_apply_from_every_level() {
 #[test]
 fn log_cleaner_settings_apply_from_every_level() {
     let cases = [
-        case("log.cleaner.enable", "false", |stage| !cleans(stage)),
-        case("log.cleaner.backoff.ms", "100", |stage| {
-            stage.run(16_000);
-            cleans(stage)
+        case("log.cleaner.enable", "false", |fixture| !cleans(fixture)),
+        case("log.cleaner.backoff.ms", "100", |fixture| {
+            fixture.run(16_000);
+            cleans(fixture)
         }),
-        case("log.cleaner.io.max.bytes.per.second", "100", |stage| {
-            !cleans(stage)
+        case("log.cleaner.io.max.bytes.per.second", "100", |fixture| {
+            !cleans(fixture)
         }),
         // The offset map holds only some of the eight keys, so cleaning stops once too little of
         // the log is dirty.
-        case("log.cleaner.dedupe.buffer.size", "48", |stage| {
-            cleaned_of_eight(stage) < 7
+        case("log.cleaner.dedupe.buffer.size", "48", |fixture| {
+            cleaned_of_eight(fixture) < 7
         }),
-        case("log.cleaner.io.buffer.load.factor", "0.3", |stage| {
-            cleaned_of_eight(stage) < 6
+        case("log.cleaner.io.buffer.load.factor", "0.3", |fixture| {
+            cleaned_of_eight(fixture) < 6
         })
         .with("log.cleaner.dedupe.buffer.size=96\n"),
         case("log.cleaner.threads", "2", cleans_two_topics_at_once)
@@ -104,20 +104,20 @@ fn log_cleaner_settings_apply_from_every_level() {
 }
 
 /// Writes a record with a timestamp of `days` after the start of the simulation.
-fn write(stage: &mut Stage, topic: &str, days: i64, key: &str, value: Option<&[u8]>) {
+fn write(fixture: &mut Stage, topic: &str, days: i64, key: &str, value: Option<&[u8]>) {
     let mut builder = BatchBuilder::new(Offset::ZERO);
     let time = Timestamp(WALL_MS + days * DAY_MS);
     builder.append(time, Some(key.as_bytes()), value, &[]);
-    assert_eq!(stage.produce(topic, builder.build()).error_code, 0);
+    assert_eq!(fixture.produce(topic, builder.build()).error_code, 0);
 }
 
 /// Returns the key of each stored record and whether it has a value.
-fn keys(stage: &Stage) -> Vec<(String, bool)> {
-    let log = stage.cluster.log_on_disk(0, TOPIC, 0);
-    let log = log.expect("the disk is well").expect("a log");
-    let batches = Batch::split_lenient(log).map(|batch| batch.expect("whole"));
-    let records = batches.flat_map(|batch| batch.records(1 << 20).expect("inflates"));
-    let records = records.map(|record| record.expect("whole"));
+fn keys(fixture: &Stage) -> Vec<(String, bool)> {
+    let log = fixture.cluster.log_on_disk(0, TOPIC, 0);
+    let log = log.expect("a readable disk").expect("a log");
+    let batches = Batch::split_lenient(log).map(|batch| batch.expect("valid data"));
+    let records = batches.flat_map(|batch| batch.records(1 << 20).expect("valid records"));
+    let records = records.map(|record| record.expect("valid data"));
     let key = |key: Option<bytes::Bytes>| String::from_utf8(key.expect("a key").to_vec());
     records
         .map(|record| (key(record.key).expect("text"), record.value.is_some()))
@@ -126,67 +126,67 @@ fn keys(stage: &Stage) -> Vec<(String, bool)> {
 
 /// Writes four versions of a key to four segments. Returns whether compaction soon leaves only the
 /// latest two, one of which is in the active segment.
-fn cleans(stage: &mut Stage) -> bool {
-    versions_left(stage) == 2
+fn cleans(fixture: &mut Stage) -> bool {
+    versions_left(fixture) == 2
 }
 
 /// Like [`cleans`], but the overdue active segment is rolled and cleaned too.
-fn cleans_active_segment(stage: &mut Stage) -> bool {
-    versions_left(stage) == 1
+fn cleans_active_segment(fixture: &mut Stage) -> bool {
+    versions_left(fixture) == 1
 }
 
-fn versions_left(stage: &mut Stage) -> usize {
+fn versions_left(fixture: &mut Stage) -> usize {
     for days in -4..0 {
-        write(stage, TOPIC, days, "key", Some(&[b'.'; 1000]));
+        write(fixture, TOPIC, days, "key", Some(&[b'.'; 1000]));
     }
-    stage.run(5000);
-    keys(stage).len()
+    fixture.run(5000);
+    keys(fixture).len()
 }
 
 // RENAME forgets_tombstones removes_tombstones
-fn forgets_tombstones(stage: &mut Stage) -> bool {
-    write(stage, TOPIC, -9, "gone", Some(b"value"));
-    write(stage, TOPIC, -8, "gone", None);
+fn forgets_tombstones(fixture: &mut Stage) -> bool {
+    write(fixture, TOPIC, -9, "gone", Some(b"value"));
+    write(fixture, TOPIC, -8, "gone", None);
     for days in -7..-4 {
-        write(stage, TOPIC, days, "key", Some(&[b'.'; 1000]));
+        write(fixture, TOPIC, days, "key", Some(&[b'.'; 1000]));
     }
-    stage.run(3000);
-    assert!(!keys(stage).contains(&("gone".into(), true)));
+    fixture.run(3000);
+    assert!(!keys(fixture).contains(&("gone".into(), true)));
     // The next pass removes the tombstone if it has expired.
-    cleans(stage);
-    !keys(stage).contains(&("gone".into(), false))
+    cleans(fixture);
+    !keys(fixture).contains(&("gone".into(), false))
 }
 
 /// Writes eight keys to eight segments. Returns the cleaner's checkpoint offset after five seconds.
 // RENAME cleaned_of_eight cleaned_offset_of_eight_keys
-fn cleaned_of_eight(stage: &mut Stage) -> i64 {
+fn cleaned_of_eight(fixture: &mut Stage) -> i64 {
     for days in -8..0 {
-        write(stage, TOPIC, days, &days.to_string(), Some(&[b'.'; 1000]));
+        write(fixture, TOPIC, days, &days.to_string(), Some(&[b'.'; 1000]));
     }
-    stage.run(5000);
+    fixture.run(5000);
     let path = Path::new("/data/cleaner-offset-checkpoint");
     let cleaned = |content: &[u8]| {
         let text = String::from_utf8_lossy(content).into_owned();
         let line = text.lines().find_map(|line| line.strip_prefix("orders 0 "));
         line.and_then(|offset| offset.parse().ok())
     };
-    stage.disk().look_at(path, cleaned).flatten().unwrap_or(0)
+    fixture.disk().look_at(path, cleaned).flatten().unwrap_or(0)
 }
 
-fn cleans_two_topics_at_once(stage: &mut Stage) -> bool {
-    stage.create("second", 1, &[]);
+fn cleans_two_topics_at_once(fixture: &mut Stage) -> bool {
+    fixture.create("second", 1, &[]);
     for topic in [TOPIC, "second"] {
         for days in -4..0 {
-            write(stage, topic, days, "key", Some(&[b'.'; 1000]));
+            write(fixture, topic, days, "key", Some(&[b'.'; 1000]));
         }
     }
     // A throttled cleaner keeps its `.cleaned` file for a long time.
     let mut most = 0;
     for _ in 0..60 {
-        stage.run(3000);
+        fixture.run(3000);
         let is_cleaned = |topic: &&str| {
             let folder = format!("/data/{topic}-0");
-            let files = stage.disk().files_below(Path::new(&folder));
+            let files = fixture.disk().files_below(Path::new(&folder));
             files.iter().any(|path| path.ends_with(".log.cleaned"))
         };
         let topics = [TOPIC, "second"].into_iter();

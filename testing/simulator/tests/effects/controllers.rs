@@ -17,31 +17,31 @@ const METADATA: &str = "/data/__cluster_metadata-0";
 /// Runs until the condition holds and returns the elapsed milliseconds. Panics after a minute.
 // RENAME until run_until
 // RENAME is_so condition
-fn until(stage: &mut Stage, is_so: impl Fn(&Stage) -> bool) -> u64 {
+fn until(fixture: &mut Stage, is_so: impl Fn(&Stage) -> bool) -> u64 {
     for waited in 0..6000 {
-        if is_so(stage) {
+        if is_so(fixture) {
             return waited * 10;
         }
-        stage.run(10);
+        fixture.run(10);
     }
     panic!("the condition was not met within a minute");
 }
 
 #[test]
 fn unresponsive_active_controller_is_replaced_after_fetch_timeout() {
-    let takes = |line: &str| {
-        let mut stage = Stage::running(Layout::Combined(3), line);
-        stage.run(2000);
-        let old = stage.active().expect("somebody leads");
-        let process = stage.cluster.process(old);
-        stage
+    let failover_ms = |line: &str| {
+        let mut fixture = Stage::running(Layout::Combined(3), line);
+        fixture.run(2000);
+        let old = fixture.active().expect("an active controller");
+        let process = fixture.cluster.process(old);
+        fixture
             .cluster
             .simulation
             .pause(process, Duration::from_secs(60));
-        until(&mut stage, |stage| {
+        until(&mut fixture, |fixture| {
             let mut others = (0..3).filter(|member| *member != old);
             others.any(|it| {
-                stage
+                fixture
                     .cluster
                     .controller(it)
                     .is_some_and(|it| it.is_active())
@@ -49,27 +49,27 @@ fn unresponsive_active_controller_is_replaced_after_fetch_timeout() {
         })
     };
     // The last fetch response may have arrived up to half a timeout before the pause.
-    let by_default = takes("");
+    let by_default = failover_ms("");
     assert!((500..2000).contains(&by_default), "{by_default}");
-    let late = takes("controller.quorum.fetch.timeout.ms=8000\n");
+    let late = failover_ms("controller.quorum.fetch.timeout.ms=8000\n");
     assert!((4000..9000).contains(&late), "{late}");
 }
 
 #[test]
 fn candidate_without_responses_retries_after_election_timeout() {
-    let asked = |line: &str| {
+    let count_attempts = |line: &str| {
         // Prevents retries within one election.
         let once = "controller.quorum.retry.backoff.ms=60000\n";
-        let mut stage = Stage::running(Layout::Combined(3), &format!("{once}{line}"));
-        stage.run(2000);
+        let mut fixture = Stage::running(Layout::Combined(3), &format!("{once}{line}"));
+        fixture.run(2000);
         for gone in [1, 2] {
-            stage.cluster.crash(gone, Crash::Process);
+            fixture.cluster.crash(gone, Crash::Process);
         }
-        stage.happens(30_000, &["n1/controller dials"])
+        fixture.happens(30_000, &["n1/controller dials"])
     };
     let (by_default, rarely) = (
-        asked(""),
-        asked("controller.quorum.election.timeout.ms=10000\n"),
+        count_attempts(""),
+        count_attempts("controller.quorum.election.timeout.ms=10000\n"),
     );
     assert!(rarely * 3 < by_default, "{by_default}, {rarely}");
 }
@@ -96,12 +96,12 @@ fn election_backoff_max_is_read_from_config() {
 #[test]
 fn controller_backs_off_before_reconnecting_to_voter() {
     let dials = |line: &str| {
-        let mut stage = Stage::running(Layout::Combined(3), line);
-        stage.run(2000);
+        let mut fixture = Stage::running(Layout::Combined(3), line);
+        fixture.run(2000);
         for gone in [1, 2] {
-            stage.cluster.crash(gone, Crash::Process);
+            fixture.cluster.crash(gone, Crash::Process);
         }
-        stage.happens(10_000, &["n1/controller dials"])
+        fixture.happens(10_000, &["n1/controller dials"])
     };
     let (by_default, rarely) = (
         dials(""),
@@ -114,12 +114,12 @@ fn controller_backs_off_before_reconnecting_to_voter() {
 /// suffix.
 // RENAME end suffix
 fn metadata_files(line: &str, end: &str) -> usize {
-    let mut stage = Stage::running(Layout::Combined(1), line);
+    let mut fixture = Stage::running(Layout::Combined(1), line);
     for number in 0..20 {
-        stage.create(&format!("topic-{number}"), 1, &[]);
-        stage.run(500);
+        fixture.create(&format!("topic-{number}"), 1, &[]);
+        fixture.run(500);
     }
-    let files = stage.disk().files_below(Path::new(METADATA));
+    let files = fixture.disk().files_below(Path::new(METADATA));
     files.iter().filter(|path| path.ends_with(end)).count()
 }
 
@@ -142,38 +142,44 @@ fn metadata_segment_rolls_by_time_or_size() {
     // Writes 9 MB of metadata, with snapshots disabled so that no segment is deleted.
     let no_snapshots = "metadata.log.max.record.bytes.between.snapshots=1000000000\n";
     for (line, segments) in [("", 1), ("metadata.log.segment.bytes=8388608\n", 2)] {
-        let mut stage = Stage::running(Layout::Combined(1), &format!("{no_snapshots}{line}"));
+        let mut fixture = Stage::running(Layout::Combined(1), &format!("{no_snapshots}{line}"));
         let value = "x".repeat(30_000);
         for _ in 0..300 {
-            stage.give(&Given::AllBrokers("my.plugin.key".into(), value.clone()));
+            fixture.give(&Given::AllBrokers("my.plugin.key".into(), value.clone()));
         }
-        let files = stage.disk().files_below(Path::new(METADATA));
+        let files = fixture.disk().files_below(Path::new(METADATA));
         let logs = files.iter().filter(|path| path.ends_with(".log"));
         assert_eq!(logs.count(), segments, "{line}");
     }
 }
 
+#[derive(Clone, Copy)]
+enum Failure {
+    Pause,
+    Crash,
+}
+
 /// Crashes or pauses a broker, and returns the milliseconds until it is fenced.
-fn fenced_after(layout: Layout, lines: &str, pauses: bool) -> u64 {
-    let mut stage = Stage::running(layout, lines);
-    stage.run(2000);
-    let active = stage.active().expect("somebody leads");
-    let brokers = stage.first..stage.cluster.len();
+fn fenced_after(layout: Layout, lines: &str, failure: Failure) -> u64 {
+    let mut fixture = Stage::running(layout, lines);
+    fixture.run(2000);
+    let active = fixture.active().expect("an active controller");
+    let brokers = fixture.first..fixture.cluster.len();
     let victim = brokers
         .clone()
         .find(|it| *it != active)
-        .expect("another one");
-    let process = stage.cluster.process(victim);
-    match pauses {
-        true => stage
+        .expect("another broker");
+    let process = fixture.cluster.process(victim);
+    match failure {
+        Failure::Pause => fixture
             .cluster
             .simulation
             .pause(process, Duration::from_secs(60)),
-        false => stage.cluster.crash(victim, Crash::Process),
+        Failure::Crash => fixture.cluster.crash(victim, Crash::Process),
     }
-    let id = BrokerId(i32::try_from(victim).expect("few") + 1);
-    until(&mut stage, |stage| {
-        let controller = stage.cluster.controller(active).expect("it runs");
+    let id = BrokerId(i32::try_from(victim).expect("a small number") + 1);
+    until(&mut fixture, |fixture| {
+        let controller = fixture.cluster.controller(active).expect("a running node");
         controller
             .image()
             .broker(id)
@@ -184,14 +190,17 @@ fn fenced_after(layout: Layout, lines: &str, pauses: bool) -> u64 {
 #[test]
 fn paused_broker_is_fenced_after_session_and_killed_broker_at_once() {
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
-        let silent = fenced_after(layout, "", true);
+        let silent = fenced_after(layout, "", Failure::Pause);
         assert!((2000..4000).contains(&silent), "{layout:?}: {silent}");
         let session = "broker.session.timeout.ms=9000\n";
-        let silent = fenced_after(layout, session, true);
+        let silent = fenced_after(layout, session, Failure::Pause);
         assert!((8000..10_000).contains(&silent), "{layout:?}: {silent}");
-        assert!(fenced_after(layout, session, false) < 1000, "{layout:?}");
-        let patient = format!("{session}highwater.fence.on.refused=false\n");
-        let dead = fenced_after(layout, &patient, false);
+        assert!(
+            fenced_after(layout, session, Failure::Crash) < 1000,
+            "{layout:?}"
+        );
+        let no_early_fencing = format!("{session}highwater.fence.on.refused=false\n");
+        let dead = fenced_after(layout, &no_early_fencing, Failure::Crash);
         assert!((8000..10_000).contains(&dead), "{layout:?}: {dead}");
     }
 }
@@ -199,11 +208,11 @@ fn paused_broker_is_fenced_after_session_and_killed_broker_at_once() {
 #[test]
 fn broker_sends_heartbeats_at_configured_interval() {
     for (line, expected) in [("", 20), ("broker.heartbeat.interval.ms=1000\n", 10)] {
-        let mut stage = Stage::with_replicas(Layout::Separate(1), 1, line, &Given::Nowhere);
-        stage.run(2000);
-        let before = stage.seen.requests::<BrokerHeartbeatRequest>(0).len();
-        stage.run(10_000);
-        let sent = stage.seen.requests::<BrokerHeartbeatRequest>(0).len() - before;
+        let mut fixture = Stage::with_replicas(Layout::Separate(1), 1, line, &Given::Nowhere);
+        fixture.run(2000);
+        let before = fixture.seen.requests::<BrokerHeartbeatRequest>(0).len();
+        fixture.run(10_000);
+        let sent = fixture.seen.requests::<BrokerHeartbeatRequest>(0).len() - before;
         assert!(sent.abs_diff(expected) <= 2, "{line}: {sent}");
     }
 }

@@ -8,39 +8,38 @@ use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponseTopic};
 
-use crate::asking::deletion_of;
 use crate::stage::{Given, Layout, Stage, TOPIC};
+use crate::test_client::delete_topic_request;
 
-/// Returns the metadata of a topic from the first broker. If `creates` is set, a missing topic is
-/// created.
-fn topic(stage: &mut Stage, name: &str, creates: bool) -> MetadataResponseTopic {
+/// Returns the metadata of a topic from the first broker. Creates the topic if it is missing.
+fn topic(fixture: &mut Stage, name: &str) -> MetadataResponseTopic {
     let request = MetadataRequest {
         topics: Some(vec![MetadataRequestTopic {
             name: Some(name.into()),
             ..MetadataRequestTopic::default()
         }]),
-        allow_auto_topic_creation: creates,
+        allow_auto_topic_creation: true,
         ..MetadataRequest::default()
     };
-    stage.ask(12, &request).topics.remove(0)
+    fixture.send(12, &request).topics.remove(0)
 }
 
 /// Returns the partition count and replication factor of a topic, or zeros if it is not created in
 /// time.
 // RENAME shape topic_dimensions
-fn shape(stage: &mut Stage, name: &str) -> (usize, usize) {
+fn shape(fixture: &mut Stage, name: &str) -> (usize, usize) {
     for _ in 0..20 {
-        let found = topic(stage, name, true);
+        let found = topic(fixture, name);
         if let (0, Some(first)) = (found.error_code, found.partitions.first()) {
             return (found.partitions.len(), first.replica_nodes.len());
         }
-        stage.run(100);
+        fixture.run(100);
     }
     (0, 0)
 }
 
 // RENAME created create_with_defaults
-fn created(stage: &mut Stage, name: &str) -> (usize, usize) {
+fn created(fixture: &mut Stage, name: &str) -> (usize, usize) {
     let request = CreateTopicsRequest {
         topics: vec![CreatableTopic {
             name: name.into(),
@@ -51,9 +50,9 @@ fn created(stage: &mut Stage, name: &str) -> (usize, usize) {
         timeout_ms: 2000,
         ..CreateTopicsRequest::default()
     };
-    let answer = stage.ask(7, &request);
-    assert_eq!(answer.topics[0].error_code, 0, "{answer:?}");
-    shape(stage, name)
+    let response = fixture.send(7, &request);
+    assert_eq!(response.topics[0].error_code, 0, "{response:?}");
+    shape(fixture, name)
 }
 
 #[test]
@@ -64,9 +63,13 @@ fn new_topic_uses_default_partition_count_and_replication_factor() {
             ("num.partitions=3\n", (3, 1)),
             ("default.replication.factor=2\n", (1, 2)),
         ] {
-            let mut stage = Stage::running(layout, line);
-            assert_eq!(created(&mut stage, "asked"), expected, "{layout:?}, {line}");
-            assert_eq!(shape(&mut stage, "used"), expected, "{layout:?}, {line}");
+            let mut fixture = Stage::running(layout, line);
+            assert_eq!(
+                created(&mut fixture, "asked"),
+                expected,
+                "{layout:?}, {line}"
+            );
+            assert_eq!(shape(&mut fixture, "used"), expected, "{layout:?}, {line}");
         }
     }
 }
@@ -74,8 +77,8 @@ fn new_topic_uses_default_partition_count_and_replication_factor() {
 #[test]
 fn unknown_topic_is_auto_created_unless_disabled() {
     for (line, expected) in [("", 1), ("auto.create.topics.enable=false\n", 0)] {
-        let mut stage = Stage::running(Layout::Separate(1), line);
-        assert_eq!(shape(&mut stage, "used").0, expected, "{line}");
+        let mut fixture = Stage::running(Layout::Separate(1), line);
+        assert_eq!(shape(&mut fixture, "used").0, expected, "{line}");
     }
 }
 
@@ -84,15 +87,18 @@ fn topic_can_be_deleted_unless_disabled() {
     let disabled = ErrorCode::TopicDeletionDisabled.code();
     for layout in [Layout::Combined(1), Layout::Separate(1)] {
         for (line, error) in [("", 0), ("delete.topic.enable=false\n", disabled)] {
-            let mut stage = Stage::with_replicas(layout, 1, line, &Given::Nowhere);
-            let answer = stage.ask(6, &deletion_of(TOPIC));
-            assert_eq!(answer.responses[0].error_code, error, "{layout:?}, {line}");
+            let mut fixture = Stage::with_replicas(layout, 1, line, &Given::Nowhere);
+            let response = fixture.send(6, &delete_topic_request(TOPIC));
+            assert_eq!(
+                response.responses[0].error_code, error,
+                "{layout:?}, {line}"
+            );
         }
     }
 }
 
 // RENAME value topic_config_value
-fn value(stage: &mut Stage, topic: &str, key: &str) -> Option<Text> {
+fn value(fixture: &mut Stage, topic: &str, key: &str) -> Option<Text> {
     let request = DescribeConfigsRequest {
         resources: vec![DescribeConfigsResource {
             resource_type: 2,
@@ -101,8 +107,8 @@ fn value(stage: &mut Stage, topic: &str, key: &str) -> Option<Text> {
         }],
         ..DescribeConfigsRequest::default()
     };
-    let mut answer = stage.ask(4, &request);
-    answer.results.remove(0).configs.remove(0).value
+    let mut response = fixture.send(4, &request);
+    response.results.remove(0).configs.remove(0).value
 }
 
 #[test]
@@ -122,17 +128,17 @@ fn internal_topics_use_configured_settings() {
     ];
     let defaults = of_file.map(|(name, ..)| (name, (50, 3), "104857600"));
     for (lines, expected) in [("", defaults), (lines, of_file)] {
-        let mut stage = Stage::running(Layout::Separate(3), lines);
+        let mut fixture = Stage::running(Layout::Separate(3), lines);
         for (name, numbers, segment_bytes) in expected {
-            assert_eq!(shape(&mut stage, name), numbers, "{name}");
-            let value = |stage: &mut Stage, key| value(stage, name, key);
+            assert_eq!(shape(&mut fixture, name), numbers, "{name}");
+            let value = |fixture: &mut Stage, key| value(fixture, name, key);
             assert_eq!(
-                value(&mut stage, "segment.bytes").as_deref(),
+                value(&mut fixture, "segment.bytes").as_deref(),
                 Some(segment_bytes)
             );
             if name != "__consumer_offsets" {
                 let minimum = if lines.is_empty() { "2" } else { "1" };
-                let found = value(&mut stage, "min.insync.replicas");
+                let found = value(&mut fixture, "min.insync.replicas");
                 assert_eq!(found.as_deref(), Some(minimum), "{name}");
             }
         }
@@ -141,26 +147,26 @@ fn internal_topics_use_configured_settings() {
 
 #[test]
 fn internal_topics_get_all_replicas_despite_broker_outage() {
-    let mut stage = Stage::running(Layout::Separate(3), "");
+    let mut fixture = Stage::running(Layout::Separate(3), "");
     let names = ["__consumer_offsets", "__transaction_state"];
-    assert!(stage.cluster.stop(3, Duration::from_secs(30)));
-    stage.run(1000);
+    assert!(fixture.cluster.stop(3, Duration::from_secs(30)));
+    fixture.run(1000);
     for name in names {
-        shape(&mut stage, name);
+        shape(&mut fixture, name);
     }
-    stage.cluster.start(3).expect("it restarts");
-    stage.run(5000);
+    fixture.cluster.start(3).expect("it restarts");
+    fixture.run(5000);
     for name in names {
-        assert_eq!(shape(&mut stage, name), (50, 3), "{name}");
+        assert_eq!(shape(&mut fixture, name), (50, 3), "{name}");
     }
 }
 
 #[test]
 fn internal_topics_are_created_in_single_broker_cluster() {
-    let mut stage = Stage::running(Layout::Combined(1), "");
+    let mut fixture = Stage::running(Layout::Combined(1), "");
     for name in ["__consumer_offsets", "__transaction_state"] {
-        assert_eq!(shape(&mut stage, name), (50, 1), "{name}");
+        assert_eq!(shape(&mut fixture, name), (50, 1), "{name}");
     }
-    let minimum = value(&mut stage, "__transaction_state", "min.insync.replicas");
+    let minimum = value(&mut fixture, "__transaction_state", "min.insync.replicas");
     assert_eq!(minimum.as_deref(), Some("1"));
 }

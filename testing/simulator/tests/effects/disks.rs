@@ -10,8 +10,8 @@ use protocol::messages::alter_partition_reassignments::{
 use records::BatchBuilder;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use crate::asking::{deletion_of, fetch_of};
 use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS, record};
+use crate::test_client::{delete_topic_request, single_batch_fetch};
 
 /// Runs the retention check every 100 ms, starting right after startup.
 // RENAME OFTEN FREQUENT_RETENTION_CHECKS
@@ -21,33 +21,33 @@ const OFTEN: &str = "log.retention.check.interval.ms=100\nlog.initial.task.delay
 fn producer_id_expiration_applies_from_every_level() {
     let key = "producer.id.expiration.ms";
     let gap = ErrorCode::OutOfOrderSequenceNumber.code();
-    let mut ways = vec![(Given::Nowhere, gap)];
-    ways.extend(
+    let mut sources = vec![(Given::Nowhere, gap)];
+    sources.extend(
         Given::to_brokers(key, "1000")
             .into_iter()
-            .map(|way| (way, 0)),
+            .map(|source| (source, 0)),
     );
-    for (given, error) in ways {
+    for (source, error) in sources {
         let stamped = "log.message.timestamp.type=LogAppendTime\n";
-        let mut stage = Stage::with(&format!("{OFTEN}{stamped}"), &given);
+        let mut fixture = Stage::with(&format!("{OFTEN}{stamped}"), &source);
         let mut write = |sequence| {
             let builder = BatchBuilder::new(Offset::ZERO);
             let mut builder = builder.producer(ProducerId(7), ProducerEpoch(0), sequence);
             builder.append(Timestamp(WALL_MS), Some(b"key"), Some(b"value"), &[]);
-            let answer = stage.produce(TOPIC, builder.build());
-            stage.run(5000);
-            answer.error_code
+            let response = fixture.produce(TOPIC, builder.build());
+            fixture.run(5000);
+            response.error_code
         };
         assert_eq!(write(0), 0);
         // An unknown producer may start at any sequence number.
-        assert_eq!(write(100), error, "{given:?}");
+        assert_eq!(write(100), error, "{source:?}");
     }
 }
 
 /// Returns whether the first record can be fetched.
 // RENAME reads can_fetch
-fn reads(stage: &mut Stage) -> bool {
-    stage.ask(12, &fetch_of(TOPIC, 0, 0)).responses[0].partitions[0].error_code == 0
+fn reads(fixture: &mut Stage) -> bool {
+    fixture.send(12, &single_batch_fetch(TOPIC, 0, 0)).responses[0].partitions[0].error_code == 0
 }
 
 #[test]
@@ -56,14 +56,14 @@ fn scrubber_uses_configured_interval_and_rate() {
     let slowly = "highwater.scrub.interval.ms=4000\nhighwater.scrub.bytes.per.second=1\n";
     for (lines, is_found) in [("", false), (often, true), (slowly, false)] {
         let flushed = format!("log.flush.interval.messages=1\n{lines}");
-        let mut stage = Stage::with(&flushed, &Given::Nowhere);
-        assert!(stage.write(0, 100_000) && stage.write(0, 10));
-        stage.run(10_000);
+        let mut fixture = Stage::with(&flushed, &Given::Nowhere);
+        assert!(fixture.write(0, 100_000) && fixture.write(0, 10));
+        fixture.run(10_000);
         let log = format!("/data/{TOPIC}-0/00000000000000000000.log");
-        let disk = stage.disk();
+        let disk = fixture.disk();
         disk.flip_bit(Path::new(&log), 1000, 0).expect("a byte");
-        stage.run(10_000);
-        assert_eq!(reads(&mut stage), !is_found, "{lines}");
+        fixture.run(10_000);
+        assert_eq!(reads(&mut fixture), !is_found, "{lines}");
     }
 }
 
@@ -71,11 +71,11 @@ fn scrubber_uses_configured_interval_and_rate() {
 fn stray_log_is_kept_for_configured_retention() {
     for (line, is_kept) in [("", true), ("highwater.stray.retention.ms=1000\n", false)] {
         let lines = format!("{OFTEN}{line}");
-        let mut stage = Stage::with_replicas(Layout::Separate(2), 2, &lines, &Given::Nowhere);
-        assert!(stage.write(0, 10));
-        let away = stage.first + 1;
-        stage.cluster.crash(away, Crash::Process);
-        stage.run(5000);
+        let mut fixture = Stage::with_replicas(Layout::Separate(2), 2, &lines, &Given::Nowhere);
+        assert!(fixture.write(0, 10));
+        let away = fixture.first + 1;
+        fixture.cluster.crash(away, Crash::Process);
+        fixture.run(5000);
         let request = AlterPartitionReassignmentsRequest {
             topics: vec![ReassignableTopic {
                 name: TOPIC.into(),
@@ -86,12 +86,12 @@ fn stray_log_is_kept_for_configured_retention() {
             }],
             ..AlterPartitionReassignmentsRequest::default()
         };
-        let answer = stage.ask(0, &request);
-        assert_eq!(answer.responses[0].partitions[0].error_code, 0);
-        stage.cluster.start(away).expect("it starts again");
-        stage.run(10_000);
-        let process = stage.cluster.process(away);
-        let files = stage
+        let response = fixture.send(0, &request);
+        assert_eq!(response.responses[0].partitions[0].error_code, 0);
+        fixture.cluster.start(away).expect("the node restarts");
+        fixture.run(10_000);
+        let process = fixture.cluster.process(away);
+        let files = fixture
             .cluster
             .simulation
             .disk(process)
@@ -104,14 +104,14 @@ fn stray_log_is_kept_for_configured_retention() {
 #[test]
 fn open_log_files_stay_below_configured_limit() {
     let open = |line: &str| {
-        let mut stage = Stage::running(Layout::Combined(1), line);
+        let mut fixture = Stage::running(Layout::Combined(1), line);
         for number in 0..150 {
             let name = format!("topic-{number}");
-            stage.create(&name, 1, &[]);
-            let answer = stage.produce(&name, record(WALL_MS, b"value"));
-            assert_eq!(answer.error_code, 0);
+            fixture.create(&name, 1, &[]);
+            let response = fixture.produce(&name, record(WALL_MS, b"value"));
+            assert_eq!(response.error_code, 0);
         }
-        stage.disk().open_files()
+        fixture.disk().open_files()
     };
     let (by_default, few) = (open(""), open("highwater.open.files.max=64\n"));
     assert!(by_default > 150 && few < 100, "{by_default}, {few}");
@@ -119,12 +119,15 @@ fn open_log_files_stay_below_configured_limit() {
 
 #[test]
 fn deleted_topic_is_removed_after_delay_without_retention_check() {
-    let mut stage = Stage::with("log.segment.delete.delay.ms=2000\n", &Given::Nowhere);
-    assert!(stage.write(0, 10));
-    assert_eq!(stage.ask(6, &deletion_of(TOPIC)).responses[0].error_code, 0);
+    let mut fixture = Stage::with("log.segment.delete.delay.ms=2000\n", &Given::Nowhere);
+    assert!(fixture.write(0, 10));
+    assert_eq!(
+        fixture.send(6, &delete_topic_request(TOPIC)).responses[0].error_code,
+        0
+    );
     for (milliseconds, is_there) in [(1000, true), (2000, false)] {
-        stage.run(milliseconds);
-        let files = stage.disk().files_below(Path::new("/data"));
+        fixture.run(milliseconds);
+        let files = fixture.disk().files_below(Path::new("/data"));
         assert_eq!(
             files.iter().any(|path| path.contains(TOPIC)),
             is_there,

@@ -13,8 +13,8 @@ use protocol::messages::offset_commit::{
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
 use records::{Batch, Compression};
 
-use crate::asking::begin;
 use crate::stage::{Given, Layout, Stage, TOPIC};
+use crate::test_client::start_request;
 
 const GROUP: &str = "billing";
 const OFFSETS: &str = "offsets.topic.num.partitions=1\n";
@@ -22,31 +22,32 @@ const OFFSETS: &str = "offsets.topic.num.partitions=1\n";
 /// Starts a broker and waits until it coordinates the group.
 fn coordinator(properties: &str) -> Stage {
     let properties = format!("{OFFSETS}{properties}");
-    let mut stage = Stage::with(&properties, &Given::Nowhere);
-    find(&mut stage);
-    stage
+    let mut fixture = Stage::with(&properties, &Given::Nowhere);
+    find(&mut fixture);
+    fixture
 }
 
 /// Finds the coordinator, which creates `__consumer_offsets`, and waits until it has loaded its
 /// groups.
 // RENAME find find_coordinator
-fn find(stage: &mut Stage) -> i32 {
+fn find(fixture: &mut Stage) -> i32 {
     let request = FindCoordinatorRequest {
         key: GROUP.into(),
         ..FindCoordinatorRequest::default()
     };
     for _ in 0..100 {
-        let found = stage.ask(3, &request);
-        if found.error_code == 0 && (committed(stage).0 == 0 || found.node_id != own_id(stage)) {
+        let found = fixture.send(3, &request);
+        if found.error_code == 0 && (committed(fixture).0 == 0 || found.node_id != own_id(fixture))
+        {
             return found.node_id;
         }
-        stage.run(100);
+        fixture.run(100);
     }
     panic!("there is no coordinator");
 }
 
-fn own_id(stage: &Stage) -> i32 {
-    i32::try_from(stage.first).expect("few") + 1
+fn own_id(fixture: &Stage) -> i32 {
+    i32::try_from(fixture.first).expect("a small number") + 1
 }
 
 // RENAME member join_request
@@ -64,9 +65,9 @@ fn member(session_timeout_ms: i32) -> JoinGroupRequest {
     }
 }
 
-fn join(stage: &mut Stage, session_timeout_ms: i32) -> JoinGroupResponse {
+fn join(fixture: &mut Stage, session_timeout_ms: i32) -> JoinGroupResponse {
     // Later versions require a second request with the assigned member ID.
-    stage.ask(3, &member(session_timeout_ms))
+    fixture.send(3, &member(session_timeout_ms))
 }
 
 // RENAME commitment commit_request
@@ -90,14 +91,14 @@ fn commitment(metadata: &str) -> OffsetCommitRequest {
 }
 
 /// Commits an offset and returns the error code.
-fn commit(stage: &mut Stage, metadata: &str) -> i16 {
-    let answer = stage.ask(8, &commitment(metadata));
-    answer.topics[0].partitions[0].error_code
+fn commit(fixture: &mut Stage, metadata: &str) -> i16 {
+    let response = fixture.send(8, &commitment(metadata));
+    response.topics[0].partitions[0].error_code
 }
 
 /// Returns the error code and the committed offset, which is -1 if there is none.
 // RENAME committed fetch_committed_offset
-fn committed(stage: &mut Stage) -> (i16, i64) {
+fn committed(fixture: &mut Stage) -> (i16, i64) {
     let request = OffsetFetchRequest {
         group_id: GROUP.into(),
         topics: Some(vec![OffsetFetchRequestTopic {
@@ -106,11 +107,11 @@ fn committed(stage: &mut Stage) -> (i16, i64) {
         }]),
         ..OffsetFetchRequest::default()
     };
-    let answer = stage.ask(7, &request);
-    let topic = answer.topics.first();
+    let response = fixture.send(7, &request);
+    let topic = response.topics.first();
     let partition = topic.and_then(|topic| topic.partitions.first());
     let offset = partition.map_or(-1, |partition| partition.committed_offset);
-    (answer.error_code, offset)
+    (response.error_code, offset)
 }
 
 #[test]
@@ -123,15 +124,15 @@ fn join_is_rejected_outside_session_timeout_and_size_limits() {
         ("group.max.session.timeout.ms=9000", 10_000, invalid),
         ("group.max.size=1", 10_000, full),
     ] {
-        let mut stage = coordinator(&format!("group.initial.rebalance.delay.ms=0\n{line}\n"));
-        let at = (stage.first, 9092);
-        let first = begin(&mut stage.cluster, at, 3, &member(timeout_ms));
-        stage.run(100);
-        let answer = match second {
-            0 => first.answer::<JoinGroupRequest>(&mut stage.cluster),
-            _ => join(&mut stage, timeout_ms),
+        let mut fixture = coordinator(&format!("group.initial.rebalance.delay.ms=0\n{line}\n"));
+        let at = (fixture.first, 9092);
+        let first = start_request(&mut fixture.cluster, at, 3, &member(timeout_ms));
+        fixture.run(100);
+        let response = match second {
+            0 => first.wait::<JoinGroupRequest>(&mut fixture.cluster),
+            _ => join(&mut fixture, timeout_ms),
         };
-        assert_eq!(answer.error_code, second, "{line}");
+        assert_eq!(response.error_code, second, "{line}");
     }
 }
 
@@ -139,10 +140,10 @@ fn join_is_rejected_outside_session_timeout_and_size_limits() {
 fn new_group_waits_for_initial_rebalance_delay() {
     for delay_ms in [0, 3000, 10_000] {
         let line = format!("group.initial.rebalance.delay.ms={delay_ms}\n");
-        let mut stage = coordinator(&line);
-        let began = stage.cluster.simulation.now();
-        assert_eq!(join(&mut stage, 10_000).error_code, 0);
-        let took = stage.cluster.simulation.now().since(began).as_millis();
+        let mut fixture = coordinator(&line);
+        let began = fixture.cluster.simulation.now();
+        assert_eq!(join(&mut fixture, 10_000).error_code, 0);
+        let took = fixture.cluster.simulation.now().since(began).as_millis();
         assert!(
             (delay_ms..delay_ms + 1000).contains(&took),
             "{line}: {took}"
@@ -154,8 +155,8 @@ fn new_group_waits_for_initial_rebalance_delay() {
 fn oversized_offset_metadata_is_rejected() {
     let too_large = ErrorCode::OffsetMetadataTooLarge.code();
     for (line, error) in [("", 0), ("offset.metadata.max.bytes=3\n", too_large)] {
-        let mut stage = coordinator(line);
-        assert_eq!(commit(&mut stage, "note"), error, "{line}");
+        let mut fixture = coordinator(line);
+        assert_eq!(commit(&mut fixture, "note"), error, "{line}");
     }
 }
 
@@ -166,10 +167,10 @@ fn offsets_topic_uses_configured_compression_codec() {
         ("offsets.topic.compression.codec=1\n", Compression::Gzip),
     ];
     for (line, codec) in cases {
-        let mut stage = coordinator(line);
-        assert_eq!(commit(&mut stage, ""), 0);
-        let log = stage.cluster.log_on_disk(0, "__consumer_offsets", 0);
-        let log = log.expect("the disk is well").expect("a log");
+        let mut fixture = coordinator(line);
+        assert_eq!(commit(&mut fixture, ""), 0);
+        let log = fixture.cluster.log_on_disk(0, "__consumer_offsets", 0);
+        let log = log.expect("a readable disk").expect("a log");
         let batch = Batch::first(&log).expect("a batch");
         assert_eq!(batch.header().compression(), Ok(codec), "{line}");
     }
@@ -186,29 +187,29 @@ fn offsets_of_empty_group_expire_at_retention_check() {
         (often.to_owned(), 7),
         (format!("{short}{often}"), -1),
     ] {
-        let mut stage = coordinator(&lines);
-        assert_eq!(commit(&mut stage, ""), 0);
-        stage.run(50_000);
-        assert_eq!(committed(&mut stage), (0, 7));
-        stage.run(30_000);
-        assert_eq!(committed(&mut stage), (0, offset), "{lines}");
+        let mut fixture = coordinator(&lines);
+        assert_eq!(commit(&mut fixture, ""), 0);
+        fixture.run(50_000);
+        assert_eq!(committed(&mut fixture), (0, 7));
+        fixture.run(30_000);
+        assert_eq!(committed(&mut fixture), (0, offset), "{lines}");
     }
 }
 
 #[test]
 fn coordinator_loads_offsets_in_chunks_of_load_buffer_size() {
     let loading_took = |line: &str| {
-        let mut stage = coordinator(line);
+        let mut fixture = coordinator(line);
         for _ in 0..200 {
-            assert_eq!(commit(&mut stage, ""), 0);
+            assert_eq!(commit(&mut fixture, ""), 0);
         }
-        assert!(stage.cluster.stop(0, Duration::from_secs(30)));
-        stage.cluster.start(0).expect("it starts again");
-        let began = stage.cluster.simulation.now();
-        while committed(&mut stage).1 != 7 {
-            stage.run(1);
+        assert!(fixture.cluster.stop(0, Duration::from_secs(30)));
+        fixture.cluster.start(0).expect("the node restarts");
+        let began = fixture.cluster.simulation.now();
+        while committed(&mut fixture).1 != 7 {
+            fixture.run(1);
         }
-        stage.cluster.simulation.now().since(began)
+        fixture.cluster.simulation.now().since(began)
     };
     let whole = loading_took("");
     let by_batch = loading_took("offsets.load.buffer.size=1\n");
@@ -221,23 +222,23 @@ fn coordinator_loads_offsets_in_chunks_of_load_buffer_size() {
 #[test]
 fn offset_commit_times_out_waiting_for_replicas() {
     // The paused follower stays in the ISR, so the high watermark cannot advance.
-    let patient = "broker.session.timeout.ms=60000\nreplica.lag.time.max.ms=60000\n\
+    let long_timeouts = "broker.session.timeout.ms=60000\nreplica.lag.time.max.ms=60000\n\
                    controlled.shutdown.enable=false\noffsets.topic.replication.factor=2\n";
     for (line, limit_ms) in [("", 5000), ("offsets.commit.timeout.ms=1500\n", 1500)] {
-        let properties = format!("{OFFSETS}{patient}{line}");
-        let mut stage = Stage::running(Layout::Separate(2), &properties);
-        stage.create(TOPIC, 1, &[]);
-        let leader = usize::try_from(find(&mut stage)).expect("a broker") - 1;
-        stage.run(2000);
-        stage.first = leader;
-        let follower = stage.cluster.process(3 - leader);
-        stage
+        let properties = format!("{OFFSETS}{long_timeouts}{line}");
+        let mut fixture = Stage::running(Layout::Separate(2), &properties);
+        fixture.create(TOPIC, 1, &[]);
+        let leader = usize::try_from(find(&mut fixture)).expect("a broker") - 1;
+        fixture.run(2000);
+        fixture.first = leader;
+        let follower = fixture.cluster.process(3 - leader);
+        fixture
             .cluster
             .simulation
             .pause(follower, Duration::from_secs(30));
-        let began = stage.cluster.simulation.now();
-        assert_ne!(commit(&mut stage, ""), 0);
-        let took = stage.cluster.simulation.now().since(began).as_millis();
+        let began = fixture.cluster.simulation.now();
+        assert_ne!(commit(&mut fixture, ""), 0);
+        let took = fixture.cluster.simulation.now().since(began).as_millis();
         assert!((limit_ms..limit_ms + 500).contains(&took), "{line}: {took}");
     }
 }

@@ -1,4 +1,5 @@
-//! A partition leader ends a long-running transaction only if its coordinator confirms that it is not open.
+//! A partition leader ends a long-running transaction only if its coordinator confirms that it is
+//! not open.
 
 use std::time::Duration;
 
@@ -12,8 +13,8 @@ use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::init_producer_id::InitProducerIdResponse;
 use protocol::messages::list_transactions::ListTransactionsRequest;
 
-use crate::asking::{ask, fetch_of};
 use crate::stage::{Layout, Stage, TOPIC, WALL_MS};
+use crate::test_client::{send_request, single_batch_fetch};
 use crate::transactions::{ID, STATE, begin, coordinating, init, produce_request, state, write};
 
 /// Verification is disabled, so that a test can open a transaction without its coordinator.
@@ -42,29 +43,29 @@ enum Outcome {
 /// Starts a cluster whose first broker is the coordinator and whose second broker leads the test
 /// topic.
 fn cluster() -> Stage {
-    let mut stage = Stage::running(Layout::Separate(2), &format!("{STATE}{PROPERTIES}"));
-    stage.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
-    stage.create(OTHER_TOPIC, 1, &[]);
-    at_leader(&mut stage, |stage| stage.create(TOPIC, 1, &[]));
-    stage.run(1000);
-    coordinating(stage)
+    let mut fixture = Stage::running(Layout::Separate(2), &format!("{STATE}{PROPERTIES}"));
+    fixture.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
+    fixture.create(OTHER_TOPIC, 1, &[]);
+    at_leader(&mut fixture, |fixture| fixture.create(TOPIC, 1, &[]));
+    fixture.run(1000);
+    coordinating(fixture)
 }
 
-fn at_leader(stage: &mut Stage, action: impl FnOnce(&mut Stage)) {
-    stage.first += 1;
-    action(stage);
-    stage.first -= 1;
+fn at_leader(fixture: &mut Stage, action: impl FnOnce(&mut Stage)) {
+    fixture.first += 1;
+    action(fixture);
+    fixture.first -= 1;
 }
 
-fn write_record(stage: &mut Stage, producer: &InitProducerIdResponse) {
+fn write_record(fixture: &mut Stage, producer: &InitProducerIdResponse) {
     let producer = (producer.producer_id, producer.producer_epoch);
-    at_leader(stage, |stage| {
-        assert_eq!(write(stage, 9, producer, WALL_MS), 0);
+    at_leader(fixture, |fixture| {
+        assert_eq!(write(fixture, 9, producer, WALL_MS), 0);
     });
 }
 
 /// Denies one operation on a resource to all principals, and allows all others.
-fn deny(stage: &mut Stage, operation: i8, (resource_type, name): Resource) {
+fn deny(fixture: &mut Stage, operation: i8, (resource_type, name): Resource) {
     let (all, deny, allow) = (2, 2, 3);
     let acl = |operation, permission_type| AclCreation {
         resource_type,
@@ -76,12 +77,12 @@ fn deny(stage: &mut Stage, operation: i8, (resource_type, name): Resource) {
         permission_type,
     };
     let creations = vec![acl(all, allow), acl(operation, deny)];
-    let response = stage.ask(3, &CreateAclsRequest { creations });
+    let response = fixture.send(3, &CreateAclsRequest { creations });
     assert!(response.results.iter().all(|it| it.error_code == 0));
-    stage.run(1000);
+    fixture.run(1000);
 }
 
-fn add_other_topic(stage: &mut Stage, producer: &InitProducerIdResponse) {
+fn add_other_topic(fixture: &mut Stage, producer: &InitProducerIdResponse) {
     let request = AddPartitionsToTxnRequest {
         v3_and_below_transactional_id: ID.into(),
         v3_and_below_producer_id: producer.producer_id,
@@ -92,31 +93,31 @@ fn add_other_topic(stage: &mut Stage, producer: &InitProducerIdResponse) {
         }],
         ..AddPartitionsToTxnRequest::default()
     };
-    stage.ask(3, &request);
-    assert_eq!(state(stage), (0, "Ongoing".to_owned()));
+    fixture.send(3, &request);
+    assert_eq!(state(fixture), (0, "Ongoing".to_owned()));
 }
 
 /// Version 5 of the request bumps the producer epoch; earlier versions do not.
-fn commit(stage: &mut Stage, version: i16, producer: &InitProducerIdResponse) {
+fn commit(fixture: &mut Stage, version: i16, producer: &InitProducerIdResponse) {
     let request = EndTxnRequest {
         transactional_id: ID.into(),
         producer_id: producer.producer_id,
         producer_epoch: producer.producer_epoch,
         committed: true,
     };
-    assert_eq!(stage.ask(version, &request).error_code, 0);
+    assert_eq!(fixture.send(version, &request).error_code, 0);
 }
 
 /// Gives the leader time to end the first transaction in the test topic, and returns its outcome.
-fn outcome(stage: &mut Stage) -> Outcome {
-    stage.run(DETECTION_MS);
-    current_outcome(stage)
+fn outcome(fixture: &mut Stage) -> Outcome {
+    fixture.run(DETECTION_MS);
+    current_outcome(fixture)
 }
 
-fn current_outcome(stage: &mut Stage) -> Outcome {
-    let mut request = fetch_of(TOPIC, 0, 0);
+fn current_outcome(fixture: &mut Stage) -> Outcome {
+    let mut request = single_batch_fetch(TOPIC, 0, 0);
     request.isolation_level = 1;
-    let response = ask(&mut stage.cluster, stage.first + 1, 12, &request);
+    let response = send_request(&mut fixture.cluster, fixture.first + 1, 12, &request);
     let partition = &response.responses[0].partitions[0];
     assert_eq!(partition.error_code, 0);
     let aborted = partition.aborted_transactions.iter().flatten().count();
@@ -130,43 +131,43 @@ fn current_outcome(stage: &mut Stage) -> Outcome {
 #[test]
 fn open_transaction_survives_when_brokers_lack_describe_permission() {
     for resource in HIDDEN_RESOURCES {
-        let mut stage = cluster();
-        let producer = begin(&mut stage, TIMEOUT_MS);
-        write_record(&mut stage, &producer);
-        deny(&mut stage, DESCRIBE, resource);
-        assert_eq!(outcome(&mut stage), Outcome::Open, "{resource:?}");
-        commit(&mut stage, 3, &producer);
-        assert_eq!(outcome(&mut stage), Outcome::Committed, "{resource:?}");
+        let mut fixture = cluster();
+        let producer = begin(&mut fixture, TIMEOUT_MS);
+        write_record(&mut fixture, &producer);
+        deny(&mut fixture, DESCRIBE, resource);
+        assert_eq!(outcome(&mut fixture), Outcome::Open, "{resource:?}");
+        commit(&mut fixture, 3, &producer);
+        assert_eq!(outcome(&mut fixture), Outcome::Committed, "{resource:?}");
     }
 }
 
 #[test]
 fn hanging_transaction_is_aborted_when_brokers_lack_describe_permission() {
     for resource in HIDDEN_RESOURCES {
-        let mut stage = cluster();
-        let producer = init(&mut stage, TIMEOUT_MS);
-        write_record(&mut stage, &producer);
-        add_other_topic(&mut stage, &producer);
-        deny(&mut stage, DESCRIBE, resource);
-        assert_eq!(outcome(&mut stage), Outcome::Aborted, "{resource:?}");
+        let mut fixture = cluster();
+        let producer = init(&mut fixture, TIMEOUT_MS);
+        write_record(&mut fixture, &producer);
+        add_other_topic(&mut fixture, &producer);
+        deny(&mut fixture, DESCRIBE, resource);
+        assert_eq!(outcome(&mut fixture), Outcome::Aborted, "{resource:?}");
     }
 }
 
 #[test]
 fn transaction_of_unknown_producer_is_aborted() {
-    let mut stage = cluster();
-    let mut producer = init(&mut stage, TIMEOUT_MS);
+    let mut fixture = cluster();
+    let mut producer = init(&mut fixture, TIMEOUT_MS);
     producer.producer_id += 1;
-    write_record(&mut stage, &producer);
-    assert_eq!(outcome(&mut stage), Outcome::Aborted);
+    write_record(&mut fixture, &producer);
+    assert_eq!(outcome(&mut fixture), Outcome::Aborted);
 }
 
 #[test]
 fn unfiltered_lookup_requires_cluster_action() {
     let unfiltered = "__highwater_unfiltered";
-    let mut stage = cluster();
-    begin(&mut stage, TIMEOUT_MS);
-    deny(&mut stage, DESCRIBE, HIDDEN_RESOURCES[0]);
+    let mut fixture = cluster();
+    begin(&mut fixture, TIMEOUT_MS);
+    deny(&mut fixture, DESCRIBE, HIDDEN_RESOURCES[0]);
     let list = ListTransactionsRequest {
         state_filters: vec![unfiltered.into(), "Ongoing".into()],
         ..ListTransactionsRequest::default()
@@ -175,78 +176,86 @@ fn unfiltered_lookup_requires_cluster_action() {
         transactional_ids: vec![ID.into(), unfiltered.into()],
     };
     let denied = ErrorCode::TransactionalIdAuthorizationFailed.code();
-    assert_eq!(state(&mut stage).0, denied, "ordinary requests are checked");
-    assert_eq!(stage.ask(0, &list).transaction_states.len(), 1);
-    assert_eq!(stage.ask(0, &describe).transaction_states[0].error_code, 0);
+    assert_eq!(
+        state(&mut fixture).0,
+        denied,
+        "ordinary requests are checked"
+    );
+    assert_eq!(fixture.send(0, &list).transaction_states.len(), 1);
+    assert_eq!(
+        fixture.send(0, &describe).transaction_states[0].error_code,
+        0
+    );
 
-    deny(&mut stage, CLUSTER_ACTION, CLUSTER);
-    let listed = stage.ask(0, &list);
+    deny(&mut fixture, CLUSTER_ACTION, CLUSTER);
+    let listed = fixture.send(0, &list);
     assert!(listed.transaction_states.is_empty());
     assert_eq!(listed.unknown_state_filters, [unfiltered]);
-    let described = stage.ask(0, &describe);
+    let described = fixture.send(0, &describe);
     assert_eq!(described.transaction_states[0].error_code, denied);
 }
 
 #[test]
 fn transaction_stays_open_if_producer_writes_during_lookup() {
-    let lookups = |stage: &Stage| {
-        let seen = &stage.seen;
-        seen.requests::<ListTransactionsRequest>(stage.first).len()
+    let lookups = |fixture: &Stage| {
+        let seen = &fixture.seen;
+        seen.requests::<ListTransactionsRequest>(fixture.first)
+            .len()
     };
     for (writes, expected) in [(false, Outcome::Aborted), (true, Outcome::Open)] {
-        let mut stage = cluster();
-        let producer = init(&mut stage, TIMEOUT_MS);
-        write_record(&mut stage, &producer);
-        while lookups(&stage) == 0 {
-            stage.run(50);
+        let mut fixture = cluster();
+        let producer = init(&mut fixture, TIMEOUT_MS);
+        write_record(&mut fixture, &producer);
+        while lookups(&fixture) == 0 {
+            fixture.run(50);
         }
         // Lookups are ten seconds apart. The second one decides, and finds the coordinator paused
         // for less than its session timeout.
-        stage.run(9800);
-        let coordinator = stage.cluster.process(stage.first);
+        fixture.run(9800);
+        let coordinator = fixture.cluster.process(fixture.first);
         let pause = Duration::from_millis(500);
-        stage.cluster.simulation.pause(coordinator, pause);
-        stage.run(300);
+        fixture.cluster.simulation.pause(coordinator, pause);
+        fixture.run(300);
         if writes {
             let producer = (producer.producer_id, producer.producer_epoch);
             let request = produce_request(producer, 1, WALL_MS);
-            let response = ask(&mut stage.cluster, stage.first + 1, 9, &request);
+            let response = send_request(&mut fixture.cluster, fixture.first + 1, 9, &request);
             assert_eq!(response.responses[0].partition_responses[0].base_offset, 1);
         }
-        assert_eq!(lookups(&stage), 1);
-        stage.run(1000);
-        assert_eq!(current_outcome(&mut stage), expected);
+        assert_eq!(lookups(&fixture), 1);
+        fixture.run(1000);
+        assert_eq!(current_outcome(&mut fixture), expected);
     }
 }
 
 #[test]
 fn commit_of_restarted_producer_does_not_commit_hanging_transaction() {
-    let mut stage = cluster();
-    let producer = init(&mut stage, TIMEOUT_MS);
-    write_record(&mut stage, &producer);
-    let restarted = init(&mut stage, TIMEOUT_MS);
-    add_other_topic(&mut stage, &restarted);
-    commit(&mut stage, 3, &restarted);
-    assert_eq!(outcome(&mut stage), Outcome::Aborted);
+    let mut fixture = cluster();
+    let producer = init(&mut fixture, TIMEOUT_MS);
+    write_record(&mut fixture, &producer);
+    let restarted = init(&mut fixture, TIMEOUT_MS);
+    add_other_topic(&mut fixture, &restarted);
+    commit(&mut fixture, 3, &restarted);
+    assert_eq!(outcome(&mut fixture), Outcome::Aborted);
 }
 
 #[test]
 fn hanging_transaction_is_aborted_before_later_epoch_commits() {
-    let mut stage = cluster();
-    let producer = init(&mut stage, TIMEOUT_MS);
-    write_record(&mut stage, &producer);
-    let restarted = begin(&mut stage, TIMEOUT_MS);
-    stage.run(DETECTION_MS);
-    commit(&mut stage, 3, &restarted);
-    assert_eq!(outcome(&mut stage), Outcome::Aborted);
+    let mut fixture = cluster();
+    let producer = init(&mut fixture, TIMEOUT_MS);
+    write_record(&mut fixture, &producer);
+    let restarted = begin(&mut fixture, TIMEOUT_MS);
+    fixture.run(DETECTION_MS);
+    commit(&mut fixture, 3, &restarted);
+    assert_eq!(outcome(&mut fixture), Outcome::Aborted);
 }
 
 #[test]
 fn hanging_transaction_is_committed_if_commit_bumped_epoch() {
-    let mut stage = cluster();
-    let producer = init(&mut stage, TIMEOUT_MS);
-    write_record(&mut stage, &producer);
-    add_other_topic(&mut stage, &producer);
-    commit(&mut stage, 5, &producer);
-    assert_eq!(outcome(&mut stage), Outcome::Committed);
+    let mut fixture = cluster();
+    let producer = init(&mut fixture, TIMEOUT_MS);
+    write_record(&mut fixture, &producer);
+    add_other_topic(&mut fixture, &producer);
+    commit(&mut fixture, 5, &producer);
+    assert_eq!(outcome(&mut fixture), Outcome::Committed);
 }

@@ -5,25 +5,25 @@ use std::path::Path;
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataResponse};
 
-use crate::asking::begin;
 use crate::stage::{Layout, Stage, TOPIC};
+use crate::test_client::start_request;
 
 /// Starts a single node with `properties` as its entire configuration.
 // RENAME alone start_single_node
 fn alone(properties: &str) -> Stage {
-    let mut stage = Stage::new(Layout::Combined(1), "");
-    stage.cluster.replace_properties(0, properties);
-    stage.cluster.start(0).expect("an empty disk starts");
-    stage.run(3000);
-    stage
+    let mut fixture = Stage::new(Layout::Combined(1), "");
+    fixture.cluster.replace_properties(0, properties);
+    fixture.cluster.start(0).expect("the node starts");
+    fixture.run(3000);
+    fixture
 }
 
 /// Returns the Metadata response of the first broker's listener on `port`.
 // RENAME described request_metadata
-fn described(stage: &mut Stage, port: u16) -> MetadataResponse {
-    let at = (stage.first, port);
-    let asked = begin(&mut stage.cluster, at, 12, &MetadataRequest::default());
-    asked.answer::<MetadataRequest>(&mut stage.cluster)
+fn described(fixture: &mut Stage, port: u16) -> MetadataResponse {
+    let at = (fixture.first, port);
+    let pending = start_request(&mut fixture.cluster, at, 12, &MetadataRequest::default());
+    pending.wait::<MetadataRequest>(&mut fixture.cluster)
 }
 
 const LISTENERS: &str = "log.dirs=/data\nlisteners=PLAINTEXT://n1:9092,CONTROLLER://n1:9093\n\
@@ -32,9 +32,9 @@ const LISTENERS: &str = "log.dirs=/data\nlisteners=PLAINTEXT://n1:9092,CONTROLLE
 #[test]
 fn broker_uses_configured_id_and_rack() {
     for (line, id) in [("", 1), ("node.id=7\n", 7), ("broker.id=8\n", 8)] {
-        let mut stage = alone(&format!("{LISTENERS}{line}broker.rack=east\n"));
-        let answer = described(&mut stage, 9092);
-        let broker = &answer.brokers[0];
+        let mut fixture = alone(&format!("{LISTENERS}{line}broker.rack=east\n"));
+        let response = described(&mut fixture, 9092);
+        let broker = &response.brokers[0];
         assert_eq!((broker.node_id, broker.rack.as_deref()), (id, Some("east")));
     }
 }
@@ -59,10 +59,10 @@ fn metadata_advertises_address_of_request_listener() {
                  listener.security.protocol.map=CLIENTS:PLAINTEXT,BROKERS:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
                  inter.broker.listener.name=BROKERS\n\
                  advertised.listeners=CLIENTS://example.com:19092,BROKERS://n1:9094\n";
-    let mut stage = alone(lines);
+    let mut fixture = alone(lines);
     for (port, host, advertised) in [(9092, "example.com", 19092), (9094, "n1", 9094)] {
-        let answer = described(&mut stage, port);
-        let broker = &answer.brokers[0];
+        let response = described(&mut fixture, port);
+        let broker = &response.brokers[0];
         assert_eq!((broker.host.as_str(), broker.port), (host, advertised));
     }
 }
@@ -83,18 +83,18 @@ fn replication_uses_configured_inter_broker_listener() {
         // Without a listener name, the listener named after this protocol is used.
         ("security.inter.broker.protocol=SSL\n", 9094),
     ] {
-        let mut stage = Stage::new(Layout::Separate(2), "");
+        let mut fixture = Stage::new(Layout::Separate(2), "");
         for member in [1, 2] {
-            stage
+            fixture
                 .cluster
                 .replace_properties(member, &file(member, line));
         }
-        stage.start();
-        stage.create(TOPIC, 2, &[]);
-        stage.run(2000);
-        assert!(!stage.seen.requests::<FetchRequest>(1).is_empty());
+        fixture.start();
+        fixture.create(TOPIC, 2, &[]);
+        fixture.run(2000);
+        assert!(!fixture.seen.requests::<FetchRequest>(1).is_empty());
         let dialled = format!("n3/broker dials n2:{port}");
-        let mut lines = stage.cluster.simulation.trace().lines().iter();
+        let mut lines = fixture.cluster.simulation.trace().lines().iter();
         assert!(lines.any(|line| line.contains(&dialled)), "{line}");
     }
 }
@@ -109,15 +109,15 @@ fn quorum_consists_of_configured_voters() {
         "controller.quorum.voters=5@n1:9093\n",
         "controller.quorum.bootstrap.servers=n1:9093\n",
     ] {
-        let mut stage = alone(&format!("{own}{names}{quorum}"));
-        assert_eq!(stage.active(), Some(0), "{quorum}");
-        assert_eq!(described(&mut stage, 9092).brokers[0].node_id, 5);
+        let mut fixture = alone(&format!("{own}{names}{quorum}"));
+        assert_eq!(fixture.active(), Some(0), "{quorum}");
+        assert_eq!(described(&mut fixture, 9092).brokers[0].node_id, 5);
     }
     // With one of two voters missing, there is no majority.
-    let stage = alone(&format!(
+    let fixture = alone(&format!(
         "{own}{names}controller.quorum.voters=5@n1:9093,6@n2:9093\n"
     ));
-    assert_eq!(stage.active(), None);
+    assert_eq!(fixture.active(), None);
 }
 
 #[test]
@@ -128,10 +128,10 @@ fn logs_and_metadata_are_stored_in_configured_directories() {
         ("log.dir=/one\nlog.dirs=/two\n", "/two", "/two"),
         ("log.dirs=/two\nmetadata.log.dir=/three\n", "/two", "/three"),
     ] {
-        let mut stage = alone(&format!("{listener}{lines}"));
-        stage.create(TOPIC, 1, &[]);
-        assert!(stage.write(0, 10));
-        let has = |folder: &str| !stage.disk().files_below(Path::new(folder)).is_empty();
+        let mut fixture = alone(&format!("{listener}{lines}"));
+        fixture.create(TOPIC, 1, &[]);
+        assert!(fixture.write(0, 10));
+        let has = |folder: &str| !fixture.disk().files_below(Path::new(folder)).is_empty();
         assert!(has(&format!("{logs}/{TOPIC}-0")), "{lines}");
         assert!(has(&format!("{metadata}/__cluster_metadata-0")), "{lines}");
     }

@@ -6,11 +6,11 @@ use protocol::messages::describe_topic_partitions::{DescribeTopicPartitionsReque
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
 use records::Batch;
 
-use crate::asking::begin;
 use crate::stage::{Given, Layout, Stage, TOPIC};
+use crate::test_client::start_request;
 
 /// Opens a fetch session and fetches up to 1 MiB from the start of the log.
-fn fetch(stage: &mut Stage) -> FetchResponse {
+fn fetch(fixture: &mut Stage) -> FetchResponse {
     let partition = FetchPartition {
         current_leader_epoch: -1,
         last_fetched_epoch: -1,
@@ -28,18 +28,18 @@ fn fetch(stage: &mut Stage) -> FetchResponse {
         }],
         ..FetchRequest::default()
     };
-    stage.ask(12, &request)
+    fixture.send(12, &request)
 }
 
 #[test]
 fn fetch_response_is_limited_by_fetch_max_bytes() {
     for (line, batches) in [("", 4), ("fetch.max.bytes=2500\n", 2)] {
-        let mut stage = Stage::with(line, &Given::Nowhere);
+        let mut fixture = Stage::with(line, &Given::Nowhere);
         for _ in 0..4 {
-            assert!(stage.write(0, 1000));
+            assert!(fixture.write(0, 1000));
         }
-        let answer = fetch(&mut stage);
-        let records = answer.responses[0].partitions[0].records.clone();
+        let response = fetch(&mut fixture);
+        let records = response.responses[0].partitions[0].records.clone();
         let bytes = records.expect("records").into_bytes().expect("bytes");
         let whole = Batch::split_lenient(bytes).filter(Result::is_ok);
         assert_eq!(whole.count(), batches, "{line}");
@@ -50,16 +50,16 @@ fn fetch_response_is_limited_by_fetch_max_bytes() {
 fn fetch_session_is_not_created_without_cache_slots() {
     let key = "max.incremental.fetch.session.cache.slots";
     for (line, opens) in [(String::new(), true), (format!("{key}=0\n"), false)] {
-        let mut stage = Stage::with(&line, &Given::Nowhere);
-        assert!(stage.write(0, 10));
-        assert_eq!(fetch(&mut stage).session_id != 0, opens, "{line}");
+        let mut fixture = Stage::with(&line, &Given::Nowhere);
+        assert!(fixture.write(0, 10));
+        assert_eq!(fetch(&mut fixture).session_id != 0, opens, "{line}");
     }
 }
 
 #[test]
 fn describe_topic_partitions_is_limited_by_partition_size_limit() {
     for (line, partitions) in [("", 5), ("max.request.partition.size.limit=2\n", 2)] {
-        let mut stage = Stage::running(Layout::Combined(1), &format!("num.partitions=5\n{line}"));
+        let mut fixture = Stage::running(Layout::Combined(1), &format!("num.partitions=5\n{line}"));
         let request = CreateTopicsRequest {
             topics: vec![CreatableTopic {
                 name: TOPIC.into(),
@@ -70,31 +70,31 @@ fn describe_topic_partitions_is_limited_by_partition_size_limit() {
             timeout_ms: 2000,
             ..CreateTopicsRequest::default()
         };
-        stage.ask(7, &request);
+        fixture.send(7, &request);
         let request = DescribeTopicPartitionsRequest {
             topics: vec![TopicRequest { name: TOPIC.into() }],
             response_partition_limit: 1000,
             cursor: None,
         };
-        let answer = stage.ask(0, &request);
-        assert_eq!(answer.topics[0].partitions.len(), partitions, "{line}");
-        assert_eq!(answer.next_cursor.is_some(), partitions < 5, "{line}");
+        let response = fixture.send(0, &request);
+        assert_eq!(response.topics[0].partitions.len(), partitions, "{line}");
+        assert_eq!(response.next_cursor.is_some(), partitions < 5, "{line}");
     }
 }
 
 #[test]
 fn forwarded_request_fails_after_request_timeout() {
     for (line, limit_ms) in [("", 30_000), ("request.timeout.ms=4000\n", 4000)] {
-        let mut stage = Stage::running(Layout::Separate(1), line);
-        stage.cluster.crash(0, Crash::Process);
+        let mut fixture = Stage::running(Layout::Separate(1), line);
+        fixture.cluster.crash(0, Crash::Process);
         let request = CreateTopicsRequest {
             timeout_ms: 60_000,
             ..CreateTopicsRequest::default()
         };
-        let asked = begin(&mut stage.cluster, (1, 9092), 7, &request);
-        stage.run(limit_ms - 1000);
-        assert!(!asked.has_ended(), "{line}");
-        stage.run(1500);
-        assert!(asked.has_ended(), "{line}");
+        let pending = start_request(&mut fixture.cluster, (1, 9092), 7, &request);
+        fixture.run(limit_ms - 1000);
+        assert!(!pending.is_finished(), "{line}");
+        fixture.run(1500);
+        assert!(pending.is_finished(), "{line}");
     }
 }

@@ -1,9 +1,9 @@
 //! Checks that every supported setting takes effect at every level at which it can be set.
 //! `crates/base/settings/tests/effects/table.rs` maps the settings to these tests.
 
-#[path = "../clusters/asking/mod.rs"]
-mod asking;
 mod audit;
+#[path = "../clusters/test_client.rs"]
+mod test_client;
 // RENAME changes dynamic_configs
 mod changes;
 mod compaction;

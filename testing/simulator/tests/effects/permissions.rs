@@ -21,12 +21,11 @@ const NO_TOPIC: ErrorCode = ErrorCode::TopicAuthorizationFailed;
 const NO_GROUP: ErrorCode = ErrorCode::GroupAuthorizationFailed;
 // RENAME NO_ID TXN_ID_DENIED
 const NO_ID: ErrorCode = ErrorCode::TransactionalIdAuthorizationFailed;
-// RENAME NO_CLUSTER CLUSTER_DENIED
-const NO_CLUSTER: ErrorCode = ErrorCode::ClusterAuthorizationFailed;
+const CLUSTER_DENIED: ErrorCode = ErrorCode::ClusterAuthorizationFailed;
 
 /// Creates ACLs that allow only the node's own host, which denies everything to the test client.
 // RENAME close deny_test_client
-pub(crate) fn close(stage: &mut Stage) {
+pub(crate) fn close(fixture: &mut Stage) {
     let all = [(2, "*"), (3, "*"), (4, "kafka-cluster"), (5, "*")];
     let creation = |(resource_type, name): (i8, &str)| create_acls::AclCreation {
         resource_type,
@@ -40,18 +39,18 @@ pub(crate) fn close(stage: &mut Stage) {
     let request = create_acls::CreateAclsRequest {
         creations: all.map(creation).to_vec(),
     };
-    let answer = stage.ask(3, &request);
+    let response = fixture.send(3, &request);
     assert!(
-        answer.results.iter().all(|it| it.error_code == 0),
-        "{answer:?}"
+        response.results.iter().all(|it| it.error_code == 0),
+        "{response:?}"
     );
-    stage.run(1000);
+    fixture.run(1000);
 }
 
 /// Asserts that `error` is the only error code in a response.
 // RENAME assert_only assert_only_error
-fn assert_only(api: ApiKey, answer: &impl Debug, error: ErrorCode) {
-    let text = format!("{answer:?}");
+fn assert_only(api: ApiKey, response: &impl Debug, error: ErrorCode) {
+    let text = format!("{response:?}");
     let codes = text.split("error_code: ").skip(1);
     let codes = codes.map(|rest| rest.split([',', ' ', '}']).next().unwrap_or_default());
     let mut codes: Vec<&str> = codes.filter(|code| *code != "0").collect();
@@ -59,23 +58,29 @@ fn assert_only(api: ApiKey, answer: &impl Debug, error: ErrorCode) {
     assert_eq!(codes, [error.code().to_string()], "{api}: {text}");
 }
 
+/// Whether the test client is expected to be authorized.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    Allowed,
+    Denied,
+}
+
 // RENAME Refused ApiCheck
 struct Refused<'a> {
-    stage: &'a mut Stage,
+    fixture: &'a mut Stage,
     api: ApiKey,
-    is_denied: bool,
+    access: Access,
 }
 
 impl Refused<'_> {
-    // RENAME with send
-    fn with<R: Request>(&mut self, version: i16, request: &R, error: ErrorCode)
+    fn send<R: Request>(&mut self, version: i16, request: &R, error: ErrorCode)
     where
         R::Response: Debug,
     {
         assert_eq!(R::KEY, self.api);
-        let answer = self.stage.ask(version, request);
-        if self.is_denied {
-            assert_only(self.api, &answer, error);
+        let response = self.fixture.send(version, request);
+        if self.access == Access::Denied {
+            assert_only(self.api, &response, error);
         }
     }
 }
@@ -83,14 +88,21 @@ impl Refused<'_> {
 /// Sends a topic request. Existing and missing topics must be denied in the same way. Returns
 /// `false` for other APIs.
 // RENAME refuses_topics check_topic_api
-fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
-    match refused.api {
+fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
+    match check.api {
         ApiKey::Produce => {
             let batch = record(WALL_MS, b"value");
-            let answer = refused.stage.produce(name, batch);
-            assert_eq!(answer.error_code == NO_TOPIC.code(), refused.is_denied);
+            let response = check.fixture.produce(name, batch);
+            assert_eq!(
+                response.error_code == NO_TOPIC.code(),
+                check.access == Access::Denied
+            );
         }
-        ApiKey::Fetch => refused.with(12, &crate::asking::fetch_of(name, 0, 0), NO_TOPIC),
+        ApiKey::Fetch => check.send(
+            12,
+            &crate::test_client::single_batch_fetch(name, 0, 0),
+            NO_TOPIC,
+        ),
         ApiKey::ListOffsets => {
             let partitions = vec![list_offsets::ListOffsetsPartition::default()];
             let topics = vec![list_offsets::ListOffsetsTopic {
@@ -102,7 +114,7 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
                 topics,
                 ..Default::default()
             };
-            refused.with(5, &request, NO_TOPIC);
+            check.send(5, &request, NO_TOPIC);
         }
         ApiKey::Metadata => {
             let topics = vec![metadata::MetadataRequestTopic {
@@ -113,7 +125,7 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
                 topics: Some(topics),
                 ..Default::default()
             };
-            refused.with(9, &request, NO_TOPIC);
+            check.send(9, &request, NO_TOPIC);
         }
         ApiKey::CreateTopics => {
             let topics = vec![create_topics::CreatableTopic {
@@ -126,9 +138,11 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
                 topics,
                 ..Default::default()
             };
-            refused.with(5, &request, NO_TOPIC);
+            check.send(5, &request, NO_TOPIC);
         }
-        ApiKey::DeleteTopics => refused.with(6, &crate::asking::deletion_of(name), NO_TOPIC),
+        ApiKey::DeleteTopics => {
+            check.send(6, &crate::test_client::delete_topic_request(name), NO_TOPIC)
+        }
         ApiKey::DeleteRecords => {
             let partitions = vec![delete_records::DeleteRecordsPartition::default()];
             let topics = vec![delete_records::DeleteRecordsTopic {
@@ -139,7 +153,7 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
                 topics,
                 ..Default::default()
             };
-            refused.with(2, &request, NO_TOPIC);
+            check.send(2, &request, NO_TOPIC);
         }
         ApiKey::OffsetForLeaderEpoch => {
             let partitions = vec![offset_for_leader_epoch::OffsetForLeaderPartition::default()];
@@ -151,7 +165,7 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
                 topics,
                 ..Default::default()
             };
-            refused.with(4, &request, NO_TOPIC);
+            check.send(4, &request, NO_TOPIC);
         }
         ApiKey::DescribeConfigs => {
             let resources = vec![describe_configs::DescribeConfigsResource {
@@ -163,7 +177,7 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
                 resources,
                 ..Default::default()
             };
-            refused.with(4, &request, NO_TOPIC);
+            check.send(4, &request, NO_TOPIC);
         }
         ApiKey::AlterConfigs => {
             let resources = vec![alter_configs::AlterConfigsResource {
@@ -175,7 +189,7 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
                 resources,
                 ..Default::default()
             };
-            refused.with(2, &request, NO_TOPIC);
+            check.send(2, &request, NO_TOPIC);
         }
         ApiKey::IncrementalAlterConfigs => {
             let resources = vec![incremental_alter_configs::AlterConfigsResource {
@@ -187,7 +201,7 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
                 resources,
                 ..Default::default()
             };
-            refused.with(1, &request, NO_TOPIC);
+            check.send(1, &request, NO_TOPIC);
         }
         ApiKey::CreatePartitions => {
             let topics = vec![create_partitions::CreatePartitionsTopic {
@@ -199,7 +213,7 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
                 topics,
                 ..Default::default()
             };
-            refused.with(3, &request, NO_TOPIC);
+            check.send(3, &request, NO_TOPIC);
         }
         ApiKey::DescribeProducers => {
             let topics = vec![describe_producers::TopicRequest {
@@ -207,7 +221,7 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
                 partition_indexes: vec![0],
             }];
             let request = describe_producers::DescribeProducersRequest { topics };
-            refused.with(0, &request, NO_TOPIC);
+            check.send(0, &request, NO_TOPIC);
         }
         ApiKey::DescribeTopicPartitions => {
             let topics = vec![describe_topic_partitions::TopicRequest { name: name.into() }];
@@ -215,7 +229,7 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
                 topics,
                 ..Default::default()
             };
-            refused.with(0, &request, NO_TOPIC);
+            check.send(0, &request, NO_TOPIC);
         }
         _ => return false,
     }
@@ -223,9 +237,9 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
 }
 
 // RENAME refuses_groups check_group_api
-fn refuses_groups(refused: &mut Refused<'_>) -> bool {
+fn refuses_groups(check: &mut Refused<'_>) -> bool {
     let group_id = || GROUP.into();
-    match refused.api {
+    match check.api {
         ApiKey::OffsetCommit => {
             let partitions = vec![offset_commit::OffsetCommitRequestPartition::default()];
             let topics = vec![offset_commit::OffsetCommitRequestTopic {
@@ -238,7 +252,7 @@ fn refuses_groups(refused: &mut Refused<'_>) -> bool {
                 topics,
                 ..Default::default()
             };
-            refused.with(7, &request, NO_GROUP);
+            check.send(7, &request, NO_GROUP);
         }
         ApiKey::OffsetFetch => {
             let groups = vec![offset_fetch::OffsetFetchRequestGroup {
@@ -250,14 +264,14 @@ fn refuses_groups(refused: &mut Refused<'_>) -> bool {
                 groups,
                 ..Default::default()
             };
-            refused.with(8, &request, NO_GROUP);
+            check.send(8, &request, NO_GROUP);
         }
         ApiKey::FindCoordinator => {
             let request = find_coordinator::FindCoordinatorRequest {
                 coordinator_keys: vec![group_id()],
                 ..Default::default()
             };
-            refused.with(4, &request, NO_GROUP);
+            check.send(4, &request, NO_GROUP);
         }
         ApiKey::JoinGroup => {
             let request = join_group::JoinGroupRequest {
@@ -265,47 +279,47 @@ fn refuses_groups(refused: &mut Refused<'_>) -> bool {
                 session_timeout_ms: 10_000,
                 ..Default::default()
             };
-            refused.with(5, &request, NO_GROUP);
+            check.send(5, &request, NO_GROUP);
         }
         ApiKey::Heartbeat => {
             let request = heartbeat::HeartbeatRequest {
                 group_id: group_id(),
                 ..Default::default()
             };
-            refused.with(4, &request, NO_GROUP);
+            check.send(4, &request, NO_GROUP);
         }
         ApiKey::LeaveGroup => {
             let request = leave_group::LeaveGroupRequest {
                 group_id: group_id(),
                 ..Default::default()
             };
-            refused.with(4, &request, NO_GROUP);
+            check.send(4, &request, NO_GROUP);
         }
         ApiKey::SyncGroup => {
             let request = sync_group::SyncGroupRequest {
                 group_id: group_id(),
                 ..Default::default()
             };
-            refused.with(4, &request, NO_GROUP);
+            check.send(4, &request, NO_GROUP);
         }
         ApiKey::DescribeGroups => {
             let request = describe_groups::DescribeGroupsRequest {
                 groups: vec![group_id()],
                 ..Default::default()
             };
-            refused.with(5, &request, NO_GROUP);
+            check.send(5, &request, NO_GROUP);
         }
         ApiKey::DeleteGroups => {
             let groups_names = vec![group_id()];
             let request = delete_groups::DeleteGroupsRequest { groups_names };
-            refused.with(2, &request, NO_GROUP);
+            check.send(2, &request, NO_GROUP);
         }
         ApiKey::OffsetDelete => {
             let request = offset_delete::OffsetDeleteRequest {
                 group_id: group_id(),
                 ..Default::default()
             };
-            refused.with(0, &request, NO_GROUP);
+            check.send(0, &request, NO_GROUP);
         }
         _ => return false,
     }
@@ -313,9 +327,9 @@ fn refuses_groups(refused: &mut Refused<'_>) -> bool {
 }
 
 // RENAME refuses_transactions check_transaction_api
-fn refuses_transactions(refused: &mut Refused<'_>) -> bool {
+fn refuses_transactions(check: &mut Refused<'_>) -> bool {
     let id = || "payments".into();
-    match refused.api {
+    match check.api {
         ApiKey::AddPartitionsToTxn => {
             let topics = vec![add_partitions_to_txn::AddPartitionsToTxnTopic {
                 name: TOPIC.into(),
@@ -326,10 +340,10 @@ fn refuses_transactions(refused: &mut Refused<'_>) -> bool {
                 v3_and_below_topics: topics,
                 ..Default::default()
             };
-            refused.with(3, &request, NO_ID);
+            check.send(3, &request, NO_ID);
             // The version that brokers use.
             let request = add_partitions_to_txn::AddPartitionsToTxnRequest::default();
-            refused.with(5, &request, NO_CLUSTER);
+            check.send(5, &request, CLUSTER_DENIED);
         }
         ApiKey::AddOffsetsToTxn => {
             let request = add_offsets_to_txn::AddOffsetsToTxnRequest {
@@ -337,14 +351,14 @@ fn refuses_transactions(refused: &mut Refused<'_>) -> bool {
                 group_id: GROUP.into(),
                 ..Default::default()
             };
-            refused.with(3, &request, NO_ID);
+            check.send(3, &request, NO_ID);
         }
         ApiKey::EndTxn => {
             let request = end_txn::EndTxnRequest {
                 transactional_id: id(),
                 ..Default::default()
             };
-            refused.with(3, &request, NO_ID);
+            check.send(3, &request, NO_ID);
         }
         ApiKey::TxnOffsetCommit => {
             let partitions = vec![txn_offset_commit::TxnOffsetCommitRequestPartition::default()];
@@ -359,12 +373,12 @@ fn refuses_transactions(refused: &mut Refused<'_>) -> bool {
                 topics,
                 ..Default::default()
             };
-            refused.with(3, &request, NO_ID);
+            check.send(3, &request, NO_ID);
         }
         ApiKey::DescribeTransactions => {
             let transactional_ids = vec![id()];
             let request = describe_transactions::DescribeTransactionsRequest { transactional_ids };
-            refused.with(0, &request, NO_ID);
+            check.send(0, &request, NO_ID);
         }
         ApiKey::WriteTxnMarkers => {
             let topics = vec![write_txn_markers::WritableTxnMarkerTopic {
@@ -376,7 +390,7 @@ fn refuses_transactions(refused: &mut Refused<'_>) -> bool {
                 ..Default::default()
             }];
             let request = write_txn_markers::WriteTxnMarkersRequest { markers };
-            refused.with(1, &request, NO_CLUSTER);
+            check.send(1, &request, CLUSTER_DENIED);
         }
         _ => return false,
     }
@@ -384,13 +398,13 @@ fn refuses_transactions(refused: &mut Refused<'_>) -> bool {
 }
 
 // RENAME refuses_cluster check_cluster_api
-fn refuses_cluster(refused: &mut Refused<'_>) -> bool {
+fn refuses_cluster(check: &mut Refused<'_>) -> bool {
     macro_rules! whole {
         ($version:literal, $request:path) => {
-            refused.with($version, &<$request>::default(), NO_CLUSTER)
+            check.send($version, &<$request>::default(), CLUSTER_DENIED)
         };
     }
-    match refused.api {
+    match check.api {
         ApiKey::InitProducerId => {
             let request = init_producer_id::InitProducerIdRequest {
                 transactional_id: None,
@@ -398,7 +412,7 @@ fn refuses_cluster(refused: &mut Refused<'_>) -> bool {
                 producer_epoch: -1,
                 ..Default::default()
             };
-            refused.with(4, &request, NO_CLUSTER);
+            check.send(4, &request, CLUSTER_DENIED);
         }
         ApiKey::DescribeAcls => {
             let request = describe_acls::DescribeAclsRequest {
@@ -408,15 +422,23 @@ fn refuses_cluster(refused: &mut Refused<'_>) -> bool {
                 permission_type: 1,
                 ..Default::default()
             };
-            refused.with(3, &request, NO_CLUSTER);
+            check.send(3, &request, CLUSTER_DENIED);
         }
         ApiKey::CreateAcls => {
             let creations = vec![create_acls::AclCreation::default()];
-            refused.with(3, &create_acls::CreateAclsRequest { creations }, NO_CLUSTER);
+            check.send(
+                3,
+                &create_acls::CreateAclsRequest { creations },
+                CLUSTER_DENIED,
+            );
         }
         ApiKey::DeleteAcls => {
             let filters = vec![delete_acls::DeleteAclsFilter::default()];
-            refused.with(3, &delete_acls::DeleteAclsRequest { filters }, NO_CLUSTER);
+            check.send(
+                3,
+                &delete_acls::DeleteAclsRequest { filters },
+                CLUSTER_DENIED,
+            );
         }
         ApiKey::AlterReplicaLogDirs => {
             let topics = vec![alter_replica_log_dirs::AlterReplicaLogDirTopic {
@@ -426,7 +448,7 @@ fn refuses_cluster(refused: &mut Refused<'_>) -> bool {
             let path = "/data".into();
             let dirs = vec![alter_replica_log_dirs::AlterReplicaLogDir { path, topics }];
             let request = alter_replica_log_dirs::AlterReplicaLogDirsRequest { dirs };
-            refused.with(2, &request, NO_CLUSTER);
+            check.send(2, &request, CLUSTER_DENIED);
         }
         ApiKey::DescribeLogDirs => whole!(4, describe_log_dirs::DescribeLogDirsRequest),
         ApiKey::ElectLeaders => whole!(2, elect_leaders::ElectLeadersRequest),
@@ -454,7 +476,7 @@ fn refuses_cluster(refused: &mut Refused<'_>) -> bool {
                 entries,
                 ..Default::default()
             };
-            refused.with(1, &request, NO_CLUSTER);
+            check.send(1, &request, CLUSTER_DENIED);
         }
         ApiKey::DescribeUserScramCredentials => {
             whole!(
@@ -468,7 +490,7 @@ fn refuses_cluster(refused: &mut Refused<'_>) -> bool {
                 deletions,
                 ..Default::default()
             };
-            refused.with(0, &request, NO_CLUSTER);
+            check.send(0, &request, CLUSTER_DENIED);
         }
         ApiKey::UnregisterController => {
             whole!(0, unregister_controller::UnregisterControllerRequest)
@@ -501,53 +523,54 @@ const WITHOUT: [ApiKey; 13] = [
     ApiKey::StreamsGroupHeartbeat,
 ];
 
-/// Sends the requests of an API and, if `is_denied`, checks their errors. Returns `false` for an API that is missing here.
-pub(crate) fn send_requests(stage: &mut Stage, api: ApiKey, is_denied: bool) -> bool {
-    let refused = &mut Refused {
-        stage,
+/// Sends the requests of an API and, if access is denied, checks their errors. Returns `false` for
+/// an API that is missing here.
+pub(crate) fn send_requests(fixture: &mut Stage, api: ApiKey, access: Access) -> bool {
+    let check = &mut Refused {
+        fixture,
         api,
-        is_denied,
+        access,
     };
-    refuses_topics(refused, TOPIC) && refuses_topics(refused, "missing")
-        || refuses_groups(refused)
-        || refuses_transactions(refused)
-        || refuses_cluster(refused)
+    refuses_topics(check, TOPIC) && refuses_topics(check, "missing")
+        || refuses_groups(check)
+        || refuses_transactions(check)
+        || refuses_cluster(check)
         || WITHOUT.contains(&api)
 }
 
 #[test]
 fn every_api_denies_unauthorized_client() {
-    let mut stage = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
-    stage.create(TOPIC, 1, &[]);
-    assert!(stage.write(0, 10));
-    close(&mut stage);
-    let served = stage.ask(0, &api_versions::ApiVersionsRequest::default());
+    let mut fixture = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
+    fixture.create(TOPIC, 1, &[]);
+    assert!(fixture.write(0, 10));
+    close(&mut fixture);
+    let served = fixture.send(0, &api_versions::ApiVersionsRequest::default());
     let mut keys = served.api_keys.iter();
     assert!(keys.any(|it| it.api_key == ApiKey::CreateAcls.code()));
     for served in &served.api_keys {
-        let api = ApiKey::from_code(served.api_key).expect("a known one");
+        let api = ApiKey::from_code(served.api_key).expect("a known API");
         assert!(
-            send_requests(&mut stage, api, true),
+            send_requests(&mut fixture, api, Access::Denied),
             "{api} is served but has no permission test"
         );
     }
-    let all = stage.ask(12, &metadata::MetadataRequest::default());
+    let all = fixture.send(12, &metadata::MetadataRequest::default());
     assert!(all.topics.is_empty(), "{all:?}");
 }
 
 #[test]
 fn super_user_needs_no_acl() {
     let properties = format!("{AUTHORIZER}super.users=User:ANONYMOUS\n");
-    let mut stage = Stage::running(Layout::Combined(1), &properties);
-    stage.create(TOPIC, 1, &[]);
-    close(&mut stage);
-    assert!(stage.write(0, 10));
+    let mut fixture = Stage::running(Layout::Combined(1), &properties);
+    fixture.create(TOPIC, 1, &[]);
+    close(&mut fixture);
+    assert!(fixture.write(0, 10));
 }
 
 #[test]
 fn follower_list_offsets_needs_only_cluster_action() {
-    let mut stage = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
-    stage.create(TOPIC, 1, &[]);
+    let mut fixture = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
+    fixture.create(TOPIC, 1, &[]);
     // The cluster has no ACL, so ClusterAction stays allowed while the topic is restricted.
     let creations = vec![create_acls::AclCreation {
         resource_type: TOPICS,
@@ -558,8 +581,8 @@ fn follower_list_offsets_needs_only_cluster_action() {
         operation: 2,
         permission_type: 3,
     }];
-    stage.ask(3, &create_acls::CreateAclsRequest { creations });
-    stage.run(1000);
+    fixture.send(3, &create_acls::CreateAclsRequest { creations });
+    fixture.run(1000);
     let mut error_of = |replica_id| {
         let request = list_offsets::ListOffsetsRequest {
             replica_id,
@@ -569,7 +592,7 @@ fn follower_list_offsets_needs_only_cluster_action() {
             }],
             ..Default::default()
         };
-        stage.ask(5, &request).topics[0].partitions[0].error_code
+        fixture.send(5, &request).topics[0].partitions[0].error_code
     };
     assert_eq!(error_of(-1), NO_TOPIC.code());
     assert_eq!(error_of(2), 0);
@@ -577,10 +600,10 @@ fn follower_list_offsets_needs_only_cluster_action() {
 
 #[test]
 fn repair_fetch_needs_cluster_action_but_not_read() {
-    let mut stage = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
-    stage.create(TOPIC, 1, &[]);
-    let image = stage.cluster.broker(0).unwrap().image();
-    let mut request = crate::asking::fetch_of(TOPIC, 0, 0);
+    let mut fixture = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
+    fixture.create(TOPIC, 1, &[]);
+    let image = fixture.cluster.broker(0).unwrap().image();
+    let mut request = crate::test_client::single_batch_fetch(TOPIC, 0, 0);
     (request.topics[0].topic_id, request.max_wait_ms) = (image.topic(TOPIC).unwrap().id, 0);
     // An ACL for another user closes the resource to the test client.
     for (resource_type, name, repair) in [(TOPICS, TOPIC, 0), (4, "kafka-cluster", NO_TOPIC.code())]
@@ -594,11 +617,11 @@ fn repair_fetch_needs_cluster_action_but_not_read() {
             operation: 2,
             permission_type: 3,
         }];
-        stage.ask(3, &create_acls::CreateAclsRequest { creations });
-        stage.run(1000);
+        fixture.send(3, &create_acls::CreateAclsRequest { creations });
+        fixture.run(1000);
         for (replica_id, expected) in [(-1, NO_TOPIC.code()), (-2, repair)] {
             request.replica_state.replica_id = replica_id;
-            let response = stage.ask(15, &request);
+            let response = fixture.send(15, &request);
             assert_eq!(
                 response.responses[0].partitions[0].error_code, expected,
                 "{name}"

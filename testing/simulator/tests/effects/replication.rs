@@ -18,11 +18,15 @@ fn two_replicas(properties: &str) -> Stage {
 }
 
 /// Returns the leader and the ISR of the test partition on the active controller.
-fn state(stage: &Stage) -> (i32, Vec<i32>) {
-    let active = stage.active().expect("somebody leads");
-    let image = stage.cluster.controller(active).expect("it runs").image();
-    let topic = image.topic(TOPIC).expect("it is there");
-    let partition = topic.partition(PartitionIndex(0)).expect("it is there");
+fn state(fixture: &Stage) -> (i32, Vec<i32>) {
+    let active = fixture.active().expect("an active controller");
+    let image = fixture
+        .cluster
+        .controller(active)
+        .expect("a running node")
+        .image();
+    let topic = image.topic(TOPIC).expect("it exists");
+    let partition = topic.partition(PartitionIndex(0)).expect("it exists");
     let in_sync = partition.in_sync.iter().map(|BrokerId(id)| *id);
     (partition.leader.0, in_sync.collect())
 }
@@ -50,12 +54,12 @@ fn follower_fetches_use_configured_limits() {
             (String::new(), default),
             (format!("{key}={other}\n"), other),
         ] {
-            let mut stage = two_replicas(&line);
-            stage.run(3000);
-            let fetches = stage.seen.requests::<FetchRequest>(stage.first);
-            let asked: Vec<i32> = fetches.iter().filter_map(|(_, it)| number(it)).collect();
-            assert!(!asked.is_empty(), "{key}");
-            assert!(asked.iter().all(|it| *it == expected), "{key}: {asked:?}");
+            let mut fixture = two_replicas(&line);
+            fixture.run(3000);
+            let fetches = fixture.seen.requests::<FetchRequest>(fixture.first);
+            let values: Vec<i32> = fetches.iter().filter_map(|(_, it)| number(it)).collect();
+            assert!(!values.is_empty(), "{key}");
+            assert!(values.iter().all(|it| *it == expected), "{key}: {values:?}");
         }
     }
 }
@@ -63,12 +67,12 @@ fn follower_fetches_use_configured_limits() {
 #[test]
 fn follower_backs_off_between_connections_to_dead_leader() {
     let often = |line: &str| {
-        let mut stage = two_replicas(&format!(
+        let mut fixture = two_replicas(&format!(
             "{PATIENT}highwater.fence.on.refused=false\n{line}"
         ));
-        let leader = stage.first;
-        stage.cluster.crash(leader, Crash::Process);
-        stage.happens(20_000, &["n3/broker dials n2:9092"])
+        let leader = fixture.first;
+        fixture.cluster.crash(leader, Crash::Process);
+        fixture.happens(20_000, &["n3/broker dials n2:9092"])
     };
     let (by_default, rarely) = (often(""), often("replica.fetch.backoff.ms=10000\n"));
     assert!(by_default > 15 && rarely < 15, "{by_default}, {rarely}");
@@ -81,13 +85,13 @@ fn follower_fetch_times_out_on_unresponsive_leader() {
         ("replica.socket.timeout.ms=30000\n", false),
         ("replica.socket.timeout.ms=2000\n", true),
     ] {
-        let mut stage = two_replicas(&format!("{PATIENT}{line}"));
-        let leader = stage.cluster.process(stage.first);
-        stage
+        let mut fixture = two_replicas(&format!("{PATIENT}{line}"));
+        let leader = fixture.cluster.process(fixture.first);
+        fixture
             .cluster
             .simulation
             .pause(leader, Duration::from_secs(20));
-        let given_up = stage.happens(10_000, &["n3/broker call", "TimedOut"]);
+        let given_up = fixture.happens(10_000, &["n3/broker call", "TimedOut"]);
         assert_eq!(given_up > 0, gives_up, "{line}");
     }
 }
@@ -96,17 +100,17 @@ fn follower_fetch_times_out_on_unresponsive_leader() {
 fn lagging_follower_leaves_isr_after_max_lag_time() {
     let session = "broker.session.timeout.ms=60000\n";
     for (line, in_sync) in [("", 2), ("replica.lag.time.max.ms=3000\n", 1)] {
-        let mut stage = two_replicas(&format!("{session}{line}"));
-        stage.run(2000);
-        assert_eq!(state(&stage).1.len(), 2);
-        let follower = stage.cluster.process(stage.first + 1);
-        stage
+        let mut fixture = two_replicas(&format!("{session}{line}"));
+        fixture.run(2000);
+        assert_eq!(state(&fixture).1.len(), 2);
+        let follower = fixture.cluster.process(fixture.first + 1);
+        fixture
             .cluster
             .simulation
             .pause(follower, Duration::from_secs(30));
-        stage.begin_produce(TOPIC, record(WALL_MS, b"value"));
-        stage.run(5000);
-        assert_eq!(state(&stage).1.len(), in_sync, "{line}");
+        fixture.begin_produce(TOPIC, record(WALL_MS, b"value"));
+        fixture.run(5000);
+        assert_eq!(state(&fixture).1.len(), in_sync, "{line}");
     }
 }
 
@@ -117,11 +121,11 @@ fn high_watermark_is_checkpointed_at_configured_interval() {
         (format!("{key}=60000\n"), false),
         (format!("{key}=500\n"), true),
     ] {
-        let mut stage = Stage::with(&line, &Given::Nowhere);
-        assert!(stage.write(0, 10));
-        stage.run(2000);
+        let mut fixture = Stage::with(&line, &Given::Nowhere);
+        assert!(fixture.write(0, 10));
+        fixture.run(2000);
         let path = std::path::Path::new("/data/replication-offset-checkpoint");
-        let text = stage
+        let text = fixture
             .disk()
             .look_at(path, |bytes| String::from_utf8_lossy(bytes).into_owned());
         let marks = text.unwrap_or_default();
@@ -139,16 +143,16 @@ fn auto_rebalance_restores_preferred_leader_if_enabled() {
     let never = "leader.imbalance.check.interval.seconds=5\nauto.leader.rebalance.enable=false\n";
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
         for (lines, returns) in [("", false), (often, true), (never, false)] {
-            let mut stage = Stage::with_replicas(layout, 2, lines, &Given::Nowhere);
-            let first = stage.first;
-            let id = i32::try_from(first).expect("few") + 1;
-            stage.run(2000);
-            stage.cluster.crash(first, Crash::Process);
-            stage.run(5000);
-            assert_ne!(state(&stage).0, id, "{layout:?}");
-            stage.cluster.start(first).expect("it starts again");
-            stage.run(20_000);
-            assert_eq!(state(&stage).0 == id, returns, "{layout:?}, {lines}");
+            let mut fixture = Stage::with_replicas(layout, 2, lines, &Given::Nowhere);
+            let first = fixture.first;
+            let id = i32::try_from(first).expect("a small number") + 1;
+            fixture.run(2000);
+            fixture.cluster.crash(first, Crash::Process);
+            fixture.run(5000);
+            assert_ne!(state(&fixture).0, id, "{layout:?}");
+            fixture.cluster.start(first).expect("the node restarts");
+            fixture.run(20_000);
+            assert_eq!(state(&fixture).0 == id, returns, "{layout:?}, {lines}");
         }
     }
 }
@@ -156,26 +160,26 @@ fn auto_rebalance_restores_preferred_leader_if_enabled() {
 #[test]
 fn min_isr_applies_from_every_level() {
     let key = "min.insync.replicas";
-    let refused = ErrorCode::NotEnoughReplicas.code();
+    let rejected = ErrorCode::NotEnoughReplicas.code();
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
-        let mut ways = vec![(Given::Nowhere, 0)];
+        let mut sources = vec![(Given::Nowhere, 0)];
         let others = Given::to_topic(key, "2").into_iter();
-        ways.extend(others.map(|way| (way, refused)));
-        for (given, error) in ways {
-            if let Given::OneBroker(key, value) = &given {
+        sources.extend(others.map(|source| (source, rejected)));
+        for (source, error) in sources {
+            if let Given::OneBroker(key, value) = &source {
                 // Rejected as in Kafka: the leader and the controller must use the same value to
                 // maintain the ELR.
-                let mut stage = Stage::running(layout, "");
-                let (error, said) = stage.change((BROKERS, "2"), key, value);
-                assert_eq!(error, ErrorCode::InvalidConfig.code(), "{said}");
+                let mut fixture = Stage::running(layout, "");
+                let (error, message) = fixture.change((BROKERS, "2"), key, value);
+                assert_eq!(error, ErrorCode::InvalidConfig.code(), "{message}");
                 continue;
             }
-            let mut stage = Stage::with_replicas(layout, 2, "", &given);
-            let follower = stage.first + 1;
-            stage.cluster.crash(follower, Crash::Process);
-            stage.run(5000);
-            let answer = stage.produce(TOPIC, record(WALL_MS, b"value"));
-            assert_eq!(answer.error_code, error, "{layout:?}, {given:?}");
+            let mut fixture = Stage::with_replicas(layout, 2, "", &source);
+            let follower = fixture.first + 1;
+            fixture.cluster.crash(follower, Crash::Process);
+            fixture.run(5000);
+            let response = fixture.produce(TOPIC, record(WALL_MS, b"value"));
+            assert_eq!(response.error_code, error, "{layout:?}, {source:?}");
         }
     }
 }
@@ -184,30 +188,30 @@ fn min_isr_applies_from_every_level() {
 fn unclean_election_setting_applies_from_every_level() {
     let key = "unclean.leader.election.enable";
     for layout in [Layout::Separate(2), Layout::Combined(5)] {
-        let mut ways = vec![(Given::Nowhere, false)];
-        ways.extend(
+        let mut sources = vec![(Given::Nowhere, false)];
+        sources.extend(
             Given::to_topic(key, "true")
                 .into_iter()
-                .map(|way| (way, true)),
+                .map(|source| (source, true)),
         );
-        for (given, is_elected) in ways {
-            let mut stage = Stage::running(layout, given.line());
-            stage.one = stage.active().expect("somebody leads");
-            if stage.one == stage.first || stage.one == stage.first + 1 {
+        for (source, is_elected) in sources {
+            let mut fixture = Stage::running(layout, source.line());
+            fixture.one = fixture.active().expect("an active controller");
+            if fixture.one == fixture.first || fixture.one == fixture.first + 1 {
                 // Keep the replicas off the active controller's node, so that it is not crashed.
-                stage.first = stage.one + 1;
+                fixture.first = fixture.one + 1;
             }
-            stage.create(TOPIC, 2, &[]);
-            stage.give(&given);
-            let (leader, follower) = (stage.first, stage.first + 1);
-            stage.run(2000);
-            stage.cluster.crash(follower, Crash::Process);
-            stage.run(5000);
-            assert!(stage.write(0, 10), "the leader goes on alone");
-            stage.cluster.crash(leader, Crash::Process);
-            stage.cluster.start(follower).expect("it starts again");
-            stage.run(10_000);
-            assert_eq!(state(&stage).0 > 0, is_elected, "{layout:?}, {given:?}");
+            fixture.create(TOPIC, 2, &[]);
+            fixture.give(&source);
+            let (leader, follower) = (fixture.first, fixture.first + 1);
+            fixture.run(2000);
+            fixture.cluster.crash(follower, Crash::Process);
+            fixture.run(5000);
+            assert!(fixture.write(0, 10), "the leader accepts writes alone");
+            fixture.cluster.crash(leader, Crash::Process);
+            fixture.cluster.start(follower).expect("the node restarts");
+            fixture.run(10_000);
+            assert_eq!(state(&fixture).0 > 0, is_elected, "{layout:?}, {source:?}");
         }
     }
 }

@@ -23,7 +23,7 @@ use settings::{UpdateMode, broker_setting, topic_setting};
 use simulator::{Cluster, ClusterSettings, Seen};
 use types::{Offset, Timestamp};
 
-use crate::asking::{Asked, ask, begin};
+use crate::test_client::{PendingRequest, send_request, start_request};
 
 /// Unix time in milliseconds at the start of a simulation.
 // RENAME WALL_MS START_TIME_MS
@@ -65,31 +65,31 @@ impl Given {
     /// Returns a source for each level at which a broker setting can be set.
     // RENAME to_brokers for_broker_setting
     pub(crate) fn to_brokers(key: &str, value: &str) -> Vec<Self> {
-        let setting = broker_setting(key).expect("a setting of brokers");
+        let setting = broker_setting(key).expect("a broker setting");
         let (name, value) = (|| key.to_owned(), || value.to_owned());
-        let mut ways = vec![Self::File(format!("{key}={}\n", value()))];
+        let mut sources = vec![Self::File(format!("{key}={}\n", value()))];
         if setting.update != UpdateMode::ReadOnly {
-            ways.push(Self::OneBroker(name(), value()));
+            sources.push(Self::OneBroker(name(), value()));
         }
         if setting.update == UpdateMode::ClusterWide {
-            ways.push(Self::AllBrokers(name(), value()));
+            sources.push(Self::AllBrokers(name(), value()));
         }
-        ways
+        sources
     }
 
     /// Returns a source for the topic setting itself and for each level of each broker synonym.
     // RENAME to_topic for_topic_setting
     pub(crate) fn to_topic(key: &str, value: &str) -> Vec<Self> {
-        let setting = topic_setting(key).expect("a setting of topics");
-        let mut ways = vec![Self::Topic(key.to_owned(), value.to_owned())];
+        let setting = topic_setting(key).expect("a topic setting");
+        let mut sources = vec![Self::Topic(key.to_owned(), value.to_owned())];
         for (synonym, units) in setting.synonyms {
             let value = match value.parse::<i64>() {
                 Ok(number) if *units > 1 => (number / units).to_string(),
                 _ => value.to_owned(),
             };
-            ways.extend(Self::to_brokers(synonym, &value));
+            sources.extend(Self::to_brokers(synonym, &value));
         }
-        ways
+        sources
     }
 }
 
@@ -145,20 +145,20 @@ impl Stage {
 
     /// Creates and starts the nodes.
     pub(crate) fn running(layout: Layout, properties: &str) -> Self {
-        let mut stage = Self::new(layout, properties);
-        stage.start();
-        stage
+        let mut fixture = Self::new(layout, properties);
+        fixture.start();
+        fixture
     }
 
     /// Starts all nodes and waits until all brokers are unfenced.
     pub(crate) fn start(&mut self) {
         for member in 0..self.cluster.len() {
-            self.cluster.start(member).expect("an empty disk starts");
+            self.cluster.start(member).expect("the node starts");
         }
         let brokers = self.cluster.len() - self.first;
         let all = MetadataRequest::default();
         for _ in 0..100 {
-            if self.ask(12, &all).brokers.len() == brokers {
+            if self.send(12, &all).brokers.len() == brokers {
                 return;
             }
             self.run(100);
@@ -168,8 +168,8 @@ impl Stage {
 
     /// Starts one combined node with a single-partition topic, and applies a setting.
     // RENAME with single_node
-    pub(crate) fn with(properties: &str, given: &Given) -> Self {
-        Self::with_replicas(Layout::Combined(1), 1, properties, given)
+    pub(crate) fn with(properties: &str, source: &Given) -> Self {
+        Self::with_replicas(Layout::Combined(1), 1, properties, source)
     }
 
     /// Starts a cluster with a single-partition topic, and applies a setting.
@@ -177,12 +177,12 @@ impl Stage {
         layout: Layout,
         replicas: i16,
         properties: &str,
-        given: &Given,
+        source: &Given,
     ) -> Self {
-        let mut stage = Self::running(layout, &format!("{properties}{}", given.line()));
-        stage.create(TOPIC, replicas, &[]);
-        stage.give(given);
-        stage
+        let mut fixture = Self::running(layout, &format!("{properties}{}", source.line()));
+        fixture.create(TOPIC, replicas, &[]);
+        fixture.give(source);
+        fixture
     }
 
     /// Returns the node of the active controller.
@@ -212,14 +212,14 @@ impl Stage {
     }
 
     /// Sends a request to the first broker and waits for the response.
-    pub(crate) fn ask<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
-        ask(&mut self.cluster, self.first, version, request)
+    pub(crate) fn send<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
+        send_request(&mut self.cluster, self.first, version, request)
     }
 
     /// Applies a setting if it is dynamic.
     // RENAME give apply
-    pub(crate) fn give(&mut self, given: &Given) {
-        match given {
+    pub(crate) fn give(&mut self, source: &Given) {
+        match source {
             Given::Nowhere | Given::File(_) => {}
             Given::AllBrokers(key, value) => self.alter((BROKERS, ""), key, value),
             Given::OneBroker(key, value) => {
@@ -233,8 +233,8 @@ impl Stage {
     }
 
     fn alter(&mut self, resource: (i8, &str), key: &str, value: &str) {
-        let (error, said) = self.change(resource, key, value);
-        assert_eq!(error, 0, "{key}: {said}");
+        let (error, message) = self.change(resource, key, value);
+        assert_eq!(error, 0, "{key}: {message}");
     }
 
     /// Sends an IncrementalAlterConfigs request. Returns the error code and message.
@@ -257,9 +257,9 @@ impl Stage {
             }],
             ..IncrementalAlterConfigsRequest::default()
         };
-        let response = self.ask(1, &request).responses.remove(0);
-        let said = response.error_message.unwrap_or_default();
-        (response.error_code, said.to_string())
+        let response = self.send(1, &request).responses.remove(0);
+        let message = response.error_message.unwrap_or_default();
+        (response.error_code, message.to_string())
     }
 
     /// Creates a single-partition topic whose preferred leader is the first broker.
@@ -269,7 +269,7 @@ impl Stage {
             name: (*key).into(),
             value: Some((*value).into()),
         };
-        let first = i32::try_from(self.first).expect("few") + 1;
+        let first = i32::try_from(self.first).expect("a small number") + 1;
         let request = CreateTopicsRequest {
             topics: vec![CreatableTopic {
                 name: name.into(),
@@ -284,18 +284,18 @@ impl Stage {
             timeout_ms: 2000,
             ..CreateTopicsRequest::default()
         };
-        let answer = self.ask(7, &request);
-        assert_eq!(answer.topics[0].error_code, 0, "{answer:?}");
+        let response = self.send(7, &request);
+        assert_eq!(response.topics[0].error_code, 0, "{response:?}");
     }
 
     pub(crate) fn produce(&mut self, topic: &str, batch: Bytes) -> PartitionProduceResponse {
-        let asked = self.begin_produce(topic, batch);
-        let mut answer = asked.answer::<ProduceRequest>(&mut self.cluster);
-        answer.responses.remove(0).partition_responses.remove(0)
+        let pending = self.begin_produce(topic, batch);
+        let mut response = pending.wait::<ProduceRequest>(&mut self.cluster);
+        response.responses.remove(0).partition_responses.remove(0)
     }
 
     /// Produces a batch without waiting for the response.
-    pub(crate) fn begin_produce(&mut self, topic: &str, batch: Bytes) -> Asked {
+    pub(crate) fn begin_produce(&mut self, topic: &str, batch: Bytes) -> PendingRequest {
         let request = ProduceRequest {
             acks: -1,
             timeout_ms: 2000,
@@ -311,7 +311,7 @@ impl Stage {
             }],
             ..ProduceRequest::default()
         };
-        begin(&mut self.cluster, (self.first, 9092), 9, &request)
+        start_request(&mut self.cluster, (self.first, 9092), 9, &request)
     }
 
     /// Writes a record of `bytes` with a timestamp of `hours` after the start. Returns whether it

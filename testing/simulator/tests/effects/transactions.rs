@@ -17,8 +17,8 @@ use protocol::messages::write_txn_markers::{
 use records::BatchBuilder;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use crate::asking;
 use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS};
+use crate::test_client;
 
 // RENAME ID TRANSACTIONAL_ID
 pub(crate) const ID: &str = "payments";
@@ -28,13 +28,13 @@ pub(crate) const STATE: &str = "transaction.state.log.num.partitions=1\n";
 
 /// Starts a broker and waits until it coordinates transactions.
 fn coordinator(properties: &str) -> Stage {
-    let stage = Stage::with(&format!("{STATE}{properties}"), &Given::Nowhere);
-    coordinating(stage)
+    let fixture = Stage::with(&format!("{STATE}{properties}"), &Given::Nowhere);
+    coordinating(fixture)
 }
 
 /// Waits until the first broker of a cluster coordinates transactions.
 // RENAME coordinating wait_for_coordinator
-pub(crate) fn coordinating(mut stage: Stage) -> Stage {
+pub(crate) fn coordinating(mut fixture: Stage) -> Stage {
     let request = FindCoordinatorRequest {
         key: ID.into(),
         key_type: TRANSACTION,
@@ -42,28 +42,28 @@ pub(crate) fn coordinating(mut stage: Stage) -> Stage {
     };
     for _ in 0..100 {
         let loading = ErrorCode::CoordinatorLoadInProgress.code();
-        if stage.ask(3, &request).error_code == 0 && state(&mut stage).0 != loading {
-            return stage;
+        if fixture.send(3, &request).error_code == 0 && state(&mut fixture).0 != loading {
+            return fixture;
         }
-        stage.run(100);
+        fixture.run(100);
     }
     panic!("there is no coordinator");
 }
 
 // RENAME init init_producer
-pub(crate) fn init(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
+pub(crate) fn init(fixture: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
     let request = InitProducerIdRequest {
         transactional_id: Some(ID.into()),
         transaction_timeout_ms: timeout_ms,
         ..InitProducerIdRequest::default()
     };
-    stage.ask(4, &request)
+    fixture.send(4, &request)
 }
 
 /// Initializes a producer and begins a transaction with the given timeout.
 // RENAME begin begin_transaction
-pub(crate) fn begin(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
-    let producer = init(stage, timeout_ms);
+pub(crate) fn begin(fixture: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
+    let producer = init(fixture, timeout_ms);
     assert_eq!(producer.error_code, 0);
     let request = AddPartitionsToTxnRequest {
         v3_and_below_transactional_id: ID.into(),
@@ -75,16 +75,16 @@ pub(crate) fn begin(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdRespons
         }],
         ..AddPartitionsToTxnRequest::default()
     };
-    let answer = stage.ask(3, &request);
-    let added = &answer.results_by_topic_v3_and_below[0].results_by_partition[0];
+    let response = fixture.send(3, &request);
+    let added = &response.results_by_topic_v3_and_below[0].results_by_partition[0];
     assert_eq!(added.partition_error_code, 0);
-    assert_eq!(state(stage), (0, "Ongoing".to_owned()));
+    assert_eq!(state(fixture), (0, "Ongoing".to_owned()));
     producer
 }
 
 /// Writes the first record of a transaction with the timestamp `time`. Returns the error code.
-pub(crate) fn write(stage: &mut Stage, version: i16, (id, epoch): (i64, i16), time: i64) -> i16 {
-    let response = stage.ask(version, &produce_request((id, epoch), 0, time));
+pub(crate) fn write(fixture: &mut Stage, version: i16, (id, epoch): (i64, i16), time: i64) -> i16 {
+    let response = fixture.send(version, &produce_request((id, epoch), 0, time));
     response.responses[0].partition_responses[0].error_code
 }
 
@@ -111,22 +111,22 @@ pub(crate) fn produce_request((id, epoch): (i64, i16), sequence: i32, time: i64)
 }
 
 /// Returns the error code and the transaction state from DescribeTransactions.
-pub(crate) fn state(stage: &mut Stage) -> (i16, String) {
+pub(crate) fn state(fixture: &mut Stage) -> (i16, String) {
     let request = DescribeTransactionsRequest {
         transactional_ids: vec![ID.into()],
     };
-    let answer = stage.ask(0, &request);
-    let reported = &answer.transaction_states[0];
+    let response = fixture.send(0, &request);
+    let reported = &response.transaction_states[0];
     (reported.error_code, reported.transaction_state.to_string())
 }
 
 #[test]
 fn transaction_timeout_above_maximum_is_rejected() {
-    let refused = ErrorCode::InvalidTransactionTimeout.code();
-    for (line, error) in [("", 0), ("transaction.max.timeout.ms=5000\n", refused)] {
-        let mut stage = coordinator(line);
-        assert_eq!(init(&mut stage, 5000).error_code, 0);
-        assert_eq!(init(&mut stage, 5001).error_code, error, "{line}");
+    let rejected = ErrorCode::InvalidTransactionTimeout.code();
+    for (line, error) in [("", 0), ("transaction.max.timeout.ms=5000\n", rejected)] {
+        let mut fixture = coordinator(line);
+        assert_eq!(init(&mut fixture, 5000).error_code, 0);
+        assert_eq!(init(&mut fixture, 5001).error_code, error, "{line}");
     }
 }
 
@@ -139,12 +139,12 @@ fn timed_out_transaction_is_aborted_at_cleanup_interval() {
             false,
         ),
     ] {
-        let mut stage = coordinator(line);
-        begin(&mut stage, 1000);
-        stage.run(2500);
-        assert_eq!(state(&mut stage).1 == "Ongoing", is_open, "{line}");
-        stage.run(10_000);
-        assert_eq!(state(&mut stage).1, "CompleteAbort", "{line}");
+        let mut fixture = coordinator(line);
+        begin(&mut fixture, 1000);
+        fixture.run(2500);
+        assert_eq!(state(&mut fixture).1 == "Ongoing", is_open, "{line}");
+        fixture.run(10_000);
+        assert_eq!(state(&mut fixture).1, "CompleteAbort", "{line}");
     }
 }
 
@@ -160,29 +160,29 @@ fn unused_transactional_id_expires_at_cleanup_interval() {
         (often.to_owned(), 0),
         (format!("{short}{often}"), gone),
     ] {
-        let mut stage = coordinator(&lines);
-        assert_eq!(init(&mut stage, 1000).error_code, 0);
-        stage.run(50_000);
-        assert_eq!(state(&mut stage).0, 0);
-        stage.run(30_000);
-        assert_eq!(state(&mut stage).0, error, "{lines}");
+        let mut fixture = coordinator(&lines);
+        assert_eq!(init(&mut fixture, 1000).error_code, 0);
+        fixture.run(50_000);
+        assert_eq!(state(&mut fixture).0, 0);
+        fixture.run(30_000);
+        assert_eq!(state(&mut fixture).0, error, "{lines}");
     }
 }
 
 #[test]
 fn coordinator_loads_transactions_in_chunks_of_load_buffer_size() {
     let loading_took = |line: &str| {
-        let mut stage = coordinator(line);
+        let mut fixture = coordinator(line);
         for _ in 0..200 {
-            assert_eq!(init(&mut stage, 1000).error_code, 0);
+            assert_eq!(init(&mut fixture, 1000).error_code, 0);
         }
-        assert!(stage.cluster.stop(0, Duration::from_secs(30)));
-        stage.cluster.start(0).expect("it starts again");
-        let began = stage.cluster.simulation.now();
-        while state(&mut stage).0 != 0 {
-            stage.run(1);
+        assert!(fixture.cluster.stop(0, Duration::from_secs(30)));
+        fixture.cluster.start(0).expect("the node restarts");
+        let began = fixture.cluster.simulation.now();
+        while state(&mut fixture).0 != 0 {
+            fixture.run(1);
         }
-        stage.cluster.simulation.now().since(began)
+        fixture.cluster.simulation.now().since(began)
     };
     let whole = loading_took("");
     let by_batch = loading_took("transaction.state.log.load.buffer.size=1\n");
@@ -195,17 +195,21 @@ fn coordinator_loads_transactions_in_chunks_of_load_buffer_size() {
 #[test]
 fn partition_verification_can_be_disabled_at_every_level() {
     let key = "transaction.partition.verification.enable";
-    let refused = ErrorCode::InvalidTxnState.code();
-    let mut ways = vec![(Given::Nowhere, refused)];
+    let rejected = ErrorCode::InvalidTxnState.code();
+    let mut sources = vec![(Given::Nowhere, rejected)];
     let off = Given::to_brokers(key, "false").into_iter();
-    ways.extend(off.map(|way| (way, 0)));
-    for (given, error) in ways {
-        let mut stage = coordinating(Stage::with(STATE, &given));
-        let producer = init(&mut stage, 60_000);
+    sources.extend(off.map(|source| (source, 0)));
+    for (source, error) in sources {
+        let mut fixture = coordinating(Stage::with(STATE, &source));
+        let producer = init(&mut fixture, 60_000);
         // In this Produce version the client must add the partition to the transaction, and it has
         // not.
         let producer = (producer.producer_id, producer.producer_epoch);
-        assert_eq!(write(&mut stage, 9, producer, WALL_MS), error, "{given:?}");
+        assert_eq!(
+            write(&mut fixture, 9, producer, WALL_MS),
+            error,
+            "{source:?}"
+        );
     }
 }
 
@@ -215,34 +219,34 @@ fn partition_verification_can_be_disabled_at_every_level() {
 fn leader_retries_add_partitions_with_configured_backoff() {
     // RENAME questions count_requests
     let questions = |lines: &str| {
-        let mut stage = Stage::running(Layout::Separate(2), lines);
-        stage.create(TOPIC, 2, &[]);
-        stage.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
-        let mut stage = coordinating(stage);
-        let producer = init(&mut stage, 60_000);
+        let mut fixture = Stage::running(Layout::Separate(2), lines);
+        fixture.create(TOPIC, 2, &[]);
+        fixture.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
+        let mut fixture = coordinating(fixture);
+        let producer = init(&mut fixture, 60_000);
         let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-        assert_eq!(write(&mut stage, 12, (id, epoch), WALL_MS), 0);
-        let follower = stage.cluster.process(stage.first + 1);
+        assert_eq!(write(&mut fixture, 12, (id, epoch), WALL_MS), 0);
+        let follower = fixture.cluster.process(fixture.first + 1);
         let pause = Duration::from_secs(10);
-        stage.cluster.simulation.pause(follower, pause);
+        fixture.cluster.simulation.pause(follower, pause);
         let end = EndTxnRequest {
             transactional_id: ID.into(),
             producer_id: id,
             producer_epoch: epoch,
             committed: true,
         };
-        let next = stage.ask(5, &end);
+        let next = fixture.send(5, &end);
         assert_eq!(next.error_code, 0);
-        let asked = |stage: &Stage| {
-            let seen = stage
+        let request_count = |fixture: &Stage| {
+            let seen = fixture
                 .seen
-                .requests::<AddPartitionsToTxnRequest>(stage.first);
+                .requests::<AddPartitionsToTxnRequest>(fixture.first);
             seen.len()
         };
-        let before = asked(&stage);
+        let before = request_count(&fixture);
         let next = (next.producer_id, next.producer_epoch);
-        assert_ne!(write(&mut stage, 12, next, WALL_MS), 0);
-        asked(&stage) - before
+        assert_ne!(write(&mut fixture, 12, next, WALL_MS), 0);
+        request_count(&fixture) - before
     };
     let by_default = questions("");
     let longer = questions("add.partitions.to.txn.retry.backoff.max.ms=1000\n");
@@ -257,48 +261,52 @@ fn leader_retries_add_partitions_with_configured_backoff() {
 
 #[test]
 fn long_idle_transaction_is_counted_as_late() {
-    let late = |stage: &Stage| {
+    let late = |fixture: &Stage| {
         let mut text = metrics::Exposition::default();
-        let broker = stage.cluster.broker(stage.first).expect("it runs");
+        let broker = fixture
+            .cluster
+            .broker(fixture.first)
+            .expect("a running node");
         broker.expose(&mut text);
         let text = text.finish();
         let name = "\nkafka_server_replicamanager_partitionswithlatetransactionscount ";
-        let (_, value) = text.split_once(name).expect("the metric is there");
+        let (_, value) = text.split_once(name).expect("the metric exists");
         value.lines().next().map(str::to_owned)
     };
     for (minutes_ago, count) in [(19, "0"), (21, "1")] {
-        let mut stage = coordinator("");
-        let producer = begin(&mut stage, 60_000);
+        let mut fixture = coordinator("");
+        let producer = begin(&mut fixture, 60_000);
         let producer = (producer.producer_id, producer.producer_epoch);
         let time = WALL_MS - minutes_ago * 60_000;
-        assert_eq!(write(&mut stage, 9, producer, time), 0);
-        stage.run(30_000);
-        assert_eq!(late(&stage).as_deref(), Some(count));
+        assert_eq!(write(&mut fixture, 9, producer, time), 0);
+        fixture.run(30_000);
+        assert_eq!(late(&fixture).as_deref(), Some(count));
         // The coordinator aborts the transaction after its timeout.
-        stage.run(60_000);
-        assert_eq!(late(&stage).as_deref(), Some("0"));
+        fixture.run(60_000);
+        assert_eq!(late(&fixture).as_deref(), Some("0"));
     }
 }
 
 /// The abort marker arrives while the leader waits for the coordinator to verify the batch.
 #[test]
 fn batch_overtaken_by_abort_marker_gets_invalid_producer_epoch() {
-    let mut stage = Stage::running(Layout::Separate(2), STATE);
-    stage.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
-    let coordinator = stage.cluster.process(stage.first);
-    stage.first += 1;
-    stage.create(TOPIC, 1, &[]);
-    stage.first -= 1;
-    stage.run(1000);
-    let mut stage = coordinating(stage);
-    let producer = begin(&mut stage, 60_000);
+    let mut fixture = Stage::running(Layout::Separate(2), STATE);
+    fixture.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
+    let coordinator = fixture.cluster.process(fixture.first);
+    fixture.first += 1;
+    fixture.create(TOPIC, 1, &[]);
+    fixture.first -= 1;
+    fixture.run(1000);
+    let mut fixture = coordinating(fixture);
+    let producer = begin(&mut fixture, 60_000);
     let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-    stage.first += 1;
+    fixture.first += 1;
     let pause = Duration::from_secs(1);
-    stage.cluster.simulation.pause(coordinator, pause);
+    fixture.cluster.simulation.pause(coordinator, pause);
     let request = produce_request((id, epoch), 0, WALL_MS);
-    let pending = asking::begin(&mut stage.cluster, (stage.first, 9092), 9, &request);
-    stage.run(100);
+    let pending =
+        test_client::start_request(&mut fixture.cluster, (fixture.first, 9092), 9, &request);
+    fixture.run(100);
     let markers = vec![WritableTxnMarker {
         producer_id: id,
         producer_epoch: epoch + 1,
@@ -308,9 +316,9 @@ fn batch_overtaken_by_abort_marker_gets_invalid_producer_epoch() {
         }],
         ..WritableTxnMarker::default()
     }];
-    let written = stage.ask(1, &WriteTxnMarkersRequest { markers });
+    let written = fixture.send(1, &WriteTxnMarkersRequest { markers });
     assert_eq!(written.markers[0].topics[0].partitions[0].error_code, 0);
-    let response = pending.answer::<ProduceRequest>(&mut stage.cluster);
+    let response = pending.wait::<ProduceRequest>(&mut fixture.cluster);
     assert_eq!(
         response.responses[0].partition_responses[0].error_code,
         ErrorCode::InvalidProducerEpoch.code()
@@ -319,27 +327,27 @@ fn batch_overtaken_by_abort_marker_gets_invalid_producer_epoch() {
 
 #[test]
 fn fetch_lists_only_aborted_transactions_of_returned_records() {
-    let mut stage = coordinator("");
+    let mut fixture = coordinator("");
     for _ in 0..5 {
-        let producer = begin(&mut stage, 60_000);
+        let producer = begin(&mut fixture, 60_000);
         let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-        assert_eq!(write(&mut stage, 9, (id, epoch), WALL_MS), 0);
+        assert_eq!(write(&mut fixture, 9, (id, epoch), WALL_MS), 0);
         let abort = EndTxnRequest {
             transactional_id: ID.into(),
             producer_id: id,
             producer_epoch: epoch,
             committed: false,
         };
-        assert_eq!(stage.ask(3, &abort).error_code, 0);
-        stage.run(100);
+        assert_eq!(fixture.send(3, &abort).error_code, 0);
+        fixture.run(100);
     }
     // Each transaction has one record and one marker. A fetch returns at least one batch.
     for (offset, max_bytes, expected) in [(0, 1, &[0][..]), (4, 1, &[4]), (4, 10_000, &[4, 6, 8])] {
-        let mut request = asking::fetch_of(TOPIC, 0, offset);
+        let mut request = test_client::single_batch_fetch(TOPIC, 0, offset);
         request.isolation_level = 1;
         request.max_bytes = max_bytes;
         request.topics[0].partitions[0].partition_max_bytes = max_bytes;
-        let response = stage.ask(12, &request);
+        let response = fixture.send(12, &request);
         let aborted = &response.responses[0].partitions[0].aborted_transactions;
         let first_offsets: Vec<_> = aborted.iter().flatten().map(|it| it.first_offset).collect();
         assert_eq!(first_offsets, expected);

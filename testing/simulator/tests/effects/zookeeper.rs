@@ -16,7 +16,7 @@ fn running(nodes: usize, properties: &str) -> Cluster {
     };
     let mut cluster = Cluster::on_zookeeper(&settings, EnsembleModel::default());
     for member in 0..nodes {
-        cluster.start(member).expect("an empty disk starts");
+        cluster.start(member).expect("the node starts");
     }
     cluster.simulation.run_for(Duration::from_secs(10));
     cluster
@@ -37,7 +37,7 @@ fn metadata_is_stored_under_configured_chroot() {
 #[test]
 fn single_node_registers_with_its_own_controller() {
     let cluster = running(1, "");
-    let controller = cluster.controller(0).expect("it runs");
+    let controller = cluster.controller(0).expect("a running node");
     assert!(controller.image().is_active(BrokerId(1)));
 }
 
@@ -50,7 +50,7 @@ fn unresponsive_controller_is_replaced_after_session_timeout() {
             controller.is_some_and(|controller| controller.is_active())
         };
         let old = (0..3).find(|member| is_active(&cluster, *member));
-        let old = old.expect("somebody leads");
+        let old = old.expect("an active controller");
         let process = cluster.process(old);
         cluster.simulation.pause(process, Duration::from_secs(60));
         for second in 0..60 {

@@ -1,6 +1,6 @@
 //! A shared fixture of three brokers with a running workload.
 
-#![allow(dead_code, reason = "each test uses its part")]
+#![allow(dead_code, reason = "each test uses only some helpers")]
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -89,7 +89,7 @@ impl Story {
             simulation,
         });
         for member in 0..NODES {
-            cluster.start(member).expect("an empty disk starts");
+            cluster.start(member).expect("the node starts");
         }
         let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
         let settings = WorkloadSettings {
@@ -112,7 +112,7 @@ impl Story {
     pub(crate) fn progress(&mut self, records: usize, what: &str) {
         let wanted = self.workload.acknowledged() + records;
         let workload = self.workload.clone();
-        let went_on = self
+        let has_progressed = self
             .cluster
             .simulation
             .run_until(Duration::from_secs(60), |_| {
@@ -122,12 +122,12 @@ impl Story {
             .map(|member| self.cluster.simulation.exited(self.cluster.process(member)))
             .collect();
         let errors = workload.observed().errors;
-        if !went_on && let Some(path) = std::env::var_os("TRACE") {
+        if !has_progressed && let Some(path) = std::env::var_os("TRACE") {
             let lines = self.cluster.simulation.trace().lines().join("\n");
             std::fs::write(path, lines).expect("written");
         }
         assert!(
-            went_on,
+            has_progressed,
             "seed {}, {what}: stuck at {}, {errors:?}, exited {exited:?}",
             self.seed,
             workload.acknowledged()
@@ -145,7 +145,7 @@ impl Story {
         for member in 0..NODES {
             for partition in self.workload.high_watermarks().into_keys() {
                 let log = self.cluster.log_on_disk(member, TOPIC, partition);
-                let log = log.expect("the disk is well").unwrap_or_default();
+                let log = log.expect("a readable disk").unwrap_or_default();
                 logs.insert((partition, member), log);
             }
         }
@@ -165,7 +165,7 @@ impl Story {
         let observed = workload.observed();
         assert!(
             read,
-            "seed {}: not read to the end, {:?}",
+            "seed {}: the consumer did not reach the log end, {:?}",
             self.seed, observed.errors
         );
         let mut disagreements = Vec::new();

@@ -1,4 +1,5 @@
-//! The audit lines of every API that changes something. Where possible, a request also has an item that fails.
+//! The audit lines of every API that changes something. Where possible, a request also has an item
+//! that fails.
 
 use bytes::Bytes;
 use codec::Text;
@@ -7,7 +8,7 @@ use protocol::{ApiKey, Request, decode_response, encode_principal, encode_reques
 use types::Principal;
 
 use super::requests::{SECRET, acl, commit_offset, quota_request, reassignment, scram_request};
-use super::{BROKER_PORT, CONTROLLER_PORT, Store, ask_at, audited, open_cluster, served};
+use super::{BROKER_PORT, CONTROLLER_PORT, Store, audited, open_cluster, send_to_port, served};
 use crate::stage::{BROKERS, Layout, Stage, TOPIC};
 
 /// The user whose quotas the tests change.
@@ -17,28 +18,31 @@ const PROTECTED: &str = "payroll";
 
 /// Sends a request and asserts the summaries of its audit lines.
 #[track_caller]
-fn expect<R: Request>(stage: &mut Stage, version: i16, request: &R, expected: &[&str]) {
-    let summaries = audited(stage, R::KEY, |stage| drop(stage.ask(version, request)));
+fn expect<R: Request>(fixture: &mut Stage, version: i16, request: &R, expected: &[&str]) {
+    let summaries = audited(fixture, R::KEY, |fixture| {
+        drop(fixture.send(version, request))
+    });
     assert_eq!(summaries, expected, "{}", R::KEY);
 }
 
-fn automatic_creation(stage: &mut Stage) {
+fn automatic_creation(fixture: &mut Stage) {
     let topic = |name: &str| metadata::MetadataRequestTopic {
         name: Some(name.into()),
         ..Default::default()
     };
-    // Create and Delete on the cluster would override the ACLs of topics, so it allows only Alter, ClusterAction and AlterConfigs.
+    // Create and Delete on the cluster would override the ACLs of topics, so it allows only Alter,
+    // ClusterAction and AlterConfigs.
     let mut creations = [7, 9, 11]
         .map(|operation| acl((4, "kafka-cluster"), "User:*", operation, 3))
         .to_vec();
     creations.push(acl((2, "reserved"), "User:*", 8, 3));
-    stage.ask(3, &create_acls::CreateAclsRequest { creations });
+    fixture.send(3, &create_acls::CreateAclsRequest { creations });
     let request = metadata::MetadataRequest {
         topics: Some(["reserved", "automatic", TOPIC].map(topic).to_vec()),
         ..Default::default()
     };
     expect(
-        stage,
+        fixture,
         9,
         &request,
         &[
@@ -48,7 +52,7 @@ fn automatic_creation(stage: &mut Stage) {
     );
 }
 
-fn create_topics(stage: &mut Stage) {
+fn create_topics(fixture: &mut Stage) {
     let topic = |name: &str| create_topics::CreatableTopic {
         name: name.into(),
         num_partitions: 2,
@@ -64,10 +68,10 @@ fn create_topics(stage: &mut Stage) {
         timeout_ms: 2000,
         validate_only: true,
     };
-    expect(stage, 7, &request, &[]);
+    expect(fixture, 7, &request, &[]);
     request.validate_only = false;
     expect(
-        stage,
+        fixture,
         7,
         &request,
         &[
@@ -77,25 +81,25 @@ fn create_topics(stage: &mut Stage) {
     );
 }
 
-fn delete_topics(stage: &mut Stage) {
-    stage.create("obsolete", 1, &[]);
-    let image = stage.cluster.broker(0).expect("a broker").image();
+fn delete_topics(fixture: &mut Stage) {
+    fixture.create("obsolete", 1, &[]);
+    let image = fixture.cluster.broker(0).expect("a broker").image();
     let by_id = |name| delete_topics::DeleteTopicState {
         name: None,
         topic_id: image.topic(name).expect("a topic").id,
     };
-    let mut request = crate::asking::deletion_of("missing");
+    let mut request = crate::test_client::delete_topic_request("missing");
     request.topics.extend(["obsolete", PROTECTED].map(by_id));
     expect(
-        stage,
+        fixture,
         6,
         &request,
         &["denied DELETE TOPIC payroll", "delete_topic TOPIC obsolete"],
     );
 }
 
-fn create_partitions(stage: &mut Stage) {
-    stage.create("growing", 1, &[]);
+fn create_partitions(fixture: &mut Stage) {
+    fixture.create("growing", 1, &[]);
     let topic = |name: &str| create_partitions::CreatePartitionsTopic {
         name: name.into(),
         count: 3,
@@ -107,18 +111,18 @@ fn create_partitions(stage: &mut Stage) {
         timeout_ms: 2000,
         validate_only: true,
     };
-    expect(stage, 3, &request, &[]);
+    expect(fixture, 3, &request, &[]);
     request.validate_only = false;
     expect(
-        stage,
+        fixture,
         3,
         &request,
         &["create_partitions TOPIC growing partitions=3"],
     );
 }
 
-fn delete_records(stage: &mut Stage) {
-    assert!(stage.write(0, 10) && stage.write(0, 10));
+fn delete_records(fixture: &mut Stage) {
+    assert!(fixture.write(0, 10) && fixture.write(0, 10));
     let topic = |name: &str| delete_records::DeleteRecordsTopic {
         name: name.into(),
         partitions: [0, 7]
@@ -134,7 +138,7 @@ fn delete_records(stage: &mut Stage) {
     };
     let denied = "denied DELETE TOPIC payroll";
     expect(
-        stage,
+        fixture,
         2,
         &request,
         &[
@@ -143,26 +147,26 @@ fn delete_records(stage: &mut Stage) {
         ],
     );
     // Nothing is left to delete.
-    expect(stage, 2, &request, &[denied]);
+    expect(fixture, 2, &request, &[denied]);
 }
 
 /// Moves the group coordinator to the first broker, which receives the test's requests.
-fn commit_at_first_broker(stage: &mut Stage, group: &str) {
-    commit_offset(stage, group);
-    stage.ask(0, &reassignment("__consumer_offsets", &[1]));
-    stage.run(3000);
+fn commit_at_first_broker(fixture: &mut Stage, group: &str) {
+    commit_offset(fixture, group);
+    fixture.send(0, &reassignment("__consumer_offsets", &[1]));
+    fixture.run(3000);
 }
 
-fn delete_groups(stage: &mut Stage) {
-    commit_at_first_broker(stage, "billing");
+fn delete_groups(fixture: &mut Stage) {
+    commit_at_first_broker(fixture, "billing");
     let request = delete_groups::DeleteGroupsRequest {
         groups_names: vec!["missing".into(), "billing".into()],
     };
-    expect(stage, 2, &request, &["delete_group GROUP billing"]);
+    expect(fixture, 2, &request, &["delete_group GROUP billing"]);
 }
 
-fn delete_offsets(stage: &mut Stage) {
-    commit_at_first_broker(stage, "shipping");
+fn delete_offsets(fixture: &mut Stage) {
+    commit_at_first_broker(fixture, "shipping");
     let topic = |name: &str| offset_delete::OffsetDeleteRequestTopic {
         name: name.into(),
         partitions: vec![Default::default()],
@@ -172,21 +176,21 @@ fn delete_offsets(stage: &mut Stage) {
         topics: [TOPIC, "missing"].map(topic).to_vec(),
     };
     expect(
-        stage,
+        fixture,
         0,
         &request,
         &["delete_offset GROUP shipping partition=0 topic=orders"],
     );
 }
 
-fn acls(stage: &mut Stage) {
+fn acls(fixture: &mut Stage) {
     let details = "TOPIC invoices acl_host=* acl_principal=User:bob operation=READ pattern=LITERAL permission=ALLOW";
     let creations = vec![
         acl((2, "invoices"), "User:bob", 3, 3),
         acl((2, "invalid"), "bob", 3, 3),
     ];
     expect(
-        stage,
+        fixture,
         3,
         &create_acls::CreateAclsRequest { creations },
         &[&format!("create_acl {details}")],
@@ -201,15 +205,15 @@ fn acls(stage: &mut Stage) {
         permission_type: 1,
     }];
     expect(
-        stage,
+        fixture,
         3,
         &delete_acls::DeleteAclsRequest { filters },
         &[&format!("delete_acl {details}")],
     );
 }
 
-fn alter_configs(stage: &mut Stage) {
-    stage.create("configured", 1, &[("segment.ms", SECRET)]);
+fn alter_configs(fixture: &mut Stage) {
+    fixture.create("configured", 1, &[("segment.ms", SECRET)]);
     let mut request = alter_configs::AlterConfigsRequest {
         resources: vec![alter_configs::AlterConfigsResource {
             resource_type: 2,
@@ -218,17 +222,17 @@ fn alter_configs(stage: &mut Stage) {
         }],
         validate_only: true,
     };
-    expect(stage, 2, &request, &[]);
+    expect(fixture, 2, &request, &[]);
     request.validate_only = false;
     expect(
-        stage,
+        fixture,
         2,
         &request,
         &["delete_config TOPIC configured setting=segment.ms"],
     );
 }
 
-fn incremental_alter_configs(stage: &mut Stage) {
+fn incremental_alter_configs(fixture: &mut Stage) {
     use incremental_alter_configs::*;
     let resource = |(resource_type, name, key): (i8, &str, &str)| AlterConfigsResource {
         resource_type,
@@ -253,23 +257,23 @@ fn incremental_alter_configs(stage: &mut Stage) {
         "set_config TOPIC orders setting=retention.ms",
         "set_config BROKER setting=log.retention.ms",
     ];
-    expect(stage, 1, &request, &expected);
+    expect(fixture, 1, &request, &expected);
 }
 
-fn reassign(stage: &mut Stage) {
-    stage.create("moving", 1, &[]);
+fn reassign(fixture: &mut Stage) {
+    fixture.create("moving", 1, &[]);
     expect(
-        stage,
+        fixture,
         0,
         &reassignment("moving", &[2]),
         &["reassign_partition TOPIC moving partition=0 replicas=2"],
     );
-    stage.run(3000);
+    fixture.run(3000);
 }
 
-fn elect_leaders(stage: &mut Stage) {
-    stage.create("elected", 2, &[]);
-    stage.ask(0, &reassignment("elected", &[2, 1]));
+fn elect_leaders(fixture: &mut Stage) {
+    fixture.create("elected", 2, &[]);
+    fixture.send(0, &reassignment("elected", &[2, 1]));
     let topics = [TOPIC, "elected"].map(|name| elect_leaders::TopicPartitions {
         topic: name.into(),
         partitions: vec![0],
@@ -279,18 +283,18 @@ fn elect_leaders(stage: &mut Stage) {
         ..Default::default()
     };
     expect(
-        stage,
+        fixture,
         2,
         &request,
         &["change_leader TOPIC elected leader=2 partition=0"],
     );
 }
 
-fn set_log_dir(stage: &mut Stage) {
+fn set_log_dir(fixture: &mut Stage) {
     use alter_replica_log_dirs::*;
-    stage.create("elsewhere", 1, &[]);
-    stage.ask(0, &reassignment("elsewhere", &[2]));
-    stage.run(3000);
+    fixture.create("elsewhere", 1, &[]);
+    fixture.send(0, &reassignment("elsewhere", &[2]));
+    fixture.run(3000);
     let topics = ["elsewhere", TOPIC].map(|name| AlterReplicaLogDirTopic {
         name: name.into(),
         partitions: vec![0],
@@ -300,18 +304,18 @@ fn set_log_dir(stage: &mut Stage) {
         topics: topics.to_vec(),
     }];
     expect(
-        stage,
+        fixture,
         2,
         &AlterReplicaLogDirsRequest { dirs },
         &["set_log_dir TOPIC elsewhere log_dir=/data partition=0"],
     );
 }
 
-fn quotas(stage: &mut Stage) {
+fn quotas(fixture: &mut Stage) {
     for (remove, action) in [(false, "set_quota"), (true, "delete_quota")] {
         let expected = format!("{action} QUOTA dave entity_types=user setting=producer_byte_rate");
         expect(
-            stage,
+            fixture,
             1,
             &quota_request(&[QUOTA_USER.to_owned()], remove),
             &[&expected],
@@ -319,24 +323,25 @@ fn quotas(stage: &mut Stage) {
     }
 }
 
-fn credentials(stage: &mut Stage) {
+fn credentials(fixture: &mut Stage) {
     expect(
-        stage,
+        fixture,
         0,
         &scram_request(&["carol".to_owned()], &["missing"]),
         &["set_credential USER carol mechanism=SCRAM-SHA-256"],
     );
     expect(
-        stage,
+        fixture,
         0,
         &scram_request(&[], &["carol"]),
         &["delete_credential USER carol mechanism=SCRAM-SHA-256"],
     );
 }
 
-/// Sends a request to the active controller as a broker forwards it, because simulated clients cannot authenticate here.
+/// Sends a request to the active controller as a broker forwards it, because simulated clients
+/// cannot authenticate here.
 fn forwarded<R: Request>(
-    stage: &mut Stage,
+    fixture: &mut Stage,
     version: i16,
     request: &R,
     expected: &str,
@@ -348,8 +353,8 @@ fn forwarded<R: Request>(
         client_host_address: Bytes::from_static(&[127, 0, 0, 1]),
     };
     let mut data = None;
-    let summaries = audited(stage, R::KEY, |stage| {
-        data = ask_at(stage, CONTROLLER_PORT, 0, &envelope).response_data
+    let summaries = audited(fixture, R::KEY, |fixture| {
+        data = send_to_port(fixture, CONTROLLER_PORT, 0, &envelope).response_data
     });
     assert_eq!(summaries, [expected]);
     decode_response::<R>(version, data.expect("a response"))
@@ -359,9 +364,9 @@ fn forwarded<R: Request>(
 
 #[test]
 fn delegation_token_changes_name_the_owner() {
-    let stage = &mut open_cluster(Store::Kraft, 1);
+    let fixture = &mut open_cluster(Store::Kraft, 1);
     let creations = vec![acl((7, "User:root"), "User:other", 13, 3)];
-    stage.ask(3, &create_acls::CreateAclsRequest { creations });
+    fixture.send(3, &create_acls::CreateAclsRequest { creations });
     let create = |owner: &str| create_delegation_token::CreateDelegationTokenRequest {
         owner_principal_type: Some("User".into()),
         owner_principal_name: Some(owner.into()),
@@ -372,25 +377,25 @@ fn delegation_token_changes_name_the_owner() {
         max_lifetime_ms: -1,
     };
     forwarded(
-        stage,
+        fixture,
         3,
         &create("root"),
         "denied CREATE_TOKENS USER User:root",
     );
-    let hmac = forwarded(stage, 3, &create("erin"), "create_token USER erin").hmac;
+    let hmac = forwarded(fixture, 3, &create("erin"), "create_token USER erin").hmac;
     let renew = renew_delegation_token::RenewDelegationTokenRequest {
         hmac: hmac.clone(),
         renew_period_ms: 60_000,
     };
-    forwarded(stage, 2, &renew, "set_token_expiry USER erin");
+    forwarded(fixture, 2, &renew, "set_token_expiry USER erin");
     let expire = expire_delegation_token::ExpireDelegationTokenRequest {
         hmac,
         expiry_time_period_ms: -1,
     };
-    forwarded(stage, 2, &expire, "delete_token USER erin");
+    forwarded(fixture, 2, &expire, "delete_token USER erin");
 }
 
-fn update_features(stage: &mut Stage) {
+fn update_features(fixture: &mut Stage) {
     let feature_updates = vec![update_features::FeatureUpdateKey {
         feature: Text::from("transaction.version"),
         max_version_level: 1,
@@ -402,7 +407,7 @@ fn update_features(stage: &mut Stage) {
         ..Default::default()
     };
     expect(
-        stage,
+        fixture,
         1,
         &request,
         &["set_feature FEATURE transaction.version level=1"],
@@ -411,59 +416,59 @@ fn update_features(stage: &mut Stage) {
 
 #[test]
 fn unregistration_names_the_node() {
-    let stage = &mut Stage::running(Layout::Combined(3), "");
+    let fixture = &mut Stage::running(Layout::Combined(3), "");
     let member = (1..3)
-        .find(|member| stage.active() != Some(*member))
+        .find(|member| fixture.active() != Some(*member))
         .unwrap();
     assert!(
-        stage
+        fixture
             .cluster
             .stop(member, std::time::Duration::from_secs(30))
     );
-    stage.run(1000);
+    fixture.run(1000);
     let id = i32::try_from(member).unwrap() + 1;
     let request = unregister_broker::UnregisterBrokerRequest { broker_id: id };
-    expect(stage, 0, &request, &[&format!("unregister BROKER {id}")]);
+    expect(fixture, 0, &request, &[&format!("unregister BROKER {id}")]);
     let request = unregister_controller::UnregisterControllerRequest { controller_id: id };
     expect(
-        stage,
+        fixture,
         0,
         &request,
         &[&format!("unregister CONTROLLER {id}")],
     );
 }
 
-fn check_changes(stage: &mut Stage, store: Store, api: ApiKey) {
+fn check_changes(fixture: &mut Stage, store: Store, api: ApiKey) {
     use ApiKey::*;
     match api {
-        Metadata => automatic_creation(stage),
+        Metadata => automatic_creation(fixture),
         FindCoordinator => {
             let request = find_coordinator::FindCoordinatorRequest {
                 coordinator_keys: vec!["billing".into()],
                 ..Default::default()
             };
             expect(
-                stage,
+                fixture,
                 4,
                 &request,
                 &["auto_create_topic TOPIC __consumer_offsets"],
             );
         }
-        CreateTopics => create_topics(stage),
-        DeleteTopics => delete_topics(stage),
-        CreatePartitions => create_partitions(stage),
-        DeleteRecords => delete_records(stage),
-        DeleteGroups => delete_groups(stage),
-        OffsetDelete => delete_offsets(stage),
-        CreateAcls | DeleteAcls => acls(stage),
-        AlterConfigs => alter_configs(stage),
-        IncrementalAlterConfigs => incremental_alter_configs(stage),
-        AlterPartitionReassignments => reassign(stage),
-        ElectLeaders => elect_leaders(stage),
-        AlterReplicaLogDirs => set_log_dir(stage),
-        AlterClientQuotas => quotas(stage),
-        AlterUserScramCredentials => credentials(stage),
-        UpdateFeatures if store == Store::Kraft => update_features(stage),
+        CreateTopics => create_topics(fixture),
+        DeleteTopics => delete_topics(fixture),
+        CreatePartitions => create_partitions(fixture),
+        DeleteRecords => delete_records(fixture),
+        DeleteGroups => delete_groups(fixture),
+        OffsetDelete => delete_offsets(fixture),
+        CreateAcls | DeleteAcls => acls(fixture),
+        AlterConfigs => alter_configs(fixture),
+        IncrementalAlterConfigs => incremental_alter_configs(fixture),
+        AlterPartitionReassignments => reassign(fixture),
+        ElectLeaders => elect_leaders(fixture),
+        AlterReplicaLogDirs => set_log_dir(fixture),
+        AlterClientQuotas => quotas(fixture),
+        AlterUserScramCredentials => credentials(fixture),
+        UpdateFeatures if store == Store::Kraft => update_features(fixture),
         // These have tests of their own, or need KRaft.
         CreateDelegationToken
         | RenewDelegationToken
@@ -526,12 +531,12 @@ fn check_changes(stage: &mut Stage, store: Store, api: ApiKey) {
 #[test]
 fn every_api_records_exactly_its_changes() {
     for store in [Store::Kraft, Store::Zookeeper] {
-        let stage = &mut open_cluster(store, 2);
-        stage.create(PROTECTED, 1, &[]);
+        let fixture = &mut open_cluster(store, 2);
+        fixture.create(PROTECTED, 1, &[]);
         let creations = vec![acl((2, PROTECTED), "User:*", 8, 3)];
-        stage.ask(3, &create_acls::CreateAclsRequest { creations });
-        for api in served(stage, BROKER_PORT) {
-            check_changes(stage, store, api);
+        fixture.send(3, &create_acls::CreateAclsRequest { creations });
+        for api in served(fixture, BROKER_PORT) {
+            check_changes(fixture, store, api);
         }
     }
 }

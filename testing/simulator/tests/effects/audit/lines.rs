@@ -62,7 +62,8 @@ pub(super) fn field<'a>(line: &'a Value, name: &str) -> &'a str {
         .unwrap_or_else(|| panic!("no {name} in {line}"))
 }
 
-/// Summarizes a line as its action or denied operation, its resource, and its details in alphabetical order.
+/// Summarizes a line as its action or denied operation, its resource, and its details in
+/// alphabetical order.
 pub(super) fn summary(line: &Value) -> String {
     let resource = field(line, "resource");
     if line["event"] == "denied" {

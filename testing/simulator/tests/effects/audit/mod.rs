@@ -15,9 +15,9 @@ use protocol::messages::*;
 use protocol::{ApiKey, Request};
 use simulator::{Cluster, ClusterSettings};
 
-use crate::asking::begin;
-use crate::permissions::{AUTHORIZER, OPEN, close, send_requests};
+use crate::permissions::{AUTHORIZER, Access, OPEN, close, send_requests};
 use crate::stage::{Layout, Stage, TOPIC};
+use crate::test_client::start_request;
 use lines::{field, summary};
 
 const BROKER_PORT: u16 = 9092;
@@ -41,21 +41,21 @@ fn settings(nodes: usize, properties: String) -> ClusterSettings {
 // RENAME started start_fixture
 fn started(mut cluster: Cluster) -> Stage {
     let seen = cluster.watch();
-    let mut stage = Stage {
+    let mut fixture = Stage {
         cluster,
         seen,
         first: 0,
         one: 0,
     };
-    stage.start();
-    stage
+    fixture.start();
+    fixture
 }
 
 /// Starts a cluster whose authorizer allows access to resources without ACLs.
 fn open_cluster(store: Store, nodes: usize) -> Stage {
     let common =
         format!("{OPEN}offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\n");
-    let mut stage = started(match store {
+    let mut fixture = started(match store {
         Store::Kraft => {
             let properties = format!("{common}{AUTHORIZER}delegation.token.secret.key=secret\n");
             Cluster::with_controllers(&settings(nodes, properties), 1)
@@ -66,27 +66,36 @@ fn open_cluster(store: Store, nodes: usize) -> Stage {
             Cluster::on_zookeeper(&settings(nodes, properties), EnsembleModel::default())
         }
     });
-    stage.create(TOPIC, 1, &[]);
-    stage.run(1000);
-    stage
+    fixture.create(TOPIC, 1, &[]);
+    fixture.run(1000);
+    fixture
 }
 
-// RENAME ask_at send_to_port
-fn ask_at<R: Request>(stage: &mut Stage, port: u16, version: i16, request: &R) -> R::Response {
-    begin(&mut stage.cluster, (0, port), version, request).answer::<R>(&mut stage.cluster)
+fn send_to_port<R: Request>(
+    fixture: &mut Stage,
+    port: u16,
+    version: i16,
+    request: &R,
+) -> R::Response {
+    start_request(&mut fixture.cluster, (0, port), version, request).wait::<R>(&mut fixture.cluster)
 }
 
 // RENAME served served_apis
-fn served(stage: &mut Stage, port: u16) -> Vec<ApiKey> {
-    let response = ask_at(stage, port, 0, &api_versions::ApiVersionsRequest::default());
+fn served(fixture: &mut Stage, port: u16) -> Vec<ApiKey> {
+    let response = send_to_port(
+        fixture,
+        port,
+        0,
+        &api_versions::ApiVersionsRequest::default(),
+    );
     let keys = response.api_keys.iter();
     keys.map(|it| ApiKey::from_code(it.api_key).expect("a known API"))
         .collect()
 }
 
 /// Returns the administrative state in the metadata, as pairs of a resource and a fact about it.
-fn metadata_facts(stage: &Stage) -> BTreeSet<(String, String)> {
-    let image = stage.cluster.broker(0).expect("a broker").image();
+fn metadata_facts(fixture: &Stage) -> BTreeSet<(String, String)> {
+    let image = fixture.cluster.broker(0).expect("a broker").image();
     let security = image.security_and_quotas();
     let mut facts = BTreeSet::new();
     let mut add = |name: &dyn ToString, fact: &dyn Debug| {
@@ -127,14 +136,15 @@ fn metadata_facts(stage: &Stage) -> BTreeSet<(String, String)> {
     facts
 }
 
-/// Runs `send`, checks that its audit lines name exactly the resources whose metadata changed, and returns their summaries.
-fn audited(stage: &mut Stage, api: ApiKey, send: impl FnOnce(&mut Stage)) -> Vec<String> {
-    let before = metadata_facts(stage);
+/// Runs `send`, checks that its audit lines name exactly the resources whose metadata changed, and
+/// returns their summaries.
+fn audited(fixture: &mut Stage, api: ApiKey, send: impl FnOnce(&mut Stage)) -> Vec<String> {
+    let before = metadata_facts(fixture);
     lines::take();
-    send(stage);
-    stage.run(200);
+    send(fixture);
+    fixture.run(200);
     let lines = lines::take();
-    let after = metadata_facts(stage);
+    let after = metadata_facts(fixture);
     assert_eq!(lines.log.len(), lines.audit.len(), "{api}: {lines:?}");
     assert!(
         !format!("{lines:?}").contains(requests::SECRET),
@@ -211,7 +221,8 @@ fn expected_denials(api: ApiKey) -> Vec<String> {
         | AlterUserScramCredentials => cluster("ALTER"),
         DescribeClientQuotas | ListConfigResources => cluster("DESCRIBE_CONFIGS"),
         AlterClientQuotas => cluster("ALTER_CONFIGS"),
-        // These filter their response, need no permission, or reject clients that have not authenticated.
+        // These filter their response, need no permission, or reject clients that have not
+        // authenticated.
         ListGroups
         | ListTransactions
         | DescribeCluster
@@ -230,11 +241,11 @@ fn expected_denials(api: ApiKey) -> Vec<String> {
 }
 
 /// Sends an empty request of an API that only nodes use. Returns `false` for any other API.
-fn send_node_request(stage: &mut Stage, port: u16, api: ApiKey) -> bool {
+fn send_node_request(fixture: &mut Stage, port: u16, api: ApiKey) -> bool {
     macro_rules! send {
         ($($request:path),*) => {$(
             if <$request>::KEY == api {
-                ask_at(stage, port, 0, &<$request>::default());
+                send_to_port(fixture, port, 0, &<$request>::default());
                 return true;
             }
         )*};
@@ -252,8 +263,8 @@ fn send_node_request(stage: &mut Stage, port: u16, api: ApiKey) -> bool {
         assign_replicas_to_dirs::AssignReplicasToDirsRequest
     );
     if api == ApiKey::AlterPartition {
-        ask_at(
-            stage,
+        send_to_port(
+            fixture,
             port,
             2,
             &alter_partition::AlterPartitionRequest::default(),
@@ -268,15 +279,18 @@ fn every_denied_api_records_its_operation_and_resource() {
         (Store::Kraft, &[BROKER_PORT, CONTROLLER_PORT][..]),
         (Store::Zookeeper, &[BROKER_PORT]),
     ] {
-        let mut stage = open_cluster(store, 1);
-        close(&mut stage);
+        let mut fixture = open_cluster(store, 1);
+        close(&mut fixture);
         for &port in ports {
-            for api in served(&mut stage, port) {
+            for api in served(&mut fixture, port) {
                 let mut is_for_nodes = false;
-                let denials = audited(&mut stage, api, |stage| {
-                    is_for_nodes = send_node_request(stage, port, api);
+                let denials = audited(&mut fixture, api, |fixture| {
+                    is_for_nodes = send_node_request(fixture, port, api);
                     if !is_for_nodes {
-                        assert!(send_requests(stage, api, true), "no request for {api}");
+                        assert!(
+                            send_requests(fixture, api, Access::Denied),
+                            "no request for {api}"
+                        );
                     }
                 });
                 match is_for_nodes {
@@ -295,17 +309,17 @@ fn every_denied_api_records_its_operation_and_resource() {
 #[test]
 fn allowed_apis_record_no_denial_and_only_real_changes() {
     for store in [Store::Kraft, Store::Zookeeper] {
-        let mut stage = open_cluster(store, 1);
-        for api in served(&mut stage, BROKER_PORT) {
-            let summaries = audited(&mut stage, api, |stage| {
-                send_requests(stage, api, false);
+        let mut fixture = open_cluster(store, 1);
+        for api in served(&mut fixture, BROKER_PORT) {
+            let summaries = audited(&mut fixture, api, |fixture| {
+                send_requests(fixture, api, Access::Allowed);
             });
             assert!(
                 !summaries.iter().any(|it| it.starts_with("denied")),
                 "{api}: {summaries:?}"
             );
             if api == ApiKey::DeleteTopics {
-                stage.create(TOPIC, 1, &[]);
+                fixture.create(TOPIC, 1, &[]);
             }
         }
     }
@@ -313,27 +327,27 @@ fn allowed_apis_record_no_denial_and_only_real_changes() {
 
 #[test]
 fn filtered_responses_record_no_denial() {
-    let mut stage = open_cluster(Store::Kraft, 1);
-    requests::commit_offset(&mut stage, "billing");
-    close(&mut stage);
-    let summaries = audited(&mut stage, ApiKey::Metadata, |stage| {
+    let mut fixture = open_cluster(Store::Kraft, 1);
+    requests::commit_offset(&mut fixture, "billing");
+    close(&mut fixture);
+    let summaries = audited(&mut fixture, ApiKey::Metadata, |fixture| {
         let all_topics = metadata::MetadataRequest {
             topics: None,
             ..Default::default()
         };
-        assert!(stage.ask(12, &all_topics).topics.is_empty());
+        assert!(fixture.send(12, &all_topics).topics.is_empty());
         assert!(
-            stage
-                .ask(4, &list_groups::ListGroupsRequest::default())
+            fixture
+                .send(4, &list_groups::ListGroupsRequest::default())
                 .groups
                 .is_empty()
         );
-        stage.ask(0, &list_transactions::ListTransactionsRequest::default());
-        stage.ask(
+        fixture.send(0, &list_transactions::ListTransactionsRequest::default());
+        fixture.send(
             0,
             &describe_topic_partitions::DescribeTopicPartitionsRequest::default(),
         );
-        stage.ask(
+        fixture.send(
             0,
             &describe_cluster::DescribeClusterRequest {
                 include_cluster_authorized_operations: true,
@@ -346,18 +360,20 @@ fn filtered_responses_record_no_denial() {
 
 #[test]
 fn denied_fetch_records_one_line_per_resource() {
-    let mut stage = open_cluster(Store::Kraft, 1);
-    close(&mut stage);
-    let mut request = crate::asking::fetch_of(TOPIC, 0, 0);
-    let second = crate::asking::fetch_of(TOPIC, 1, 0).topics.remove(0);
+    let mut fixture = open_cluster(Store::Kraft, 1);
+    close(&mut fixture);
+    let mut request = crate::test_client::single_batch_fetch(TOPIC, 0, 0);
+    let second = crate::test_client::single_batch_fetch(TOPIC, 1, 0)
+        .topics
+        .remove(0);
     request.topics[0].partitions.extend(second.partitions);
     for (replica_id, expected) in [
         (-1, "denied READ TOPIC orders"),
         (2, "denied CLUSTER_ACTION CLUSTER kafka-cluster"),
     ] {
         request.replica_id = replica_id;
-        let summaries = audited(&mut stage, ApiKey::Fetch, |stage| {
-            drop(stage.ask(12, &request))
+        let summaries = audited(&mut fixture, ApiKey::Fetch, |fixture| {
+            drop(fixture.send(12, &request))
         });
         assert_eq!(summaries, [expected]);
     }
@@ -365,10 +381,10 @@ fn denied_fetch_records_one_line_per_resource() {
 
 #[test]
 fn large_request_lists_every_change_without_an_authorizer() {
-    let mut stage = Stage::running(Layout::Combined(1), "");
+    let mut fixture = Stage::running(Layout::Combined(1), "");
     let users: Vec<_> = (0..1_200).map(|number| format!("user-{number}")).collect();
     lines::take();
-    stage.ask(1, &requests::quota_request(&users, false));
+    fixture.send(1, &requests::quota_request(&users, false));
     let lines = lines::take();
     let named: BTreeSet<_> = lines
         .audit
@@ -391,7 +407,7 @@ fn partial_and_unconfirmed_commits_audit_only_possible_changes() {
         unknown_one_in: 4,
         ..MemoryFaults::default()
     };
-    let mut stage = started(Cluster::in_memory(
+    let mut fixture = started(Cluster::in_memory(
         &settings(1, format!("{AUTHORIZER}super.users=User:ANONYMOUS\n")),
         1,
         faults,
@@ -402,15 +418,15 @@ fn partial_and_unconfirmed_commits_audit_only_possible_changes() {
         let creations = topics
             .map(|topic| requests::acl((2, &topic), "User:bob", 3, 3))
             .to_vec();
-        stage.ask(3, &create_acls::CreateAclsRequest { creations });
+        fixture.send(3, &create_acls::CreateAclsRequest { creations });
     }
-    stage.run(1000);
+    fixture.run(1000);
     let lines = lines::take().audit;
     let named = |event: &str| -> BTreeSet<_> {
         let lines = lines.iter().filter(|it| it["event"] == event);
         lines.map(|it| field(it, "resources")).collect()
     };
-    let image = stage.cluster.broker(0).expect("a broker").image();
+    let image = fixture.cluster.broker(0).expect("a broker").image();
     let acls = image.security_and_quotas().access_control_entries.values();
     let stored: BTreeSet<_> = acls.map(|it| it.resource_name.as_str()).collect();
     let (changed, unconfirmed) = (named("changed"), named("change_unconfirmed"));
@@ -428,16 +444,16 @@ fn partial_and_unconfirmed_commits_audit_only_possible_changes() {
 #[test]
 fn internal_topic_is_created_by_node_principal_without_acl() {
     for store in [Store::Kraft, Store::Zookeeper] {
-        let mut stage = open_cluster(store, 1);
+        let mut fixture = open_cluster(store, 1);
         let creations = vec![requests::acl((3, "billing"), "User:*", 8, 3)];
-        stage.ask(3, &create_acls::CreateAclsRequest { creations });
-        close(&mut stage);
+        fixture.send(3, &create_acls::CreateAclsRequest { creations });
+        close(&mut fixture);
         lines::take();
         let request = find_coordinator::FindCoordinatorRequest {
             coordinator_keys: vec!["billing".into()],
             ..Default::default()
         };
-        let response = stage.ask(4, &request);
+        let response = fixture.send(4, &request);
         let lines = lines::take().audit;
         assert_eq!(response.coordinators[0].error_code, 0, "{lines:?}");
         let principal_of = |action: &str| {
@@ -454,10 +470,10 @@ fn internal_topic_is_created_by_node_principal_without_acl() {
 #[test]
 fn group_deletion_is_unconfirmed_if_its_commit_times_out() {
     let properties = "offsets.topic.num.partitions=1\noffsets.topic.replication.factor=2\noffsets.commit.timeout.ms=100\n";
-    let mut stage = Stage::running(Layout::Separate(2), properties);
-    stage.create(TOPIC, 1, &[]);
-    requests::commit_offset(&mut stage, "billing");
-    let image = stage.cluster.broker(1).unwrap().image();
+    let mut fixture = Stage::running(Layout::Separate(2), properties);
+    fixture.create(TOPIC, 1, &[]);
+    requests::commit_offset(&mut fixture, "billing");
+    let image = fixture.cluster.broker(1).unwrap().image();
     let partition = image
         .topic("__consumer_offsets")
         .unwrap()
@@ -472,18 +488,18 @@ fn group_deletion_is_unconfirmed_if_its_commit_times_out() {
         groups_names: vec!["billing".into()],
     };
     lines::take();
-    crate::asking::ask(&mut stage.cluster, follower, 2, &request);
+    crate::test_client::send_request(&mut fixture.cluster, follower, 2, &request);
     assert!(
         lines::take().audit.is_empty(),
         "this broker is not the coordinator"
     );
 
-    let process = stage.cluster.process(follower);
-    stage
+    let process = fixture.cluster.process(follower);
+    fixture
         .cluster
         .simulation
         .pause(process, Duration::from_secs(1));
-    crate::asking::ask(&mut stage.cluster, leader, 2, &request);
+    crate::test_client::send_request(&mut fixture.cluster, leader, 2, &request);
     let lines = lines::take().audit;
     let events: Vec<_> = lines
         .iter()

@@ -25,13 +25,13 @@ pub(super) fn acl(
     }
 }
 
-pub(super) fn commit_offset(stage: &mut Stage, group: &str) {
+pub(super) fn commit_offset(fixture: &mut Stage, group: &str) {
     let find = find_coordinator::FindCoordinatorRequest {
         coordinator_keys: vec![group.into()],
         ..Default::default()
     };
-    stage.ask(4, &find);
-    stage.run(1000);
+    fixture.send(4, &find);
+    fixture.run(1000);
     let request = offset_commit::OffsetCommitRequest {
         group_id: group.into(),
         topics: vec![offset_commit::OffsetCommitRequestTopic {
@@ -41,9 +41,9 @@ pub(super) fn commit_offset(stage: &mut Stage, group: &str) {
         }],
         ..Default::default()
     };
-    let coordinator = stage.ask(4, &find).coordinators[0].node_id;
+    let coordinator = fixture.send(4, &find).coordinators[0].node_id;
     let member = usize::try_from(coordinator - 1).expect("a coordinator");
-    let response = crate::asking::ask(&mut stage.cluster, member, 7, &request);
+    let response = crate::test_client::send_request(&mut fixture.cluster, member, 7, &request);
     assert_eq!(response.topics[0].partitions[0].error_code, 0);
 }
 

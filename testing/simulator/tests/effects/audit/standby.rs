@@ -8,12 +8,12 @@ use protocol::messages::fetch::request::{FetchPartition, FetchTopic};
 use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
 
 use super::{Store, lines, open_cluster};
-use crate::asking::ask;
 use crate::permissions::close;
 use crate::stage::Stage;
+use crate::test_client::send_request;
 
 /// Sends the requests that a broker sends to a controller, and returns their error codes.
-fn send_broker_requests(stage: &mut Stage, node: usize) -> [i16; 4] {
+fn send_broker_requests(fixture: &mut Stage, node: usize) -> [i16; 4] {
     let fetch = FetchRequest {
         topics: vec![FetchTopic {
             topic_id: metadata::internal_topics::CLUSTER_METADATA_ID,
@@ -22,23 +22,23 @@ fn send_broker_requests(stage: &mut Stage, node: usize) -> [i16; 4] {
         }],
         ..FetchRequest::default()
     };
-    let cluster = &mut stage.cluster;
+    let cluster = &mut fixture.cluster;
     [
-        ask(cluster, node, 15, &fetch).error_code,
-        ask(cluster, node, 0, &FetchSnapshotRequest::default()).error_code,
-        ask(cluster, node, 0, &BrokerHeartbeatRequest::default()).error_code,
-        ask(cluster, node, 0, &EnvelopeRequest::default()).error_code,
+        send_request(cluster, node, 15, &fetch).error_code,
+        send_request(cluster, node, 0, &FetchSnapshotRequest::default()).error_code,
+        send_request(cluster, node, 0, &BrokerHeartbeatRequest::default()).error_code,
+        send_request(cluster, node, 0, &EnvelopeRequest::default()).error_code,
     ]
 }
 
 #[test]
 fn zookeeper_standby_redirects_instead_of_denying() {
-    let mut stage = open_cluster(Store::Zookeeper, 2);
-    let standby = 1 - stage.active().expect("an active controller");
+    let mut fixture = open_cluster(Store::Zookeeper, 2);
+    let standby = 1 - fixture.active().expect("an active controller");
     lines::take();
     let not_controller = ErrorCode::NotController.code();
     assert_eq!(
-        send_broker_requests(&mut stage, standby),
+        send_broker_requests(&mut fixture, standby),
         [not_controller; 4]
     );
     let audit = lines::take().audit;
@@ -47,10 +47,10 @@ fn zookeeper_standby_redirects_instead_of_denying() {
 
 #[test]
 fn active_zookeeper_controller_denies_clients_without_cluster_action() {
-    let mut stage = open_cluster(Store::Zookeeper, 1);
-    close(&mut stage);
+    let mut fixture = open_cluster(Store::Zookeeper, 1);
+    close(&mut fixture);
     lines::take();
     let denied = ErrorCode::ClusterAuthorizationFailed.code();
-    assert_eq!(send_broker_requests(&mut stage, 0), [denied; 4]);
+    assert_eq!(send_broker_requests(&mut fixture, 0), [denied; 4]);
     assert_eq!(lines::take().audit.len(), 4);
 }
