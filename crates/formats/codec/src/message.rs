@@ -5,7 +5,7 @@ use bytes::Bytes;
 use crate::{DecodeError, EncodeError, Frame, Problem, Reader, Writer};
 
 /// A top-level message or record with its own version range.
-pub trait Message: Sized + Default {
+pub trait Message: Struct + Default {
     /// Kafka's name for the message.
     const NAME: &'static str;
     const LOWEST_VERSION: i16;
@@ -13,10 +13,23 @@ pub trait Message: Sized + Default {
     const HIGHEST_VERSION: i16;
 
     /// Decodes a message. Fails if the bytes are malformed or the version does not exist.
-    fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError>;
+    fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        if !(Self::LOWEST_VERSION..=Self::HIGHEST_VERSION).contains(&version) {
+            return Err(reader.error(Self::NAME, Problem::Version(version)));
+        }
+        Self::read(reader, version)
+    }
 
     /// Encodes the message. Fails if it cannot be represented in `version`.
-    fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError>;
+    fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !(Self::LOWEST_VERSION..=Self::HIGHEST_VERSION).contains(&version) {
+            return Err(EncodeError::Version {
+                message: Self::NAME,
+                version,
+            });
+        }
+        self.write(writer, version)
+    }
 
     /// Like [`Message::decode`], but also fails if there are trailing bytes.
     fn from_bytes(bytes: Bytes, version: i16) -> Result<Self, DecodeError> {
@@ -47,8 +60,8 @@ pub trait Message: Sized + Default {
     }
 }
 
-/// A struct nested in a message. It uses the version of that message, which has already been
-/// checked.
+/// The fields of a message, or of a struct nested in one. The version is that of the message, and
+/// has already been checked.
 pub trait Struct: Sized {
     fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError>;
 

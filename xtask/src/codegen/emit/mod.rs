@@ -352,15 +352,7 @@ impl<'a> Emitter<'a> {
             "impl Message for {name} {{\n\
              const NAME: &'static str = \"{name}\";\n\
              const LOWEST_VERSION: i16 = {min};\n\
-             const HIGHEST_VERSION: i16 = {max};\n\n\
-             fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {{\n\
-             if !({min}..={max}).contains(&version) {{\n\
-             return Err(reader.error(\"{name}\", Problem::Version(version)));\n}}\n\
-             Self::read(reader, version)\n}}\n\n\
-             fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {{\n\
-             if !({min}..={max}).contains(&version) {{\n\
-             return Err(EncodeError::Version {{ message: \"{name}\", version }});\n}}\n\
-             self.write(writer, version)\n}}\n}}\n\n",
+             const HIGHEST_VERSION: i16 = {max};\n}}\n\n",
             name = message.name,
         );
     }

@@ -117,21 +117,4 @@ impl Message for BrokerRegistrationChangeRecord {
     const NAME: &'static str = "BrokerRegistrationChangeRecord";
     const LOWEST_VERSION: i16 = 0;
     const HIGHEST_VERSION: i16 = 3;
-
-    fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        if !(0..=3).contains(&version) {
-            return Err(reader.error("BrokerRegistrationChangeRecord", Problem::Version(version)));
-        }
-        Self::read(reader, version)
-    }
-
-    fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !(0..=3).contains(&version) {
-            return Err(EncodeError::Version {
-                message: "BrokerRegistrationChangeRecord",
-                version,
-            });
-        }
-        self.write(writer, version)
-    }
 }

@@ -203,21 +203,4 @@ impl Message for PartitionChangeRecord {
     const NAME: &'static str = "PartitionChangeRecord";
     const LOWEST_VERSION: i16 = 0;
     const HIGHEST_VERSION: i16 = 2;
-
-    fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        if !(0..=2).contains(&version) {
-            return Err(reader.error("PartitionChangeRecord", Problem::Version(version)));
-        }
-        Self::read(reader, version)
-    }
-
-    fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !(0..=2).contains(&version) {
-            return Err(EncodeError::Version {
-                message: "PartitionChangeRecord",
-                version,
-            });
-        }
-        self.write(writer, version)
-    }
 }

@@ -58,21 +58,4 @@ impl Message for ProducerIdsRecord {
     const NAME: &'static str = "ProducerIdsRecord";
     const LOWEST_VERSION: i16 = 0;
     const HIGHEST_VERSION: i16 = 0;
-
-    fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        if !(0..=0).contains(&version) {
-            return Err(reader.error("ProducerIdsRecord", Problem::Version(version)));
-        }
-        Self::read(reader, version)
-    }
-
-    fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !(0..=0).contains(&version) {
-            return Err(EncodeError::Version {
-                message: "ProducerIdsRecord",
-                version,
-            });
-        }
-        self.write(writer, version)
-    }
 }

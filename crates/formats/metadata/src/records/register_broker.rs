@@ -227,21 +227,4 @@ impl Message for RegisterBrokerRecord {
     const NAME: &'static str = "RegisterBrokerRecord";
     const LOWEST_VERSION: i16 = 0;
     const HIGHEST_VERSION: i16 = 4;
-
-    fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        if !(0..=4).contains(&version) {
-            return Err(reader.error("RegisterBrokerRecord", Problem::Version(version)));
-        }
-        Self::read(reader, version)
-    }
-
-    fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !(0..=4).contains(&version) {
-            return Err(EncodeError::Version {
-                message: "RegisterBrokerRecord",
-                version,
-            });
-        }
-        self.write(writer, version)
-    }
 }

@@ -40,21 +40,4 @@ impl Message for RemoveAccessControlEntryRecord {
     const NAME: &'static str = "RemoveAccessControlEntryRecord";
     const LOWEST_VERSION: i16 = 0;
     const HIGHEST_VERSION: i16 = 0;
-
-    fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        if !(0..=0).contains(&version) {
-            return Err(reader.error("RemoveAccessControlEntryRecord", Problem::Version(version)));
-        }
-        Self::read(reader, version)
-    }
-
-    fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !(0..=0).contains(&version) {
-            return Err(EncodeError::Version {
-                message: "RemoveAccessControlEntryRecord",
-                version,
-            });
-        }
-        self.write(writer, version)
-    }
 }

@@ -44,21 +44,4 @@ impl Message for UnfenceBrokerRecord {
     const NAME: &'static str = "UnfenceBrokerRecord";
     const LOWEST_VERSION: i16 = 0;
     const HIGHEST_VERSION: i16 = 0;
-
-    fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        if !(0..=0).contains(&version) {
-            return Err(reader.error("UnfenceBrokerRecord", Problem::Version(version)));
-        }
-        Self::read(reader, version)
-    }
-
-    fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !(0..=0).contains(&version) {
-            return Err(EncodeError::Version {
-                message: "UnfenceBrokerRecord",
-                version,
-            });
-        }
-        self.write(writer, version)
-    }
 }

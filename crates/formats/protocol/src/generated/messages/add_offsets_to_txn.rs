@@ -67,23 +67,6 @@ pub mod request {
         const NAME: &'static str = "AddOffsetsToTxnRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 4;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(reader.error("AddOffsetsToTxnRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AddOffsetsToTxnRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -138,23 +121,6 @@ pub mod response {
         const NAME: &'static str = "AddOffsetsToTxnResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 4;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(reader.error("AddOffsetsToTxnResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AddOffsetsToTxnResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -230,23 +230,6 @@ pub mod request {
         const NAME: &'static str = "AddPartitionsToTxnRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 5;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(reader.error("AddPartitionsToTxnRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AddPartitionsToTxnRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -464,23 +447,6 @@ pub mod response {
         const NAME: &'static str = "AddPartitionsToTxnResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 5;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(reader.error("AddPartitionsToTxnResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AddPartitionsToTxnResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -169,23 +169,6 @@ pub mod request {
         const NAME: &'static str = "AlterClientQuotasRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 1;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(reader.error("AlterClientQuotasRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AlterClientQuotasRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -337,23 +320,6 @@ pub mod response {
         const NAME: &'static str = "AlterClientQuotasResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 1;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(reader.error("AlterClientQuotasResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AlterClientQuotasResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -146,23 +146,6 @@ pub mod request {
         const NAME: &'static str = "AlterConfigsRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(reader.error("AlterConfigsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AlterConfigsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -284,23 +267,6 @@ pub mod response {
         const NAME: &'static str = "AlterConfigsResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(reader.error("AlterConfigsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AlterConfigsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

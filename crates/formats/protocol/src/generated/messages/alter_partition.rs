@@ -189,23 +189,6 @@ pub mod request {
         const NAME: &'static str = "AlterPartitionRequest";
         const LOWEST_VERSION: i16 = 2;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(2..=3).contains(&version) {
-                return Err(reader.error("AlterPartitionRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(2..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AlterPartitionRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -330,23 +313,6 @@ pub mod response {
         const NAME: &'static str = "AlterPartitionResponse";
         const LOWEST_VERSION: i16 = 2;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(2..=3).contains(&version) {
-                return Err(reader.error("AlterPartitionResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(2..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AlterPartitionResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

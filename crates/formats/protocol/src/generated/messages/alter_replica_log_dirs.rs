@@ -125,23 +125,6 @@ pub mod request {
         const NAME: &'static str = "AlterReplicaLogDirsRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(reader.error("AlterReplicaLogDirsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AlterReplicaLogDirsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -281,23 +264,6 @@ pub mod response {
         const NAME: &'static str = "AlterReplicaLogDirsResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(reader.error("AlterReplicaLogDirsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AlterReplicaLogDirsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

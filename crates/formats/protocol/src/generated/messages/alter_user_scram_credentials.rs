@@ -139,26 +139,6 @@ pub mod request {
         const NAME: &'static str = "AlterUserScramCredentialsRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error(
-                    "AlterUserScramCredentialsRequest",
-                    Problem::Version(version),
-                ));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AlterUserScramCredentialsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -263,26 +243,6 @@ pub mod response {
         const NAME: &'static str = "AlterUserScramCredentialsResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error(
-                    "AlterUserScramCredentialsResponse",
-                    Problem::Version(version),
-                ));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AlterUserScramCredentialsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -104,23 +104,6 @@ pub mod request {
         const NAME: &'static str = "ApiVersionsRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 5;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(reader.error("ApiVersionsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ApiVersionsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -365,23 +348,6 @@ pub mod response {
         const NAME: &'static str = "ApiVersionsResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 5;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(reader.error("ApiVersionsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ApiVersionsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -142,23 +142,6 @@ pub mod request {
         const NAME: &'static str = "AssignReplicasToDirsRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("AssignReplicasToDirsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AssignReplicasToDirsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -299,23 +282,6 @@ pub mod response {
         const NAME: &'static str = "AssignReplicasToDirsResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("AssignReplicasToDirsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "AssignReplicasToDirsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -229,23 +229,6 @@ pub mod request {
         const NAME: &'static str = "BrokerHeartbeatRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(reader.error("BrokerHeartbeatRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "BrokerHeartbeatRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -318,23 +301,6 @@ pub mod response {
         const NAME: &'static str = "BrokerHeartbeatResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(reader.error("BrokerHeartbeatResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "BrokerHeartbeatResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -191,23 +191,6 @@ pub mod request {
         const NAME: &'static str = "BrokerRegistrationRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 4;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(reader.error("BrokerRegistrationRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "BrokerRegistrationRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -270,23 +253,6 @@ pub mod response {
         const NAME: &'static str = "BrokerRegistrationResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 4;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(reader.error("BrokerRegistrationResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "BrokerRegistrationResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -55,23 +55,6 @@ pub mod request {
         const NAME: &'static str = "ConsumerGroupDescribeRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 1;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(reader.error("ConsumerGroupDescribeRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ConsumerGroupDescribeRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -351,25 +334,6 @@ pub mod response {
         const NAME: &'static str = "ConsumerGroupDescribeResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 1;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(
-                    reader.error("ConsumerGroupDescribeResponse", Problem::Version(version))
-                );
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ConsumerGroupDescribeResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -175,25 +175,6 @@ pub mod request {
         const NAME: &'static str = "ConsumerGroupHeartbeatRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 1;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(
-                    reader.error("ConsumerGroupHeartbeatRequest", Problem::Version(version))
-                );
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ConsumerGroupHeartbeatRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -330,25 +311,6 @@ pub mod response {
         const NAME: &'static str = "ConsumerGroupHeartbeatResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 1;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(
-                    reader.error("ConsumerGroupHeartbeatResponse", Problem::Version(version))
-                );
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ConsumerGroupHeartbeatResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

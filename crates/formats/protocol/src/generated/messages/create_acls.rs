@@ -122,23 +122,6 @@ pub mod request {
         const NAME: &'static str = "CreateAclsRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(reader.error("CreateAclsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "CreateAclsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -244,23 +227,6 @@ pub mod response {
         const NAME: &'static str = "CreateAclsResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(reader.error("CreateAclsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "CreateAclsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -151,23 +151,6 @@ pub mod request {
         const NAME: &'static str = "CreateDelegationTokenRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(reader.error("CreateDelegationTokenRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "CreateDelegationTokenRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -306,25 +289,6 @@ pub mod response {
         const NAME: &'static str = "CreateDelegationTokenResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(
-                    reader.error("CreateDelegationTokenResponse", Problem::Version(version))
-                );
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "CreateDelegationTokenResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

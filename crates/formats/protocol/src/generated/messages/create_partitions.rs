@@ -152,23 +152,6 @@ pub mod request {
         const NAME: &'static str = "CreatePartitionsRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=3).contains(&version) {
-                return Err(reader.error("CreatePartitionsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "CreatePartitionsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -270,23 +253,6 @@ pub mod response {
         const NAME: &'static str = "CreatePartitionsResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=3).contains(&version) {
-                return Err(reader.error("CreatePartitionsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "CreatePartitionsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -202,23 +202,6 @@ pub mod request {
         const NAME: &'static str = "CreateTopicsRequest";
         const LOWEST_VERSION: i16 = 2;
         const HIGHEST_VERSION: i16 = 7;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(2..=7).contains(&version) {
-                return Err(reader.error("CreateTopicsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(2..=7).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "CreateTopicsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -442,23 +425,6 @@ pub mod response {
         const NAME: &'static str = "CreateTopicsResponse";
         const LOWEST_VERSION: i16 = 2;
         const HIGHEST_VERSION: i16 = 7;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(2..=7).contains(&version) {
-                return Err(reader.error("CreateTopicsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(2..=7).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "CreateTopicsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

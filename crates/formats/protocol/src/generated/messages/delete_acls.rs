@@ -135,23 +135,6 @@ pub mod request {
         const NAME: &'static str = "DeleteAclsRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(reader.error("DeleteAclsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DeleteAclsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -354,23 +337,6 @@ pub mod response {
         const NAME: &'static str = "DeleteAclsResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(reader.error("DeleteAclsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DeleteAclsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

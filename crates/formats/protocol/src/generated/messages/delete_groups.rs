@@ -54,23 +54,6 @@ pub mod request {
         const NAME: &'static str = "DeleteGroupsRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=3).contains(&version) {
-                return Err(reader.error("DeleteGroupsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DeleteGroupsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -175,23 +158,6 @@ pub mod response {
         const NAME: &'static str = "DeleteGroupsResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=3).contains(&version) {
-                return Err(reader.error("DeleteGroupsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DeleteGroupsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -85,25 +85,6 @@ pub mod request {
         const NAME: &'static str = "DeleteShareGroupOffsetsRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(
-                    reader.error("DeleteShareGroupOffsetsRequest", Problem::Version(version))
-                );
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DeleteShareGroupOffsetsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -220,25 +201,6 @@ pub mod response {
         const NAME: &'static str = "DeleteShareGroupOffsetsResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(
-                    reader.error("DeleteShareGroupOffsetsResponse", Problem::Version(version))
-                );
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DeleteShareGroupOffsetsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -107,23 +107,6 @@ pub mod request {
         const NAME: &'static str = "DeleteTopicsRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 6;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=6).contains(&version) {
-                return Err(reader.error("DeleteTopicsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=6).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DeleteTopicsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -260,23 +243,6 @@ pub mod response {
         const NAME: &'static str = "DeleteTopicsResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 6;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=6).contains(&version) {
-                return Err(reader.error("DeleteTopicsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=6).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DeleteTopicsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

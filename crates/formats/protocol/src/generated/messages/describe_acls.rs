@@ -102,23 +102,6 @@ pub mod request {
         const NAME: &'static str = "DescribeAclsRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(reader.error("DescribeAclsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeAclsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -298,23 +281,6 @@ pub mod response {
         const NAME: &'static str = "DescribeAclsResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(reader.error("DescribeAclsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeAclsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

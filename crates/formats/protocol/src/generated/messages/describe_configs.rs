@@ -132,23 +132,6 @@ pub mod request {
         const NAME: &'static str = "DescribeConfigsRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 4;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=4).contains(&version) {
-                return Err(reader.error("DescribeConfigsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=4).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeConfigsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -428,23 +411,6 @@ pub mod response {
         const NAME: &'static str = "DescribeConfigsResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 4;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=4).contains(&version) {
-                return Err(reader.error("DescribeConfigsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=4).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeConfigsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

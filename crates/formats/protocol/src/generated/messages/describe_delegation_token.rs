@@ -112,25 +112,6 @@ pub mod request {
         const NAME: &'static str = "DescribeDelegationTokenRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(
-                    reader.error("DescribeDelegationTokenRequest", Problem::Version(version))
-                );
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeDelegationTokenRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -354,25 +335,6 @@ pub mod response {
         const NAME: &'static str = "DescribeDelegationTokenResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(
-                    reader.error("DescribeDelegationTokenResponse", Problem::Version(version))
-                );
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeDelegationTokenResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

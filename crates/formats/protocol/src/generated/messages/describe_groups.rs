@@ -64,23 +64,6 @@ pub mod request {
         const NAME: &'static str = "DescribeGroupsRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 6;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(reader.error("DescribeGroupsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeGroupsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -310,23 +293,6 @@ pub mod response {
         const NAME: &'static str = "DescribeGroupsResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 6;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(reader.error("DescribeGroupsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeGroupsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -102,23 +102,6 @@ pub mod request {
         const NAME: &'static str = "DescribeLogDirsRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 5;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=5).contains(&version) {
-                return Err(reader.error("DescribeLogDirsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=5).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeLogDirsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -343,23 +326,6 @@ pub mod response {
         const NAME: &'static str = "DescribeLogDirsResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 5;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=5).contains(&version) {
-                return Err(reader.error("DescribeLogDirsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=5).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeLogDirsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -92,23 +92,6 @@ pub mod request {
         const NAME: &'static str = "DescribeQuorumRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(reader.error("DescribeQuorumRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeQuorumRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -423,23 +406,6 @@ pub mod response {
         const NAME: &'static str = "DescribeQuorumResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(reader.error("DescribeQuorumResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeQuorumResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

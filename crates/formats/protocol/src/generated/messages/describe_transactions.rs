@@ -49,23 +49,6 @@ pub mod request {
         const NAME: &'static str = "DescribeTransactionsRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("DescribeTransactionsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeTransactionsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -209,23 +192,6 @@ pub mod response {
         const NAME: &'static str = "DescribeTransactionsResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("DescribeTransactionsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DescribeTransactionsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -119,23 +119,6 @@ pub mod request {
         const NAME: &'static str = "ElectLeadersRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(reader.error("ElectLeadersRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ElectLeadersRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -305,23 +288,6 @@ pub mod response {
         const NAME: &'static str = "ElectLeadersResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(reader.error("ElectLeadersResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ElectLeadersResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

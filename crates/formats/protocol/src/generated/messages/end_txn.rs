@@ -66,23 +66,6 @@ pub mod request {
         const NAME: &'static str = "EndTxnRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 5;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(reader.error("EndTxnRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "EndTxnRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -164,23 +147,6 @@ pub mod response {
         const NAME: &'static str = "EndTxnResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 5;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(reader.error("EndTxnResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "EndTxnResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

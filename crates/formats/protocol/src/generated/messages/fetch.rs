@@ -409,23 +409,6 @@ pub mod request {
         const NAME: &'static str = "FetchRequest";
         const LOWEST_VERSION: i16 = 4;
         const HIGHEST_VERSION: i16 = 18;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(4..=18).contains(&version) {
-                return Err(reader.error("FetchRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(4..=18).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "FetchRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -898,23 +881,6 @@ pub mod response {
         const NAME: &'static str = "FetchResponse";
         const LOWEST_VERSION: i16 = 4;
         const HIGHEST_VERSION: i16 = 18;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(4..=18).contains(&version) {
-                return Err(reader.error("FetchResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(4..=18).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "FetchResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -90,23 +90,6 @@ pub mod request {
         const NAME: &'static str = "FindCoordinatorRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 6;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(reader.error("FindCoordinatorRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "FindCoordinatorRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -322,23 +305,6 @@ pub mod response {
         const NAME: &'static str = "FindCoordinatorResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 6;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(reader.error("FindCoordinatorResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "FindCoordinatorResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

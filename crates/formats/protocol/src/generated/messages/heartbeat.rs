@@ -76,23 +76,6 @@ pub mod request {
         const NAME: &'static str = "HeartbeatRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 4;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(reader.error("HeartbeatRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "HeartbeatRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -151,23 +134,6 @@ pub mod response {
         const NAME: &'static str = "HeartbeatResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 4;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(reader.error("HeartbeatResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "HeartbeatResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -125,23 +125,6 @@ pub mod request {
         const NAME: &'static str = "InitProducerIdRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 6;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(reader.error("InitProducerIdRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "InitProducerIdRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -245,23 +228,6 @@ pub mod response {
         const NAME: &'static str = "InitProducerIdResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 6;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(reader.error("InitProducerIdResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "InitProducerIdResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

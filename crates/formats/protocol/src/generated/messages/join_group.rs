@@ -160,23 +160,6 @@ pub mod request {
         const NAME: &'static str = "JoinGroupRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 9;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=9).contains(&version) {
-                return Err(reader.error("JoinGroupRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=9).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "JoinGroupRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -371,23 +354,6 @@ pub mod response {
         const NAME: &'static str = "JoinGroupResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 9;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=9).contains(&version) {
-                return Err(reader.error("JoinGroupResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=9).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "JoinGroupResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

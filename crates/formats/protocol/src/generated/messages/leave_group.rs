@@ -127,23 +127,6 @@ pub mod request {
         const NAME: &'static str = "LeaveGroupRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 5;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(reader.error("LeaveGroupRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "LeaveGroupRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -272,23 +255,6 @@ pub mod response {
         const NAME: &'static str = "LeaveGroupResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 5;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(reader.error("LeaveGroupResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "LeaveGroupResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

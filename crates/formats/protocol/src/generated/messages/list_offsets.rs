@@ -164,23 +164,6 @@ pub mod request {
         const NAME: &'static str = "ListOffsetsRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 11;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=11).contains(&version) {
-                return Err(reader.error("ListOffsetsRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=11).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ListOffsetsRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -347,23 +330,6 @@ pub mod response {
         const NAME: &'static str = "ListOffsetsResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 11;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=11).contains(&version) {
-                return Err(reader.error("ListOffsetsResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=11).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ListOffsetsResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -180,23 +180,6 @@ pub mod request {
         const NAME: &'static str = "MetadataRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 13;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=13).contains(&version) {
-                return Err(reader.error("MetadataRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=13).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "MetadataRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -548,23 +531,6 @@ pub mod response {
         const NAME: &'static str = "MetadataResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 13;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=13).contains(&version) {
-                return Err(reader.error("MetadataResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=13).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "MetadataResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -220,23 +220,6 @@ pub mod request {
         const NAME: &'static str = "OffsetCommitRequest";
         const LOWEST_VERSION: i16 = 2;
         const HIGHEST_VERSION: i16 = 10;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(2..=10).contains(&version) {
-                return Err(reader.error("OffsetCommitRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(2..=10).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "OffsetCommitRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -382,23 +365,6 @@ pub mod response {
         const NAME: &'static str = "OffsetCommitResponse";
         const LOWEST_VERSION: i16 = 2;
         const HIGHEST_VERSION: i16 = 10;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(2..=10).contains(&version) {
-                return Err(reader.error("OffsetCommitResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(2..=10).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "OffsetCommitResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

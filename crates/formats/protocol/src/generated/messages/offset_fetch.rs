@@ -275,23 +275,6 @@ pub mod request {
         const NAME: &'static str = "OffsetFetchRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 10;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=10).contains(&version) {
-                return Err(reader.error("OffsetFetchRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=10).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "OffsetFetchRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -631,23 +614,6 @@ pub mod response {
         const NAME: &'static str = "OffsetFetchResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 10;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=10).contains(&version) {
-                return Err(reader.error("OffsetFetchResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=10).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "OffsetFetchResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

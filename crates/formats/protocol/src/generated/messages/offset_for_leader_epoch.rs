@@ -158,23 +158,6 @@ pub mod request {
         const NAME: &'static str = "OffsetForLeaderEpochRequest";
         const LOWEST_VERSION: i16 = 2;
         const HIGHEST_VERSION: i16 = 4;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(2..=4).contains(&version) {
-                return Err(reader.error("OffsetForLeaderEpochRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(2..=4).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "OffsetForLeaderEpochRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -328,23 +311,6 @@ pub mod response {
         const NAME: &'static str = "OffsetForLeaderEpochResponse";
         const LOWEST_VERSION: i16 = 2;
         const HIGHEST_VERSION: i16 = 4;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(2..=4).contains(&version) {
-                return Err(reader.error("OffsetForLeaderEpochResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(2..=4).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "OffsetForLeaderEpochResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -161,23 +161,6 @@ pub mod request {
         const NAME: &'static str = "ProduceRequest";
         const LOWEST_VERSION: i16 = 3;
         const HIGHEST_VERSION: i16 = 13;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(3..=13).contains(&version) {
-                return Err(reader.error("ProduceRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(3..=13).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ProduceRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -543,23 +526,6 @@ pub mod response {
         const NAME: &'static str = "ProduceResponse";
         const LOWEST_VERSION: i16 = 3;
         const HIGHEST_VERSION: i16 = 13;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(3..=13).contains(&version) {
-                return Err(reader.error("ProduceResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(3..=13).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ProduceResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -54,23 +54,6 @@ pub mod request {
         const NAME: &'static str = "RenewDelegationTokenRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(reader.error("RenewDelegationTokenRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "RenewDelegationTokenRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -130,23 +113,6 @@ pub mod response {
         const NAME: &'static str = "RenewDelegationTokenResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(reader.error("RenewDelegationTokenResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "RenewDelegationTokenResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -201,23 +201,6 @@ pub mod request {
         const NAME: &'static str = "ShareAcknowledgeRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(reader.error("ShareAcknowledgeRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ShareAcknowledgeRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -438,23 +421,6 @@ pub mod response {
         const NAME: &'static str = "ShareAcknowledgeResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(reader.error("ShareAcknowledgeResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ShareAcknowledgeResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

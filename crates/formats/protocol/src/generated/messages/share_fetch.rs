@@ -258,23 +258,6 @@ pub mod request {
         const NAME: &'static str = "ShareFetchRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(reader.error("ShareFetchRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ShareFetchRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -542,23 +525,6 @@ pub mod response {
         const NAME: &'static str = "ShareFetchResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(reader.error("ShareFetchResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ShareFetchResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

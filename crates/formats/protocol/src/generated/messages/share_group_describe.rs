@@ -51,23 +51,6 @@ pub mod request {
         const NAME: &'static str = "ShareGroupDescribeRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 1;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=1).contains(&version) {
-                return Err(reader.error("ShareGroupDescribeRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=1).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ShareGroupDescribeRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -304,23 +287,6 @@ pub mod response {
         const NAME: &'static str = "ShareGroupDescribeResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 1;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=1).contains(&version) {
-                return Err(reader.error("ShareGroupDescribeResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=1).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ShareGroupDescribeResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -69,23 +69,6 @@ pub mod request {
         const NAME: &'static str = "ShareGroupHeartbeatRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 1;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=1).contains(&version) {
-                return Err(reader.error("ShareGroupHeartbeatRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=1).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ShareGroupHeartbeatRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -219,23 +202,6 @@ pub mod response {
         const NAME: &'static str = "ShareGroupHeartbeatResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 1;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=1).contains(&version) {
-                return Err(reader.error("ShareGroupHeartbeatResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=1).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ShareGroupHeartbeatResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

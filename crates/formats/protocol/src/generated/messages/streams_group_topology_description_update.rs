@@ -223,26 +223,6 @@ pub mod request {
         const NAME: &'static str = "StreamsGroupTopologyDescriptionUpdateRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error(
-                    "StreamsGroupTopologyDescriptionUpdateRequest",
-                    Problem::Version(version),
-                ));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "StreamsGroupTopologyDescriptionUpdateRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -304,26 +284,6 @@ pub mod response {
         const NAME: &'static str = "StreamsGroupTopologyDescriptionUpdateResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error(
-                    "StreamsGroupTopologyDescriptionUpdateResponse",
-                    Problem::Version(version),
-                ));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "StreamsGroupTopologyDescriptionUpdateResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

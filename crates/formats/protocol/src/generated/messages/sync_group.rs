@@ -152,23 +152,6 @@ pub mod request {
         const NAME: &'static str = "SyncGroupRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 5;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(reader.error("SyncGroupRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "SyncGroupRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -257,23 +240,6 @@ pub mod response {
         const NAME: &'static str = "SyncGroupResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 5;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(reader.error("SyncGroupResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=5).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "SyncGroupResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -258,23 +258,6 @@ pub mod request {
         const NAME: &'static str = "TxnOffsetCommitRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 6;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(reader.error("TxnOffsetCommitRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "TxnOffsetCommitRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -422,23 +405,6 @@ pub mod response {
         const NAME: &'static str = "TxnOffsetCommitResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 6;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(reader.error("TxnOffsetCommitResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=6).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "TxnOffsetCommitResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

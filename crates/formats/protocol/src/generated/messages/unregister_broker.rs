@@ -44,23 +44,6 @@ pub mod request {
         const NAME: &'static str = "UnregisterBrokerRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("UnregisterBrokerRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "UnregisterBrokerRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -128,23 +111,6 @@ pub mod response {
         const NAME: &'static str = "UnregisterBrokerResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("UnregisterBrokerResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "UnregisterBrokerResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

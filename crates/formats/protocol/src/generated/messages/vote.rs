@@ -159,23 +159,6 @@ pub mod request {
         const NAME: &'static str = "VoteRequest";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(reader.error("VoteRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "VoteRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -346,23 +329,6 @@ pub mod response {
         const NAME: &'static str = "VoteResponse";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(reader.error("VoteResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "VoteResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -129,23 +129,6 @@ pub mod request {
         const NAME: &'static str = "WriteTxnMarkersRequest";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(reader.error("WriteTxnMarkersRequest", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "WriteTxnMarkersRequest",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -285,23 +268,6 @@ pub mod response {
         const NAME: &'static str = "WriteTxnMarkersResponse";
         const LOWEST_VERSION: i16 = 1;
         const HIGHEST_VERSION: i16 = 2;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(reader.error("WriteTxnMarkersResponse", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(1..=2).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "WriteTxnMarkersResponse",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 

@@ -126,23 +126,6 @@ pub mod consumer_protocol_subscription {
         const NAME: &'static str = "ConsumerProtocolSubscription";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=3).contains(&version) {
-                return Err(reader.error("ConsumerProtocolSubscription", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ConsumerProtocolSubscription",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -228,22 +211,5 @@ pub mod consumer_protocol_assignment {
         const NAME: &'static str = "ConsumerProtocolAssignment";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 3;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=3).contains(&version) {
-                return Err(reader.error("ConsumerProtocolAssignment", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=3).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ConsumerProtocolAssignment",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }

@@ -47,23 +47,6 @@ pub mod control_record_type_schema {
         const NAME: &'static str = "ControlRecordTypeSchema";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("ControlRecordTypeSchema", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ControlRecordTypeSchema",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -106,23 +89,6 @@ pub mod end_txn_marker {
         const NAME: &'static str = "EndTxnMarker";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("EndTxnMarker", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "EndTxnMarker",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -220,23 +186,6 @@ pub mod leader_change_message {
         const NAME: &'static str = "LeaderChangeMessage";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 1;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(reader.error("LeaderChangeMessage", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "LeaderChangeMessage",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -286,23 +235,6 @@ pub mod snapshot_header_record {
         const NAME: &'static str = "SnapshotHeaderRecord";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("SnapshotHeaderRecord", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "SnapshotHeaderRecord",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -347,23 +279,6 @@ pub mod snapshot_footer_record {
         const NAME: &'static str = "SnapshotFooterRecord";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("SnapshotFooterRecord", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "SnapshotFooterRecord",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -412,23 +327,6 @@ pub mod kraft_version_record {
         const NAME: &'static str = "KRaftVersionRecord";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("KRaftVersionRecord", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "KRaftVersionRecord",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -567,22 +465,5 @@ pub mod voters_record {
         const NAME: &'static str = "VotersRecord";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("VotersRecord", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "VotersRecord",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }

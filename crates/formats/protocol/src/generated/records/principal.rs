@@ -51,22 +51,5 @@ pub mod default_principal_data {
         const NAME: &'static str = "DefaultPrincipalData";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("DefaultPrincipalData", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "DefaultPrincipalData",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }

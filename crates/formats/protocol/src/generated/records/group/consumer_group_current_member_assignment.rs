@@ -56,26 +56,6 @@ pub mod key {
         const NAME: &'static str = "ConsumerGroupCurrentMemberAssignmentKey";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error(
-                    "ConsumerGroupCurrentMemberAssignmentKey",
-                    Problem::Version(version),
-                ));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ConsumerGroupCurrentMemberAssignmentKey",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -219,25 +199,5 @@ pub mod value {
         const NAME: &'static str = "ConsumerGroupCurrentMemberAssignmentValue";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error(
-                    "ConsumerGroupCurrentMemberAssignmentValue",
-                    Problem::Version(version),
-                ));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ConsumerGroupCurrentMemberAssignmentValue",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }

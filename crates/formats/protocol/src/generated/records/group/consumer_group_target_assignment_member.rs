@@ -56,26 +56,6 @@ pub mod key {
         const NAME: &'static str = "ConsumerGroupTargetAssignmentMemberKey";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error(
-                    "ConsumerGroupTargetAssignmentMemberKey",
-                    Problem::Version(version),
-                ));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ConsumerGroupTargetAssignmentMemberKey",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -156,25 +136,5 @@ pub mod value {
         const NAME: &'static str = "ConsumerGroupTargetAssignmentMemberValue";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error(
-                    "ConsumerGroupTargetAssignmentMemberValue",
-                    Problem::Version(version),
-                ));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ConsumerGroupTargetAssignmentMemberValue",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }

@@ -50,23 +50,6 @@ pub mod key {
         const NAME: &'static str = "OffsetCommitKey";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("OffsetCommitKey", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "OffsetCommitKey",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -167,22 +150,5 @@ pub mod value {
         const NAME: &'static str = "OffsetCommitValue";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 4;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(reader.error("OffsetCommitValue", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=4).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "OffsetCommitValue",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }

@@ -50,23 +50,6 @@ pub mod key {
         const NAME: &'static str = "ShareGroupMemberMetadataKey";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("ShareGroupMemberMetadataKey", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ShareGroupMemberMetadataKey",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -151,24 +134,5 @@ pub mod value {
         const NAME: &'static str = "ShareGroupMemberMetadataValue";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(
-                    reader.error("ShareGroupMemberMetadataValue", Problem::Version(version))
-                );
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ShareGroupMemberMetadataValue",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }

@@ -46,26 +46,6 @@ pub mod key {
         const NAME: &'static str = "ShareGroupTargetAssignmentMetadataKey";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error(
-                    "ShareGroupTargetAssignmentMetadataKey",
-                    Problem::Version(version),
-                ));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ShareGroupTargetAssignmentMetadataKey",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -128,25 +108,5 @@ pub mod value {
         const NAME: &'static str = "ShareGroupTargetAssignmentMetadataValue";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error(
-                    "ShareGroupTargetAssignmentMetadataValue",
-                    Problem::Version(version),
-                ));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "ShareGroupTargetAssignmentMetadataValue",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }

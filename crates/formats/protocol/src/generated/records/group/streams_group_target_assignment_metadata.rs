@@ -47,26 +47,6 @@ pub mod key {
         const NAME: &'static str = "StreamsGroupTargetAssignmentMetadataKey";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error(
-                    "StreamsGroupTargetAssignmentMetadataKey",
-                    Problem::Version(version),
-                ));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "StreamsGroupTargetAssignmentMetadataKey",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -129,25 +109,5 @@ pub mod value {
         const NAME: &'static str = "StreamsGroupTargetAssignmentMetadataValue";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error(
-                    "StreamsGroupTargetAssignmentMetadataValue",
-                    Problem::Version(version),
-                ));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "StreamsGroupTargetAssignmentMetadataValue",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }

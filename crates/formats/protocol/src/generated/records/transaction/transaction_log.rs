@@ -46,23 +46,6 @@ pub mod key {
         const NAME: &'static str = "TransactionLogKey";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 0;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(reader.error("TransactionLogKey", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=0).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "TransactionLogKey",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
 
@@ -277,22 +260,5 @@ pub mod value {
         const NAME: &'static str = "TransactionLogValue";
         const LOWEST_VERSION: i16 = 0;
         const HIGHEST_VERSION: i16 = 1;
-
-        fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(reader.error("TransactionLogValue", Problem::Version(version)));
-            }
-            Self::read(reader, version)
-        }
-
-        fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            if !(0..=1).contains(&version) {
-                return Err(EncodeError::Version {
-                    message: "TransactionLogValue",
-                    version,
-                });
-            }
-            self.write(writer, version)
-        }
     }
 }
