@@ -86,7 +86,21 @@ fn message(error: ErrorCode) -> &'static str {
     match error {
         ErrorCode::InvalidTopicException => "The topic name is invalid.",
         ErrorCode::NotLeaderOrFollower => "This broker has no replica of the partition.",
+        ErrorCode::TopicAuthorizationFailed => "Topic authorization failed.",
         ErrorCode::UnknownTopicOrPartition => "This server does not host this topic-partition.",
         _ => "The log of the partition cannot be read.",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn denied_request_reports_authorization_failure() {
+        assert_eq!(
+            message(ErrorCode::TopicAuthorizationFailed),
+            "Topic authorization failed."
+        );
     }
 }
