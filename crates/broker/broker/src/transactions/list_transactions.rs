@@ -74,9 +74,13 @@ pub(crate) fn list_transactions(
 
 /// Compiles a pattern that must match the entire transactional ID.
 fn compile(pattern: &str) -> Option<Regex> {
-    let whole = format!("^(?:{pattern})$");
-    let mut builder = RegexBuilder::new(&whole);
-    builder.size_limit(PATTERN_BYTES_MAX).build().ok()
+    let build = |pattern: &str| {
+        let mut builder = RegexBuilder::new(pattern);
+        builder.size_limit(PATTERN_BYTES_MAX).build().ok()
+    };
+    // Validate the pattern on its own, because the enclosing group would balance `a)|(b`.
+    build(pattern)?;
+    build(&format!("^(?:{pattern})$"))
 }
 
 // RENAME passes matches_filters
@@ -112,5 +116,11 @@ mod tests {
             compile("(a{1000}){1000}").is_none(),
             "the pattern exceeds the size limit"
         );
+    }
+
+    #[test]
+    fn pattern_with_unbalanced_parentheses_is_rejected() {
+        assert!(compile("a)|(b").is_none());
+        assert!(compile("(a)|(b)").is_some());
     }
 }
