@@ -7,7 +7,7 @@
 // RENAME wanted topic_spec
 mod wanted;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use authorizer_core::{Change, Origin, Resource};
@@ -30,7 +30,7 @@ use crate::api::request::Request;
 /// Maximum time that a request waits for its topics before the broker responds without them.
 // RENAME PATIENCE CREATION_TIMEOUT
 const PATIENCE: Duration = Duration::from_secs(2);
-/// Maximum number of creation errors that are kept for later responses.
+/// Number of cached creation errors above which those that no request is waiting for are evicted.
 // RENAME REMEMBERED_MAX CACHED_ERRORS_MAX
 const REMEMBERED_MAX: usize = 100;
 
@@ -160,6 +160,7 @@ fn on_topics_created(
         return;
     };
     let mut state = locked(&discovery.topic_creation.state);
+    let mut errors = Vec::new();
     for topic in response.topics {
         let name = TopicName::trusted(&topic.name);
         let origin = state.under_way.remove(&name);
@@ -176,16 +177,29 @@ fn on_topics_created(
                 let code = error.map_or("UNKNOWN", ErrorCode::name);
                 let why = topic.error_message.unwrap_or_default();
                 tracing::warn!(topic = %name, "cannot create a topic on demand: {why} ({code})");
-                if state.failed.len() < REMEMBERED_MAX {
-                    state
-                        .failed
-                        .insert(name, error.unwrap_or(ErrorCode::UnknownServerError));
-                }
+                errors.push((name, error.unwrap_or(ErrorCode::UnknownServerError)));
             }
         }
     }
+    let State { parked, failed, .. } = &mut *state;
+    let awaited = parked.values().flat_map(|parked| &parked.waits_for);
+    cache_errors(failed, errors, awaited);
     drop(state);
     answer_parked(discovery, cx);
+}
+
+/// Adds `errors` to `cache`. If the cache would overflow, first evicts the topics that are not in
+/// `awaited`. Awaited topics are kept because a parked request needs their errors to complete.
+fn cache_errors<'a>(
+    cache: &mut BTreeMap<TopicName, ErrorCode>,
+    errors: Vec<(TopicName, ErrorCode)>,
+    awaited: impl IntoIterator<Item = &'a TopicName>,
+) {
+    if cache.len() + errors.len() > REMEMBERED_MAX {
+        let awaited: BTreeSet<_> = awaited.into_iter().collect();
+        cache.retain(|name, _| awaited.contains(name));
+    }
+    cache.extend(errors);
 }
 
 /// Retries the creation of awaited topics that neither exist nor are in flight.
@@ -274,4 +288,38 @@ fn has_leaders(image: &Image, name: &TopicName) -> bool {
             .values()
             .all(|partition| partition.has_leader())
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ERROR: ErrorCode = ErrorCode::InvalidReplicationFactor;
+
+    fn topic_names(count: usize) -> Vec<TopicName> {
+        (0..count)
+            .map(|index| TopicName::trusted(&format!("topic-{index}")))
+            .collect()
+    }
+
+    #[test]
+    fn full_error_cache_evicts_only_topics_that_are_not_awaited() {
+        let slow = TopicName::trusted("slow");
+        let mut cache = BTreeMap::from([(slow.clone(), ERROR)]);
+        for name in topic_names(3 * REMEMBERED_MAX) {
+            cache_errors(&mut cache, vec![(name.clone(), ERROR)], [&slow, &name]);
+            assert_eq!(cache.get(&name), Some(&ERROR), "{name}");
+            assert_eq!(cache.get(&slow), Some(&ERROR));
+            assert!(cache.len() <= REMEMBERED_MAX);
+        }
+    }
+
+    #[test]
+    fn error_cache_keeps_all_errors_of_large_request() {
+        let names = topic_names(2 * REMEMBERED_MAX);
+        let errors = names.iter().map(|name| (name.clone(), ERROR)).collect();
+        let mut cache = BTreeMap::new();
+        cache_errors(&mut cache, errors, &names);
+        assert_eq!(cache.len(), names.len());
+    }
 }
