@@ -66,8 +66,10 @@ pub enum AlterConfigError {
     UnsupportedResource(ConfigResource),
     /// The broker resource's name is not a valid broker ID.
     NotABrokerId(String),
-    /// The request lists a resource or key more than once.
-    // RENAME NamedTwice Duplicate
+    /// The request lists the resource more than once.
+    DuplicateResource,
+    /// The request lists this key more than once for the resource.
+    // RENAME NamedTwice DuplicateKey
     NamedTwice(String),
     /// The request has a null value for these keys.
     NullValue(String),
@@ -104,6 +106,7 @@ impl fmt::Display for AlterConfigError {
                  node.id, or leave the name \
                  empty for all brokers."
             ),
+            Self::DuplicateResource => f.write_str("Each resource must appear at most once."),
             Self::NamedTwice(what) => write!(f, "Error due to duplicate config keys: {what}"),
             Self::NullValue(keys) => write!(f, "Null value not supported for : {keys}"),
             Self::Invalid(error) => error.fmt(f),
@@ -234,7 +237,7 @@ fn decide<Operation>(
             .count()
             > 1;
         if twice {
-            return Err(AlterConfigError::NamedTwice(resource.to_string()));
+            return Err(AlterConfigError::DuplicateResource);
         }
         check_resource(cluster.image, resource)?;
         check_keys(&alteration.keys)?;

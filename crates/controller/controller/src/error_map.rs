@@ -124,6 +124,7 @@ impl ToErrorCode for AlterConfigError {
             Self::UnknownTopic(_) => ErrorCode::UnknownTopicOrPartition,
             Self::UnsupportedResource(_)
             | Self::NotABrokerId(_)
+            | Self::DuplicateResource
             | Self::NamedTwice(_)
             | Self::UnvalidatedSecurity(_)
             | Self::NullValue(_) => ErrorCode::InvalidRequest,

@@ -86,3 +86,31 @@ fn invalid_value_is_reported_before_broker_level_min_isr() {
         "{answer:?}"
     );
 }
+
+#[test]
+fn duplicate_resource_and_duplicate_key_have_distinct_messages() {
+    let mut simulation = Simulation::with_brokers(1);
+    let alteration = |resource, key_count| ConfigAlteration {
+        resource,
+        keys: vec![("log.retention.ms".to_owned(), Some("1".to_owned())); key_count],
+    };
+    let alterations = [
+        alteration(ConfigResource::all_brokers(), 1),
+        alteration(ConfigResource::all_brokers(), 1),
+        alteration(ConfigResource::broker(types::BrokerId(1)), 2),
+    ];
+    let decision =
+        decide_alter_configs(simulation.cluster(), &alterations, AlterOptions::default());
+    let results = simulation.apply(decision).into_iter();
+    let messages: Vec<_> = results
+        .map(|result| result.expect_err("rejected").to_string())
+        .collect();
+    assert_eq!(
+        messages,
+        [
+            "Each resource must appear at most once.",
+            "Each resource must appear at most once.",
+            "Error due to duplicate config keys: log.retention.ms",
+        ]
+    );
+}
