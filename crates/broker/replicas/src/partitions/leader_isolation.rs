@@ -59,7 +59,7 @@ impl LeaderIsolation {
         if suspended > before {
             tracing::warn!(
                 name: "a leader is isolated", partitions = suspended,
-                "this broker has lost contact with the controllers and the followers of these partitions: rejecting writes, because other \
+                "this broker has lost contact with the controller and the followers of these partitions: rejecting writes, because other \
                  brokers may lead them by now. Check the network, or start the other nodes"
             );
         } else if suspended == 0 && before > 0 {
