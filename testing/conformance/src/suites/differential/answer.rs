@@ -1,4 +1,4 @@
-//! What a side answers, and what a client learns from it.
+//! Decodes responses into comparable trees, and updates the run context from them.
 
 use bytes::{Buf, Bytes};
 use kafka_protocol::messages::fetch_response::FetchResponse;
@@ -16,33 +16,36 @@ use super::transactions;
 use super::tree::Value;
 use crate::Failure;
 
-/// Records of a batch may inflate to so many bytes.
+/// Maximum decompressed size of a batch.
+// RENAME INFLATED_BYTES_MAX MAX_DECOMPRESSED_BYTES
 const INFLATED_BYTES_MAX: u64 = 64 << 20;
 
-/// What came back for one request.
+/// The result of sending one request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Answer RequestOutcome
 pub(crate) enum Answer {
-    /// A message, without what differs between any two brokers.
+    /// A normalized response.
     Message(Value),
-    /// The connection ended.
+    /// The broker closed the connection.
     Closed,
-    /// Nothing came in time.
+    /// No response arrived in time.
+    // RENAME Silence TimedOut
     Silence,
-    /// Something that is no answer to this request.
+    /// The response could not be decoded.
     Unreadable(String),
 }
 
-/// An answer with its request.
+/// A request and its outcome.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Said Exchange
 pub(crate) struct Said {
-    /// The request, as `Produce v9`.
+    /// API name and version, such as `Produce v9`.
     pub(crate) request: String,
-    /// The answer.
+    // RENAME answer outcome
     pub(crate) answer: Answer,
 }
 
 impl Said {
-    /// The answer to a request.
     #[must_use]
     pub(crate) fn new(key: ApiKey, version: i16, answer: Answer) -> Self {
         Self {
@@ -52,10 +55,7 @@ impl Said {
     }
 }
 
-/// Reads a frame without its length.
-///
-/// # Errors
-/// It is not an answer to such a request.
+/// Decodes a response frame without its length prefix. Trailing bytes are an error.
 pub(crate) fn decode(key: ApiKey, version: i16, mut frame: Bytes) -> Result<ResponseKind, Failure> {
     let say = |error: &dyn std::fmt::Display| format!("{key:?} v{version}: {error}");
     ResponseHeader::decode(&mut frame, key.response_header_version(version))
@@ -67,8 +67,9 @@ pub(crate) fn decode(key: ApiKey, version: i16, mut frame: Bytes) -> Result<Resp
     }
 }
 
-/// The message as a tree, with the records of batches read.
+/// Converts a response to a tree, decoding any record batches.
 #[must_use]
+// RENAME tree to_tree
 pub(crate) fn tree(response: ResponseKind) -> Value {
     match response {
         ResponseKind::Fetch(response) => fetched(response),
@@ -78,7 +79,9 @@ pub(crate) fn tree(response: ResponseKind) -> Value {
     }
 }
 
-/// Each broker has directories of its own on one disk, and its own way to write the topics of coordinators.
+/// Masks the paths and disk sizes, and drops the internal topics, which each implementation writes
+/// differently.
+// RENAME directories log_dirs_tree
 fn directories(mut response: DescribeLogDirsResponse) -> Value {
     for directory in &mut response.results {
         directory.log_dir = StrBytes::from_static_str("<directory>");
@@ -88,7 +91,7 @@ fn directories(mut response: DescribeLogDirsResponse) -> Value {
         directory
             .topics
             .retain(|topic| !is_own(topic.name.as_str()));
-        // Batches that the broker compresses again have another size.
+        // Batches that the broker recompresses differ in size.
         let topics = directory.topics.iter_mut();
         for partition in topics.flat_map(|topic| &mut topic.partitions) {
             partition.partition_size = partition.partition_size.signum();
@@ -97,7 +100,8 @@ fn directories(mut response: DescribeLogDirsResponse) -> Value {
     Value::of(&response)
 }
 
-/// How far the metadata is, and since when, and where controllers listen, is different everywhere.
+/// Masks the leader, epoch, offsets, timestamps and ports, which differ between any two quorums.
+// RENAME quorum quorum_tree
 fn quorum(mut response: DescribeQuorumResponse) -> Value {
     let partitions = response.topics.iter_mut();
     for partition in partitions.flat_map(|topic| &mut topic.partitions) {
@@ -119,6 +123,7 @@ fn quorum(mut response: DescribeQuorumResponse) -> Value {
     Value::of(&response)
 }
 
+// RENAME fetched fetch_tree
 fn fetched(mut response: FetchResponse) -> Value {
     let partitions = response
         .responses
@@ -138,7 +143,8 @@ fn fetched(mut response: FetchResponse) -> Value {
     tree
 }
 
-/// Puts the records of each partition in their place; the last one is that of the first partition.
+/// Puts the decoded records back into the tree. `records` is in reverse partition order.
+// RENAME restore insert_records
 fn restore(tree: &mut Value, records: &mut Vec<Value>) {
     match tree {
         Value::Leaf(_) => {}
@@ -154,7 +160,8 @@ fn restore(tree: &mut Value, records: &mut Vec<Value>) {
     }
 }
 
-/// Every whole batch; what is left at the end is what the limit of bytes cut off. A batch above the watermark is no answer.
+/// Decodes the complete batches and ignores a trailing partial one. A batch at or above the high
+/// watermark is replaced with a marker text.
 fn batches(bytes: Bytes, high_watermark: i64) -> Value {
     let whole = Batch::split_lenient(bytes).map_while(Result::ok);
     let tree = |batch: Batch| match batch.header().base_offset.0 < high_watermark {
@@ -164,7 +171,9 @@ fn batches(bytes: Bytes, high_watermark: i64) -> Value {
     Value::List(whole.map(tree).collect())
 }
 
-/// The value of a record. That of a marker has the epoch of its coordinator, which each cluster counts by itself.
+/// Summarizes a record value. Control records are compared by length only, because they contain the
+/// coordinator epoch, which differs between clusters.
+// RENAME described describe_value
 fn described(value: &[u8], is_marker: bool) -> String {
     let length = value.len();
     match is_marker {
@@ -175,7 +184,7 @@ fn described(value: &[u8], is_marker: bool) -> String {
 
 fn batch_tree(batch: &Batch) -> Value {
     let header = batch.header();
-    // Each broker has its own clock.
+    // Timestamps assigned by the broker differ between the clusters.
     let time = |time: Timestamp| match header.timestamp_type() {
         TimestampType::CreateTime if !header.is_control() => Value::leaf(time.0),
         _ => Value::leaf("<now>"),
@@ -227,7 +236,10 @@ fn batch_tree(batch: &Batch) -> Value {
     ])
 }
 
-/// Remembers what later requests need.
+/// Records the IDs, epochs and sequence numbers that later requests need.
+// RENAME learn update_context
+// RENAME known context
+// RENAME ask spec
 pub(crate) fn learn(known: &mut Known, client: u8, ask: &Ask, response: &ResponseKind) {
     match (ask, response) {
         (Ask::Produce { parts, .. }, ResponseKind::Produce(response)) => {
@@ -261,6 +273,7 @@ pub(crate) fn learn(known: &mut Known, client: u8, ask: &Ask, response: &Respons
                 Session::Next | Session::None | Session::Skip(_) | Session::Unknown => {}
             }
         }
+        // RENAME ask spec
         (Ask::Transaction(ask), response) => transactions::learn(known, ask, response),
         (Ask::Group(GroupAsk::Leave(members)), ResponseKind::LeaveGroup(response)) => {
             left(known, members, response);
@@ -269,9 +282,11 @@ pub(crate) fn learn(known: &mut Known, client: u8, ask: &Ask, response: &Respons
     }
 }
 
-/// Forgets the members that are not in their group any more.
+/// Forgets the members that left their group successfully.
+// RENAME left remove_members
+// RENAME known context
 fn left(known: &mut Known, members: &[Who], response: &LeaveGroupResponse) {
-    // Old versions name one member.
+    // Old versions have one member and only a top-level error code.
     let codes = response.members.iter().map(|member| member.error_code);
     let codes: Vec<i16> = match response.members.is_empty() {
         true => vec![response.error_code],
@@ -283,7 +298,9 @@ fn left(known: &mut Known, members: &[Who], response: &LeaveGroupResponse) {
     }
 }
 
-/// Counts the sequence numbers of a batch that was stored.
+/// Advances the producer's sequence number if the batch was appended.
+// RENAME stored advance_sequence
+// RENAME known context
 fn stored(known: &mut Known, part: &Part, response: &ProduceResponse) {
     let Some((producer, Sequence::Next)) = part.producer else {
         return;

@@ -1,4 +1,4 @@
-//! Batches as clients of other projects write them: nothing here uses Highwater's own record format.
+//! Builds record batches with third-party encoders, independently of Highwater's own record code.
 
 use std::io::Write;
 
@@ -12,73 +12,77 @@ use kafka_protocol::records::{
 use super::known::Producer;
 use crate::Failure;
 
-/// Where the checksum of a batch is, and where what it covers begins.
+/// Byte positions of the CRC and of the first byte that it covers.
 const CHECKSUM_AT: usize = 17;
+// RENAME COVERED_FROM CHECKSUM_DATA_AT
 const COVERED_FROM: usize = 21;
-/// Where the first and the newest timestamp are.
+/// Byte positions of the base and maximum timestamps.
+// RENAME OLDEST_AT BASE_TIMESTAMP_AT
 const OLDEST_AT: usize = 27;
+// RENAME NEWEST_AT MAX_TIMESTAMP_AT
 const NEWEST_AT: usize = 35;
-/// Where the producer's id, epoch and first sequence number are.
+/// Byte position of the producer ID, which is followed by the epoch and base sequence.
 const PRODUCER_AT: usize = 43;
-/// Kafka's own client.
+/// Kafka's Java client.
 const JAVA: &str = "java";
-/// The libraries whose batches there are: each has its own encoders.
+/// Client libraries with captured batches. Each has its own encoders.
 pub(crate) const LIBRARIES: [&str; 5] = [JAVA, "librdkafka", "kafka-python", "sarama", "franz-go"];
 
-/// How the records of a batch are compressed, and by whom.
+/// The compression codec of a batch and the encoder that applies it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Codec {
-    /// Not at all.
     None,
-    /// zlib's format in Rust.
+    /// gzip, written by `flate2`.
     Gzip,
-    /// One block without snappy-java's frame, as librdkafka writes it.
+    /// A raw block without snappy-java's framing, as librdkafka writes it.
     Snappy,
-    /// A frame of LZ4.
+    /// The LZ4 frame format.
     Lz4,
-    /// The reference implementation.
+    /// zstd, written by the reference implementation.
     Zstd,
-    /// Records that a client library wrote, by the library's name, with this codec.
+    /// A batch captured from a client library: library name and codec name.
     WrittenBy(&'static str, &'static str),
 }
 
-/// What is wrong with a batch.
+/// A defect injected into a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Flaw Defect
 pub(crate) enum Flaw {
-    /// The checksum is that of other bytes.
+    /// The CRC is wrong.
+    // RENAME Checksum WrongChecksum
     Checksum,
-    /// Its last byte is missing.
+    /// The last byte is missing.
+    // RENAME CutShort Truncated
     CutShort,
-    /// There is a second batch behind it.
+    /// The batch is followed by a copy of itself.
+    // RENAME Twice Duplicated
     Twice,
-    /// There are no records at all.
+    /// The record data is empty.
+    // RENAME Nothing Empty
     Nothing,
 }
 
-/// One record.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME RecordShape RecordSpec
 pub(crate) struct RecordShape {
-    /// How long before the run it was created, in milliseconds.
+    /// Age of the record at the start of the run, in milliseconds.
     pub(crate) age_ms: i64,
-    /// Its key, if it has one.
     pub(crate) key: Option<u8>,
-    /// The size of its value; a negative one is no value.
+    /// Size of the value in bytes; negative for a null value.
+    // RENAME bytes value_bytes
     pub(crate) bytes: i32,
 }
 
-/// Several records.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME BatchShape BatchSpec
 pub(crate) struct BatchShape {
-    /// How they are compressed.
     pub(crate) codec: Codec,
-    /// What they are.
     pub(crate) records: Vec<RecordShape>,
-    /// What is wrong.
+    // RENAME flaw defect
     pub(crate) flaw: Option<Flaw>,
 }
 
 impl BatchShape {
-    /// How many records there are.
     #[must_use]
     pub(crate) fn count(&self) -> i32 {
         match self.codec {
@@ -88,10 +92,8 @@ impl BatchShape {
         }
     }
 
-    /// The bytes, with ages counted from `now`, of a producer with its next sequence number.
-    ///
-    /// # Errors
-    /// The encoder refuses them, or a file of the workspace is missing.
+    /// Encodes the batch with timestamps relative to `now`, and with the given producer and base
+    /// sequence, if any. Fails if encoding fails or a captured batch is missing.
     pub(crate) fn bytes(
         &self,
         now: i64,
@@ -135,7 +137,7 @@ impl BatchShape {
                 producer_epoch: NO_PRODUCER_EPOCH,
                 timestamp_type: TimestampType::Creation,
                 offset,
-                // The encoder counts sequence numbers as it counts offsets.
+                // The encoder expects sequence numbers to advance with the offsets.
                 sequence: NO_SEQUENCE + i32::try_from(offset).unwrap_or(0),
                 timestamp: now - record.age_ms,
                 key: record.key.map(|key| Bytes::from(vec![key])),
@@ -193,7 +195,7 @@ fn compressed(plain: &[u8], codec: Compression) -> std::io::Result<Vec<u8>> {
     }
 }
 
-/// Computes the checksum again.
+// RENAME seal update_crc
 fn seal(batch: &mut [u8]) {
     let checksum = crc32c::crc32c(batch.get(COVERED_FROM..).unwrap_or_default());
     if let Some(field) = batch.get_mut(CHECKSUM_AT..COVERED_FROM) {
@@ -201,17 +203,19 @@ fn seal(batch: &mut [u8]) {
     }
 }
 
+// RENAME written_by captured_batch
 fn written_by(library: &str, codec: &str, now: i64) -> Result<Vec<u8>, Failure> {
     let path = crate::root().join(match library {
         JAVA => format!("crates/formats/records/tests/golden/{codec}-200.bin"),
         _ => format!("testing/conformance/golden/batches/{library}-{codec}.bin"),
     });
     let mut bytes = std::fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
-    // A client sends the first offset as 0, and no leader epoch.
+    // Clients send a base offset of 0.
     if let Some(offset) = bytes.get_mut(..8) {
         offset.fill(0);
     }
-    // Records hold the difference to the first timestamp. With old ones, brokers would delete the segment.
+    // Shift the header timestamps to `now` so that retention does not delete the segment. Records
+    // store only deltas.
     let newest = timestamp(&bytes, NEWEST_AT);
     for at in [OLDEST_AT, NEWEST_AT] {
         let moved = timestamp(&bytes, at) + now - newest;
@@ -237,7 +241,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn highwater_reads_every_codec() {
+    fn highwater_decodes_batches_of_every_codec_and_library() {
         let codecs = [
             Codec::None,
             Codec::Gzip,

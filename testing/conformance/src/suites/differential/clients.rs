@@ -1,4 +1,5 @@
-//! The clients of one run: they send the steps and remember what the answers taught them.
+//! The clients of one run. They execute steps against one cluster and track state from the
+//! responses.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -16,18 +17,21 @@ use super::normal::normal;
 use super::requests::{frame, request};
 use crate::Failure;
 
-/// What is said of an answer that cannot be read.
+/// Placeholder for a response to a corrupted request that cannot be decoded.
 const OTHER_VERSION: &str = "an answer of another version";
 
-/// Their connections and what they know.
+/// Connections by client and broker, and the context that the clients share.
 pub(crate) struct Clients {
     pub(super) brokers: Vec<SocketAddr>,
+    // RENAME links connections
     links: BTreeMap<(u8, usize), Link>,
+    // RENAME known context
     pub(super) known: Known,
 }
 
 impl Clients {
-    /// Clients that know nothing yet. `prefix` begins the names of what they create, `now` is their time.
+    /// Creates clients that start every resource name with `prefix` and use `now` as the current
+    /// time.
     #[must_use]
     pub(crate) fn new(brokers: &[SocketAddr], prefix: &str, now: i64) -> Self {
         let ports = brokers.iter().map(SocketAddr::port).collect();
@@ -38,21 +42,20 @@ impl Clients {
         }
     }
 
-    /// Ends all connections: brokers that change their threads may end some too.
+    /// Drops all connections, because a broker may close some when its thread pools are resized.
     pub(crate) fn reconnect(&mut self) {
         self.links.clear();
     }
 
-    /// What they know.
     #[must_use]
+    // RENAME known context
     pub(crate) fn known(&self) -> &Known {
         &self.known
     }
 
-    /// Takes steps: one, or several requests that are sent at once.
-    ///
-    /// # Errors
-    /// A request cannot be encoded, or nobody listens.
+    /// Executes one step, or several pipelined requests. Fails if a request cannot be encoded or
+    /// the broker is unreachable.
+    // RENAME take execute
     pub(crate) fn take(&mut self, steps: &[&Step]) -> Result<Vec<Said>, Failure> {
         match steps {
             [Step::Join(join)] => self.join(join),
@@ -77,7 +80,8 @@ impl Clients {
         }
     }
 
-    /// A client's connection to a broker.
+    /// Takes the client's connection to `broker` from the pool, or opens a new one.
+    // RENAME link take_connection
     pub(super) fn link(&mut self, client: u8, broker: usize) -> Result<Link, Failure> {
         match self.links.remove(&(client, broker)) {
             Some(link) => Ok(link),
@@ -85,24 +89,29 @@ impl Clients {
         }
     }
 
-    /// Keeps a connection that is still open.
+    /// Returns an open connection to the pool.
+    // RENAME keep release_connection
+    // RENAME link connection
     pub(super) fn keep(&mut self, client: u8, broker: usize, link: Link) {
         self.links.insert((client, broker), link);
     }
 
-    /// Sends all requests, then reads all answers.
+    /// Sends all requests, then reads all responses.
     fn send(
         &mut self,
         client: u8,
         broker: usize,
+        // RENAME asks specs
         asks: &[(i16, &Ask)],
     ) -> Result<Vec<Said>, Failure> {
+        // RENAME link connection
         let mut link = self.link(client, broker)?;
         for (version, ask) in asks {
             let request = request(ask, *version, client, &self.known)?;
             link.ask(ask.key(), *version, &request)?;
         }
         let mut is_open = true;
+        // RENAME said exchanges
         let mut said = Vec::new();
         for (version, ask) in asks.iter().filter(|(_, ask)| ask.is_answered()) {
             let answer = self.answer(&mut link, client, *version, ask);
@@ -113,7 +122,7 @@ impl Clients {
             }
             said.push(answered);
         }
-        // A broker that refuses what it need not answer ends the connection.
+        // A broker reports a failed `acks=0` produce by closing the connection, so probe for that.
         if is_open && said.len() < asks.len() {
             let alive = RequestKind::ApiVersions(ApiVersionsRequest::default());
             if link.call(ApiKey::ApiVersions, 0, &alive).is_err() {
@@ -127,26 +136,29 @@ impl Clients {
         Ok(said)
     }
 
-    /// Sends a frame with something wrong in it.
+    /// Sends a corrupted frame on a new connection.
+    // RENAME damaged send_corrupted
     fn damaged(
         &mut self,
         broker: usize,
         version: i16,
+        // RENAME ask spec
         ask: &Ask,
         damage: Damage,
     ) -> Result<Vec<Said>, Failure> {
         let request = request(ask, version, 0, &self.known)?;
         let mut frame = frame(ask.key(), version, 1, &request)?.to_vec();
         damage.apply(&mut frame);
+        // RENAME link connection
         let mut link = Link::open(self.brokers[broker])?;
         link.give(&frame);
         let answer = match (link.receive(), damage.version(ask.key(), version)) {
             (Err(answer), _) => answer,
-            // To read it as another version may take any amount of memory.
+            // Decoding with the wrong version could allocate an unbounded amount of memory.
             (Ok(_), None) => Answer::Unreadable(OTHER_VERSION.to_owned()),
             (Ok(frame), Some(version)) => match decode(ask.key(), version, frame) {
                 Ok(response) => Answer::Message(normal(tree(response), &self.known)),
-                // What is wrong with it depends on the ids in it.
+                // The decoding error depends on cluster-specific IDs, so it is not compared.
                 Err(_) => Answer::Unreadable(OTHER_VERSION.to_owned()),
             },
         };
@@ -156,6 +168,9 @@ impl Clients {
         }])
     }
 
+    // RENAME answer read_response
+    // RENAME ask spec
+    // RENAME link connection
     fn answer(&mut self, link: &mut Link, client: u8, version: i16, ask: &Ask) -> Answer {
         let frame = match link.receive() {
             Ok(frame) => frame,
@@ -163,7 +178,8 @@ impl Clients {
         };
         match decode(ask.key(), version, frame) {
             Ok(response) => {
-                // A coordinator gives out any producer id: it is known by the time that it is compared.
+                // A transaction coordinator may assign any producer ID, so record it before
+                // normalizing the response.
                 let is_transaction = matches!(ask, Ask::Transaction(_));
                 if is_transaction {
                     learn(&mut self.known, client, ask, &response);
@@ -178,10 +194,8 @@ impl Clients {
         }
     }
 
-    /// Learns the ids of the topics that exist now.
-    ///
-    /// # Errors
-    /// The first broker does not answer.
+    /// Fetches the IDs of this run's existing topics from the first broker.
+    // RENAME learn_topics refresh_topic_ids
     pub(crate) fn learn_topics(&mut self) -> Result<(), Failure> {
         let names = (0..TOPICS).map(|number| {
             MetadataRequestTopic::default().with_name(Some(TopicName(self.known.topic(number))))
@@ -189,6 +203,7 @@ impl Clients {
         let request = MetadataRequest::default()
             .with_topics(Some(names.collect()))
             .with_allow_auto_topic_creation(false);
+        // RENAME link connection
         let mut link = self.link(0, 0)?;
         let response = link.call(ApiKey::Metadata, 12, &RequestKind::Metadata(request))?;
         self.keep(0, 0, link);

@@ -1,4 +1,5 @@
-//! A compacted topic of its own: the same updates on both sides, and what is left of them when the side has cleaned its log.
+//! The compaction step: writes the same updates to a new compacted topic on both clusters and
+//! compares the records that survive cleaning.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,20 +17,20 @@ use crate::clients::partition::{produce, read};
 use crate::clients::wire::Connection;
 use crate::harness::cluster::{Admin, NewTopic, until};
 
-/// Batches that are written before the log is cleaned.
+/// Number of update batches.
 const BATCHES: usize = 60;
 const KEYS: usize = 25;
-/// Together more than a segment, which is as small as it may be: what is before them can be cleaned.
+/// The filler records together exceed a minimum-size segment, which makes all earlier records
+/// eligible for cleaning.
 const FILLERS: i64 = 3;
 const FILLER_BYTES: usize = 600_000;
-/// Longest wait until a log is clean.
+/// Timeout for the cleaner to compact the log.
+// RENAME CLEAN_LIMIT CLEAN_TIMEOUT
 const CLEAN_LIMIT: Duration = Duration::from_secs(120);
 
 impl Clients {
-    /// Writes what a seed stands for, and waits for the cleaner: the answers to all batches, and the records that are left.
-    ///
-    /// # Errors
-    /// There is no topic, or it is not cleaned.
+    /// Produces the updates for `seed` and waits for the cleaner. Returns the error code of every
+    /// batch and the surviving records.
     pub(super) fn compact(&mut self, seed: u64) -> Result<Vec<Said>, Failure> {
         let random = &mut Random::new(seed);
         let topic = format!("{}compacted", self.known.prefix);
@@ -83,7 +84,7 @@ impl Clients {
     }
 }
 
-/// A batch of updates; some delete their key, and a few have none.
+/// Returns a random batch of updates, including some tombstones and a few null keys.
 fn updates(random: &mut Random, now: i64) -> bytes::Bytes {
     let codec = random.one(&Compression::ALL);
     let mut batch = BatchBuilder::new(Offset(0)).compression(codec);

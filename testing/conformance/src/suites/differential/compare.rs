@@ -1,4 +1,4 @@
-//! Where the answers of both sides differ.
+//! Finds the fields in which the responses of Kafka and Highwater differ.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -9,21 +9,22 @@ use super::tree::Value;
 /// One field that differs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Difference {
-    /// The request, as `Produce v9`.
+    /// API name and version, such as `Produce v9`.
     pub(crate) request: String,
-    /// The field, without places in arrays: `responses.partition_responses.error_code`.
+    /// Field path without array indexes, such as `responses.partition_responses.error_code`.
     pub(crate) field: String,
-    /// What Kafka answers.
     pub(crate) kafka: String,
-    /// What Highwater answers.
     pub(crate) highwater: String,
-    /// The part of Kafka's answer that the field is in.
+    /// The structure in Kafka's response that contains the field.
+    // RENAME within parent
     pub(crate) within: String,
 }
 
 impl Difference {
-    /// What stays the same when the sequence around it gets shorter.
+    /// Returns a key that identifies this difference and stays the same while the sequence is
+    /// shrunk.
     #[must_use]
+    // RENAME kind signature
     pub(crate) fn kind(&self) -> String {
         let name = self.request.split(' ').next().unwrap_or_default();
         let short = |text: &str| match text.len() {
@@ -59,7 +60,7 @@ impl fmt::Display for Difference {
     }
 }
 
-/// Every field in which the answers to a step differ.
+/// Returns all differences between the responses to one step.
 #[must_use]
 pub(crate) fn differences(kafka: &[Said], highwater: &[Said]) -> Vec<Difference> {
     let mut found = Vec::new();
@@ -73,7 +74,7 @@ pub(crate) fn differences(kafka: &[Said], highwater: &[Said]) -> Vec<Difference>
         let requests: Vec<&str> = said.iter().map(|said| said.request.as_str()).collect();
         requests.join(", ")
     };
-    // What a client asks next follows from the answers.
+    // Follow-up requests depend on earlier responses, so the request lists can differ too.
     if found.is_empty() && requests(kafka) != requests(highwater) {
         found.push(Difference {
             request: kafka
@@ -89,7 +90,8 @@ pub(crate) fn differences(kafka: &[Said], highwater: &[Said]) -> Vec<Difference>
     found
 }
 
-/// Every field in which two answers to `request` differ.
+/// Returns all differences between two outcomes of `request`.
+// RENAME between compare_outcomes
 fn between(request: &str, kafka: &Answer, highwater: &Answer) -> Vec<Difference> {
     let mut found = Vec::new();
     match (kafka, highwater) {
@@ -108,6 +110,7 @@ fn between(request: &str, kafka: &Answer, highwater: &Answer) -> Vec<Difference>
     found
 }
 
+// RENAME said describe_outcome
 fn said(answer: &Answer) -> String {
     match answer {
         Answer::Message(value) => value.to_string(),
@@ -117,6 +120,7 @@ fn said(answer: &Answer) -> String {
     }
 }
 
+// RENAME walk compare_values
 fn walk(request: &str, path: &str, pair: (&Value, &Value), found: &mut Vec<Difference>) {
     let before = found.len();
     let below = |name: &str| match path {
@@ -142,7 +146,7 @@ fn walk(request: &str, path: &str, pair: (&Value, &Value), found: &mut Vec<Diffe
                     .zip(highwater)
                     .all(|(one, other)| one.0 == other.0) =>
         {
-            // Where the errors differ, the other fields follow from them.
+            // If the error codes differ, differences in the other fields are only a consequence.
             let is_error = |name: &str| name == "error_code";
             let fields = kafka.iter().zip(highwater);
             let errors_differ = fields
@@ -170,8 +174,8 @@ fn walk(request: &str, path: &str, pair: (&Value, &Value), found: &mut Vec<Diffe
     }
 }
 
-/// Whether the elements of an array are known by a name: settings, versions and features, of which one side may have
-/// more than the other.
+/// Returns whether the array at `path` is keyed by name. For configs, API versions and features,
+/// one side may have more entries than the other.
 fn is_named(path: &str) -> bool {
     const NAMED: [&str; 4] = [
         "configs",
@@ -183,7 +187,8 @@ fn is_named(path: &str) -> bool {
     NAMED.contains(&field)
 }
 
-/// Elements by their first field that is not empty, if that tells them apart. Topics have either a name or an id.
+/// Indexes elements by their first non-empty field (a topic has either a name or an ID). Returns
+/// `None` if that field is not unique.
 fn by_name(items: &[Value]) -> Option<BTreeMap<String, &Value>> {
     let mut named = BTreeMap::new();
     for item in items {
@@ -199,7 +204,9 @@ fn by_name(items: &[Value]) -> Option<BTreeMap<String, &Value>> {
     Some(named)
 }
 
-/// Compares elements of the same name. Where an array is known by names, a path has them: `configs["retention.ms"].value`.
+/// Compares elements with the same name. For arrays keyed by name, the path includes it:
+/// `configs["retention.ms"].value`.
+// RENAME aligned compare_by_name
 fn aligned(
     request: &str,
     path: &str,
@@ -232,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn the_field_that_differs_is_named() {
+    fn difference_names_field_and_both_values() {
         assert_eq!(between("Produce v9", &message(0, 1), &message(0, 1)), []);
         let found = between("Produce v9", &message(0, 1), &message(3, 1));
         assert_eq!(found.len(), 1);
@@ -243,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn what_follows_from_another_error_is_one_difference() {
+    fn different_error_code_hides_other_differences() {
         let one = |code: i16, offset: i64| {
             let fields = [
                 ("offset", Value::leaf(offset)),
@@ -263,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn an_array_of_another_length_differs_as_a_whole() {
+    fn arrays_of_different_length_yield_one_difference() {
         let found = between("Produce v9", &message(0, 2), &message(0, 1));
         assert_eq!(found.len(), 1);
         assert_eq!(found[0].field, "partitions");
@@ -273,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_are_compared_by_name() {
+    fn configs_are_matched_by_name() {
         let all = |settings: &[(&str, i32)]| {
             let settings = settings.iter().map(|(name, value)| {
                 Value::fields([("name", Value::leaf(name)), ("value", Value::leaf(value))])
@@ -293,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn topics_without_names_are_compared_by_their_ids() {
+    fn unnamed_topics_are_matched_by_id() {
         let all = |ids: &[&str]| {
             let topics = ids.iter().map(|id| {
                 let name = Value::leaf("\"\"");
@@ -310,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_of_the_connection_is_no_silence() {
+    fn closed_connection_differs_from_timeout() {
         assert_eq!(between("Fetch v4", &Answer::Closed, &Answer::Closed), []);
         let found = between("Fetch v4", &Answer::Closed, &Answer::Silence);
         assert_eq!(found[0].field, "answer");

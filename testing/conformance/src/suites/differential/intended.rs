@@ -1,16 +1,19 @@
-//! Differences that are intended: `testing/conformance/golden/differential.txt` names them below their reasons.
+//! Intended differences from Kafka, which `testing/conformance/golden/differential.txt` lists below
+//! their reasons.
 //!
-//! A line is `REQUEST, FIELD: KAFKA | HIGHWATER`, with `*` for any text. It matches whole values.
+//! Each line has the form `REQUEST, FIELD: KAFKA | HIGHWATER`. A pattern must match the whole
+//! value, and `*` matches any text.
 
 use super::compare::Difference;
 use crate::Failure;
 use crate::suites::third_party::fits;
 
-/// The file below the workspace.
+/// Path relative to the workspace root.
 const FILE: &str = "testing/conformance/golden/differential.txt";
 
 /// One intended difference.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Line Rule
 struct Line {
     request: String,
     field: String,
@@ -19,15 +22,12 @@ struct Line {
     reason: String,
 }
 
-/// All of them.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+// RENAME Intended IntendedDifferences
 pub(crate) struct Intended(Vec<Line>);
 
 impl Intended {
-    /// Reads the file.
-    ///
-    /// # Errors
-    /// It is missing, or a line says something else.
+    /// Reads the file. Fails if it is missing or has a malformed line.
     pub(crate) fn read() -> Result<Self, Failure> {
         let path = crate::root().join(FILE);
         let text = std::fs::read_to_string(&path);
@@ -50,7 +50,7 @@ impl Intended {
             };
             let parts = parts().filter(|_| !reason.is_empty());
             let [request, field, kafka, highwater] =
-                parts.ok_or_else(|| format!("{FILE}: no reason, or no difference: {line}"))?;
+                parts.ok_or_else(|| format!("{FILE}: malformed rule or missing reason: {line}"))?;
             lines.push(Line {
                 request,
                 field,
@@ -62,7 +62,7 @@ impl Intended {
         Ok(Self(lines))
     }
 
-    /// Why a difference is intended, if it is.
+    /// Returns the reason for `difference`, or `None` if it is not intended.
     #[must_use]
     pub(crate) fn reason(&self, difference: &Difference) -> Option<&str> {
         let name = difference.request.split(' ').next().unwrap_or_default();
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_covers_its_difference_and_no_other() {
+    fn rule_matches_only_its_own_difference() {
         let text = "# The batch is at fault.\nProduce, error_code: -1 | 87\n";
         let intended = Intended::parse(text).expect("a file");
         assert_eq!(
@@ -103,13 +103,13 @@ mod tests {
     }
 
     #[test]
-    fn a_line_without_a_reason_is_refused() {
+    fn malformed_rule_or_rule_without_reason_is_rejected() {
         assert!(Intended::parse("Produce, error_code: -1 | 87\n").is_err());
         assert!(Intended::parse("# why\nProduce\n").is_err());
     }
 
     #[test]
-    fn the_file_is_read() {
+    fn checked_in_file_parses() {
         Intended::read().expect("the file of the workspace");
     }
 }

@@ -1,4 +1,5 @@
-//! A member joins its group. Nothing here waits for a time: the coordinator shows when it has seen a request.
+//! The join step: a member joins its group, and the group rebalances. Instead of sleeping, the
+//! clients poll the coordinator until it has processed a request.
 
 use std::net::SocketAddr;
 
@@ -18,30 +19,37 @@ use super::requests;
 use crate::Failure;
 use crate::harness::cluster::until;
 
-/// The error that gives a new member its id.
+/// Error code of the response that assigns a new member its ID.
 const MEMBER_ID_REQUIRED: i16 = 79;
-/// Clients of members have numbers from here on.
+/// First client number reserved for group membership requests.
 const FIRST_CLIENT: u8 = 100;
-/// Longest wait until the coordinator shows that it has seen a request to join.
+/// Timeout for the coordinator to process a JoinGroup request.
+// RENAME SEEN_LIMIT JOIN_TIMEOUT
 const SEEN_LIMIT: std::time::Duration = std::time::Duration::from_secs(15);
-/// Longest wait until the coordinator removes a silent member.
+/// Timeout for the coordinator to expire a silent member.
+// RENAME LIMIT EXPIRY_TIMEOUT
 const LIMIT: std::time::Duration = std::time::Duration::from_secs(60);
 
-/// The session time-out of members that join again.
+/// Session timeout of rejoining members.
+// RENAME SESSION_MS SESSION_TIMEOUT_MS
 const SESSION_MS: i32 = 600_000;
 
-/// A request on its way, with the connection that brings the answer.
+/// An in-flight JoinGroup request and the connection on which its response arrives.
+// RENAME Sent PendingJoin
 struct Sent {
+    // RENAME who member
     who: Who,
     id: String,
+    // RENAME link connection
     link: Link,
 }
 
 impl Clients {
-    /// The member joins, the others join again if they have to, and all ask for their assignments.
+    /// Joins the member, rejoins the others if a rebalance starts, and sends SyncGroup for all.
     pub(super) fn join(&mut self, join: &Join) -> Result<Vec<Said>, Failure> {
         let who = join.who;
-        // A static member that comes back keeps the session time-out that it had, so it would not expire in time.
+        // A returning static member keeps its previous session timeout, so it would not expire in
+        // time.
         let again = Join {
             session_timeout_ms: SESSION_MS,
             expires: false,
@@ -51,9 +59,11 @@ impl Clients {
             true => &again,
             false => join,
         };
+        // RENAME said exchanges
         let mut said = Vec::new();
+        // RENAME link connection
         let mut link = self.member_link(who)?;
-        // A static member starts again each time; another one keeps its id.
+        // A static member always joins as if restarted. A dynamic member keeps its ID.
         let mut id = match who.is_static() {
             true => String::new(),
             false => self.known.member(who).id,
@@ -74,7 +84,7 @@ impl Clients {
         }
         let there = self.ids_at_coordinator(who.group)?;
         let before = there.len();
-        // Who is not in the group any more need not join again.
+        // Members that the coordinator has removed do not rejoin.
         let mut others = self.others(who);
         others.retain(|other| there.contains(&self.known.member(*other).id));
         let is_new = !self.known.members.contains_key(&who);
@@ -94,6 +104,7 @@ impl Clients {
                         ..join.clone()
                     };
                     let id = self.known.member(*other).id;
+                    // RENAME link connection
                     let mut link = self.member_link(*other)?;
                     let request = requests::join(&again, &id, &self.known);
                     link.ask(ApiKey::JoinGroup, join.version, &request)?;
@@ -106,11 +117,13 @@ impl Clients {
         Ok(said)
     }
 
-    /// Reads who joined, and has them ask for their assignments, the leader last.
+    /// Reads the JoinGroup responses and syncs the members that joined, the leader last.
+    // RENAME finish complete_rebalance
     fn finish(
         &mut self,
         join: &Join,
         sent: Vec<Sent>,
+        // RENAME said exchanges
         said: &mut Vec<Said>,
     ) -> Result<(), Failure> {
         let mut joined = Vec::new();
@@ -118,7 +131,8 @@ impl Clients {
             let answer = self.joined(join, &mut one.link, one.who, said);
             match answer {
                 Some(answer) if answer.error_code == 0 => joined.push(one),
-                // The group would wait for a member that has an id and has not joined.
+                // Otherwise the group would wait for this member, which has an ID but has not
+                // joined.
                 _ => self.leave(one.who.group, &one.id)?,
             }
         }
@@ -151,12 +165,16 @@ impl Clients {
         Ok(())
     }
 
-    /// Reads the answer to a join, and learns from it.
+    /// Reads a JoinGroup response and updates the member's state.
+    // RENAME joined read_join_response
     fn joined(
         &mut self,
         join: &Join,
+        // RENAME link connection
         link: &mut Link,
+        // RENAME who member_ref
         who: Who,
+        // RENAME said exchanges
         said: &mut Vec<Said>,
     ) -> Option<JoinGroupResponse> {
         let read = match link.receive() {
@@ -192,12 +210,16 @@ impl Clients {
         self.call(group, ApiKey::LeaveGroup, 2, &request).map(drop)
     }
 
+    // RENAME member_link member_connection
+    // RENAME who member_ref
     fn member_link(&mut self, who: Who) -> Result<Link, Failure> {
         let broker = self.coordinator(who.group)?;
         self.link(client(who), broker)
     }
 
-    /// The other members of the group, as far as their clients know.
+    /// Returns the other members of the group, as known to the clients.
+    // RENAME others other_members
+    // RENAME who member_ref
     fn others(&self, who: Who) -> Vec<Who> {
         let members = self.known.members.keys().copied();
         members
@@ -205,8 +227,11 @@ impl Clients {
             .collect()
     }
 
-    /// Waits until the coordinator has seen a request to join: there is an answer, a member more, or a rebalance. Whether the
-    /// others have to join again. Where nothing shows, they do too: the answers tell the rest.
+    /// Waits until the coordinator has processed the join, as shown by a response, an additional
+    /// member or a rebalance. Returns whether the other members must rejoin. On timeout they rejoin
+    /// as well, and their responses expose any difference.
+    // RENAME wait_until_seen wait_for_join
+    // RENAME link connection
     fn wait_until_seen(&mut self, link: &mut Link, other: Who, before: Option<usize>) -> bool {
         let seen = until(SEEN_LIMIT, "the coordinator sees a new member", || {
             if link.has_answer() {
@@ -221,6 +246,7 @@ impl Clients {
         seen.unwrap_or(true)
     }
 
+    // RENAME who member_ref
     fn is_rebalancing(&mut self, who: Who) -> Result<bool, Failure> {
         let member = self.known.member(who);
         let request = HeartbeatRequest::default()
@@ -232,10 +258,12 @@ impl Clients {
         Ok(matches!(answer, ResponseKind::Heartbeat(answer) if answer.error_code != 0))
     }
 
+    // RENAME members_at_coordinator member_count
     fn members_at_coordinator(&mut self, group: u8) -> Result<usize, Failure> {
         self.ids_at_coordinator(group).map(|ids| ids.len())
     }
 
+    // RENAME ids_at_coordinator member_ids
     fn ids_at_coordinator(&mut self, group: u8) -> Result<Vec<String>, Failure> {
         let id = GroupId(self.known.group(group));
         let request = DescribeGroupsRequest::default().with_groups(vec![id]);
@@ -248,7 +276,7 @@ impl Clients {
         Ok(members.map(|member| member.member_id.to_string()).collect())
     }
 
-    /// Asks the coordinator of a group.
+    /// Sends a request to the group's coordinator.
     fn call(
         &mut self,
         group: u8,
@@ -257,18 +285,20 @@ impl Clients {
         request: &RequestKind,
     ) -> Result<ResponseKind, Failure> {
         let broker = self.coordinator(group)?;
+        // RENAME link connection
         let mut link = self.link(FIRST_CLIENT, broker)?;
         let answer = link.call(key, version, request);
         self.keep(FIRST_CLIENT, broker, link);
         answer
     }
 
-    /// The broker that coordinates a group.
+    /// Returns the index of the group's coordinator.
     fn coordinator(&mut self, group: u8) -> Result<usize, Failure> {
         if self.brokers.len() == 1 {
             return Ok(0);
         }
         let request = FindCoordinatorRequest::default().with_key(self.known.group(group));
+        // RENAME link connection
         let mut link = self.link(FIRST_CLIENT, 0)?;
         let request = RequestKind::FindCoordinator(request);
         let answer = link.call(ApiKey::FindCoordinator, 3, &request)?;
@@ -278,11 +308,13 @@ impl Clients {
         };
         let port = |address: &SocketAddr| i32::from(address.port()) == answer.port;
         let broker = self.brokers.iter().position(port);
-        broker.ok_or_else(|| format!("no broker coordinates: {answer:?}"))
+        broker.ok_or_else(|| format!("the coordinator is not a known broker: {answer:?}"))
     }
 }
 
-/// Each member has a connection of its own: a request to join waits for the other members.
+/// Returns the member's client number. Each member needs its own connection, because JoinGroup
+/// blocks until the others rejoin.
+// RENAME who member_ref
 fn client(who: Who) -> u8 {
     FIRST_CLIENT + 1 + who.group * 10 + who.member
 }

@@ -1,4 +1,5 @@
-//! What a client of one side has learned from its answers: ids and numbers that the other side gives out differently.
+//! Per-run client state: the IDs, epochs and sequence numbers that each cluster assigns
+//! differently.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,72 +7,72 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::ask::{Place, Who};
 
-/// Topics that sequences create; higher numbers are names that nobody creates.
+/// Number of topics that a sequence creates. Higher topic numbers refer to missing or invalid
+/// topics.
 pub(crate) const TOPICS: u8 = 3;
-/// Transactional ids that sequences use.
+/// Number of transactional IDs that a sequence uses.
+// RENAME TRANSACTORS TRANSACTIONAL_IDS
 pub(crate) const TRANSACTORS: u8 = 2;
-/// A topic that never exists.
+/// Number of a topic that never exists.
 pub(crate) const MISSING_TOPIC: u8 = 7;
-/// Its name is not allowed.
+/// Number of a topic with an invalid name.
 pub(crate) const INVALID_TOPIC: u8 = 8;
-/// It has no name.
+/// Number of a topic with an empty name.
 pub(crate) const NAMELESS_TOPIC: u8 = 9;
-/// A topic of all runs, whose setting shows how far a broker has read the metadata.
+/// A topic shared by all runs. One of its configs shows how much metadata a broker has applied.
 pub(crate) const MARKER: &str = "marker";
-/// The id of a topic that never existed, without its last digit.
+/// ID of a missing topic, without the last digit.
 const MISSING_ID: &str = "00000000-0000-4000-8000-00000000077";
 
-/// An idempotent producer.
+/// The ID and epoch that a broker assigned to a producer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Producer {
-    /// What the broker gave it.
     pub(crate) id: i64,
-    /// Its epoch.
     pub(crate) epoch: i16,
 }
 
-/// A member of a group.
+/// The state of a group member after its last join.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Member {
-    /// What the coordinator called it.
+    /// Member ID assigned by the coordinator.
     pub(crate) id: String,
-    /// The generation that it joined last.
     pub(crate) generation: i32,
-    /// The protocol that was chosen.
+    /// Protocol selected by the coordinator.
     pub(crate) protocol: String,
-    /// The ids of all members, if it is the leader.
+    /// IDs of all members if this member is the leader, otherwise empty.
+    // RENAME followers member_ids
     pub(crate) followers: Vec<String>,
 }
 
-/// What is known after some answers.
+/// State collected from one cluster's responses during a run.
 #[derive(Clone, Debug)]
+// RENAME Known RunContext
 pub(crate) struct Known {
-    /// Begins the name of everything that this run creates.
+    /// Prefix of the names of all resources that this run creates.
     pub(crate) prefix: String,
-    /// When the run began: milliseconds since 1970. The same on both sides.
+    /// Start time in Unix milliseconds, identical for both clusters.
     pub(crate) now: i64,
-    /// The ports of the brokers by id.
+    /// Broker ports, indexed by broker ID.
     pub(crate) ports: Vec<u16>,
-    /// Ids by topic.
+    /// Topic IDs by topic number.
     pub(crate) topics: BTreeMap<u8, String>,
     /// Idempotent producers by number.
     pub(crate) producers: BTreeMap<u8, Producer>,
     /// The next sequence number by producer, topic and partition.
     pub(crate) sequences: BTreeMap<(u8, u8, i32), i32>,
-    /// Where records were deleted by their offsets.
+    /// Partitions for which DeleteRecords was sent.
     pub(crate) deleted: BTreeSet<Place>,
-    /// The producers of transactional ids by number.
+    /// Transactional producers by transactional ID number.
+    // RENAME transactors transactional_producers
     pub(crate) transactors: BTreeMap<u8, Producer>,
-    /// Their next sequence numbers by transactional id, topic and partition.
+    /// Next sequence number by transactional ID, topic and partition.
     pub(crate) transaction_sequences: BTreeMap<(u8, u8, i32), i32>,
-    /// The id and next epoch of a fetch session by client.
+    /// Fetch session ID and next epoch, by client.
     pub(crate) sessions: BTreeMap<u8, (i32, i32)>,
-    /// Members by group and number.
     pub(crate) members: BTreeMap<Who, Member>,
 }
 
 impl Known {
-    /// Nothing yet.
     #[must_use]
     pub(crate) fn new(prefix: &str, now: i64, ports: Vec<u16>) -> Self {
         Self {
@@ -89,7 +90,6 @@ impl Known {
         }
     }
 
-    /// The name of a topic.
     #[must_use]
     pub(crate) fn topic(&self, number: u8) -> StrBytes {
         let name = match number {
@@ -100,21 +100,21 @@ impl Known {
         StrBytes::from_string(name)
     }
 
-    /// The name of a user.
     #[must_use]
     pub(crate) fn user(&self, number: u8) -> StrBytes {
         StrBytes::from_string(format!("{}u{number}", self.prefix))
     }
 
-    /// The id of a topic as text; of one that never existed if there is none.
+    /// Returns the topic ID as text, or a nonexistent ID if the topic is unknown.
     #[must_use]
     pub(crate) fn topic_id(&self, number: u8) -> String {
         let missing = || format!("{MISSING_ID}{number}");
         self.topics.get(&number).cloned().unwrap_or_else(missing)
     }
 
-    /// What a member knows about itself; nothing if it never joined.
+    /// Returns the member's state, with an empty ID and generation -1 if it never joined.
     #[must_use]
+    // RENAME who member_ref
     pub(crate) fn member(&self, who: Who) -> Member {
         self.members.get(&who).cloned().unwrap_or(Member {
             generation: -1,
@@ -122,13 +122,11 @@ impl Known {
         })
     }
 
-    /// A transactional id.
     #[must_use]
     pub(crate) fn transactional_id(&self, number: u8) -> StrBytes {
         StrBytes::from_string(format!("{}x{number}", self.prefix))
     }
 
-    /// The name of a group.
     #[must_use]
     pub(crate) fn group(&self, number: u8) -> StrBytes {
         StrBytes::from_string(format!("{}g{number}", self.prefix))

@@ -1,4 +1,4 @@
-//! A connection whose ends and silences are answers too.
+//! A connection that reports disconnects and timeouts as outcomes to compare.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -11,20 +11,17 @@ use super::answer::{Answer, decode};
 use super::requests::frame;
 use crate::Failure;
 
-/// Longest wait for an answer: longer than the time-out of any request.
+/// Response timeout. It exceeds the timeout field of every request.
+// RENAME SILENCE RESPONSE_TIMEOUT
 const SILENCE: Duration = Duration::from_secs(60);
 
-/// A connection.
+// RENAME Link RawConnection
 pub(crate) struct Link {
     stream: TcpStream,
     correlation_id: i32,
 }
 
 impl Link {
-    /// Connects.
-    ///
-    /// # Errors
-    /// Nobody listens there.
     pub(crate) fn open(broker: SocketAddr) -> Result<Self, Failure> {
         let open = || {
             let stream = TcpStream::connect_timeout(&broker, SILENCE)?;
@@ -38,10 +35,9 @@ impl Link {
         open().map_err(|error: std::io::Error| format!("{broker}: {error}"))
     }
 
-    /// Encodes and sends a request.
-    ///
-    /// # Errors
-    /// The version cannot hold it. What the broker does to the connection shows when the answer is read.
+    /// Encodes and sends a request. Fails only if encoding fails; connection errors surface in
+    /// [`Self::receive`].
+    // RENAME ask send_request
     pub(crate) fn ask(
         &mut self,
         key: ApiKey,
@@ -54,12 +50,14 @@ impl Link {
         Ok(())
     }
 
-    /// Sends a frame, whatever it holds. What the broker does to the connection shows when the answer is read.
+    /// Sends an arbitrary frame. Connection errors surface in [`Self::receive`].
+    // RENAME give send_frame
     pub(crate) fn give(&mut self, frame: &[u8]) {
         drop(self.send(frame));
     }
 
-    /// Whether an answer, or the end of the connection, has arrived.
+    /// Returns whether a response has arrived or the connection was closed.
+    // RENAME has_answer is_readable
     pub(crate) fn has_answer(&mut self) -> bool {
         let peek = || {
             self.stream.set_nonblocking(true)?;
@@ -70,16 +68,14 @@ impl Link {
         !matches!(peek(), Err(error) if error.kind() == ErrorKind::WouldBlock)
     }
 
+    // RENAME send write_frame
     fn send(&mut self, frame: &[u8]) -> std::io::Result<()> {
         let length = i32::try_from(frame.len()).map_err(std::io::Error::other)?;
         self.stream
             .write_all(&[&length.to_be_bytes(), frame].concat())
     }
 
-    /// The next frame, or why there is none.
-    ///
-    /// # Errors
-    /// What came instead.
+    /// Returns the next frame, or the outcome that occurred instead.
     pub(crate) fn receive(&mut self) -> Result<Bytes, Answer> {
         let none = |error: std::io::Error| match error.kind() {
             ErrorKind::WouldBlock | ErrorKind::TimedOut => Answer::Silence,
@@ -94,10 +90,7 @@ impl Link {
         Ok(frame.into())
     }
 
-    /// A request of the comparison itself, which has to be answered.
-    ///
-    /// # Errors
-    /// It is not.
+    /// Sends a request for the test harness itself, and fails unless a valid response arrives.
     pub(crate) fn call(
         &mut self,
         key: ApiKey,

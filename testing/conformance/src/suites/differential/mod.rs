@@ -1,9 +1,13 @@
-//! Random requests to Highwater and to a real Kafka side by side: they answer alike, or differ where that is intended.
+//! Differential testing: sends the same random requests to Highwater and to Kafka, and reports
+//! every difference in the responses that is not listed as intended.
 //!
-//! A seed is a sequence of requests, which every run sends again to new topics. A sequence with a difference is shortened as long
-//! as the same difference shows.
+//! A seed determines a sequence of steps. Each run of a sequence uses fresh topic and group names,
+//! so it can be replayed on the same clusters. A sequence that shows a difference is shrunk for as
+//! long as the same difference appears.
 
+// RENAME answer response
 mod answer;
+// RENAME ask spec
 mod ask;
 mod batch;
 mod clients;
@@ -12,8 +16,11 @@ mod compare;
 mod generator;
 mod intended;
 mod joining;
+// RENAME known context
 mod known;
+// RENAME link connection
 mod link;
+// RENAME normal normalization
 mod normal;
 pub(crate) mod random;
 mod replicas;
@@ -35,49 +42,54 @@ use compare::{Difference, differences};
 use intended::Intended;
 use side::Side;
 
-/// Sequences that are sent while a difference is looked for in a shorter one.
+/// Maximum number of replays while shrinking a sequence.
+// RENAME TRIES_MAX MAX_SHRINK_ATTEMPTS
 const TRIES_MAX: usize = 40;
-/// Settings of both sides: nothing may be created or deleted by itself.
+/// Settings for both clusters. Nothing may be created or deleted automatically.
 const SETTINGS: [&str; 12] = [
     "log.retention.check.interval.ms=86400000",
     "auto.create.topics.enable=false",
-    // Logs are cleaned as soon as there is something to clean.
+    // Compact logs as early as possible.
     "log.cleaner.backoff.ms=100",
     "log.initial.task.delay.ms=100",
-    // The first member of a group joins at once, and alone.
+    // The first member of a group joins immediately, without waiting for others.
     "group.initial.rebalance.delay.ms=0",
-    // Highwater has another default for topics with several replicas.
+    // Highwater's default differs for topics with several replicas.
     "min.insync.replicas=1",
-    // There are ACLs, and the clients may do everything all the same.
+    // Enable ACLs without restricting the test clients.
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users=User:ANONYMOUS",
-    // A busy machine stops a broker for seconds: it stays in its cluster, in sync and the leader of what it leads.
+    // A loaded machine can stall a broker for seconds. It must not get fenced, drop out of the ISR
+    // or lose leadership.
     "broker.session.timeout.ms=90000",
     "replica.lag.time.max.ms=90000",
     "controller.quorum.fetch.timeout.ms=30000",
     "auto.leader.rebalance.enable=false",
 ];
-/// APIs that the encoder of the requests does not have: StreamsGroupHeartbeat and UnregisterController.
+/// APIs that the `kafka-protocol` crate cannot encode: StreamsGroupHeartbeat and
+/// UnregisterController.
+// RENAME NOT_ENCODED UNENCODABLE_APIS
 const NOT_ENCODED: [i16; 2] = [88, 94];
-/// What a new Kafka has and Highwater does not support.
+/// Disables the Kafka features that Highwater does not support.
+// RENAME FEATURES DISABLED_FEATURES
 const FEATURES: [&str; 3] = ["group.version=0", "share.version=0", "streams.version=0"];
 
-/// Where the requests go.
+/// Topology of both clusters.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
+// RENAME Shape Topology
 pub enum Shape {
-    /// One broker, which is the controller.
+    /// One combined broker and controller.
     One,
-    /// Three brokers, which are controllers.
+    /// Three combined brokers and controllers.
     Three,
-    /// Three brokers and a controller beside them.
+    /// Three brokers and a separate controller.
     Separate,
 }
 
 impl Shape {
-    /// All of them.
     pub const ALL: [Self; 3] = [Self::One, Self::Three, Self::Separate];
 
-    /// Its name in a command.
+    /// Returns the value for the `--brokers` option.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -98,60 +110,68 @@ impl Shape {
     }
 }
 
-/// What to run.
+/// Options of a differential run.
 #[derive(Clone, Debug)]
+// RENAME Choice RunOptions
 pub struct Choice {
-    /// The first seed.
     pub seed: u64,
-    /// Which steps of it; none for all.
+    /// Indexes of the steps to run, or `None` for all.
     pub steps: Option<Vec<usize>>,
-    /// How long seeds follow each other; none for one seed.
+    /// How long to keep running consecutive seeds, or `None` for a single seed.
     pub time: Option<Duration>,
-    /// Where the requests go.
     pub shape: Shape,
 }
 
-/// A difference that is not intended, with the command that shows it again.
+/// An unintended difference and how to reproduce it.
 #[derive(Clone, Debug)]
+// RENAME Found Finding
 pub struct Found {
-    /// What differs.
     pub difference: String,
-    /// How to see it again.
+    /// Command that reproduces the difference.
     pub command: String,
-    /// The requests in order.
     pub steps: Vec<String>,
-    /// How many seeds showed the same.
+    /// Number of seeds that showed this difference.
+    // RENAME times occurrences
     pub times: usize,
 }
 
-/// What a run came to.
+/// Results of a differential run.
 #[derive(Clone, Debug, Default)]
 pub struct Summary {
-    /// Sequences that were sent.
+    /// Number of sequences sent.
     pub sequences: usize,
-    /// Requests in them.
+    /// Total number of steps in those sequences.
     pub requests: usize,
-    /// How often an intended difference was seen, by its reason.
+    /// Number of intended differences seen, by reason.
     pub intended: BTreeMap<String, usize>,
-    /// Differences that are not intended, by what makes two of them the same.
+    /// Unintended differences, keyed by their signature.
+    // RENAME found findings
     pub found: BTreeMap<String, Found>,
 }
 
-/// Two clusters and the number of sequences that they got.
+/// The two clusters being compared.
+// RENAME Pair ClusterPair
 struct Pair {
     kafka: Side,
     highwater: Side,
     intended: Intended,
     runs: usize,
     now: i64,
-    /// Whether settings of brokers have been changed since the start.
+    /// Whether any broker config was altered since the clusters started.
+    // RENAME is_changed is_reconfigured
     is_changed: bool,
 }
 
-/// Starts both sides and sends the sequences.
-///
-/// # Errors
-/// A cluster does not come up, or ends.
+/// The result of running one sequence on both clusters.
+#[derive(Default)]
+struct Comparison {
+    // RENAME found differences
+    found: Vec<Difference>,
+    // RENAME taken steps_compared
+    taken: usize,
+}
+
+/// Starts both clusters and runs the selected sequences. Fails if a cluster does not start.
 pub fn run(kafka: &Kind, highwater: &Kind, choice: &Choice) -> Result<Summary, Failure> {
     let mut pair = Pair::start(kafka, highwater, choice.shape)?;
     let offered = pair.highwater.offered()?;
@@ -160,7 +180,7 @@ pub fn run(kafka: &Kind, highwater: &Kind, choice: &Choice) -> Result<Summary, F
     let mut summary = Summary::default();
     let mut seed = choice.seed;
     loop {
-        let steps = generator::sequence(seed, choice.shape != Shape::One);
+        let steps = generator::sequence(seed, choice.shape);
         let is_offered = |at: &usize| {
             let key = steps.get(*at).map(Step::key);
             key.is_some_and(|key| key.is_none_or(|key| offered.contains(&(key as i16))))
@@ -170,7 +190,8 @@ pub fn run(kafka: &Kind, highwater: &Kind, choice: &Choice) -> Result<Summary, F
             None => (0..steps.len()).filter(is_offered).collect(),
         };
         let of = (seed, choice.shape);
-        // Kafka's cleaner may stand still once it was given other settings, and with it the comparison of compacted topics.
+        // Kafka's log cleaner can stall after a dynamic reconfiguration, which would block the
+        // compaction step.
         if pair.is_changed && steps.iter().any(|step| matches!(step, Step::Compact(_))) {
             pair = Pair::start(kafka, highwater, choice.shape)?;
         }
@@ -187,7 +208,7 @@ pub fn run(kafka: &Kind, highwater: &Kind, choice: &Choice) -> Result<Summary, F
     }
 }
 
-/// Each request that Highwater supports has to be among the random ones.
+/// Checks that the generator covers every API that Highwater supports.
 fn check_covered(offered: &[i16]) -> Result<(), Failure> {
     let covered = generator::keys();
     let is_missing = |key: &&i16| !covered.contains(key) && !NOT_ENCODED.contains(key);
@@ -200,17 +221,18 @@ fn check_covered(offered: &[i16]) -> Result<(), Failure> {
     }
 }
 
-/// Sends the sequence of a seed, and shortens it for each kind of difference that is new.
+/// Runs the sequence of one seed, and shrinks it once for each new kind of difference.
+// RENAME one_sequence run_sequence
 fn one_sequence(
     pair: &mut Pair,
     (seed, shape): (u64, Shape),
     (steps, chosen): (&[Step], &[usize]),
     summary: &mut Summary,
 ) -> Result<(), Failure> {
-    let (found, taken) = pair.differences(steps, chosen)?;
+    let Comparison { found, taken } = pair.differences(steps, chosen)?;
     summary.sequences += 1;
     summary.requests += chosen.len();
-    // Nothing later has to do with the difference.
+    // Steps after the first unintended difference are irrelevant.
     let chosen = chosen.get(..taken).unwrap_or(chosen);
     let mut new = BTreeMap::new();
     for difference in found {
@@ -228,7 +250,7 @@ fn one_sequence(
         }
         let mut shown = difference;
         let kept = shrink::shrink(chosen, TRIES_MAX, |steps_left| {
-            let (found, _) = pair.differences(steps, steps_left).unwrap_or_default();
+            let Comparison { found, .. } = pair.differences(steps, steps_left).unwrap_or_default();
             let same = found
                 .into_iter()
                 .find(|difference| difference.kind() == kind);
@@ -293,15 +315,12 @@ impl Pair {
         })
     }
 
-    /// Sends steps to both sides: every field that differs, up to the first step with a difference that is not intended, and how
-    /// many steps there are up to it.
-    fn differences(
-        &mut self,
-        steps: &[Step],
-        chosen: &[usize],
-    ) -> Result<(Vec<Difference>, usize), Failure> {
+    /// Runs the chosen steps on both clusters and compares the responses, up to and including the
+    /// first step with an unintended difference.
+    // RENAME differences compare
+    fn differences(&mut self, steps: &[Step], chosen: &[usize]) -> Result<Comparison, Failure> {
         self.runs += 1;
-        // Names of one length keep the places of bytes in all runs.
+        // Fixed-length names keep byte positions in requests the same across runs.
         let (prefix, now) = (format!("{}{:06}.", normal::RUN, self.runs), self.now);
         let steps: Vec<&Step> = chosen.iter().filter_map(|step| steps.get(*step)).collect();
         let mut asks = steps.iter().filter_map(|step| step.ask());
@@ -319,15 +338,15 @@ impl Pair {
         let (mut found, mut taken) = (Vec::new(), 0);
         for (kafka, highwater) in kafka.iter().zip(&highwater) {
             found.extend(differences(&kafka.said, &highwater.said));
-            // Such a step costs much time and shows little.
+            // Report steps that time out on both sides: they are slow and test little.
             if let Some(step) = steps
                 .get(taken)
                 .filter(|_| kafka.is_silent() && highwater.is_silent())
             {
-                println!("neither side answers {step:?}");
+                println!("both clusters timed out on {step:?}");
             }
             taken += kafka.steps;
-            // Later answers may only follow from this one.
+            // Later differences could be mere consequences of this one.
             if found
                 .iter()
                 .any(|difference| self.intended.reason(difference).is_none())
@@ -335,6 +354,6 @@ impl Pair {
                 break;
             }
         }
-        Ok((found, taken))
+        Ok(Comparison { found, taken })
     }
 }

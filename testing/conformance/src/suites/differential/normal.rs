@@ -1,37 +1,46 @@
-//! Takes out of an answer what differs between any two brokers: ids, ports, times of the clock, words of errors.
+//! Normalizes responses by masking the values that differ between any two clusters: IDs, ports,
+//! wall-clock times and error message texts.
 
 use super::known::Known;
 use super::tree::Value;
 
-/// Fields that depend on the machine alone.
+/// Fields that depend only on the machine's load.
+// RENAME DROPPED IGNORED_FIELDS
 const DROPPED: [&str; 1] = ["throttle_time_ms"];
-/// Texts for people: what counts is whether there is one.
+/// Human-readable fields, of which only the presence is compared.
+// RENAME WORDS MESSAGE_FIELDS
 const WORDS: [&str; 3] = [
     "error_message",
     "batch_index_error_message",
     "documentation",
 ];
-/// Begins the names of what other runs created.
+/// Common prefix of the resource names of all runs.
+// RENAME RUN RUN_PREFIX
 pub(crate) const RUN: &str = "run";
 
-/// The same for two brokers that behave alike.
+/// Returns a form of `value` that is equal for two brokers with the same behavior.
 #[must_use]
+// RENAME normal normalize
+// RENAME known context
 pub(crate) fn normal(value: Value, known: &Known) -> Value {
     field("", value, known)
 }
 
+// RENAME field normalize_field
+// RENAME known context
 fn field(name: &str, value: Value, known: &Known) -> Value {
     match value {
         Value::Leaf(text) => Value::Leaf(leaf(name, text, known)),
         Value::List(items) => {
             let items = items.into_iter().filter(|item| !is_foreign(item, known));
             let mut items: Vec<Value> = items.map(|item| field(name, item, known)).collect();
-            // Brokers answer in the order of their hash tables; that of records and replicas has a meaning.
+            // Brokers return most lists in hash table order. Only the order of records and replicas
+            // is significant.
             let is_any_order = ["isr_nodes", PARTITIONS].contains(&name)
                 || items.iter().all(|item| matches!(item, Value::Fields(_)));
             if name != "records" && is_any_order {
                 items = merged(items);
-                // What an element is about comes first, for its error may be another one.
+                // Sort by the identifying fields first, because the error codes may differ.
                 items.sort_by(|one, other| {
                     let about = about(one).cmp(&about(other));
                     about.then_with(|| one.cmp(other))
@@ -55,8 +64,10 @@ fn field(name: &str, value: Value, known: &Known) -> Value {
     }
 }
 
-/// The names and numbers that tell an element from the others.
+/// Returns the fields that identify an element.
+// RENAME about identifying_fields
 fn about(item: &Value) -> Vec<&(String, Value)> {
+    // RENAME TELLS IDENTIFYING_FIELDS
     const TELLS: [&str; 8] = [
         "name",
         "topic",
@@ -78,7 +89,9 @@ fn about(item: &Value) -> Vec<&(String, Value)> {
     }
 }
 
-/// Kafka answers about the partitions of one topic in several parts, if others come between them.
+/// Merges entries for the same topic. Kafka splits a topic's partitions over several entries if
+/// other topics come between them.
+// RENAME merged merge_topics
 fn merged(items: Vec<Value>) -> Vec<Value> {
     let mut whole: Vec<Value> = Vec::new();
     for item in items {
@@ -120,6 +133,7 @@ fn partitions_mut(item: &mut Value) -> Option<&mut Vec<Value>> {
     }
 }
 
+// RENAME others_equal equal_except_partitions
 fn others_equal(one: &Value, other: &Value) -> bool {
     match (one, other) {
         (Value::Fields(one), Value::Fields(other)) => {
@@ -133,6 +147,8 @@ fn others_equal(one: &Value, other: &Value) -> bool {
     }
 }
 
+// RENAME leaf normalize_leaf
+// RENAME known context
 fn leaf(name: &str, text: String, known: &Known) -> String {
     let number = || text.parse::<i64>().ok();
     match name {
@@ -145,10 +161,11 @@ fn leaf(name: &str, text: String, known: &Known) -> String {
             Some(broker) => format!("<port of {broker}>"),
             None => text,
         },
-        // Where there is no controller to connect to, brokers name any of them.
+        // If clients cannot connect to the controller, brokers report an arbitrary broker instead.
         "controller_id" if known.ports.len() > 1 && text != "-1" => "<broker>".to_owned(),
         "session_id" if text != "0" => "<session>".to_owned(),
-        // Records are a whole number of minutes ahead, or were stamped by the broker.
+        // Generated future timestamps are whole minutes ahead. Any other was assigned by the
+        // broker.
         "timestamp" | "last_timestamp"
             if number().is_some_and(|ms| ms > known.now && (ms - known.now) % 60_000 != 0) =>
         {
@@ -182,7 +199,9 @@ fn leaf(name: &str, text: String, known: &Known) -> String {
     }
 }
 
-/// An id that a broker makes up is a UUID, or a text that ends with one: `client-01234567-89ab-4def-8123-456789abcdef`.
+/// Masks a broker-generated UUID, alone or as a suffix:
+/// `client-01234567-89ab-4def-8123-456789abcdef`.
+// RENAME without_uuid mask_uuid
 fn without_uuid(text: &str) -> String {
     const LENGTH: usize = 36;
     let (name, end) = text
@@ -198,27 +217,32 @@ fn without_uuid(text: &str) -> String {
     }
 }
 
+// RENAME is_made_up is_generated_uuid
 fn is_made_up(uuid: &str) -> bool {
     let has_form = uuid.chars().enumerate().all(|(at, c)| match at {
         8 | 13 | 18 | 23 => c == '-',
         _ => c.is_ascii_hexdigit(),
     });
-    // The id that says that there is none has a meaning.
+    // The nil UUID means "no ID" and must be compared.
     has_form && uuid.chars().any(|c| !matches!(c, '-' | '0'))
 }
 
-/// Whether an element is about something that another run created.
+/// Returns whether an element is irrelevant to this run, for example because another run created
+/// it.
+// RENAME known context
 fn is_foreign(item: &Value, known: &Known) -> bool {
     let Value::Fields(fields) = item else {
         return false;
     };
-    // Several brokers got the same places for the topics of coordinators by another way.
+    // In multi-broker clusters, the internal topics reached their assignment through different
+    // histories.
+    // RENAME OF_COORDINATORS INTERNAL_TOPICS
     const OF_COORDINATORS: [&str; 2] = ["\"__consumer_offsets\"", "\"__transaction_state\""];
     let is_theirs = |(_, value): &(String, Value)| matches!(value, Value::Leaf(text) if OF_COORDINATORS.contains(&text.as_str()));
     if known.ports.len() > 1 && fields.iter().any(is_theirs) {
         return true;
     }
-    // An election for all partitions may name a topic of which it elected nothing.
+    // An election for all partitions may list a topic with no results.
     let is_nothing = |(name, value): &(String, Value)| {
         name == "partition_result" && *value == Value::List(Vec::new())
     };
@@ -237,6 +261,7 @@ mod tests {
     use crate::suites::differential::known::Producer;
 
     fn known() -> Known {
+        // RENAME known context
         let mut known = Known::new("run7.", 0, vec![9092]);
         known
             .topics
@@ -245,12 +270,13 @@ mod tests {
         known
     }
 
+    // RENAME one normalized
     fn one(name: &str, text: &str) -> String {
         leaf(name, text.to_owned(), &known())
     }
 
     #[test]
-    fn what_brokers_make_up_is_named() {
+    fn generated_values_are_replaced_with_placeholders() {
         assert_eq!(one("name", "\"run7.t0\""), "\"t0\"");
         assert_eq!(
             one("topic_id", "11111111-2222-4333-8444-555555555555"),
@@ -273,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn the_parts_of_a_topic_are_one() {
+    fn entries_for_same_topic_are_merged() {
         let part = |name: &str, partition: i32| {
             let partition = Value::fields([("index", Value::leaf(partition))]);
             Value::fields([
@@ -288,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn what_other_runs_created_is_left_out() {
+    fn resources_of_other_runs_are_dropped() {
         let group = |name: &str| Value::fields([("group_id", Value::leaf(format!("{name:?}")))]);
         let list = Value::List(vec![group("run7.g0"), group("run70.g0"), group("other")]);
         let wanted = Value::List(vec![group("g0"), group("other")]);

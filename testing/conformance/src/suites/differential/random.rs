@@ -1,17 +1,15 @@
-//! The one source of chance: the same sequence for the same seed.
+//! The only source of randomness, so that a seed always yields the same sequence.
 
-/// A small generator (SplitMix64).
+/// A SplitMix64 generator.
 #[derive(Clone, Debug)]
 pub(crate) struct Random(u64);
 
 impl Random {
-    /// The sequence of a seed.
     #[must_use]
     pub(crate) fn new(seed: u64) -> Self {
         Self(seed)
     }
 
-    /// Any number.
     pub(crate) fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let z = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -19,26 +17,26 @@ impl Random {
         z ^ (z >> 31)
     }
 
-    /// A number below `end`, which is not zero.
+    /// Returns a number in `0..end`, or 0 if `end` is 0.
     pub(crate) fn below(&mut self, end: usize) -> usize {
         let end = u64::try_from(end.max(1)).unwrap_or(u64::MAX);
         usize::try_from(self.next() % end).unwrap_or(0)
     }
 
-    /// Whether something happens that happens so many times in a hundred.
+    /// Returns `true` with a probability of `percent` percent.
     pub(crate) fn percent(&mut self, percent: usize) -> bool {
         self.below(100) < percent
     }
 
-    /// One of these.
-    ///
-    /// # Panics
-    /// There is none.
+    /// Returns a random element. Panics if the slice is empty.
+    // RENAME one choose
+    // RENAME of items
     pub(crate) fn one<T: Clone>(&mut self, of: &[T]) -> T {
         of[self.below(of.len())].clone()
     }
 
-    /// Mostly one of the first, sometimes one of the others.
+    /// Returns an element of `usual`, or of `odd` in 8 % of calls.
+    // RENAME mostly choose_mostly
     pub(crate) fn mostly<T: Clone>(&mut self, usual: &[T], odd: &[T]) -> T {
         match self.percent(8) {
             true => self.one(odd),
@@ -46,7 +44,9 @@ impl Random {
         }
     }
 
-    /// A number from `least` to `most`, both included.
+    /// Returns a version in `min..=max`.
+    // RENAME least min
+    // RENAME most max
     pub(crate) fn version(&mut self, least: i16, most: i16) -> i16 {
         let width = usize::try_from(most - least + 1).unwrap_or(1);
         least + i16::try_from(self.below(width)).unwrap_or(0)

@@ -1,5 +1,5 @@
-//! Waits until all replicas know the same: a follower learns the watermark and the first offset some time after its leader, and
-//! consumers can read from it.
+//! Waits for replicas to converge. Followers learn the high watermark and log start offset later
+//! than the leader, and consumers can fetch from followers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,23 +12,40 @@ use super::requests::request;
 use crate::Failure;
 use crate::harness::cluster::until;
 
-/// Longest wait.
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(180);
-/// Partitions that a topic may have.
+/// Maximum number of partitions per topic.
 const PARTITIONS: i32 = 4;
-/// The follower has not copied the records yet, or a new leader does not know yet what is committed.
+/// `OFFSET_OUT_OF_RANGE` from a lagging follower, and `OFFSET_NOT_AVAILABLE` from a new leader that
+/// does not know the high watermark yet.
+// RENAME NOT_YET RETRIABLE_ERRORS
 const NOT_YET: [i16; 2] = [1, 78];
-/// Versions that name topics, and read from followers.
+/// Request versions that identify topics by name and allow fetching from followers.
+// RENAME LIST_OFFSETS LIST_OFFSETS_VERSION
 const LIST_OFFSETS: i16 = 5;
+// RENAME FETCH FETCH_VERSION
 const FETCH: i16 = 12;
-/// The client that asks.
 const CLIENT: u8 = 99;
 
+/// A broker's ListOffsets result for one partition.
+struct LatestOffset {
+    // RENAME place partition
+    place: Place,
+    error: i16,
+    end: i64,
+}
+
+/// The log start offset and high watermark that a broker reports for one partition.
+struct LogRange {
+    // RENAME place partition
+    place: Place,
+    error: i16,
+    start: i64,
+    watermark: i64,
+}
+
 impl Clients {
-    /// Waits.
-    ///
-    /// # Errors
-    /// A broker does not answer, or they never agree.
+    /// Waits until all replicas agree on the high watermark and log start offset.
     pub(super) fn wait_for_replicas(&mut self) -> Result<(), Failure> {
         if self.brokers.len() == 1 || self.known.topics.is_empty() {
             return Ok(());
@@ -41,18 +58,24 @@ impl Clients {
     fn replicas_agree(&mut self) -> Result<bool, Failure> {
         let mut ends = BTreeMap::new();
         for broker in 0..self.brokers.len() {
-            for (place, error, end) in self.ends(broker)? {
+            for LatestOffset { place, error, end } in self.ends(broker)? {
                 match error {
                     0 => drop(ends.insert(place, end)),
                     _ if NOT_YET.contains(&error) => return Ok(false),
-                    // Another broker leads.
+                    // The broker is not the leader.
                     _ => {}
                 }
             }
         }
         let mut starts = BTreeMap::new();
         for broker in 0..self.brokers.len() {
-            for (place, error, [start, watermark]) in self.reads(broker, &ends)? {
+            for LogRange {
+                place,
+                error,
+                start,
+                watermark,
+            } in self.reads(broker, &ends)?
+            {
                 let is_same = error == 0
                     && Some(&watermark) == ends.get(&place)
                     && *starts.entry(place).or_insert(start) == start;
@@ -64,8 +87,9 @@ impl Clients {
         Ok(true)
     }
 
-    /// The last offsets of all partitions that a broker leads.
-    fn ends(&mut self, broker: usize) -> Result<Vec<(Place, i16, i64)>, Failure> {
+    /// Requests the latest offset of every partition from `broker`. Only the leader returns one.
+    // RENAME ends latest_offsets
+    fn ends(&mut self, broker: usize) -> Result<Vec<LatestOffset>, Failure> {
         let topics = self.known.topics.keys();
         let places = topics.flat_map(|topic| {
             let place = |partition| Place {
@@ -74,6 +98,7 @@ impl Clients {
             };
             (0..PARTITIONS).map(place)
         });
+        // RENAME ask spec
         let ask = Ask::ListOffsets {
             of: places.map(|place| (place, When::Special(-1))).collect(),
             committed: false,
@@ -86,25 +111,32 @@ impl Clients {
         for topic in &answer.topics {
             for partition in &topic.partitions {
                 if let Some(place) = self.place(&topic.name.0, partition.partition_index) {
-                    found.push((place, partition.error_code, partition.offset));
+                    found.push(LatestOffset {
+                        place,
+                        error: partition.error_code,
+                        end: partition.offset,
+                    });
                 }
             }
         }
         Ok(found)
     }
 
-    /// The first offset and the watermark that a broker knows of partitions, read at their ends.
+    /// Fetches at the given end offsets to get the broker's log start offset and high watermark for
+    /// each partition.
+    // RENAME reads log_ranges
     fn reads(
         &mut self,
         broker: usize,
         ends: &BTreeMap<Place, i64>,
-    ) -> Result<Vec<(Place, i16, [i64; 2])>, Failure> {
+    ) -> Result<Vec<LogRange>, Failure> {
         let from = ends.iter().map(|(place, end)| Wanted {
             place: *place,
             offset: *end,
             bytes_max: 1,
             epoch: -1,
         });
+        // RENAME ask spec
         let ask = Ask::Fetch {
             session: Session::None,
             from: from.collect(),
@@ -120,8 +152,12 @@ impl Clients {
         for topic in &answer.responses {
             for partition in &topic.partitions {
                 if let Some(place) = self.place(&topic.topic.0, partition.partition_index) {
-                    let known = [partition.log_start_offset, partition.high_watermark];
-                    found.push((place, partition.error_code, known));
+                    found.push(LogRange {
+                        place,
+                        error: partition.error_code,
+                        start: partition.log_start_offset,
+                        watermark: partition.high_watermark,
+                    });
                 }
             }
         }
@@ -132,15 +168,18 @@ impl Clients {
         &mut self,
         broker: usize,
         version: i16,
+        // RENAME ask spec
         ask: &Ask,
     ) -> Result<ResponseKind, Failure> {
         let request = request(ask, version, CLIENT, &self.known)?;
+        // RENAME link connection
         let mut link = self.link(CLIENT, broker)?;
         let answer = link.call(ask.key(), version, &request);
         self.keep(CLIENT, broker, link);
         answer
     }
 
+    // RENAME place partition_ref
     fn place(&self, name: &str, partition: i32) -> Option<Place> {
         let mut topics = self.known.topics.keys().copied();
         let topic = topics.find(|topic| self.known.topic(*topic).as_str() == name)?;

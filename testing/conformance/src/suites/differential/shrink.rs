@@ -1,6 +1,7 @@
-//! The shortest part of a sequence that still fails.
+//! Shrinks a failing sequence to a short subsequence that still fails.
 
-/// Leaves out ever smaller runs of steps while `fails` says that the rest still fails. Asks at most `tries_max` times.
+/// Removes ever smaller chunks of steps as long as the remainder still fails. Calls `fails` at most
+/// `tries_max` times.
 pub(crate) fn shrink(
     steps: &[usize],
     tries_max: usize,
@@ -26,7 +27,8 @@ pub(crate) fn shrink(
                 at = end;
             }
         }
-        // A step that could not go may be free to go once a later one is gone.
+        // Repeat the single-step pass after progress: removing a later step may make an earlier one
+        // removable.
         if width > 1 || !shorter {
             width /= 2;
         }
@@ -39,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_steps_that_matter_are_left() {
+    fn only_required_steps_remain() {
         let steps: Vec<usize> = (0..40).collect();
         let needs = |wanted: &'static [usize]| {
             move |steps: &[usize]| wanted.iter().all(|step| steps.contains(step))
@@ -50,15 +52,15 @@ mod tests {
     }
 
     #[test]
-    fn a_step_that_others_depend_on_goes_after_them() {
-        // Without step 2, step 5 fails in another way; both can go.
+    fn step_is_removed_after_its_dependents() {
+        // Step 2 can be removed only after step 5.
         let fails =
             |steps: &[usize]| steps.contains(&7) && (steps.contains(&2) || !steps.contains(&5));
         assert_eq!(shrink(&(0..9).collect::<Vec<_>>(), 500, fails), [7]);
     }
 
     #[test]
-    fn the_number_of_tries_is_limited() {
+    fn number_of_attempts_is_limited() {
         let mut tries = 0;
         let steps: Vec<usize> = (0..1000).collect();
         shrink(&steps, 10, |_| {

@@ -1,4 +1,4 @@
-//! One side: a cluster of one kind, its clients, and what they learn while they send a sequence of requests.
+//! One side of the comparison: a Kafka or Highwater cluster that runs sequences of steps.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -23,34 +23,39 @@ use super::transactions;
 use crate::Failure;
 use crate::harness::cluster::{Admin, Cluster, NewTopic, until};
 
-/// Longest wait until a change is visible everywhere.
+/// Timeout for a change to reach all brokers.
+// RENAME SETTLE_LIMIT SETTLE_TIMEOUT
 const SETTLE_LIMIT: Duration = Duration::from_secs(180);
-/// The setting of [`MARKER`].
+/// The config of the [`MARKER`] topic that serves as a metadata barrier.
+// RENAME MARKED MARKER_CONFIG
 const MARKED: &str = "retention.ms";
-/// Where coordinators of groups keep their state.
 const CONSUMER_OFFSETS: &str = "__consumer_offsets";
-/// Where those of transactions do.
 const TRANSACTION_STATE: &str = "__transaction_state";
-/// `DescribeConfigs` and its relatives: a topic.
+/// Config resource type of topics.
+// RENAME TOPIC TOPIC_RESOURCE
 const TOPIC: i8 = 2;
 
-/// A cluster that gets the requests.
+/// A running cluster under test.
 #[derive(Debug)]
 pub(crate) struct Side {
     cluster: Cluster,
     brokers: Vec<SocketAddr>,
+    // RENAME marks marker_value
     marks: i64,
 }
 
-/// Steps that were taken together, with their answers.
+/// The exchanges of a group of pipelined steps.
 #[derive(Debug)]
+// RENAME Taken StepResult
 pub(crate) struct Taken {
     pub(crate) steps: usize,
+    // RENAME said exchanges
     pub(crate) said: Vec<Said>,
 }
 
 impl Taken {
-    /// Whether an answer did not come in time.
+    /// Returns whether any request timed out.
+    // RENAME is_silent has_timeout
     pub(crate) fn is_silent(&self) -> bool {
         let mut said = self.said.iter();
         said.any(|said| said.answer == Answer::Silence)
@@ -58,10 +63,8 @@ impl Taken {
 }
 
 impl Side {
-    /// Prepares a running cluster.
-    ///
-    /// # Errors
-    /// It does not create a topic.
+    /// Prepares a running cluster: creates the marker topic and waits for the coordinators.
+    // RENAME of new
     pub(crate) fn of(cluster: Cluster) -> Result<Self, Failure> {
         let brokers = cluster.bootstrap();
         let brokers = brokers.split(',').map(|address| address.parse());
@@ -83,22 +86,21 @@ impl Side {
             let transactions = transactions::coordinators_serve(&brokers)?;
             Ok(transactions.and(coordinators_serve(&brokers)?))
         })?;
-        // Each broker has to get producer ids from the controller before it can give one out.
+        // Each broker must get a block of producer IDs from the controller before it can assign
+        // one.
         for broker in &brokers {
             Admin::of(vec![broker.to_string()]).producer_id()?;
         }
         Ok(Self {
             cluster,
             brokers,
-            // Far above what retention would delete.
+            // The value is used as `retention.ms`, so it must be too large to delete anything.
             marks: 1 << 40,
         })
     }
 
-    /// The keys of the requests that a broker offers.
-    ///
-    /// # Errors
-    /// It does not answer.
+    /// Returns the API keys that the first broker advertises.
+    // RENAME offered supported_apis
     pub(crate) fn offered(&self) -> Result<Vec<i16>, Failure> {
         let first = self.brokers.first().ok_or("no broker")?;
         let request = RequestKind::ApiVersions(ApiVersionsRequest::default());
@@ -109,10 +111,9 @@ impl Side {
         Ok(answer.api_keys.iter().map(|offer| offer.api_key).collect())
     }
 
-    /// Sends the steps with new clients: the answers of each.
-    ///
-    /// # Errors
-    /// A request cannot be encoded, or a change does not arrive.
+    /// Runs the steps with new clients, cleans up, and returns the exchanges. Fails if a request
+    /// cannot be encoded or a change does not propagate.
+    // RENAME play run_steps
     pub(crate) fn play(
         &mut self,
         prefix: &str,
@@ -145,10 +146,11 @@ impl Side {
         Ok(answers)
     }
 
-    /// Waits until every broker has applied all changes of the metadata: the second mark is published after everything that came
-    /// with the first one or before.
+    /// Waits until every broker has applied all metadata changes. It takes two marker updates,
+    /// because only the second is certain to be published after everything that came with or before
+    /// the first.
     fn settle(&mut self) -> Result<(), Failure> {
-        // The end of a reassignment is a change too, so it comes before the marks.
+        // Completing a reassignment changes metadata too, so wait for that first.
         if self.brokers.len() > 1 {
             let admin = self.cluster.admin();
             until(SETTLE_LIMIT, "the replicas have moved", || {
@@ -171,7 +173,7 @@ impl Side {
             if let ResponseKind::IncrementalAlterConfigs(answer) = answer
                 && let Some(refused) = answer.responses.iter().find(|it| it.error_code != 0)
             {
-                return Err(format!("a change of the metadata is refused: {refused:?}"));
+                return Err(format!("the marker update was rejected: {refused:?}"));
             }
             for broker in &self.brokers {
                 wait_for_mark(*broker, &mark)?;
@@ -180,7 +182,8 @@ impl Side {
         Ok(())
     }
 
-    /// Asks the first broker, on a new connection. One that ends threads ends their connections too: then it is asked again.
+    /// Sends a request to the first broker on a new connection. Retries, because a broker closes
+    /// connections when it shrinks its thread pools.
     fn call(
         &self,
         key: ApiKey,
@@ -193,7 +196,9 @@ impl Side {
         })
     }
 
-    /// Deletes what the run created, and takes back what it changed for all runs.
+    /// Deletes the run's topics and reverts its cluster-wide changes.
+    // RENAME clean clean_up
+    // RENAME known context
     fn clean(&mut self, steps: &[&Step], known: &Known) -> Result<(), Failure> {
         let topics = known.topics.keys().copied().collect();
         let gone = Ask::DeleteTopics {
@@ -203,6 +208,7 @@ impl Side {
         self.call(ApiKey::DeleteTopics, 6, &request(&gone, 6, 0, known)?)?;
         let mut asks = steps.iter().filter_map(|step| step.ask());
         let undone = asks.clone().filter_map(|ask| match ask {
+            // RENAME ask spec
             Ask::Security(ask) => ask.undo().map(Ask::Security),
             _ => None,
         });
@@ -216,7 +222,7 @@ impl Side {
             self.settle()?;
         }
         if asks.any(Ask::changes_brokers) {
-            // A request that would remove the cluster's minimum is refused as a whole.
+            // A request that removes the cluster-level `min.insync.replicas` is rejected entirely.
             let minimum = vec![("min.insync.replicas", Some("1"))];
             for of in [(Target::Broker(0), Vec::new()), (Target::Cluster, minimum)] {
                 let reset = Ask::Replace {
@@ -231,8 +237,9 @@ impl Side {
     }
 }
 
-/// Has the same brokers lead the partitions of a coordinators' topic in every cluster.
+/// Reassigns an internal topic so that its partitions have the same leaders in both clusters.
 fn place_coordinators(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
+    // RENAME PLACES ASSIGNMENTS
     const PLACES: [[i32; 3]; 4] = [[0, 1, 2], [1, 2, 0], [2, 0, 1], [0, 1, 2]];
     let admin = cluster.admin();
     let moves: Vec<(i32, &[i32])> = (0..).zip(PLACES.iter().map(<[i32; 3]>::as_slice)).collect();
@@ -250,9 +257,11 @@ fn place_coordinators(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
     })
 }
 
-/// Whether some broker coordinates each group, in all partitions of the offsets topic.
+/// Returns `Some` once the coordinators of all offsets topic partitions are loaded.
+// RENAME coordinators_serve group_coordinators_ready
 fn coordinators_serve(brokers: &[SocketAddr]) -> Result<Option<()>, Failure> {
-    /// Still loading, not available, another one is.
+    /// `COORDINATOR_LOAD_IN_PROGRESS`, `COORDINATOR_NOT_AVAILABLE` and `NOT_COORDINATOR`.
+    // RENAME NOT_HERE COORDINATOR_ERRORS
     const NOT_HERE: [i16; 3] = [14, 15, 16];
     let names: Vec<StrBytes> = (0..30)
         .map(|number| StrBytes::from_string(format!("{MARKER}-{number}")))
@@ -275,7 +284,9 @@ fn coordinators_serve(brokers: &[SocketAddr]) -> Result<Option<()>, Failure> {
     Ok(missing.is_empty().then_some(()))
 }
 
+// RENAME wait_for_mark wait_for_marker
 fn wait_for_mark(broker: SocketAddr, mark: &StrBytes) -> Result<(), Failure> {
+    // RENAME link connection
     let mut link = Link::open(broker)?;
     let resource = DescribeConfigsResource::default()
         .with_resource_type(TOPIC)
@@ -296,8 +307,8 @@ fn wait_for_mark(broker: SocketAddr, mark: &StrBytes) -> Result<(), Failure> {
         if configs.any(|config| config.value.as_ref() == Some(mark)) {
             return Ok(());
         }
-        // Every change of a sequence waits here.
+        // Poll quickly, because every metadata change in a sequence waits here.
         std::thread::sleep(Duration::from_millis(1));
     }
-    Err(format!("{broker} does not see a change of the metadata"))
+    Err(format!("{broker} did not apply the marker update in time"))
 }

@@ -1,4 +1,4 @@
-//! What clients learn of their transactions, and the wait until these have ended.
+//! Tracks the state of transactional producers, and waits for transactions to complete.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -16,17 +16,20 @@ use super::link::Link;
 use crate::Failure;
 use crate::harness::cluster::until;
 
-/// Longest wait for the end of a transaction.
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(180);
 
-/// Remembers what later requests need.
+/// Records the producer ID, epoch and sequence numbers that later requests need.
+// RENAME learn update_context
+// RENAME known context
+// RENAME ask spec
 pub(super) fn learn(known: &mut Known, ask: &TransactionAsk, response: &ResponseKind) {
     let (by, given) = match (ask, response) {
         (TransactionAsk::Init { by, .. }, ResponseKind::InitProducerId(response)) => {
             let epoch = response.producer_epoch;
             (by, (response.error_code, response.producer_id.0, epoch))
         }
-        (TransactionAsk::End(by, _), ResponseKind::EndTxn(response)) => {
+        (TransactionAsk::End { producer: by, .. }, ResponseKind::EndTxn(response)) => {
             let epoch = response.producer_epoch;
             (by, (response.error_code, response.producer_id.0, epoch))
         }
@@ -43,7 +46,8 @@ pub(super) fn learn(known: &mut Known, ask: &TransactionAsk, response: &Response
         }
         _ => return,
     };
-    // Without an epoch for each transaction, an end gives none.
+    // EndTxn returns a producer ID and epoch only in versions that bump the epoch after each
+    // transaction.
     if let (0, id @ 0.., epoch) = given {
         known.transactors.insert(by.id, Producer { id, epoch });
         known
@@ -52,7 +56,7 @@ pub(super) fn learn(known: &mut Known, ask: &TransactionAsk, response: &Response
     }
 }
 
-/// The states of transactional ids, of those that a broker coordinates.
+/// Returns the error code and transaction state that `broker` reports for each transactional ID.
 fn states(broker: SocketAddr, ids: &[StrBytes]) -> Result<Vec<(i16, String)>, Failure> {
     let ids = ids.iter().cloned().map(TransactionalId).collect();
     let request = DescribeTransactionsRequest::default().with_transactional_ids(ids);
@@ -67,12 +71,14 @@ fn states(broker: SocketAddr, ids: &[StrBytes]) -> Result<Vec<(i16, String)>, Fa
         .collect())
 }
 
-/// Whether some broker coordinates each transactional id, in all partitions of the topic of transactions.
+/// Returns `Some` once the coordinators of all transaction state partitions are loaded.
+// RENAME coordinators_serve coordinators_ready
 pub(super) fn coordinators_serve(brokers: &[SocketAddr]) -> Result<Option<()>, Failure> {
-    /// Still loading, not available, another one is.
+    /// `COORDINATOR_LOAD_IN_PROGRESS`, `COORDINATOR_NOT_AVAILABLE` and `NOT_COORDINATOR`.
+    // RENAME NOT_HERE COORDINATOR_ERRORS
     const NOT_HERE: [i16; 3] = [14, 15, 16];
     let first = *brokers.first().ok_or("no broker")?;
-    // The topic is created for the first who asks.
+    // The first FindCoordinator request creates the transaction state topic.
     let find = FindCoordinatorRequest::default()
         .with_key(StrBytes::from_static_str(MARKER))
         .with_key_type(1);
@@ -90,10 +96,7 @@ pub(super) fn coordinators_serve(brokers: &[SocketAddr]) -> Result<Option<()>, F
 }
 
 impl Clients {
-    /// Waits until no transaction is ending.
-    ///
-    /// # Errors
-    /// One does not come to its end.
+    /// Waits until no transaction is in the `PrepareCommit` or `PrepareAbort` state.
     pub(super) fn wait_for_transactions(&self) -> Result<(), Failure> {
         let ids: Vec<StrBytes> = (0..TRANSACTORS)
             .map(|number| self.known.transactional_id(number))

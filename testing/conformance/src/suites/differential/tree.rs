@@ -1,23 +1,24 @@
-//! Messages as trees of named values, so that answers of every kind are compared alike: what `Debug` writes, read again.
+//! Represents messages as generic trees, so that all response types are compared in the same way.
+//! The trees are parsed from `Debug` output.
 
 use std::fmt;
 use std::iter::Peekable;
 use std::str::Chars;
 
-/// A value of a message.
+/// A node in a message tree.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Value {
-    /// A number, a text in quotes, bytes, `None`.
+    /// A number, a quoted string, a byte string or `None`.
     Leaf(String),
-    /// Elements of an array.
     List(Vec<Value>),
-    /// Fields by name.
     Fields(Vec<(String, Value)>),
 }
 
 impl Value {
-    /// The tree of anything that derives `Debug`. `Some` and wrappers of one value are that value.
+    /// Parses the derived `Debug` output of `message`. `Some` and other single-value wrappers are
+    /// unwrapped.
     #[must_use]
+    // RENAME of from_debug
     pub(crate) fn of(message: &impl fmt::Debug) -> Self {
         let text = format!("{message:?}");
         Parser {
@@ -26,13 +27,11 @@ impl Value {
         .value()
     }
 
-    /// A leaf with the text of `value`.
     #[must_use]
     pub(crate) fn leaf(value: impl fmt::Display) -> Self {
         Self::Leaf(value.to_string())
     }
 
-    /// Fields by name.
     #[must_use]
     pub(crate) fn fields<const N: usize>(fields: [(&str, Value); N]) -> Self {
         let named = fields.map(|(name, value)| (name.to_owned(), value));
@@ -83,7 +82,7 @@ impl Parser<'_> {
         }
     }
 
-    /// The values up to the closing bracket.
+    /// Parses values up to the closing bracket `end`.
     fn items(&mut self, end: char) -> Vec<Value> {
         self.rest.next();
         let mut items = Vec::new();
@@ -100,7 +99,8 @@ impl Parser<'_> {
         }
     }
 
-    /// The named values up to the closing brace.
+    /// Parses named fields up to the closing brace.
+    // RENAME named fields
     fn named(&mut self) -> Vec<(String, Value)> {
         self.rest.next();
         let mut fields = Vec::new();
@@ -143,7 +143,7 @@ impl Parser<'_> {
         text
     }
 
-    /// A number, a name of a type with what it holds, or bytes.
+    /// Parses a number, a byte string, or a type name with its contents.
     fn word(&mut self) -> Value {
         let word = self.until(&[' ', ',', '(', '{', '[', ']', '}', ')', '"']);
         match self.rest.peek() {
@@ -156,7 +156,7 @@ impl Parser<'_> {
                 }
             }
             Some(' ') => {
-                // `Name { … }` has fields; after any other word the list that it is in goes on.
+                // `Name { … }` starts a struct. Any other word is a leaf.
                 self.skip(&[' ']);
                 match self.rest.peek() {
                     Some('{') => Value::Fields(self.named()),
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_of_value_is_read() {
+    fn parses_every_kind_of_debug_value() {
         let inner = Inner {
             name: Some("a \"quoted\", {odd} [name]".to_owned()),
             bytes: Bytes::from_static(b"\x00\"}"),

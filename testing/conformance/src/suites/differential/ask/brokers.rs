@@ -1,36 +1,42 @@
-//! Requests about brokers: their directories, the quorum, what has settings, and logins.
+//! Requests about brokers: log directories, the metadata quorum, features, config resources and
+//! SASL.
 
 use kafka_protocol::messages::ApiKey;
 
 use super::Place;
 
-/// One request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME BrokerAsk BrokerRequest
 pub(crate) enum BrokerAsk {
-    /// Describes the directories of a broker, with some partitions; without any, with all.
+    /// Describes the given partitions, or all if `None`.
+    // RENAME Directories DescribeLogDirs
     Directories(Option<Vec<Place>>),
-    /// Moves replicas to a directory that no broker has.
+    /// Moves replicas to a log directory that does not exist.
+    // RENAME Move AlterLogDirs
     Move(Vec<Place>),
-    /// Describes the quorum of a partition of this topic: only that of the metadata has one.
+    /// Describes the quorum of a topic partition. Only the metadata partition has one.
+    // RENAME Quorum DescribeQuorum
     Quorum(&'static str, i32),
-    /// Forgets a broker that is not there.
+    /// Unregisters a broker that does not exist.
     Unregister(i32),
-    /// Changes a feature to a level that it cannot have.
+    /// Sets a feature to an unsupported level.
+    // RENAME Feature UpdateFeature
     Feature(&'static str, i16),
-    /// Lists what has settings, by kinds as the protocol numbers them; without any, all kinds.
+    /// Lists the resources with these type codes, or all if empty.
+    // RENAME Resources ListConfigResources
     Resources(Vec<i8>),
-    /// Names a mechanism to log in with.
+    // RENAME Mechanism SaslHandshake
     Mechanism(&'static str),
-    /// Sends what a mechanism asks for.
+    // RENAME Login SaslAuthenticate
     Login,
-    /// Takes part in a group of consumers whose members the broker assigns.
+    /// A heartbeat of the KIP-848 consumer protocol.
+    // RENAME ConsumerMember ConsumerGroupHeartbeat
     ConsumerMember,
-    /// Takes part in a share group.
+    // RENAME ShareMember ShareGroupHeartbeat
     ShareMember,
 }
 
 impl BrokerAsk {
-    /// The key of the request.
     #[must_use]
     pub(crate) fn key(&self) -> ApiKey {
         match self {

@@ -1,75 +1,69 @@
-//! Requests of members and about groups.
+//! Group membership, offset and group admin requests.
 
 use kafka_protocol::messages::ApiKey;
 
 use super::Place;
 
-/// A member of a group, by their numbers.
+/// A group member, identified by group number and member number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+// RENAME Who MemberRef
 pub(crate) struct Who {
-    /// The group.
     pub(crate) group: u8,
-    /// The member. Odd ones are static.
+    /// Members with odd numbers are static.
+    // RENAME member index
     pub(crate) member: u8,
 }
 
 impl Who {
-    /// Whether it keeps its place when it joins again.
+    /// Returns whether the member has a group instance ID.
     #[must_use]
     pub(crate) fn is_static(self) -> bool {
         self.member % 2 == 1
     }
 }
 
-/// One request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME GroupAsk GroupRequest
 pub(crate) enum GroupAsk {
-    /// Finds the coordinators of groups.
+    // RENAME Find FindCoordinator
     Find(Vec<u8>),
-    /// Says that a member is alive, in a generation that is so far from its own.
+    /// Sends a heartbeat, with this delta added to the member's generation.
     Heartbeat(Who, i32),
-    /// Leaves.
     Leave(Vec<Who>),
-    /// Stores offsets.
     Commit {
-        /// As which member; one that never joined is none.
+        /// A member that never joined commits without a member ID.
+        // RENAME by member
         by: Who,
-        /// Its generation is so far from its own.
+        /// Delta added to the member's generation.
+        // RENAME generation generation_delta
         generation: i32,
-        /// What is stored.
+        // RENAME of offsets
         of: Vec<(Place, i64)>,
-        /// A text beside each offset.
         metadata: Option<&'static str>,
     },
-    /// Reads offsets; without places, all.
+    // RENAME Offsets FetchOffsets
     Offsets {
-        /// Of which group.
         group: u8,
-        /// Of which partitions.
+        /// `None` means all partitions.
+        // RENAME of partitions
         of: Option<Vec<Place>>,
     },
-    /// Deletes offsets.
     DeleteOffsets {
-        /// Of which group.
         group: u8,
-        /// Of which partitions.
+        // RENAME of partitions
         of: Vec<Place>,
     },
-    /// Describes groups.
     Describe {
-        /// Which.
         groups: Vec<u8>,
-        /// Whether the answer says what the client may do.
+        /// Whether to include authorized operations.
         operations: bool,
     },
-    /// Lists groups in some states; without any, all.
+    /// Lists the groups in these states, or all if empty.
     List(Vec<&'static str>),
-    /// Deletes groups.
     Delete(Vec<u8>),
 }
 
 impl GroupAsk {
-    /// The key of the request.
     #[must_use]
     pub(crate) fn key(&self) -> ApiKey {
         match self {
@@ -86,19 +80,17 @@ impl GroupAsk {
     }
 }
 
-/// A member joins, the others join again, and the leader assigns.
+/// A rebalance: one member joins, the others rejoin, and the leader sends the assignments.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Join {
-    /// Who joins.
+    // RENAME who member
     pub(crate) who: Who,
-    /// The version of its request.
+    /// JoinGroup version.
     pub(crate) version: i16,
-    /// The version of the requests that follow.
+    /// SyncGroup version.
     pub(crate) sync_version: i16,
-    /// The protocols that it supports.
     pub(crate) protocols: Vec<&'static str>,
-    /// Its session time-out in milliseconds.
     pub(crate) session_timeout_ms: i32,
-    /// Whether it is silent afterwards, until the coordinator removes it.
+    /// Whether the member then stays silent until its session expires.
     pub(crate) expires: bool,
 }

@@ -1,4 +1,5 @@
-//! Requests with names and choices instead of ids, so that both sides get the same.
+//! Cluster-independent descriptions of requests. They use symbolic numbers instead of
+//! broker-assigned IDs, so that both clusters get equivalent requests.
 
 mod brokers;
 mod groups;
@@ -16,252 +17,236 @@ pub(crate) use transactions::{By, TransactionAsk};
 
 use super::batch::BatchShape;
 
-/// A partition of a topic, by the topic's number.
+/// A partition, identified by topic number and partition index.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+// RENAME Place PartitionRef
 pub(crate) struct Place {
-    /// The topic.
     pub(crate) topic: u8,
-    /// The partition.
+    // RENAME partition index
     pub(crate) partition: i32,
 }
 
-/// A point in time or a special one.
+/// The timestamp in a ListOffsets request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME When TimestampSpec
 pub(crate) enum When {
-    /// So many milliseconds before the run.
+    /// Milliseconds before the start of the run.
     Ago(i64),
-    /// A negative number of the protocol: -1 is the latest, -2 the earliest.
+    /// A negative sentinel, such as -1 for latest or -2 for earliest.
     Special(i64),
 }
 
-/// The sequence number of a batch.
+/// The base sequence of a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Sequence {
-    /// The next one.
     Next,
-    /// One that is so far from the next.
+    /// The expected sequence number plus this delta.
+    // RENAME Off Delta
     Off(i32),
 }
 
-/// Records for one partition.
+/// The data for one partition in a produce request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Part ProduceSpec
 pub(crate) struct Part {
-    /// Where to.
+    // RENAME place partition
     pub(crate) place: Place,
-    /// What.
     pub(crate) batch: BatchShape,
-    /// The idempotent producer and its sequence number.
+    /// Number and base sequence of the idempotent producer, if any.
     pub(crate) producer: Option<(u8, Sequence)>,
 }
 
-/// How a fetch uses its session.
+/// How a fetch request uses its session.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Session {
-    /// Not at all.
+    /// Fetches without a session.
     None,
-    /// Asks for a new one.
+    /// Creates a session.
     New,
-    /// Goes on with the client's.
+    /// Continues the client's session.
     Next,
-    /// Goes on with the client's, and skips so many epochs.
+    /// Continues the client's session, with this delta added to the epoch.
     Skip(i32),
-    /// Names one that does not exist.
+    /// Uses a session ID that does not exist.
     Unknown,
-    /// Ends the client's.
+    /// Closes the client's session.
     End,
 }
 
 /// A partition to fetch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Wanted FetchSpec
 pub(crate) struct Wanted {
-    /// Which.
+    // RENAME place partition
     pub(crate) place: Place,
-    /// The first offset.
     pub(crate) offset: i64,
-    /// At most so many bytes.
+    // RENAME bytes_max max_bytes
     pub(crate) bytes_max: i32,
-    /// The leader epoch that the client knows, -1 if none.
+    /// Current leader epoch, or -1 if unknown.
+    // RENAME epoch leader_epoch
     pub(crate) epoch: i32,
 }
 
-/// What has settings.
+/// The resource in a config request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Target ConfigResource
 pub(crate) enum Target {
-    /// A topic.
     Topic(u8),
-    /// One broker.
     Broker(i32),
-    /// All brokers.
+    /// The cluster-wide broker defaults.
     Cluster,
-    /// A kind of resource by its number in the protocol, without a name.
+    /// A resource with this type code and an empty name.
     Other(i8),
 }
 
-/// A change of one setting.
+/// An incremental change to one config.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Change ConfigChange
 pub(crate) struct Change {
-    /// Its name.
     pub(crate) name: &'static str,
     /// 0 sets, 1 deletes, 2 appends, 3 subtracts.
     pub(crate) operation: i8,
-    /// Its value.
     pub(crate) value: Option<&'static str>,
 }
 
-/// A setting and its value.
+/// A config name and value.
+// RENAME Value ConfigEntry
 pub(crate) type Value = (&'static str, Option<&'static str>);
 
-/// One request.
+/// A request, independent of version and cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Ask RequestSpec
 pub(crate) enum Ask {
-    /// Creates a topic.
     CreateTopic {
-        /// Its number.
         topic: u8,
-        /// How many partitions; -1 for the default.
+        /// Partition count, or -1 for the default.
         partitions: i32,
-        /// How many replicas; -1 for the default.
+        /// Replication factor, or -1 for the default.
         replicas: i16,
-        /// The brokers of each partition; without any, the controller chooses.
+        /// Replicas of each partition. If empty, the controller assigns them.
+        // RENAME on assignments
         on: Vec<Vec<i32>>,
-        /// Its own settings.
         settings: Vec<Value>,
-        /// Whether it is only checked.
+        // RENAME only_check validate_only
         only_check: bool,
     },
-    /// Stores records.
     Produce {
-        /// Acknowledgements.
         acks: i16,
-        /// What goes where.
         parts: Vec<Part>,
     },
-    /// Reads records.
     Fetch {
-        /// Its session.
         session: Session,
-        /// What to read.
+        // RENAME from partitions
         from: Vec<Wanted>,
-        /// What leaves the session.
+        /// Partitions to remove from the session.
         forget: Vec<Place>,
-        /// At most so many bytes in all.
+        // RENAME bytes_max max_bytes
         bytes_max: i32,
-        /// At least so many bytes.
+        // RENAME bytes_min min_bytes
         bytes_min: i32,
-        /// Whether only committed transactions are read.
+        /// Whether the isolation level is `read_committed`.
+        // RENAME committed read_committed
         committed: bool,
     },
-    /// Finds offsets by time.
     ListOffsets {
-        /// Of which partitions, at what time.
+        // RENAME of partitions
         of: Vec<(Place, When)>,
-        /// Whether only committed transactions count.
+        /// Whether the isolation level is `read_committed`.
+        // RENAME committed read_committed
         committed: bool,
     },
-    /// Deletes records before an offset; -1 is the high watermark.
+    /// Deletes the records before each offset; -1 means the high watermark.
     DeleteRecords(Vec<(Place, i64)>),
-    /// Makes an idempotent producer.
+    /// Initializes an idempotent producer.
     InitProducer {
-        /// Its number.
         producer: u8,
-        /// Whether it names the id that it has, for the next epoch.
+        /// Whether to send the current producer ID and epoch to request an epoch bump.
+        // RENAME again bump_epoch
         again: bool,
     },
-    /// Finds where leader epochs end: the epoch that the client knows, and the one that it asks for.
+    /// Each entry holds the partition, the current leader epoch and the epoch to look up.
+    // RENAME EpochEnd OffsetForLeaderEpoch
     EpochEnd(Vec<(Place, i32, i32)>),
-    /// Lists the producers of partitions.
     DescribeProducers(Vec<Place>),
-    /// Describes topics; none for all.
+    /// Describes topics, or all topics if `topics` is `None`.
     Metadata {
-        /// Which.
         topics: Option<Vec<u8>>,
-        /// Whether by id where the version can.
+        /// Whether to identify topics by ID if the version allows it.
         by_id: bool,
-        /// Whether the answer says what the client may do.
+        /// Whether to include authorized operations.
         operations: bool,
     },
-    /// Describes topics page by page.
     DescribePartitions {
-        /// Which.
         topics: Vec<u8>,
-        /// At most so many partitions.
+        /// Maximum number of partitions in the response.
         limit: i32,
-        /// Where to go on.
+        /// First partition to return.
         cursor: Option<Place>,
     },
-    /// Describes the brokers.
     DescribeCluster {
-        /// Whether the answer says what the client may do.
+        /// Whether to include authorized operations.
         operations: bool,
     },
-    /// Lists the versions of all requests.
+    // RENAME Versions ApiVersions
     Versions,
-    /// Deletes topics.
     DeleteTopics {
-        /// Which.
         topics: Vec<u8>,
-        /// Whether by id where the version can.
+        /// Whether to identify topics by ID if the version allows it.
         by_id: bool,
     },
-    /// Adds partitions.
+    // RENAME Grow CreatePartitions
     Grow {
-        /// Which topic.
         topic: u8,
-        /// How many it has then.
+        /// New total number of partitions.
         count: i32,
-        /// The brokers of each new partition; without any, the controller chooses.
+        /// Replicas of each new partition. If empty, the controller assigns them.
+        // RENAME on assignments
         on: Vec<Vec<i32>>,
-        /// Whether it is only checked.
+        // RENAME only_check validate_only
         only_check: bool,
     },
-    /// Reads settings; without names, all.
     DescribeConfigs {
-        /// Whose.
+        // RENAME of resource
         of: Target,
-        /// Which.
+        /// Config names, or `None` for all.
         names: Option<Vec<&'static str>>,
-        /// Whether with the levels that they come from.
         synonyms: bool,
-        /// Whether with documentation.
         documentation: bool,
     },
-    /// Changes some settings.
+    // RENAME Configure IncrementalAlterConfigs
     Configure {
-        /// Whose, and how.
+        // RENAME of resources
         of: Vec<(Target, Vec<Change>)>,
-        /// Whether it is only checked.
+        // RENAME only_check validate_only
         only_check: bool,
     },
-    /// Replaces all settings.
+    // RENAME Replace AlterConfigs
     Replace {
-        /// Whose, and by which.
+        // RENAME of resources
         of: Vec<(Target, Vec<Value>)>,
-        /// Whether it is only checked.
+        // RENAME only_check validate_only
         only_check: bool,
     },
-    /// Moves replicas; without brokers, ends a move.
+    /// Reassigns a partition; `None` cancels its reassignment.
     Reassign(Place, Option<Vec<i32>>),
-    /// Lists the moves of partitions; without any, all.
+    /// Lists the reassignments of the given partitions, or of all if `None`.
+    // RENAME ListMoves ListReassignments
     ListMoves(Option<Vec<Place>>),
-    /// Elects leaders.
+    // RENAME Elect ElectLeaders
     Elect {
-        /// Of which partitions; without any, of all.
+        /// `None` means all partitions.
+        // RENAME of partitions
         of: Option<Vec<Place>>,
-        /// Whether a replica that is not in sync may lead.
+        /// Whether a replica outside the ISR may be elected.
         unclean: bool,
     },
-    /// About groups.
     Group(GroupAsk),
-    /// About brokers.
     Broker(BrokerAsk),
-    /// About users.
     Security(SecurityAsk),
-    /// Of transactional producers and about transactions.
     Transaction(TransactionAsk),
 }
 
 impl Ask {
-    /// The key of the request.
     #[must_use]
     pub(crate) fn key(&self) -> ApiKey {
         match self {
@@ -285,14 +270,18 @@ impl Ask {
             Self::Reassign(..) => ApiKey::AlterPartitionReassignments,
             Self::ListMoves(_) => ApiKey::ListPartitionReassignments,
             Self::Elect { .. } => ApiKey::ElectLeaders,
+            // RENAME ask spec
             Self::Group(ask) => ask.key(),
+            // RENAME ask spec
             Self::Broker(ask) => ask.key(),
+            // RENAME ask spec
             Self::Security(ask) => ask.key(),
+            // RENAME ask spec
             Self::Transaction(ask) => ask.key(),
         }
     }
 
-    /// Whether it changes what other brokers and later requests see only after a while.
+    /// Returns whether the request changes metadata, which reaches the brokers asynchronously.
     #[must_use]
     pub(crate) fn changes_metadata(&self) -> bool {
         if let Self::Security(ask) = self {
@@ -310,8 +299,9 @@ impl Ask {
         )
     }
 
-    /// Whether it looks for the record with the newest time in one of these partitions.
+    /// Returns whether this is a max-timestamp ListOffsets request for one of the given partitions.
     #[must_use]
+    // RENAME wants_newest_of queries_max_timestamp
     pub(crate) fn wants_newest_of(&self, places: &BTreeSet<Place>) -> bool {
         const NEWEST: When = When::Special(-3);
         match self {
@@ -322,23 +312,26 @@ impl Ask {
         }
     }
 
-    /// Whether it changes what followers copy.
+    /// Returns whether the request changes a log that followers replicate.
     #[must_use]
     pub(crate) fn changes_records(&self) -> bool {
         match self {
+            // RENAME ask spec
             Self::Transaction(ask) => ask.changes_records(),
             _ => matches!(self, Self::Produce { .. } | Self::DeleteRecords(_)),
         }
     }
 
-    /// Whether a transaction may end after the answer.
+    /// Returns whether a transaction may still be completing after the response.
     #[must_use]
     pub(crate) fn ends_transaction(&self) -> bool {
+        // RENAME ask spec
         matches!(self, Self::Transaction(ask) if ask.ends())
     }
 
-    /// Whether it changes settings of brokers, which other sequences would notice.
+    /// Returns whether the request alters non-topic configs, which would affect later sequences.
     #[must_use]
+    // RENAME changes_brokers alters_broker_configs
     pub(crate) fn changes_brokers(&self) -> bool {
         let is_topic = |target: &Target| matches!(target, Target::Topic(_));
         match self {
@@ -348,7 +341,8 @@ impl Ask {
         }
     }
 
-    /// Whether it is for one broker alone, which is to get it: Highwater passes changes for other brokers on.
+    /// Returns whether the request alters the configs of a specific broker. It must be sent to that
+    /// broker, because Highwater would forward it.
     #[must_use]
     pub(crate) fn is_for_one_broker(&self) -> bool {
         let is_one = |target: &Target| matches!(target, Target::Broker(_));
@@ -359,8 +353,9 @@ impl Ask {
         }
     }
 
-    /// Whether it is answered.
+    /// Returns whether the broker responds, which it does except for `acks=0`.
     #[must_use]
+    // RENAME is_answered expects_response
     pub(crate) fn is_answered(&self) -> bool {
         !matches!(self, Self::Produce { acks: 0, .. })
     }
@@ -371,49 +366,53 @@ impl Ask {
 pub(crate) enum Step {
     /// A client sends a request.
     Send {
-        /// Which client.
         client: u8,
-        /// Which broker; modulo how many there are.
+        /// Broker index, modulo the number of brokers.
         broker: usize,
-        /// Whether it is sent before the answer to the step before is read, if both use the same connection.
+        /// Whether to send without waiting for the previous response, if both steps use the same
+        /// connection.
+        // RENAME at_once pipelined
         at_once: bool,
-        /// The version of the request.
         version: i16,
-        /// The request.
+        // RENAME ask spec
         ask: Ask,
     },
     /// A member joins its group.
     Join(Join),
-    /// A compacted topic is written, cleaned and read; the seed of what is written.
+    /// Writes a compacted topic from this seed, waits for the cleaner and reads the result.
     Compact(u64),
-    /// A request with something wrong in its frame, on a connection of its own.
+    /// Sends a corrupted request on a new connection.
+    // RENAME Damaged Corrupted
     Damaged {
-        /// Which broker; modulo how many there are.
+        /// Broker index, modulo the number of brokers.
         broker: usize,
-        /// The version of the request.
         version: i16,
-        /// The request.
+        // RENAME ask spec
         ask: Ask,
-        /// What is wrong.
+        // RENAME damage corruption
         damage: Damage,
     },
 }
 
-/// What is wrong with the frame of a request.
+/// A corruption of a request frame.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Damage Corruption
 pub(crate) enum Damage {
-    /// It names this version.
+    /// Overwrites the API version in the header.
     Version(i16),
-    /// So many bytes are missing at its end.
+    /// Removes this many bytes from the end.
+    // RENAME Cut Truncate
     Cut(usize),
-    /// There are so many bytes behind it.
+    /// Appends this many zero bytes.
+    // RENAME Longer Append
     Longer(usize),
-    /// One byte of its body, modulo its length, has this value.
+    /// Overwrites the body byte at this index, modulo the body length.
     Byte(usize, u8),
 }
 
 impl Step {
-    /// The request that is sent as it is.
+    /// Returns the request of a `Send` step.
+    // RENAME ask spec
     pub(crate) fn ask(&self) -> Option<&Ask> {
         match self {
             Self::Send { ask, .. } => Some(ask),
@@ -421,7 +420,7 @@ impl Step {
         }
     }
 
-    /// The key of the request, unless it is several.
+    /// Returns the API key, or `None` for a step that sends several requests.
     pub(crate) fn key(&self) -> Option<ApiKey> {
         match self {
             Self::Send { ask, .. } | Self::Damaged { ask, .. } => Some(ask.key()),
@@ -429,7 +428,8 @@ impl Step {
         }
     }
 
-    /// Whether it is sent before the answer to `before` is read.
+    /// Returns whether this step is sent before the response to `before` is read.
+    // RENAME goes_with is_pipelined_after
     pub(crate) fn goes_with(&self, before: &Self) -> bool {
         let connection = |step: &Self| match step {
             Self::Send { client, broker, .. } => Some((*client, *broker)),
@@ -440,7 +440,9 @@ impl Step {
 }
 
 impl Damage {
-    /// The version of the answer to a request that was sent in `version`; none if its messages are not known.
+    /// Returns the version of the response to a corrupted request that was encoded as `version`, or
+    /// `None` if that version cannot be decoded.
+    // RENAME version response_version
     pub(crate) fn version(self, key: ApiKey, version: i16) -> Option<i16> {
         let Self::Version(named) = self else {
             return Some(version);
@@ -448,12 +450,13 @@ impl Damage {
         let known = key.valid_versions();
         match (known.min..=known.max).contains(&named) {
             true => Some(named),
-            // The answer says in its oldest version which ones there are.
+            // An unsupported ApiVersions version gets a version 0 response.
             false => (key == ApiKey::ApiVersions).then_some(0),
         }
     }
 
-    /// Damages a frame, which begins with the header: key, version, correlation id, client id.
+    /// Corrupts a frame that starts with the request header: API key, version, correlation ID and
+    /// client ID.
     pub(crate) fn apply(self, frame: &mut Vec<u8>) {
         const VERSION: std::ops::Range<usize> = 2..4;
         const BODY: usize = 8 + 2 + "differential".len();

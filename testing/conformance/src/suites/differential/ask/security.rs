@@ -1,98 +1,94 @@
-//! Requests about users: what they may do, how they log in, and how much they may use.
+//! Requests about ACLs, SCRAM credentials, client quotas and delegation tokens.
 
 use kafka_protocol::messages::ApiKey;
 
-/// A name of this run by its number, or one that is the same in all runs.
+/// The name of a resource or principal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Name {
-    /// One of this run.
+    /// A name with this run's prefix, identified by number.
+    // RENAME Own RunScoped
     Own(u8),
-    /// Any text.
+    /// A literal name, identical in all runs.
+    // RENAME Text Literal
     Text(&'static str),
 }
 
-/// An ACL, or a filter of ACLs, in which a missing name stands for any. Numbers are those of the protocol.
+/// An ACL or an ACL filter. In a filter, `None` matches any name. Numeric fields hold protocol
+/// codes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Acl {
-    /// The kind of resource.
+    // RENAME kind resource_type
     pub(crate) kind: i8,
-    /// The resource. One of this run is a topic.
+    /// A run-scoped name refers to a topic.
     pub(crate) resource: Option<Name>,
-    /// How the resource's name is compared.
     pub(crate) pattern: i8,
-    /// The principal. One of this run is a user.
+    /// A run-scoped name refers to a user.
     pub(crate) principal: Option<Name>,
-    /// The client's host.
     pub(crate) host: Option<&'static str>,
-    /// What is done.
     pub(crate) operation: i8,
-    /// Whether it is allowed or denied.
     pub(crate) permission: i8,
 }
 
-/// A SCRAM credential that is stored.
+/// A SCRAM credential to create or update.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Credential {
-    /// Whose.
     pub(crate) user: Name,
-    /// The mechanism by its number.
+    /// Protocol code of the SCRAM mechanism.
     pub(crate) mechanism: i8,
-    /// How often the password was hashed.
     pub(crate) iterations: i32,
-    /// The length of the salt.
     pub(crate) salt_bytes: usize,
 }
 
-/// A user, client id or address by its type, or the default of that type.
+/// A quota entity: pairs of entity type and name, where `None` is the default entity.
 pub(crate) type Entity = Vec<(&'static str, Option<Name>)>;
 
-/// A quota that is set, or removed where it has no value.
+/// A quota key and its new value, or `None` to remove the quota.
 pub(crate) type Quota = (&'static str, Option<i64>);
 
-/// One request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME SecurityAsk SecurityRequest
 pub(crate) enum SecurityAsk {
-    /// Lists ACLs.
+    // RENAME Acls DescribeAcls
     Acls(Acl),
-    /// Adds ACLs.
     AddAcls(Vec<Acl>),
-    /// Removes the ACLs that filters find.
+    /// Deletes the ACLs that match these filters.
     RemoveAcls(Vec<Acl>),
-    /// Lists SCRAM users; without any, all.
+    /// Describes the SCRAM credentials of these users, or of all if `None`.
+    // RENAME Users DescribeCredentials
     Users(Option<Vec<Name>>),
-    /// Removes credentials by user and mechanism, and stores others.
+    // RENAME ChangeUsers AlterCredentials
     ChangeUsers {
-        /// What is removed.
+        /// User and mechanism of each credential to delete.
         remove: Vec<(Name, i8)>,
-        /// What is stored.
         store: Vec<Credential>,
     },
-    /// Lists quotas by types of entities, kinds of match and names.
+    // RENAME Quotas DescribeQuotas
     Quotas {
-        /// The filter.
+        /// Filter components: entity type, match type and name.
+        // RENAME of components
         of: Vec<(&'static str, i8, Option<Name>)>,
-        /// Whether entities of other types beside them are left out.
+        /// Whether to exclude entities with additional entity types.
         strict: bool,
     },
-    /// Changes quotas.
+    // RENAME ChangeQuotas AlterQuotas
     ChangeQuotas {
-        /// Whose, and how.
+        // RENAME of entries
         of: Vec<(Entity, Vec<Quota>)>,
-        /// Whether it is only checked.
+        // RENAME only_check validate_only
         only_check: bool,
     },
-    /// Asks for a delegation token with these renewers, for so many milliseconds.
+    /// Creates a delegation token with these renewers and this maximum lifetime in milliseconds.
     CreateToken(Vec<Name>, i64),
     /// Renews a token that does not exist.
     RenewToken,
-    /// Ends a token that does not exist.
+    /// Expires a token that does not exist.
     ExpireToken,
-    /// Lists tokens; without owners, all.
+    /// Describes the tokens of these owners, or all if `None`.
+    // RENAME Tokens DescribeTokens
     Tokens(Option<Vec<Name>>),
 }
 
 impl SecurityAsk {
-    /// The key of the request.
     #[must_use]
     pub(crate) fn key(&self) -> ApiKey {
         match self {
@@ -110,13 +106,14 @@ impl SecurityAsk {
         }
     }
 
-    /// Whether it changes what other brokers and later requests see only after a while.
+    /// Returns whether the request changes metadata, which reaches the brokers asynchronously.
     #[must_use]
+    // RENAME changes changes_metadata
     pub(crate) fn changes(&self) -> bool {
         matches!(self, Self::RemoveAcls(_)) || self.undo().is_some()
     }
 
-    /// The request that takes back what this one may have changed for later sequences.
+    /// Returns the request that reverts this one, so that later sequences are not affected.
     #[must_use]
     pub(crate) fn undo(&self) -> Option<Self> {
         const ANY: i8 = 1;

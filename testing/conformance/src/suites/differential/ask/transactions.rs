@@ -1,52 +1,60 @@
-//! Requests of transactional producers and about transactions.
+//! Transactional producer and transaction admin requests.
 
 use kafka_protocol::messages::ApiKey;
 
 use super::Place;
 
-/// A producer of a transactional id; its epoch is so far from the one that it has.
+/// The transactional producer that sends a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME By ProducerRef
 pub(crate) struct By {
     /// The number of the transactional id.
     pub(crate) id: u8,
-    /// Mostly zero.
+    /// Delta added to the producer's current epoch, usually 0.
+    // RENAME epoch epoch_delta
     pub(crate) epoch: i16,
 }
 
-/// One request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME TransactionAsk TransactionRequest
 pub(crate) enum TransactionAsk {
-    /// Finds the coordinator of a transactional id.
+    // RENAME Find FindCoordinator
     Find(u8),
-    /// Begins as the producer of a transactional id.
     Init {
-        /// Which.
+        // RENAME by producer
         by: By,
-        /// Whether it says who it is, for the next epoch.
+        /// Whether to send the current producer ID and epoch to request an epoch bump.
+        // RENAME again bump_epoch
         again: bool,
-        /// After so long its transactions are aborted.
         timeout_ms: i32,
     },
     /// Adds partitions to the transaction.
     AddPartitions(By, Vec<Place>),
     /// Adds the offsets of a group to the transaction.
     AddOffsets(By, u8),
-    /// Stores offsets of a group in the transaction.
+    /// Commits offsets for a group as part of the transaction.
     CommitOffsets(By, u8, Vec<(Place, i64)>),
-    /// Stores a record in the transaction; its sequence number is so far from the next.
+    /// Produces a record in the transaction, with this delta added to the next sequence number.
     Write(By, Place, i32),
-    /// Ends the transaction, and commits it or not.
-    End(By, bool),
-    /// Writes the ends of a transaction as a coordinator of this epoch does, and commits it or not.
-    Mark(By, Vec<Place>, i32, bool),
-    /// Describes transactional ids.
+    /// Commits or aborts the transaction.
+    End {
+        producer: By,
+        commit: bool,
+    },
+    /// Writes transaction markers as a coordinator would.
+    // RENAME Mark WriteMarkers
+    Mark {
+        producer: By,
+        partitions: Vec<Place>,
+        coordinator_epoch: i32,
+        commit: bool,
+    },
     Describe(Vec<u8>),
-    /// Lists those in some states; without any, all.
+    /// Lists the transactions in these states, or all if empty.
     List(Vec<&'static str>),
 }
 
 impl TransactionAsk {
-    /// The key of the request.
     #[must_use]
     pub(crate) fn key(&self) -> ApiKey {
         match self {
@@ -56,22 +64,23 @@ impl TransactionAsk {
             Self::AddOffsets(..) => ApiKey::AddOffsetsToTxn,
             Self::CommitOffsets(..) => ApiKey::TxnOffsetCommit,
             Self::Write(..) => ApiKey::Produce,
-            Self::End(..) => ApiKey::EndTxn,
-            Self::Mark(..) => ApiKey::WriteTxnMarkers,
+            Self::End { .. } => ApiKey::EndTxn,
+            Self::Mark { .. } => ApiKey::WriteTxnMarkers,
             Self::Describe(_) => ApiKey::DescribeTransactions,
             Self::List(_) => ApiKey::ListTransactions,
         }
     }
 
-    /// Whether a transaction may end after the answer.
+    /// Returns whether a transaction may still be completing after the response.
     #[must_use]
+    // RENAME ends ends_transaction
     pub(crate) fn ends(&self) -> bool {
-        matches!(self, Self::Init { .. } | Self::End(..))
+        matches!(self, Self::Init { .. } | Self::End { .. })
     }
 
-    /// Whether it changes what followers copy.
+    /// Returns whether the request changes a log that followers replicate.
     #[must_use]
     pub(crate) fn changes_records(&self) -> bool {
-        self.ends() || matches!(self, Self::Write(..) | Self::Mark(..))
+        self.ends() || matches!(self, Self::Write(..) | Self::Mark { .. })
     }
 }

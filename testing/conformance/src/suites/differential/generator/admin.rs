@@ -1,16 +1,18 @@
-//! Requests about topics, brokers and their settings.
+//! Generates admin requests for topics, brokers and their configs.
 
 use super::{Random, place, places, topic};
 use crate::suites::differential::ask::{Ask, Change, Target, Value};
 
-/// Values for a setting: good ones, then bad ones.
+/// A config name, its valid values and its invalid values.
+// RENAME Values ConfigValues
 type Values = (
     &'static str,
     &'static [&'static str],
     &'static [&'static str],
 );
 
-/// Settings of topics. None of them deletes records while a sequence is sent.
+/// Topic configs. No value causes records to be deleted during a sequence.
+// RENAME OF_TOPICS TOPIC_CONFIGS
 const OF_TOPICS: [Values; 17] = [
     ("retention.ms", &["-1", "99999999999"], &["-2", "x", ""]),
     ("retention.bytes", &["-1", "99999999999"], &["1.5"]),
@@ -58,13 +60,15 @@ const OF_TOPICS: [Values; 17] = [
         &["true", "false"],
         &["yes", "TRUE"],
     ),
-    // With 1, records without acknowledgement are there some time later: Highwater flushes them first.
+    // With a value of 1, `acks=0` records would become visible late, because Highwater flushes them
+    // first.
     ("flush.messages", &["1000"], &["0"]),
     ("preallocate", &["false"], &["1"]),
     ("no.such.setting", &[], &["1"]),
 ];
 
-/// Settings of one broker or of all.
+/// Per-broker and cluster-wide configs.
+// RENAME OF_BROKERS BROKER_CONFIGS
 const OF_BROKERS: [Values; 24] = [
     ("log.retention.ms", &["-1", "99999999999"], &["x"]),
     ("log.retention.minutes", &["-1", "99999999"], &["0"]),
@@ -104,7 +108,7 @@ const OF_BROKERS: [Values; 24] = [
     ("no.such.setting", &[], &["1"]),
 ];
 
-/// A setting with a value: mostly a good one.
+/// Picks a config and a value, which is usually valid.
 fn setting(random: &mut Random, of: &[Values]) -> Value {
     let (name, good, bad) = random.one(of);
     let value = match good.is_empty() || random.percent(6) {
@@ -133,6 +137,7 @@ pub(super) fn create_topic(random: &mut Random, topic: u8) -> Ask {
     }
 }
 
+// RENAME ask request
 pub(super) fn ask(random: &mut Random) -> Ask {
     match random.below(20) {
         0 => {
@@ -175,7 +180,8 @@ pub(super) fn ask(random: &mut Random) -> Ask {
     }
 }
 
-/// A request that changes nothing.
+/// Returns a read-only request.
+// RENAME question read_only_request
 pub(super) fn question(random: &mut Random) -> Ask {
     match random.below(10) {
         0..4 => Ask::Metadata {
@@ -202,7 +208,8 @@ fn topics(random: &mut Random) -> Vec<u8> {
     topics
 }
 
-/// How many topics or brokers get other settings by one request.
+/// Picks the number of resources that one request alters.
+// RENAME resources resource_count
 fn resources(random: &mut Random) -> usize {
     random.one(&[1, 1, 1, 2])
 }

@@ -1,12 +1,15 @@
-//! Requests about brokers.
+//! Generates requests about brokers.
 
 use super::{Random, places};
 use crate::suites::differential::ask::BrokerAsk;
 
-/// What has settings, as the protocol numbers it: topics, brokers, their loggers, client metrics, groups, and nothing.
+/// Config resource types: topic, broker, broker logger, client metrics, group, and an invalid type.
+// RENAME KINDS RESOURCE_TYPES
 const KINDS: [i8; 6] = [2, 4, 8, 16, 32, 99];
 
-/// None of them changes anything: there is no such directory, broker or login.
+/// Returns a request that changes nothing, because the log directory, broker or user that it refers
+/// to does not exist.
+// RENAME ask request
 pub(super) fn ask(random: &mut Random) -> BrokerAsk {
     match random.below(16) {
         0..5 => BrokerAsk::Directories((!random.percent(20)).then(|| places(random))),

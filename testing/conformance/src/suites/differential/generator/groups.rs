@@ -1,9 +1,9 @@
-//! Requests of members and about groups.
+//! Generates group membership, offset and group admin requests.
 
 use super::{Random, place, places};
 use crate::suites::differential::ask::{GroupAsk, Join, Who};
 
-/// Protocols that members support.
+/// Lists of assignment protocols that a member may support.
 const PROTOCOLS: [&[&str]; 3] = [
     &["range"],
     &["range", "roundrobin"],
@@ -14,6 +14,7 @@ fn number(random: &mut Random, end: usize) -> u8 {
     u8::try_from(random.below(end)).unwrap_or(0)
 }
 
+// RENAME who random_member
 fn who(random: &mut Random) -> Who {
     Who {
         group: number(random, 2),
@@ -33,7 +34,8 @@ pub(super) fn join(random: &mut Random) -> Join {
     let who = who(random);
     Join {
         who,
-        // Without its name a static member would be another one each time, and the group would wait for those before it.
+        // Static members need version 5 or later. Without the instance ID, each join would add a
+        // member, and the group would wait for the earlier ones.
         version: match who.is_static() {
             true => random.version(5, 9),
             false => random.version(0, 9),
@@ -41,7 +43,8 @@ pub(super) fn join(random: &mut Random) -> Join {
         sync_version: random.version(0, 5),
         protocols: random.mostly(&PROTOCOLS, &[&["sticky"]]).to_vec(),
         session_timeout_ms: match expires {
-            // The least that a coordinator takes: on a busy machine, a member needs some of it to join.
+            // The minimum that a coordinator accepts. On a loaded machine, joining uses up part of
+            // it.
             true => 6000,
             false => random.mostly(&[600_000], &[10, 1 << 30]),
         },
@@ -49,6 +52,7 @@ pub(super) fn join(random: &mut Random) -> Join {
     }
 }
 
+// RENAME ask request
 pub(super) fn ask(random: &mut Random) -> GroupAsk {
     match random.below(16) {
         0 | 1 => GroupAsk::Heartbeat(who(random), random.mostly(&[0], &[1, -1])),
@@ -81,7 +85,8 @@ pub(super) fn ask(random: &mut Random) -> GroupAsk {
     }
 }
 
-/// A request that changes nothing.
+/// Returns a read-only request.
+// RENAME question read_only_request
 pub(super) fn question(random: &mut Random) -> GroupAsk {
     match random.below(6) {
         0 => GroupAsk::Find(groups(random)),

@@ -1,9 +1,11 @@
-//! From a seed to a sequence of requests: mostly good ones, a few with values that make no sense.
+//! Generates a sequence of requests from a seed. Most requests are valid; a few contain invalid
+//! values.
 
 mod admin;
 mod brokers;
 mod groups;
 mod security;
+// RENAME several multi_broker
 mod several;
 mod transactions;
 
@@ -11,50 +13,53 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kafka_protocol::messages::ApiKey;
 
+use super::Shape;
 use super::ask::{Ask, Damage, Part, Place, Sequence, Session, Step, TransactionAsk, Wanted, When};
 use super::batch::{BatchShape, Codec, Flaw, LIBRARIES, RecordShape};
 use super::known::{INVALID_TOPIC, MISSING_TOPIC, NAMELESS_TOPIC, TOPICS};
 use super::random::Random;
 
-/// Steps of a sequence.
+/// Minimum number of steps in a sequence.
 const STEPS: usize = 40;
-/// How many clients there are.
 const CLIENTS: usize = 3;
 
-/// The sequence of a seed for one broker or several.
-pub(crate) fn sequence(seed: u64, several: bool) -> Vec<Step> {
+/// Returns the sequence for `seed`. Multi-broker topologies get explicit replica assignments and
+/// requests about replicas.
+pub(crate) fn sequence(seed: u64, topology: Shape) -> Vec<Step> {
     let mut random = Random::new(seed);
     let mut steps: Vec<Step> = (0..TOPICS)
         .map(|topic| {
+            // RENAME ask spec
             let ask = admin::create_topic(&mut random, topic);
-            send(&mut random, several, ask)
+            send(&mut random, topology, ask)
         })
         .collect();
     while steps.len() < STEPS {
         match random.below(100) {
             0..6 => steps.push(Step::Join(groups::join(&mut random))),
             6..11 => steps.push(damaged(&mut random)),
-            11..14 => steps.extend(at_once(&mut random, several)),
+            11..14 => steps.extend(at_once(&mut random, topology)),
             14..17 => steps.extend(transaction(&mut random)),
             17..20 => {
                 let (version, ask) = transactions::ask(&mut random);
                 steps.push(of_transaction(&mut random, version, ask));
             }
             _ => {
+                // RENAME ask spec
                 let ask = any(&mut random);
-                steps.push(send(&mut random, several, ask));
+                steps.push(send(&mut random, topology, ask));
             }
         }
     }
     keep_session_versions(&mut steps);
-    // It takes as long as many requests.
+    // Compaction is slow, so only a few sequences include it.
     if random.percent(10) {
         steps.push(Step::Compact(random.next()));
     }
     steps
 }
 
-/// A client and a broker agree on one version, so a fetch session never changes its own.
+/// Makes all fetches in a session use one version, as a real client does after version negotiation.
 fn keep_session_versions(steps: &mut [Step]) {
     let mut versions: BTreeMap<u8, i16> = BTreeMap::new();
     for step in steps {
@@ -71,36 +76,49 @@ fn keep_session_versions(steps: &mut [Step]) {
     }
 }
 
-/// The keys of all requests that sequences have.
+/// Returns the API keys that generated sequences cover.
 pub(crate) fn keys() -> BTreeSet<i16> {
-    let steps = (0..2000).flat_map(|seed| sequence(seed, seed % 2 == 0));
+    let steps = (0..2000).flat_map(|seed| sequence(seed, alternating_topology(seed)));
     let asks = steps.filter_map(|step| step.ask().map(|ask| ask.key() as i16));
     let members = [ApiKey::JoinGroup, ApiKey::SyncGroup].map(|key| key as i16);
     asks.chain(members).collect()
 }
 
-/// A request of any client to any broker.
-fn send(random: &mut Random, several: bool, ask: Ask) -> Step {
+fn alternating_topology(seed: u64) -> Shape {
+    match seed % 2 {
+        0 => Shape::Three,
+        _ => Shape::One,
+    }
+}
+
+/// Returns a step in which a random client sends the request to a random broker.
+// RENAME ask spec
+fn send(random: &mut Random, topology: Shape, ask: Ask) -> Step {
     let client = u8::try_from(random.below(CLIENTS)).unwrap_or(0);
-    let ask = spread(random, several, ask);
+    // RENAME ask spec
+    let ask = spread(random, topology, ask);
     let broker = broker(random, std::slice::from_ref(&ask));
     send_by(random, ask, (client, broker))
 }
 
-fn spread(random: &mut Random, several: bool, ask: Ask) -> Ask {
-    match several {
-        true => several::spread(random, ask),
-        false => ask,
+// RENAME spread adapt_to_topology
+// RENAME ask spec
+fn spread(random: &mut Random, topology: Shape, ask: Ask) -> Ask {
+    match topology {
+        Shape::One => ask,
+        Shape::Three | Shape::Separate => several::spread(random, ask),
     }
 }
 
-/// The requests of one client in a transaction.
+/// Returns the steps of one transaction.
 fn transaction(random: &mut Random) -> Vec<Step> {
     let asks = transactions::transaction(random).into_iter();
     asks.map(|(version, ask)| of_transaction(random, version, ask))
         .collect()
 }
 
+// RENAME of_transaction transaction_step
+// RENAME ask spec
 fn of_transaction(random: &mut Random, version: i16, ask: TransactionAsk) -> Step {
     Step::Send {
         client: 0,
@@ -111,7 +129,8 @@ fn of_transaction(random: &mut Random, version: i16, ask: TransactionAsk) -> Ste
     }
 }
 
-/// Any broker, or the first one if there is something for it alone.
+/// Picks a random broker, or broker 0 if a request alters its configs.
+// RENAME asks specs
 fn broker(random: &mut Random, asks: &[Ask]) -> usize {
     match asks.iter().any(Ask::is_for_one_broker) {
         true => 0,
@@ -119,10 +138,13 @@ fn broker(random: &mut Random, asks: &[Ask]) -> usize {
     }
 }
 
+// RENAME send_by send_step
+// RENAME ask spec
 fn send_by(random: &mut Random, ask: Ask, (client, broker): (u8, usize)) -> Step {
     let version = match (&ask, client) {
         _ if random.percent(5) => version(random, ask.key()),
-        // A fetch session names topics or has their ids, as the version that opened it.
+        // A fetch session uses either topic names or topic IDs, depending on the version that
+        // created it.
         (Ask::Fetch { .. }, 0) => random.version(4, 12),
         (Ask::Fetch { .. }, _) => random.version(13, 18),
         _ => version(random, ask.key()),
@@ -136,14 +158,17 @@ fn send_by(random: &mut Random, ask: Ask, (client, broker): (u8, usize)) -> Step
     }
 }
 
-/// Requests that one client sends before it reads the first answer.
-fn at_once(random: &mut Random, several: bool) -> Vec<Step> {
+/// Returns requests that one client sends before it reads the first response.
+// RENAME at_once pipelined
+fn at_once(random: &mut Random, topology: Shape) -> Vec<Step> {
     let asks = (0..4).map(|_| {
+        // RENAME ask spec
         let ask = any(random);
-        spread(random, several, ask)
+        spread(random, topology, ask)
     });
     let mut asks: Vec<Ask> = asks.collect();
-    // A change shows some time after its answer, unless the client waits for it.
+    // A metadata change becomes visible some time after its response, so it must be the last
+    // request.
     if let Some(change) = asks.iter().position(Ask::changes_metadata) {
         asks.truncate(change + 1);
     }
@@ -158,8 +183,10 @@ fn at_once(random: &mut Random, several: bool) -> Vec<Step> {
     steps.collect()
 }
 
-/// A request that changes nothing, with something wrong in its frame.
+/// Returns a read-only request with a corrupted frame.
+// RENAME damaged corrupted
 fn damaged(random: &mut Random) -> Step {
+    // RENAME ask spec
     let ask = match random.below(7) {
         0 => list_offsets(random),
         1 => epoch_end(random),
@@ -183,10 +210,10 @@ fn damaged(random: &mut Random) -> Step {
     }
 }
 
-/// A version that both sides and the encoder have.
+/// Picks a version that both brokers and the encoder support.
 fn version(random: &mut Random, key: ApiKey) -> i16 {
     let versions = key.valid_versions();
-    // The encoder lists versions that it cannot write.
+    // The encoder advertises some versions that it cannot write.
     let most = match key {
         ApiKey::OffsetCommit | ApiKey::OffsetFetch => 9,
         ApiKey::InitProducerId => 5,
@@ -195,6 +222,7 @@ fn version(random: &mut Random, key: ApiKey) -> i16 {
     random.version(versions.min, most)
 }
 
+// RENAME any any_request
 fn any(random: &mut Random) -> Ask {
     match random.below(20) {
         0..6 => produce(random),
@@ -221,6 +249,7 @@ fn any(random: &mut Random) -> Ask {
     }
 }
 
+// RENAME epoch_end offset_for_leader_epoch
 fn epoch_end(random: &mut Random) -> Ask {
     let of = places(random).into_iter().map(|place| {
         let current = random.mostly(&[-1, 0], &[1]);
@@ -236,6 +265,7 @@ fn topic(random: &mut Random) -> u8 {
     )
 }
 
+// RENAME place random_partition
 fn place(random: &mut Random) -> Place {
     Place {
         topic: topic(random),
@@ -243,7 +273,8 @@ fn place(random: &mut Random) -> Place {
     }
 }
 
-/// One to three partitions, none of them twice.
+/// Picks one to three distinct partitions.
+// RENAME places random_partitions
 fn places(random: &mut Random) -> Vec<Place> {
     let mut places: Vec<Place> = (0..=random.below(3)).map(|_| place(random)).collect();
     places.sort();
@@ -334,7 +365,8 @@ fn fetch(random: &mut Random) -> Ask {
         true => places(random),
         false => Vec::new(),
     };
-    // No client does both: Kafka forgets the partition, and Highwater follows it for the sake of followers of earlier releases.
+    // Real clients never fetch and forget a partition in one request. Kafka forgets it, whereas
+    // Highwater keeps it for compatibility with followers of earlier releases.
     forget.retain(|place| from.iter().all(|wanted| wanted.place != *place));
     Ask::Fetch {
         from,
@@ -382,16 +414,16 @@ mod tests {
     use crate::suites::differential::requests::{frame, request};
 
     #[test]
-    fn a_seed_is_one_sequence() {
-        assert_eq!(sequence(7, false), sequence(7, false));
-        assert_ne!(sequence(7, false), sequence(8, false));
+    fn seed_determines_sequence() {
+        assert_eq!(sequence(7, Shape::One), sequence(7, Shape::One));
+        assert_ne!(sequence(7, Shape::One), sequence(8, Shape::One));
     }
 
     #[test]
-    fn a_fetch_session_keeps_its_version() {
+    fn fetch_session_keeps_its_version() {
         for seed in 0..100 {
             let mut versions: BTreeMap<u8, BTreeSet<i16>> = BTreeMap::new();
-            for step in sequence(seed, false) {
+            for step in sequence(seed, Shape::One) {
                 if let Step::Send {
                     client,
                     version,
@@ -408,10 +440,11 @@ mod tests {
     }
 
     #[test]
-    fn every_request_can_be_encoded() {
+    fn every_generated_request_can_be_encoded() {
+        // RENAME known context
         let known = Known::new("run1.", 0, Vec::new());
         for seed in 0..300 {
-            for step in sequence(seed, seed % 2 == 0) {
+            for step in sequence(seed, alternating_topology(seed)) {
                 let Step::Send {
                     client,
                     version,

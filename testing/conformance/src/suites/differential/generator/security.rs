@@ -1,12 +1,13 @@
-//! Requests about users: ACLs, SCRAM credentials, quotas and delegation tokens. No client of a sequence is limited by them.
+//! Generates requests about ACLs, SCRAM credentials, quotas and delegation tokens. None of them
+//! restricts the test clients.
 
 use super::Random;
 use crate::suites::differential::ask::{Acl, Credential, Entity, Name, Quota, SecurityAsk};
 
-/// Stands for any kind, pattern, operation or permission.
+/// The wildcard code for resource types, pattern types, operations and permissions.
 const ANY: i8 = 1;
 
-/// Quotas with good values, then bad ones.
+/// Quota keys with their valid and invalid values.
 const QUOTAS: [(&str, &[i64], &[i64]); 5] = [
     ("producer_byte_rate", &[1 << 40, 1 << 41], &[0, -1]),
     ("consumer_byte_rate", &[1 << 40, 1 << 41], &[0, -1]),
@@ -15,6 +16,7 @@ const QUOTAS: [(&str, &[i64], &[i64]); 5] = [
     ("no_such_rate", &[], &[1]),
 ];
 
+// RENAME ask request
 pub(super) fn ask(random: &mut Random) -> SecurityAsk {
     match random.below(20) {
         0..4 => SecurityAsk::AddAcls(added(random)),
@@ -50,6 +52,7 @@ pub(super) fn ask(random: &mut Random) -> SecurityAsk {
     }
 }
 
+// RENAME own run_scoped_name
 fn own(random: &mut Random) -> Name {
     Name::Own(u8::try_from(random.below(2)).unwrap_or(0))
 }
@@ -59,7 +62,7 @@ fn user(random: &mut Random) -> Name {
     random.mostly(&[own], &[Name::Text("nobody"), Name::Text("")])
 }
 
-/// One or two users, none of them twice.
+/// Picks one or two distinct users.
 fn users(random: &mut Random) -> Vec<Name> {
     match random.percent(30) {
         true => vec![Name::Own(0), Name::Own(1)],
@@ -67,7 +70,8 @@ fn users(random: &mut Random) -> Vec<Name> {
     }
 }
 
-/// One or two ACLs. One that is none is alone: Kafka refuses all of its request.
+/// Returns one or two ACLs. An invalid ACL is sent alone, because Kafka rejects the whole request.
+// RENAME added acls_to_create
 fn added(random: &mut Random) -> Vec<Acl> {
     const SPECIAL: [i8; 3] = [0, ANY, 99];
     let acls: Vec<Acl> = (0..=random.below(2)).map(|_| acl(random)).collect();
@@ -133,7 +137,7 @@ fn credential(random: &mut Random) -> Credential {
     }
 }
 
-/// Users and client ids may be limited together, addresses only alone.
+/// Picks a quota entity. User and client ID can be combined, but an IP address must stand alone.
 fn entity(random: &mut Random) -> Entity {
     let name = |random: &mut Random| {
         let own = own(random);
@@ -171,6 +175,7 @@ fn quota(random: &mut Random, entity: &Entity) -> Quota {
     (key, (!random.percent(25)).then_some(value))
 }
 
+// RENAME quotas describe_quotas
 fn quotas(random: &mut Random) -> SecurityAsk {
     const EXACT: i8 = 0;
     let types = random.mostly(
@@ -184,7 +189,7 @@ fn quotas(random: &mut Random) -> SecurityAsk {
         &[vec!["team"], vec!["user", "user"], vec!["ip", "user"]],
     );
     let of = types.into_iter().map(|entity| {
-        // Exactly this name, the default, or any name.
+        // Match types: exact name, default entity, or any name.
         let kind = random.mostly(&[EXACT, 1, 2], &[3]);
         let own = own(random);
         let name = match kind == EXACT {

@@ -1,12 +1,15 @@
-//! What is different where there are several brokers: replicas are placed by the request, and can move.
+//! Adapts requests to multi-broker clusters, where replicas are assigned explicitly and can be
+//! reassigned.
 
 use super::{Random, place, places};
 use crate::suites::differential::ask::Ask;
 
-/// How many brokers there are then.
 const BROKERS: usize = 3;
 
-/// The same request with its replicas placed, for each controller places them as it likes; now and then one about replicas instead.
+/// Adds explicit replica assignments, because each controller would choose differently.
+/// Occasionally replaces the request with a reassignment or election.
+// RENAME spread adapt
+// RENAME ask spec
 pub(super) fn spread(random: &mut Random, ask: Ask) -> Ask {
     match ask {
         Ask::CreateTopic {
@@ -33,14 +36,15 @@ pub(super) fn spread(random: &mut Random, ask: Ask) -> Ask {
             on: (0..=random.below(2)).map(|_| replicas(random)).collect(),
             only_check,
         },
-        // Followers copy in their own time, and readers see records only then.
+        // Use `acks=-1`: replication is asynchronous, and consumers see records only once they are
+        // replicated.
         Ask::Produce { acks: 0 | 1, parts } => Ask::Produce { acks: -1, parts },
         _ if random.percent(10) => about_replicas(random),
         other => other,
     }
 }
 
-/// One to three brokers, rarely one that does not exist or the same twice.
+/// Picks one to three brokers. Rarely, the list is empty or has a duplicate or unknown broker.
 fn replicas(random: &mut Random) -> Vec<i32> {
     let first = random.below(BROKERS);
     let count = random.mostly(&[1, 2, 3, 3], &[4, 0]);
@@ -52,6 +56,7 @@ fn replicas(random: &mut Random) -> Vec<i32> {
     brokers
 }
 
+// RENAME about_replicas replica_request
 fn about_replicas(random: &mut Random) -> Ask {
     match random.below(6) {
         0..3 => {

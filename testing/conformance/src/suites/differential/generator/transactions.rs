@@ -1,17 +1,18 @@
-//! Transactions, with a request that is missing or wrong here and there.
+//! Generates transactions in which an occasional request is missing or invalid.
 
 use super::{Random, place, places};
 use crate::suites::differential::ask::{By, TransactionAsk};
 
-/// How many transactional ids there are.
+/// Number of transactional IDs.
 const IDS: usize = 2;
-/// Time-outs that no producer may have.
+/// Transaction timeouts that the coordinator must reject.
 const INVALID_TIMEOUTS: [i32; 3] = [0, -1, i32::MAX];
 
 fn id(random: &mut Random) -> u8 {
     u8::try_from(random.below(IDS)).unwrap_or(0)
 }
 
+// RENAME by producer
 fn by(random: &mut Random, id: u8) -> By {
     By {
         id,
@@ -19,13 +20,15 @@ fn by(random: &mut Random, id: u8) -> By {
     }
 }
 
-/// A request with its version.
+/// A request version and the request.
+// RENAME Sent VersionedRequest
 type Sent = (i16, TransactionAsk);
 
-/// A whole transaction.
+/// Returns the requests of a complete transaction.
 pub(super) fn transaction(random: &mut Random) -> Vec<Sent> {
     let id = id(random);
-    // A client of transaction.version 2 does not add partitions, and gets a new epoch with each end.
+    // With `transaction.version` 2, clients do not add partitions explicitly, and every EndTxn
+    // bumps the epoch.
     let is_new = random.percent(50);
     let mut steps = Vec::new();
     if random.percent(60) {
@@ -63,7 +66,10 @@ pub(super) fn transaction(random: &mut Random) -> Vec<Sent> {
     }
     steps.push((0, TransactionAsk::Describe(vec![id])));
     for _ in 0..random.mostly(&[1], &[0, 2]) {
-        let end = TransactionAsk::End(by(random, id), random.percent(60));
+        let end = TransactionAsk::End {
+            producer: by(random, id),
+            commit: random.percent(60),
+        };
         let version = match is_new {
             true => 5,
             false => random.version(0, 4),
@@ -82,7 +88,8 @@ fn init(random: &mut Random, id: u8) -> Sent {
     (random.version(0, 5), init)
 }
 
-/// Any request alone.
+/// Returns a single request outside a transaction flow.
+// RENAME ask request
 pub(super) fn ask(random: &mut Random) -> Sent {
     let id = id(random);
     match random.below(8) {
@@ -93,20 +100,27 @@ pub(super) fn ask(random: &mut Random) -> Sent {
         }
         2 => {
             let coordinator_epoch = random.mostly(&[0], &[1, -1]);
-            let of = places(random);
-            let commits = random.percent(50);
-            let mark = TransactionAsk::Mark(by(random, id), of, coordinator_epoch, commits);
+            let mark = TransactionAsk::Mark {
+                coordinator_epoch,
+                partitions: places(random),
+                commit: random.percent(50),
+                producer: by(random, id),
+            };
             (1, mark)
         }
         3 => {
-            let end = TransactionAsk::End(by(random, id), random.percent(50));
+            let end = TransactionAsk::End {
+                producer: by(random, id),
+                commit: random.percent(50),
+            };
             (random.version(0, 5), end)
         }
         _ => question(random),
     }
 }
 
-/// A request that changes nothing.
+/// Returns a read-only request.
+// RENAME question read_only_request
 pub(super) fn question(random: &mut Random) -> Sent {
     match random.below(3) {
         0 => (random.version(1, 6), TransactionAsk::Find(id(random))),

@@ -1,4 +1,4 @@
-//! Requests about brokers.
+//! Builds requests about brokers.
 
 use bytes::Bytes;
 use kafka_protocol::messages::alter_replica_log_dirs_request::{
@@ -19,6 +19,8 @@ use super::by_topic;
 use crate::suites::differential::ask::{BrokerAsk, Place};
 use crate::suites::differential::known::Known;
 
+// RENAME known context
+// RENAME ask spec
 pub(super) fn request(ask: &BrokerAsk, version: i16, known: &Known) -> RequestKind {
     match ask {
         BrokerAsk::Directories(of) => {
@@ -66,7 +68,7 @@ pub(super) fn request(ask: &BrokerAsk, version: i16, known: &Known) -> RequestKi
             )
         }
         BrokerAsk::Resources(kinds) => {
-            // Version 0 knows one kind.
+            // Version 0 has no resource type field.
             let kinds = if version == 0 {
                 Vec::new()
             } else {
@@ -86,7 +88,10 @@ pub(super) fn request(ask: &BrokerAsk, version: i16, known: &Known) -> RequestKi
     }
 }
 
-/// A member of a group of the new protocols.
+/// Builds a ConsumerGroupHeartbeat or ShareGroupHeartbeat request.
+// RENAME member group_heartbeat
+// RENAME known context
+// RENAME ask spec
 fn member(ask: &BrokerAsk, known: &Known) -> RequestKind {
     let (group, topic) = (GroupId(known.group(0)), TopicName(known.topic(0)));
     let id = StrBytes::from_static_str("AAAAAAAAAAAAAAAAAAAAAQ");

@@ -1,4 +1,4 @@
-//! Requests of members and about groups.
+//! Builds group membership, offset and group admin requests.
 
 use bytes::Bytes;
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
@@ -24,11 +24,14 @@ use super::by_topic;
 use crate::suites::differential::ask::{GroupAsk, Join, Place, Who};
 use crate::suites::differential::known::{Known, Member};
 
-/// How long a coordinator waits for members that have to join again, in milliseconds.
+/// Rebalance timeout: how long the coordinator waits for members to rejoin.
+// RENAME REBALANCE_MS REBALANCE_TIMEOUT_MS
 const REBALANCE_MS: i32 = 60_000;
-/// What members of consumer groups speak.
+/// Protocol type of consumer groups.
 const CONSUMER: StrBytes = StrBytes::from_static_str("consumer");
 
+// RENAME known context
+// RENAME ask spec
 pub(super) fn request(ask: &GroupAsk, version: i16, known: &Known) -> RequestKind {
     let group = |number: &u8| GroupId(known.group(*number));
     match ask {
@@ -47,7 +50,7 @@ pub(super) fn request(ask: &GroupAsk, version: i16, known: &Known) -> RequestKin
                     .with_group_id(group(&who.group))
                     .with_generation_id(member.generation + generation)
                     .with_member_id(StrBytes::from_string(member.id))
-                    .with_group_instance_id(instance(*who, version >= 3)),
+                    .with_group_instance_id(instance(*who).filter(|_| version >= 3)),
             )
         }
         GroupAsk::Leave(members) => leave(members, version, known),
@@ -90,12 +93,15 @@ pub(super) fn request(ask: &GroupAsk, version: i16, known: &Known) -> RequestKin
     }
 }
 
-/// The name that a static member keeps.
-fn instance(who: Who, can: bool) -> Option<StrBytes> {
+/// Returns the group instance ID of a static member, or `None` for a dynamic member.
+// RENAME instance instance_id
+// RENAME who member_ref
+fn instance(who: Who) -> Option<StrBytes> {
     let name = || StrBytes::from_string(format!("instance-{}", who.member));
-    (can && who.is_static()).then(name)
+    who.is_static().then(name)
 }
 
+// RENAME known context
 fn leave(members: &[Who], version: i16, known: &Known) -> RequestKind {
     let group = members.first().map_or(0, |who| who.group);
     let id = |who: Who| StrBytes::from_string(known.member(who).id);
@@ -106,13 +112,15 @@ fn leave(members: &[Who], version: i16, known: &Known) -> RequestKind {
             let identities = members.iter().map(|who| {
                 MemberIdentity::default()
                     .with_member_id(id(*who))
-                    .with_group_instance_id(instance(*who, true))
+                    .with_group_instance_id(instance(*who))
             });
             request.with_members(identities.collect())
         }
     })
 }
 
+// RENAME known context
+// RENAME ask spec
 fn commit(ask: &GroupAsk, version: i16, known: &Known) -> RequestKind {
     let GroupAsk::Commit {
         by,
@@ -142,11 +150,12 @@ fn commit(ask: &GroupAsk, version: i16, known: &Known) -> RequestKind {
             .with_group_id(GroupId(known.group(by.group)))
             .with_generation_id_or_member_epoch(member.generation + generation)
             .with_member_id(StrBytes::from_string(member.id))
-            .with_group_instance_id(instance(*by, version >= 7))
+            .with_group_instance_id(instance(*by).filter(|_| version >= 7))
             .with_topics(topics.collect()),
     )
 }
 
+// RENAME known context
 fn offsets(group: u8, of: Option<&[Place]>, version: i16, known: &Known) -> RequestKind {
     let id = GroupId(known.group(group));
     let topics = of.map(|of| by_topic(of, |place| *place));
@@ -175,7 +184,7 @@ fn offsets(group: u8, of: Option<&[Place]>, version: i16, known: &Known) -> Requ
         });
         topics.collect()
     });
-    // Version 1 has no word for all topics.
+    // Version 1 cannot request all topics.
     let topics = if version < 2 {
         Some(topics.unwrap_or_default())
     } else {
@@ -184,10 +193,11 @@ fn offsets(group: u8, of: Option<&[Place]>, version: i16, known: &Known) -> Requ
     RequestKind::OffsetFetch(request.with_group_id(id).with_topics(topics))
 }
 
-/// A request to join, with the id that the member has.
+/// Builds a JoinGroup request with the member ID `id`.
+// RENAME known context
 pub(in crate::suites::differential) fn join(join: &Join, id: &str, known: &Known) -> RequestKind {
     let topics = format!("{}t0", known.prefix);
-    // Version 0 of a subscription: one topic, no data of the user.
+    // A version 0 subscription with one topic and no user data.
     let mut subscription = vec![0, 0, 0, 0, 0, 1];
     subscription.extend(u16::try_from(topics.len()).unwrap_or(0).to_be_bytes());
     subscription.extend(topics.as_bytes());
@@ -204,20 +214,23 @@ pub(in crate::suites::differential) fn join(join: &Join, id: &str, known: &Known
             .with_session_timeout_ms(join.session_timeout_ms)
             .with_rebalance_timeout_ms(REBALANCE_MS)
             .with_member_id(StrBytes::from_string(id.to_owned()))
-            .with_group_instance_id(instance(join.who, join.version >= 5))
+            .with_group_instance_id(instance(join.who).filter(|_| join.version >= 5))
             .with_protocol_type(CONSUMER)
             .with_protocols(protocols.collect()),
     )
 }
 
-/// A request for the assignment; the leader brings those of all.
+/// Builds a SyncGroup request. The leader's request includes the assignments of all members.
 pub(in crate::suites::differential) fn sync(
+    // RENAME who member_ref
     who: Who,
     version: i16,
     member: &Member,
+    // RENAME known context
     known: &Known,
 ) -> RequestKind {
-    // A coordinator lists members in any order.
+    // The coordinator lists members in arbitrary order, so derive each assignment from the member
+    // number.
     let number = |id: &String| {
         let mut members = known.members.iter();
         let found = members.find(|(_, member)| member.id == *id);
@@ -233,7 +246,7 @@ pub(in crate::suites::differential) fn sync(
             .with_group_id(GroupId(known.group(who.group)))
             .with_generation_id(member.generation)
             .with_member_id(StrBytes::from_string(member.id.clone()))
-            .with_group_instance_id(instance(who, version >= 3))
+            .with_group_instance_id(instance(who).filter(|_| version >= 3))
             .with_protocol_type((version >= 5).then_some(CONSUMER))
             .with_protocol_name(
                 (version >= 5).then(|| StrBytes::from_string(member.protocol.clone())),

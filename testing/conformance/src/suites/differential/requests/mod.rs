@@ -1,4 +1,4 @@
-//! Requests as `kafka-protocol` encodes them, from what a side knows.
+//! Converts request specs to `kafka-protocol` messages, using the IDs in one cluster's run context.
 
 mod brokers;
 mod groups;
@@ -20,13 +20,11 @@ use crate::Failure;
 
 pub(super) use groups::{join, sync};
 
-/// Longest wait of a request, in milliseconds: longer than a busy machine stops a broker.
+/// Timeout field of requests. It exceeds any broker stall on a loaded machine.
 const TIMEOUT_MS: i32 = 50_000;
 
-/// The bytes of a request behind its length.
-///
-/// # Errors
-/// The version cannot hold it.
+/// Encodes a request and its header, without the length prefix. Fails if `version` cannot represent
+/// the request.
 pub(crate) fn frame(
     key: ApiKey,
     version: i16,
@@ -46,14 +44,13 @@ pub(crate) fn frame(
     Ok(bytes.freeze())
 }
 
-/// The request that `ask` is on this side.
-///
-/// # Errors
-/// Its records cannot be encoded.
+/// Builds the request for `spec` with this cluster's IDs. Fails if its records cannot be encoded.
 pub(crate) fn request(
+    // RENAME ask spec
     ask: &Ask,
     version: i16,
     client: u8,
+    // RENAME known context
     known: &Known,
 ) -> Result<RequestKind, Failure> {
     Ok(match ask {
@@ -76,7 +73,7 @@ pub(crate) fn request(
             topics,
             by_id,
             operations,
-        } => topics::metadata(topics.as_deref(), (*by_id, *operations), version, known),
+        } => topics::metadata(topics.as_deref(), *by_id, *operations, version, known),
         Ask::DescribePartitions {
             topics,
             limit,
@@ -91,14 +88,19 @@ pub(crate) fn request(
         Ask::DescribeConfigs { .. } => settings::describe(ask, version, known),
         Ask::Configure { of, only_check } => settings::change(of, *only_check, known),
         Ask::Replace { of, only_check } => settings::replace(of, *only_check, known),
+        // RENAME ask spec
         Ask::Group(ask) => groups::request(ask, version, known),
+        // RENAME ask spec
         Ask::Broker(ask) => brokers::request(ask, version, known),
+        // RENAME ask spec
         Ask::Security(ask) => security::request(ask, known),
+        // RENAME ask spec
         Ask::Transaction(ask) => transactions::request(ask, version, known),
     })
 }
 
-/// Things by the topic that they belong to.
+/// Groups items by topic number.
+// RENAME things items
 fn by_topic<T: Clone>(things: &[T], place: impl Fn(&T) -> Place) -> BTreeMap<u8, Vec<T>> {
     let mut topics: BTreeMap<u8, Vec<T>> = BTreeMap::new();
     for thing in things {

@@ -1,4 +1,4 @@
-//! Requests about records, offsets and producers.
+//! Builds requests about records, offsets and producers.
 
 use kafka_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
@@ -20,17 +20,18 @@ use crate::Failure;
 use crate::suites::differential::ask::{Ask, Part, Place, Sequence, Session, Wanted, When};
 use crate::suites::differential::known::{Known, Producer};
 
-/// From this version on, produce requests name topics by id.
+/// First Produce version that identifies topics by ID.
 const PRODUCE_BY_ID: i16 = 13;
-/// From this version on, fetch requests do.
+/// First Fetch version that identifies topics by ID.
 const FETCH_BY_ID: i16 = 13;
-/// A session that no broker gave out.
+/// A fetch session ID that no broker has assigned.
 const UNKNOWN_SESSION: i32 = 77;
 
 pub(super) fn produce(
     acks: i16,
     parts: &[Part],
     version: i16,
+    // RENAME known context
     known: &Known,
 ) -> Result<RequestKind, Failure> {
     let mut topics = Vec::new();
@@ -58,7 +59,8 @@ pub(super) fn produce(
     ))
 }
 
-/// The producer of a part with its sequence number, if it has one that is known.
+/// Returns the producer and base sequence of a batch, or `None` if it has no initialized producer.
+// RENAME known context
 fn sequence(part: &Part, known: &Known) -> Option<(Producer, i32)> {
     let (number, sequence) = part.producer?;
     let producer = *known.producers.get(&number)?;
@@ -73,6 +75,8 @@ fn sequence(part: &Part, known: &Known) -> Option<(Producer, i32)> {
     ))
 }
 
+// RENAME known context
+// RENAME ask spec
 pub(super) fn fetch(ask: &Ask, version: i16, client: u8, known: &Known) -> RequestKind {
     let Ask::Fetch {
         session,
@@ -149,6 +153,7 @@ pub(super) fn list_offsets(
     of: &[(Place, When)],
     committed: bool,
     version: i16,
+    // RENAME known context
     known: &Known,
 ) -> RequestKind {
     let topics = by_topic(of, |(place, _)| *place)
@@ -175,6 +180,7 @@ pub(super) fn list_offsets(
     })
 }
 
+// RENAME known context
 pub(super) fn delete_records(of: &[(Place, i64)], known: &Known) -> RequestKind {
     let topics = by_topic(of, |(place, _)| *place)
         .into_iter()
@@ -195,6 +201,7 @@ pub(super) fn delete_records(of: &[(Place, i64)], known: &Known) -> RequestKind 
     )
 }
 
+// RENAME known context
 pub(super) fn init_producer(producer: u8, again: bool, version: i16, known: &Known) -> RequestKind {
     let request = InitProducerIdRequest::default().with_transaction_timeout_ms(TIMEOUT_MS);
     let before = known
@@ -209,6 +216,8 @@ pub(super) fn init_producer(producer: u8, again: bool, version: i16, known: &Kno
     })
 }
 
+// RENAME epoch_end offset_for_leader_epoch
+// RENAME known context
 pub(super) fn epoch_end(of: &[(Place, i32, i32)], known: &Known) -> RequestKind {
     let topics = by_topic(of, |(place, ..)| *place)
         .into_iter()
@@ -230,6 +239,7 @@ pub(super) fn epoch_end(of: &[(Place, i32, i32)], known: &Known) -> RequestKind 
     )
 }
 
+// RENAME known context
 pub(super) fn describe_producers(of: &[Place], known: &Known) -> RequestKind {
     let topics = by_topic(of, |place| *place)
         .into_iter()

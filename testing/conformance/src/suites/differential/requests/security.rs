@@ -1,4 +1,4 @@
-//! Requests about users: ACLs, SCRAM credentials, quotas and delegation tokens.
+//! Builds requests about ACLs, SCRAM credentials, quotas and delegation tokens.
 
 use bytes::Bytes;
 use kafka_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
@@ -23,11 +23,14 @@ use kafka_protocol::protocol::StrBytes;
 use crate::suites::differential::ask::{Acl, Credential, Entity, Name, Quota, SecurityAsk};
 use crate::suites::differential::known::Known;
 
-/// The type of principals that are users.
+/// Principal type of users.
 const USER: StrBytes = StrBytes::from_static_str("User");
-/// What a password of every user is after hashing, as long as SHA-512 makes it.
+/// A dummy salted password or HMAC with the length of a SHA-512 digest.
+// RENAME HASHED DUMMY_HASH
 const HASHED: [u8; 64] = [7; 64];
 
+// RENAME known context
+// RENAME ask spec
 pub(super) fn request(ask: &SecurityAsk, known: &Known) -> RequestKind {
     let user = |name: &Name| user(*name, known);
     match ask {
@@ -87,6 +90,7 @@ pub(super) fn request(ask: &SecurityAsk, known: &Known) -> RequestKind {
     }
 }
 
+// RENAME known context
 fn user(name: Name, known: &Known) -> StrBytes {
     match name {
         Name::Own(number) => known.user(number),
@@ -94,6 +98,7 @@ fn user(name: Name, known: &Known) -> StrBytes {
     }
 }
 
+// RENAME known context
 fn principal(name: Name, known: &Known) -> StrBytes {
     match name {
         Name::Own(number) => StrBytes::from_string(format!("User:{}", known.user(number))),
@@ -101,6 +106,7 @@ fn principal(name: Name, known: &Known) -> StrBytes {
     }
 }
 
+// RENAME known context
 fn resource(name: Name, known: &Known) -> StrBytes {
     match name {
         Name::Own(number) => known.topic(number),
@@ -108,6 +114,8 @@ fn resource(name: Name, known: &Known) -> StrBytes {
     }
 }
 
+// RENAME known context
+// RENAME ask spec
 fn acls(ask: &SecurityAsk, known: &Known) -> RequestKind {
     let named = |of: &Acl| {
         (
@@ -162,6 +170,8 @@ fn acls(ask: &SecurityAsk, known: &Known) -> RequestKind {
     }
 }
 
+// RENAME change_users alter_credentials
+// RENAME known context
 fn change_users(remove: &[(Name, i8)], store: &[Credential], known: &Known) -> RequestKind {
     let deletions = remove.iter().map(|(name, mechanism)| {
         let deletion = ScramCredentialDeletion::default().with_name(user(*name, known));
@@ -182,6 +192,9 @@ fn change_users(remove: &[(Name, i8)], store: &[Credential], known: &Known) -> R
     )
 }
 
+// RENAME change_quotas alter_quotas
+// RENAME known context
+// RENAME only_check validate_only
 fn change_quotas(of: &[(Entity, Vec<Quota>)], only_check: bool, known: &Known) -> RequestKind {
     let entries = of.iter().map(|(entity, quotas)| {
         let entity = entity.iter().map(|(kind, name)| {

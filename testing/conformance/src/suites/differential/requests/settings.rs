@@ -1,4 +1,4 @@
-//! Requests about settings.
+//! Builds config requests.
 
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::{
@@ -10,10 +10,11 @@ use kafka_protocol::protocol::StrBytes;
 use crate::suites::differential::ask::{Ask, Change, Target, Value};
 use crate::suites::differential::known::Known;
 
-/// Numbers of the protocol for what has settings.
+/// Protocol codes of config resource types.
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
 
+// RENAME known context
 fn resource(of: Target, known: &Known) -> (i8, StrBytes) {
     match of {
         Target::Topic(topic) => (TOPIC, known.topic(topic)),
@@ -23,6 +24,8 @@ fn resource(of: Target, known: &Known) -> (i8, StrBytes) {
     }
 }
 
+// RENAME known context
+// RENAME ask spec
 pub(super) fn describe(ask: &Ask, version: i16, known: &Known) -> RequestKind {
     let Ask::DescribeConfigs {
         of,
@@ -50,6 +53,9 @@ pub(super) fn describe(ask: &Ask, version: i16, known: &Known) -> RequestKind {
     )
 }
 
+// RENAME change incremental_alter
+// RENAME known context
+// RENAME only_check validate_only
 pub(super) fn change(of: &[(Target, Vec<Change>)], only_check: bool, known: &Known) -> RequestKind {
     use incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
     let resources = of.iter().map(|(of, changes)| {
@@ -72,6 +78,9 @@ pub(super) fn change(of: &[(Target, Vec<Change>)], only_check: bool, known: &Kno
     )
 }
 
+// RENAME replace alter
+// RENAME known context
+// RENAME only_check validate_only
 pub(super) fn replace(of: &[(Target, Vec<Value>)], only_check: bool, known: &Known) -> RequestKind {
     use alter_configs_request::{AlterConfigsResource, AlterableConfig};
     let resources = of.iter().map(|(of, settings)| {

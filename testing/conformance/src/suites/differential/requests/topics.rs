@@ -1,4 +1,4 @@
-//! Requests about topics and brokers.
+//! Builds topic and cluster admin requests.
 
 use kafka_protocol::messages::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
@@ -26,11 +26,13 @@ use super::{TIMEOUT_MS, by_topic};
 use crate::suites::differential::ask::{Ask, Place};
 use crate::suites::differential::known::Known;
 
-/// From this version on, topics can be deleted by id.
+/// First DeleteTopics version that accepts topic IDs.
 const DELETE_BY_ID: i16 = 6;
-/// From this version on, topics can be described by id.
+/// First Metadata version that accepts topic IDs.
 const DESCRIBE_BY_ID: i16 = 12;
 
+// RENAME known context
+// RENAME ask spec
 pub(super) fn create(ask: &Ask, known: &Known) -> RequestKind {
     let Ask::CreateTopic {
         topic,
@@ -67,6 +69,7 @@ pub(super) fn create(ask: &Ask, known: &Known) -> RequestKind {
     )
 }
 
+// RENAME known context
 pub(super) fn delete(topics: &[u8], by_id: bool, version: i16, known: &Known) -> RequestKind {
     let request = DeleteTopicsRequest::default().with_timeout_ms(TIMEOUT_MS);
     let name = |topic: &u8| TopicName(known.topic(*topic));
@@ -86,6 +89,9 @@ fn ids(brokers: &[i32]) -> Vec<BrokerId> {
     brokers.iter().copied().map(BrokerId).collect()
 }
 
+// RENAME grow create_partitions
+// RENAME known context
+// RENAME ask spec
 pub(super) fn grow(ask: &Ask, known: &Known) -> RequestKind {
     let Ask::Grow {
         topic,
@@ -112,6 +118,7 @@ pub(super) fn grow(ask: &Ask, known: &Known) -> RequestKind {
     )
 }
 
+// RENAME known context
 pub(super) fn reassign(place: Place, brokers: Option<&[i32]>, known: &Known) -> RequestKind {
     let partition = ReassignablePartition::default()
         .with_partition_index(place.partition)
@@ -126,6 +133,8 @@ pub(super) fn reassign(place: Place, brokers: Option<&[i32]>, known: &Known) -> 
     )
 }
 
+// RENAME moves list_reassignments
+// RENAME known context
 pub(super) fn moves(of: Option<&[Place]>, known: &Known) -> RequestKind {
     let topics = of.map(|of| {
         let topics = by_topic(of, |place| *place)
@@ -148,6 +157,7 @@ pub(super) fn elect(
     of: Option<&[Place]>,
     unclean: bool,
     version: i16,
+    // RENAME known context
     known: &Known,
 ) -> RequestKind {
     let topics = of.map(|of| {
@@ -168,11 +178,14 @@ pub(super) fn elect(
     )
 }
 
-/// No topic is created by being asked for, which old versions cannot refuse: the brokers' setting does.
+/// Builds a Metadata request. Versions before 4 cannot disable topic auto-creation, so it is also
+/// disabled in the broker settings.
 pub(super) fn metadata(
     topics: Option<&[u8]>,
-    (by_id, operations): (bool, bool),
+    by_id: bool,
+    operations: bool,
     version: i16,
+    // RENAME known context
     known: &Known,
 ) -> RequestKind {
     let topic = |topic: &u8| match by_id && version >= DESCRIBE_BY_ID {
@@ -181,7 +194,7 @@ pub(super) fn metadata(
             .with_topic_id(known.topic_id(*topic).parse().unwrap_or_default()),
         false => MetadataRequestTopic::default().with_name(Some(TopicName(known.topic(*topic)))),
     };
-    // Version 0 has no word for all topics but an empty list.
+    // In version 0, an empty list means all topics.
     let topics = topics.map(|topics| topics.iter().map(topic).collect());
     let topics = if version == 0 {
         Some(topics.unwrap_or_default())
@@ -204,6 +217,7 @@ pub(super) fn describe(
     topics: &[u8],
     limit: i32,
     cursor: Option<Place>,
+    // RENAME known context
     known: &Known,
 ) -> RequestKind {
     let topics = topics

@@ -1,4 +1,4 @@
-//! Requests of transactional producers and about transactions.
+//! Builds transactional producer and transaction admin requests.
 
 use kafka_protocol::messages::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
@@ -24,18 +24,23 @@ use super::{TIMEOUT_MS, by_topic};
 use crate::suites::differential::ask::{By, Place, TransactionAsk};
 use crate::suites::differential::known::{Known, Producer};
 
-/// From this version on, coordinators get the transactions of several producers in one request.
+/// First AddPartitionsToTxn version that batches several transactions.
+// RENAME SEVERAL_VERSION BATCHED_VERSION
 const SEVERAL_VERSION: i16 = 4;
-/// `FindCoordinator`: of a transactional id.
+/// FindCoordinator key type of transactional IDs.
+// RENAME OF_TRANSACTION TRANSACTION_KEY_TYPE
 const OF_TRANSACTION: i8 = 1;
 
-/// A producer that no broker knows.
+/// A producer ID that no broker has assigned.
+// RENAME UNKNOWN UNKNOWN_PRODUCER
 const UNKNOWN: Producer = Producer {
     id: 1 << 40,
     epoch: 0,
 };
 
-/// The producer that a request names.
+/// Returns the producer ID and epoch to send, including the epoch delta.
+// RENAME known context
+// RENAME by producer_ref
 fn producer(by: By, known: &Known) -> Producer {
     let none = Producer { id: -1, epoch: -1 };
     let own = known.transactors.get(&by.id).copied().unwrap_or(none);
@@ -45,10 +50,13 @@ fn producer(by: By, known: &Known) -> Producer {
     }
 }
 
+// RENAME known context
 fn transactional_id(number: u8, known: &Known) -> TransactionalId {
     TransactionalId(known.transactional_id(number))
 }
 
+// RENAME known context
+// RENAME ask spec
 pub(super) fn request(ask: &TransactionAsk, version: i16, known: &Known) -> RequestKind {
     match ask {
         TransactionAsk::Find(id) => {
@@ -88,19 +96,25 @@ pub(super) fn request(ask: &TransactionAsk, version: i16, known: &Known) -> Requ
         }
         TransactionAsk::CommitOffsets(by, group, of) => commit_offsets(*by, *group, of, known),
         TransactionAsk::Write(by, place, sequence) => write(*by, *place, *sequence, known),
-        TransactionAsk::End(by, commits) => {
+        TransactionAsk::End {
+            producer: by,
+            commit,
+        } => {
             let own = producer(*by, known);
             RequestKind::EndTxn(
                 EndTxnRequest::default()
                     .with_transactional_id(transactional_id(by.id, known))
                     .with_producer_id(own.id.into())
                     .with_producer_epoch(own.epoch)
-                    .with_committed(*commits),
+                    .with_committed(*commit),
             )
         }
-        TransactionAsk::Mark(by, of, coordinator_epoch, commits) => {
-            mark(*by, of, (*coordinator_epoch, *commits), known)
-        }
+        TransactionAsk::Mark {
+            producer,
+            partitions,
+            coordinator_epoch,
+            commit,
+        } => mark(*producer, partitions, *coordinator_epoch, *commit, known),
         TransactionAsk::Describe(ids) => {
             let ids = ids.iter().map(|id| transactional_id(*id, known));
             let request = DescribeTransactionsRequest::default();
@@ -114,12 +128,10 @@ pub(super) fn request(ask: &TransactionAsk, version: i16, known: &Known) -> Requ
     }
 }
 
-fn mark(
-    by: By,
-    of: &[Place],
-    (coordinator_epoch, commits): (i32, bool),
-    known: &Known,
-) -> RequestKind {
+// RENAME mark write_markers
+// RENAME known context
+// RENAME by producer_ref
+fn mark(by: By, of: &[Place], coordinator_epoch: i32, commit: bool, known: &Known) -> RequestKind {
     let own = producer(by, known);
     let topics = topics(of, |topic, partitions| {
         WritableTxnMarkerTopic::default()
@@ -129,13 +141,13 @@ fn mark(
     let marker = WritableTxnMarker::default()
         .with_producer_id(own.id.into())
         .with_producer_epoch(own.epoch)
-        .with_transaction_result(commits)
+        .with_transaction_result(commit)
         .with_coordinator_epoch(coordinator_epoch)
         .with_topics(topics);
     RequestKind::WriteTxnMarkers(WriteTxnMarkersRequest::default().with_markers(vec![marker]))
 }
 
-/// The partitions of each topic.
+/// Groups partitions by topic and maps each group with `topic`.
 fn topics<T>(of: &[Place], topic: impl Fn(u8, Vec<i32>) -> T) -> Vec<T> {
     let topics = by_topic(of, |place| *place).into_iter();
     let partitions = |places: Vec<Place>| places.iter().map(|place| place.partition).collect();
@@ -144,6 +156,8 @@ fn topics<T>(of: &[Place], topic: impl Fn(u8, Vec<i32>) -> T) -> Vec<T> {
         .collect()
 }
 
+// RENAME known context
+// RENAME by producer_ref
 fn add_partitions(by: By, of: &[Place], version: i16, known: &Known) -> RequestKind {
     let (id, own) = (transactional_id(by.id, known), producer(by, known));
     let topics = topics(of, |topic, partitions| {
@@ -169,6 +183,8 @@ fn add_partitions(by: By, of: &[Place], version: i16, known: &Known) -> RequestK
     })
 }
 
+// RENAME known context
+// RENAME by producer_ref
 fn commit_offsets(by: By, group: u8, of: &[(Place, i64)], known: &Known) -> RequestKind {
     let own = producer(by, known);
     let topics = by_topic(of, |(place, _)| *place)
@@ -193,8 +209,11 @@ fn commit_offsets(by: By, group: u8, of: &[(Place, i64)], known: &Known) -> Requ
     )
 }
 
+// RENAME off sequence_delta
+// RENAME known context
+// RENAME by producer_ref
 fn write(by: By, place: Place, off: i32, known: &Known) -> RequestKind {
-    // No client writes in a transaction without an id.
+    // Real clients never write transactional records without a producer ID.
     let own = match producer(by, known) {
         Producer { id: -1, .. } => UNKNOWN,
         own => own,
