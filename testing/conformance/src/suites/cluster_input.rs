@@ -1,5 +1,6 @@
-//! What no honest broker sends: requests of an earlier run, of another cluster, of a broker that is not one. Each is refused,
-//! and the cluster is afterwards as it was before.
+//! Inter-broker requests that a well-behaved broker never sends: they carry a stale epoch or a
+//! foreign cluster ID, or arrive on a client listener. Each must be rejected and leave the
+//! partition state unchanged.
 
 use std::time::Duration;
 
@@ -21,16 +22,21 @@ use crate::harness::cluster::{Cluster, FIRST_CONTROLLER, Layout, NewTopic, Parti
 use crate::report::Outcome;
 
 const TOPIC: &str = "t";
-/// How long a refusal may take.
+/// Timeout for a response or a leader election.
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(10);
-/// A listener of the leader that brokers do not use.
+/// Name of a listener that is not used for inter-broker traffic.
+// RENAME CLIENTS CLIENT_LISTENER
 const CLIENTS: &str = "CLIENTS";
 
-/// What the forged requests are made with.
+/// The cluster under test and the partition that the forged requests refer to.
+// RENAME Stage Fixture
 struct Stage {
     cluster: Cluster,
-    /// The leader's listener for clients alone.
+    /// Address of the initial leader's client-only listener.
+    // RENAME clients client_address
     clients: String,
+    // RENAME id topic_id
     id: Uuid,
     view: PartitionView,
 }
@@ -68,10 +74,8 @@ const FORGERIES: [Forgery; 9] = [
     ("directories of a stale broker epoch", wrong_directory),
 ];
 
-/// Sends all of it to a Highwater cluster.
-///
-/// # Errors
-/// The cluster does not come up.
+/// Starts a Highwater cluster and sends it every forged request. Fails if the cluster does not
+/// start.
 pub fn run(kind: &Kind) -> Result<Vec<Outcome>, Failure> {
     let mut cluster = Cluster::prepare(kind, &Layout::separate(3, 1))?;
     let clients = free_address()?.to_string();
@@ -89,6 +93,7 @@ pub fn run(kind: &Kind) -> Result<Vec<Outcome>, Failure> {
         .create(&NewTopic::placed(TOPIC, &[&[0, 1, 2]]))?;
     let view = cluster.admin().topic(TOPIC)?;
     let partition = view.partitions.into_iter().next().ok_or("no partition")?;
+    // RENAME stage fixture
     let mut stage = Stage {
         cluster,
         clients,
@@ -114,19 +119,22 @@ pub fn run(kind: &Kind) -> Result<Vec<Outcome>, Failure> {
     Ok(outcomes)
 }
 
-/// Refused is an error, or a connection that ends.
+/// Checks that the broker returned an error code or closed the connection.
+// RENAME refused expect_rejected
+// RENAME said result
 fn refused(said: Result<i16, Failure>) -> Result<(), Failure> {
     match said {
-        Ok(0) => Err("it was taken".to_owned()),
+        Ok(0) => Err("the request was accepted".to_owned()),
         Ok(_) => Ok(()),
         Err(why) if why.contains("temporarily unavailable") => {
-            Err("there was no answer".to_owned())
+            Err("the request timed out".to_owned())
         }
         Err(_) => Ok(()),
     }
 }
 
-/// Refused with this error and no other.
+/// Checks that the broker returned exactly the `expected` error.
+// RENAME refused_with expect_error
 fn refused_with(said: Result<i16, Failure>, expected: ErrorCode) -> Result<(), Failure> {
     let said = said?;
     if said == expected.code() {
@@ -140,11 +148,12 @@ impl Stage {
         Connection::open_within(&self.cluster.node(FIRST_CONTROLLER)?.controller(), LIMIT)
     }
 
-    fn fetch(&self, replica: (i32, i64), leader_epoch: i32) -> FetchRequest {
+    // RENAME fetch fetch_request
+    fn fetch(&self, replica_id: i32, leader_epoch: i32) -> FetchRequest {
         FetchRequest {
             replica_state: ReplicaState {
-                replica_id: replica.0,
-                replica_epoch: replica.1,
+                replica_id,
+                replica_epoch: -1,
             },
             max_wait_ms: 100,
             max_bytes: 1 << 20,
@@ -162,7 +171,8 @@ impl Stage {
         }
     }
 
-    /// The first error of the answer to a fetch.
+    /// Sends a fetch request and returns the first error code in the response, or 0.
+    // RENAME fetched fetch_error_code
     fn fetched(&self, address: &str, request: &FetchRequest) -> Result<i16, Failure> {
         let answer = Connection::open_within(address, LIMIT)?.call(17, request)?;
         let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
@@ -171,6 +181,7 @@ impl Stage {
         Ok(errors.into_iter().find(|error| *error != 0).unwrap_or(0))
     }
 
+    // RENAME in_sync shrink_isr_request
     fn in_sync(&self, broker_epoch: i64) -> AlterPartitionRequest {
         let alone = BrokerState {
             broker_id: 1,
@@ -191,23 +202,30 @@ impl Stage {
     }
 }
 
+// RENAME replica_fetch_of_a_client replica_fetch_on_client_listener
+// RENAME stage fixture
 fn replica_fetch_of_a_client(stage: &mut Stage) -> Result<(), Failure> {
-    let request = stage.fetch((1, -1), stage.view.leader_epoch);
+    let request = stage.fetch(1, stage.view.leader_epoch);
     refused(stage.fetched(&stage.clients, &request))
 }
 
+// RENAME alter_partition_at_a_broker alter_partition_on_client_listener
+// RENAME stage fixture
 fn alter_partition_at_a_broker(stage: &mut Stage) -> Result<(), Failure> {
     let request = stage.in_sync(1);
     let answer = Connection::open_within(&stage.clients, LIMIT)?.call(3, &request);
     refused(answer.map(|answer| answer.error_code))
 }
 
+// RENAME fetch_at fetch_with_epoch_delta
+// RENAME ahead epoch_delta
+// RENAME stage fixture
 fn fetch_at(stage: &mut Stage, ahead: i32, expected: ErrorCode) -> Result<(), Failure> {
-    // The leader's epoch must have one before it.
-    let request = stage.fetch((-1, -1), stage.view.leader_epoch + ahead);
+    let request = stage.fetch(-1, stage.view.leader_epoch + ahead);
     let address = stage.cluster.node(0)?.bootstrap();
     if stage.view.leader_epoch + ahead < 0 {
-        // The first epoch is 0, and -1 says that the client knows none: one election makes space.
+        // The first leader epoch is 0, and -1 means "unknown", so no stale epoch exists yet. Force
+        // an election to create one.
         stage.cluster.admin().reassign(TOPIC, &[(0, &[1, 0, 2])])?;
         stage.cluster.admin().elect_preferred(TOPIC, &[0])?;
         stage.view = stage
@@ -215,7 +233,7 @@ fn fetch_at(stage: &mut Stage, ahead: i32, expected: ErrorCode) -> Result<(), Fa
             .admin()
             .until_partition(TOPIC, LIMIT, "1 leads", |view| view.leader == 1)?;
         let leader = stage.cluster.node(1)?.bootstrap();
-        let request = stage.fetch((-1, -1), stage.view.leader_epoch + ahead);
+        let request = stage.fetch(-1, stage.view.leader_epoch + ahead);
         return refused_with(stage.fetched(&leader, &request), expected);
     }
     let address = match stage.view.leader {
@@ -225,6 +243,7 @@ fn fetch_at(stage: &mut Stage, ahead: i32, expected: ErrorCode) -> Result<(), Fa
     refused_with(stage.fetched(&address, &request), expected)
 }
 
+// RENAME stage fixture
 fn stale_alter_partition(stage: &mut Stage) -> Result<(), Failure> {
     let request = stage.in_sync(0);
     let answer = stage.controller()?.call(3, &request);
@@ -234,6 +253,7 @@ fn stale_alter_partition(stage: &mut Stage) -> Result<(), Failure> {
     )
 }
 
+// RENAME stage fixture
 fn stale_heartbeat(stage: &mut Stage) -> Result<(), Failure> {
     let request = BrokerHeartbeatRequest {
         broker_id: 1,
@@ -248,6 +268,7 @@ fn stale_heartbeat(stage: &mut Stage) -> Result<(), Failure> {
     )
 }
 
+// RENAME stage fixture
 fn register(stage: &mut Stage, cluster: &str, expected: ErrorCode) -> Result<(), Failure> {
     let request = BrokerRegistrationRequest {
         broker_id: 1,
@@ -261,6 +282,7 @@ fn register(stage: &mut Stage, cluster: &str, expected: ErrorCode) -> Result<(),
     refused_with(answer.map(|answer| answer.error_code), expected)
 }
 
+// RENAME stage fixture
 fn foreign_vote(stage: &mut Stage) -> Result<(), Failure> {
     let request = VoteRequest {
         cluster_id: Some(Text::from("another-cluster-of-theirs")),
@@ -282,6 +304,8 @@ fn foreign_vote(stage: &mut Stage) -> Result<(), Failure> {
     )
 }
 
+// RENAME wrong_directory stale_directory_assignment
+// RENAME stage fixture
 fn wrong_directory(stage: &mut Stage) -> Result<(), Failure> {
     let directory = DirectoryData {
         id: Uuid::from_u128(1 << 100),

@@ -1,4 +1,5 @@
-//! What clients may do: one program asks Kafka and Highwater for the same things, with the same ACLs. Other libraries ask for little.
+//! Compares authorization in Kafka and Highwater. A Java program sends the same requests to both
+//! under the same ACLs. The other client libraries only check one allowed and one denied write.
 
 mod clients;
 
@@ -8,13 +9,11 @@ use crate::harness::process::Output;
 use crate::tools::Java;
 
 const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
-/// The first may do everything, the second is asked about.
+/// `admin` is a super user, and `alice` is the principal whose permissions are tested.
 const USERS: [&str; 3] = ["admin", "alice", "bob"];
 
-/// The answers of a broker, a line for each case.
-///
-/// # Errors
-/// The broker does not start, or the program does not come to its end.
+/// Starts a broker, runs all cases against it and returns one result line per case.
+// RENAME answers run_cases
 pub fn answers(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
     let users = USERS.map(|user| format!(" user_{user}=\"{user}-secret\""));
     let users = users.concat();
@@ -26,7 +25,7 @@ pub fn answers(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
         "sasl.enabled.mechanisms=PLAIN",
         "sasl.mechanism.inter.broker.protocol=PLAIN",
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        // Nobody logs in at the controller's listener.
+        // The controller listener does not authenticate clients.
         "super.users=User:admin;User:ANONYMOUS",
         &login,
     ];
@@ -43,7 +42,8 @@ pub fn answers(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
     Ok(answers)
 }
 
-/// The settings of a Java client who is this user.
+/// Writes a Java client properties file for `user` and returns its path.
+// RENAME client_file write_client_config
 fn client_file(broker: &Broker, user: &str) -> Result<String, Failure> {
     let text = format!(
         "bootstrap.servers={}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n\
@@ -57,10 +57,10 @@ fn client_file(broker: &Broker, user: &str) -> Result<String, Failure> {
     Ok(path.display().to_string())
 }
 
-/// The cases in which Highwater answers otherwise than Kafka, each with both answers.
+/// Returns the cases in which Highwater differs from Kafka, each with both results.
 #[must_use]
 pub fn differences(kafka: &[String], ours: &[String]) -> Vec<String> {
-    let missing = "no answer".to_owned();
+    let missing = "(no result)".to_owned();
     let both = (0..kafka.len().max(ours.len())).map(|at| {
         let answer = |answers: &[String]| answers.get(at).unwrap_or(&missing).clone();
         (answer(kafka), answer(ours))
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_answer_is_compared() {
+    fn different_and_missing_results_are_reported() {
         let lines = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
         assert!(differences(&lines("a b"), &lines("a b")).is_empty());
         assert_eq!(differences(&lines("a b"), &lines("a c d")).len(), 2);

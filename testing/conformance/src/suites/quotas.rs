@@ -1,4 +1,4 @@
-//! What quotas do: the rates that clients and new replicas get, of Kafka and of Highwater.
+//! Measures the throughput of clients and of new replicas under quotas, on Kafka and on Highwater.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -9,19 +9,23 @@ use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::harness::process::Output;
 use crate::tools::Java;
 
-/// Bytes per second that clients may produce and fetch.
+/// Produce and fetch quota, in bytes per second.
 pub const CLIENT_LIMIT: u64 = 2_000_000;
-/// Bytes per second at which a new replica may catch up.
+/// Replication throttle, in bytes per second.
 pub const REPLICATION_LIMIT: u64 = 2_000_000;
-/// Bytes that it lacks.
+/// Number of bytes that the new replica must copy.
+// RENAME LACKING BACKLOG_BYTES
 const LACKING: u64 = 24_000_000;
-/// Farthest from the limit, in per cent.
+/// Maximum deviation of a measured rate from its quota, in percent.
+// RENAME OFF_MAX TOLERANCE_PERCENT
 const OFF_MAX: u64 = 10;
 const TOPIC: &str = "moved";
 
-/// What was measured, by name.
+/// Measured values by name.
+// RENAME Measured Measurements
 pub type Measured = BTreeMap<String, u64>;
 
+// RENAME numbers parse_measurements
 fn numbers(printed: &Output) -> Measured {
     let text = printed.text();
     let lines = text.lines().filter_map(|line| {
@@ -31,12 +35,11 @@ fn numbers(printed: &Output) -> Measured {
     lines.collect()
 }
 
-/// The rates of a producer and a consumer with quotas, and for how many milliseconds another client was throttled.
-///
-/// # Errors
-/// The broker does not start, or the program does not come to its end.
+/// Measures the rates of a producer and a consumer with quotas, and the throttle time in
+/// milliseconds of a client without a quota.
+// RENAME clients measure_clients
 pub fn clients(kind: &Kind, java: &Java) -> Result<Measured, Failure> {
-    // Short windows: clients soon have used what is allowed before they began.
+    // With few quota windows, clients quickly use up their initial burst allowance.
     let broker = Broker::start(kind.clone(), &["quota.window.num=2"])?;
     let limit = CLIENT_LIMIT.to_string();
     let run = java.run("Quotas");
@@ -45,18 +48,16 @@ pub fn clients(kind: &Kind, java: &Java) -> Result<Measured, Failure> {
     Ok(numbers(&printed))
 }
 
-/// The rate at which `kafka-reassign-partitions --throttle` lets a new replica catch up, and how many throttles are left after
-/// `--verify`.
-///
-/// # Errors
-/// The cluster does not start, or the replica does not catch up.
+/// Measures the catch-up rate of a new replica under `kafka-reassign-partitions --throttle`, and
+/// counts the throttles that remain after `--verify`.
+// RENAME replication measure_replication
 pub fn replication(kind: &Kind, java: &Java) -> Result<Measured, Failure> {
     let layout = Layout::combined(2).with("replica.fetch.max.bytes=200000");
     let mut cluster = Cluster::start(kind, &layout)?;
     let (admin, bootstrap) = (cluster.admin(), cluster.bootstrap());
     let ids = cluster.brokers();
     let [first, second] = ids[..] else {
-        return Err("there are not two brokers".to_owned());
+        return Err("expected exactly two brokers".to_owned());
     };
     admin.create(&NewTopic::placed(TOPIC, &[&[first]]))?;
     let bytes = LACKING.to_string();
@@ -97,7 +98,8 @@ pub fn replication(kind: &Kind, java: &Java) -> Result<Measured, Failure> {
     Ok(measured)
 }
 
-/// What is wrong with measurements: rates too far from their limits, another client that was throttled, throttles that are left.
+/// Returns the problems in `measured`: missing values, rates too far from their quota, a throttled
+/// client without a quota, and leftover throttles.
 #[must_use]
 pub fn problems(measured: &Measured) -> Vec<String> {
     let limits = [
@@ -122,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rates_may_be_ten_per_cent_off_and_nobody_else_may_be_throttled() {
+    fn rates_may_deviate_ten_percent_and_other_clients_are_not_throttled() {
         let measured = |numbers: &[(&str, u64)]| -> Measured {
             let numbers = numbers.iter();
             numbers

@@ -1,4 +1,4 @@
-//! A real authorization server, whose tokens clients log in with.
+//! Runs a real OAuth authorization server that issues tokens for SASL/OAUTHBEARER clients.
 
 use std::path::Path;
 use std::time::Duration;
@@ -10,14 +10,17 @@ use crate::harness::cluster::until;
 use crate::harness::process::Running;
 use crate::tools;
 
-/// Longest wait for the first token.
+/// Timeout for the server to issue its first token.
+// RENAME START_LIMIT START_TIMEOUT
 const START_LIMIT: Duration = Duration::from_secs(30);
 
-/// The server, ended when this is dropped.
+/// A running server, stopped on drop.
+// RENAME Authorization AuthorizationServer
 pub(super) struct Authorization {
-    /// Its name in tokens.
+    /// The `iss` claim of its tokens.
     pub(super) issuer: String,
-    /// The URL of its public keys.
+    /// URL of the JWKS endpoint.
+    // RENAME keys jwks_url
     pub(super) keys: String,
     /// A token for the user `alice`.
     pub(super) token: String,
@@ -25,18 +28,19 @@ pub(super) struct Authorization {
 }
 
 impl Authorization {
-    /// Starts it, with its log in a folder.
+    /// Starts the server, which writes its log to `directory`.
+    // RENAME folder directory
     pub(super) fn start(folder: &Path) -> Result<Self, Failure> {
         let node = tools::node().map_err(|missing| missing.to_string())?;
         std::fs::create_dir_all(folder).map_err(|error| error.to_string())?;
         let log = folder.join("authorization.log");
-        // That of an earlier server names another place.
+        // A log left by an earlier server would contain the wrong address.
         drop(std::fs::remove_file(&log));
         let mut running = node.run("authorization.js").start(&log)?;
         let fields = until(START_LIMIT, "the authorization server has a token", || {
             let text = running.log_text();
             if !running.is_alive() {
-                return Err(format!("the authorization server has ended: {text}"));
+                return Err(format!("the authorization server exited: {text}"));
             }
             let mut lines = text.lines().filter(|line| line.starts_with('{'));
             Ok(lines.find_map(|line| serde_json::from_str::<Value>(line).ok()))
@@ -45,7 +49,7 @@ impl Authorization {
             let found = fields.get(name).and_then(Value::as_str);
             found
                 .map(str::to_owned)
-                .ok_or_else(|| format!("the authorization server says no {name}: {fields}"))
+                .ok_or_else(|| format!("the authorization server did not report {name}: {fields}"))
         };
         Ok(Self {
             issuer: text("issuer")?,
@@ -55,7 +59,8 @@ impl Authorization {
         })
     }
 
-    /// The token with another signature.
+    /// Returns the token with an invalid signature.
+    // RENAME forged forged_token
     pub(super) fn forged(&self) -> String {
         let (signed, signature) = self.token.rsplit_once('.').unwrap_or_default();
         let other: String = signature.chars().rev().collect();

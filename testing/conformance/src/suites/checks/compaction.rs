@@ -1,4 +1,5 @@
-//! Compacted topics: of each key the newest record stays, Kafka's tools read what is left, and the other kind of broker goes on with it.
+//! Checks log compaction: the latest record of each key is retained, Kafka's tools can read the
+//! cleaned log, and the other broker implementation can take it over.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -16,7 +17,7 @@ use crate::harness::cluster::{Admin, NewTopic, until};
 use crate::report::Outcome;
 use crate::tools::Java;
 
-/// The smallest segments that Kafka allows, cleaned as soon as there is anything to clean.
+/// Uses the smallest segments that Kafka allows, and cleans them as early as possible.
 const SETTINGS: [&str; 6] = [
     "log.cleanup.policy=compact",
     "log.segment.bytes=1048576",
@@ -26,22 +27,25 @@ const SETTINGS: [&str; 6] = [
     "log.segment.delete.delay.ms=1000",
 ];
 const TOPIC: &str = "compacted";
-/// Keys that are written again and again. Of the records between them each has a key of its own.
+/// Keys that are overwritten repeatedly. All other records have unique keys.
 const KEYS: [&str; 3] = ["k1", "k2", "k3"];
-/// Records of each of these in a round.
+/// Number of updates per key in one round.
 const UPDATES: usize = 300;
-/// More than a segment: what is before it can be cleaned.
+/// Number of filler records. Together they exceed a segment, which makes all earlier records
+/// eligible for cleaning.
 const FILLERS: usize = 24;
 const FILLER_BYTES: usize = 64 << 10;
-/// Longest wait until a topic is clean.
+/// Timeout for the cleaner to compact a topic.
+// RENAME CLEAN_LIMIT CLEAN_TIMEOUT
 const CLEAN_LIMIT: Duration = Duration::from_secs(120);
-/// `INVALID_RECORD`.
 const INVALID_RECORD: i16 = 87;
 
 /// Key and value by offset.
+// RENAME Left LogContents
 type Left = BTreeMap<i64, (String, Option<String>)>;
 
-/// Starts a broker of the same kind that cleans at once, and later one of the other kind over its directory.
+/// Starts a broker of the same implementation that cleans eagerly, and then the other
+/// implementation on its log directory.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     let java = match &clients.java {
         Ok(java) => java,
@@ -96,7 +100,8 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     outcomes
 }
 
-/// The other kind of broker has the same records, and cleans them again.
+/// Checks that the other implementation serves the same records and continues to compact them.
+// RENAME goes_on check_takeover
 fn goes_on(other: Kind, broker: &Broker, expected: &mut Left) -> Result<(), Failure> {
     let mut other = Broker::adopt(other, broker)?;
     compare(&left(&other)?, expected)?;
@@ -112,7 +117,8 @@ fn now() -> Timestamp {
     Timestamp(i64::try_from(now).unwrap_or(0))
 }
 
-/// Kafka names the leader of a new partition before that answers.
+/// Creates a topic and waits for its leader. Kafka lists the leader in metadata before it serves
+/// requests.
 fn create(broker: &Broker, topic: &str) -> Result<(), Failure> {
     let admin = Admin::of(broker.addresses());
     admin.create(&NewTopic::spread(topic, 1, 1))?;
@@ -121,6 +127,7 @@ fn create(broker: &Broker, topic: &str) -> Result<(), Failure> {
     })
 }
 
+// RENAME refuses_no_key rejects_record_without_key
 fn refuses_no_key(broker: &Broker) -> Result<(), Failure> {
     let topic = "without-keys";
     create(broker, topic)?;
@@ -130,13 +137,15 @@ fn refuses_no_key(broker: &Broker) -> Result<(), Failure> {
     let code = produce(&mut connection, topic, batch.build())?;
     expect(
         code == INVALID_RECORD,
-        format!("answered with error {code}"),
+        format!("unexpected error code {code}"),
     )
 }
 
-/// It writes updates and deletions of keys to topics of its own, and compares what it reads with what it wrote.
+/// Runs Kafka's `LogCompactionTester`, which produces updates and tombstones to its own topics and
+/// verifies what it consumes.
+// RENAME kafka_s_tester run_compaction_tester
 fn kafka_s_tester(java: &Java, broker: &Broker) -> Result<(), Failure> {
-    // It leaves what it has written and read.
+    // The tool leaves its produced and consumed data behind in the temporary directory.
     let folder = broker.data().with_file_name("tester");
     std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
     let option = format!("-Djava.io.tmpdir={}", folder.display());
@@ -149,7 +158,9 @@ fn kafka_s_tester(java: &Java, broker: &Broker) -> Result<(), Failure> {
     run.limit_seconds(300).output()?.success().map(drop)
 }
 
-/// Writes a round of updates, and waits until only the newest are left of them, beside what was left before.
+/// Produces a round of updates, waits for compaction, and checks that only the latest records and
+/// those of earlier rounds remain.
+// RENAME round run_update_round
 fn round(broker: &Broker, expected: &mut Left) -> Result<(), Failure> {
     if expected.is_empty() {
         create(broker, TOPIC)?;
@@ -167,7 +178,7 @@ fn round(broker: &Broker, expected: &mut Left) -> Result<(), Failure> {
         }
         match produce(&mut connection, TOPIC, batch.build())? {
             0 => Ok(()),
-            code => Err(format!("refused with error {code}")),
+            code => Err(format!("produce failed with error {code}")),
         }
     };
     let since = now().0;
@@ -175,7 +186,7 @@ fn round(broker: &Broker, expected: &mut Left) -> Result<(), Failure> {
         let mut records: Vec<_> = KEYS
             .map(|key| (key.to_owned(), Some(format!("{key} {update}"))))
             .into();
-        // The last of the first key is a tombstone, as some before it.
+        // The first key gets occasional tombstones and ends with one.
         if update % 7 == 0 || update + 1 == UPDATES {
             records[0].1 = None;
         }
@@ -195,6 +206,7 @@ fn round(broker: &Broker, expected: &mut Left) -> Result<(), Failure> {
     compare(&left(broker)?, expected)
 }
 
+// RENAME left read_log
 fn left(broker: &Broker) -> Result<Left, Failure> {
     let mut left = Left::new();
     read(&broker.bootstrap(), TOPIC, Offset(0), |record| {
@@ -211,7 +223,7 @@ fn compare(left: &Left, expected: &Left) -> Result<(), Failure> {
         left.get(*offset).is_none_or(|there| there != *record)
     };
     if let Some((offset, (key, _))) = expected.iter().find(differs) {
-        return Err(format!("offset {offset} with key {key} is not there"));
+        return Err(format!("offset {offset} with key {key} is missing"));
     }
     let is_old = |offset: &&i64| !expected.contains_key(*offset);
     match left.keys().find(is_old) {

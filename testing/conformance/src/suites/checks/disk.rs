@@ -1,4 +1,5 @@
-//! What lies on disk, read by Kafka's tools and opened by the other broker.
+//! Checks the on-disk format: Kafka's tools must read it, and the other broker implementation must
+//! start from it.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -13,19 +14,22 @@ use crate::report::Outcome;
 use crate::tools::{Java, Kcat};
 
 const TOPIC: &str = "disk";
-/// A topic of transactions.
+/// Topic for transactional records.
 const LEDGER: &str = "disk-ledger";
 
-/// After so long the open transaction is aborted, by the broker that coordinates it then.
+/// Timeout of the open transaction. Whichever broker is its coordinator at that time aborts it.
+// RENAME OPEN_MS OPEN_TRANSACTION_TIMEOUT_MS
 const OPEN_MS: i32 = 20_000;
-/// Longest wait for that.
+/// Maximum time to wait for that abort.
+// RENAME LEDGER_LIMIT ABORT_TIMEOUT
 const LEDGER_LIMIT: Duration = Duration::from_secs(90);
 
-/// Features of Kafka that Highwater does not serve yet: a broker must support what a cluster has switched on.
+/// Disables the Kafka features that Highwater does not support yet, because a broker must support
+/// every feature that is enabled in its cluster.
 pub(super) const UNSUPPORTED: [&str; 3] =
     ["group.version=0", "share.version=0", "streams.version=0"];
 
-/// Stops the broker and looks at its directory.
+/// Stops the broker and inspects its log directory.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     let (java, kcat) = match (&clients.java, &clients.kcat) {
         (Ok(java), Ok(kcat)) => (java, kcat),
@@ -93,9 +97,9 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     outcomes
 }
 
-/// Records of an idempotent producer, a group's offsets, and transactions, of which the last one stays open.
+/// Writes idempotent records, group offsets and three transactions, the last of which stays open.
 fn write(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
-    // Small batches, so that the indexes have entries.
+    // Use small batches so that the indexes get entries.
     let settings = ["enable.idempotence=true", "batch.num.messages=50"];
     produce(kcat, broker, TOPIC, &numbers(0, 5000), &settings)?;
     let run = kcat
@@ -115,14 +119,17 @@ fn write(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
     write_outside(kcat, broker, "after\n")
 }
 
-/// Writes a line without a transaction, where transactions write theirs.
+/// Produces a non-transactional record to the partition that the transactions use.
+// RENAME write_outside write_non_transactional
 fn write_outside(kcat: &Kcat, broker: &Broker, line: &str) -> Result<(), Failure> {
     let run = kcat.run(&broker.bootstrap());
     let run = run.args(["-P", "-t", LEDGER, "-p", "0"]);
     run.stdin(line.to_owned()).output()?.success().map(drop)
 }
 
-/// Consumers get committed records only, up to the end once the open transaction is aborted.
+/// Checks that a consumer sees only committed records, and reaches the log end once the open
+/// transaction is aborted.
+// RENAME reads_ledger check_committed_records
 fn reads_ledger(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
     until(LEDGER_LIMIT, "the open transaction is aborted", || {
         let lines = consume(kcat, broker, LEDGER)?;
@@ -134,13 +141,16 @@ fn reads_ledger(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
     })
 }
 
+// RENAME comes_back check_restart
 fn comes_back(kcat: &Kcat, broker: &mut Broker) -> Result<(), Failure> {
     broker.up()?;
     let lines = consume(kcat, broker, TOPIC)?.lines().count();
     expect(lines == 5000, format!("{lines} of 5000 records"))
 }
 
-/// Highwater opens the directory of a Kafka that has no feature switched on which Highwater does not serve yet.
+/// Checks that Highwater starts from the log directory of a Kafka broker with [`UNSUPPORTED`]
+/// features disabled.
+// RENAME highwater_opens check_takeover_by_highwater
 fn highwater_opens(kcat: &Kcat, kafka: &Kind) -> Result<(), Failure> {
     let mut broker = Broker::start_with(kafka.clone(), &[], &UNSUPPORTED)?;
     write(kcat, &broker)?;
@@ -148,7 +158,9 @@ fn highwater_opens(kcat: &Kcat, kafka: &Kind) -> Result<(), Failure> {
     opens(kcat, highwater()?, &broker)
 }
 
-/// The other kind of broker serves the same records from a copy of the directory, and takes more.
+/// Checks that a broker of `kind` serves the same records from a copy of the log directory and
+/// accepts new ones.
+// RENAME opens check_takeover
 fn opens(kcat: &Kcat, kind: Kind, broker: &Broker) -> Result<(), Failure> {
     let other = Broker::adopt(kind, broker)?;
     reads_ledger(kcat, &other)?;
@@ -162,7 +174,7 @@ fn opens(kcat: &Kcat, kind: Kind, broker: &Broker) -> Result<(), Failure> {
     )
 }
 
-/// The files with this suffix in the directories of a topic, but empty ones.
+/// Returns the non-empty files with `suffix` in the partition directories of `topic`.
 fn files(data: &Path, topic: &str, suffix: &str) -> Vec<PathBuf> {
     let listed = |folder: &Path| std::fs::read_dir(folder).into_iter().flatten().flatten();
     let prefix = format!("{topic}-");
@@ -187,7 +199,7 @@ fn files(data: &Path, topic: &str, suffix: &str) -> Vec<PathBuf> {
     found
 }
 
-/// Reads all such files of a topic with Kafka's tool, which must find nothing wrong.
+/// Runs `kafka-dump-log` on the topic's files with `suffix`, and fails if it reports a problem.
 pub(super) fn dump(
     java: &Java,
     data: &Path,

@@ -1,4 +1,5 @@
-//! Fetch sessions on the wire, where clients would hide who gets how much.
+//! Protocol-level checks of fetch session fairness. Client libraries would hide how a response is
+//! divided among partitions.
 
 use bytes::Bytes;
 use codec::{Records, Text};
@@ -16,7 +17,7 @@ use crate::report::Outcome;
 
 const PARTITIONS: i32 = 3;
 const BATCHES: usize = 3;
-/// The newest version that names topics.
+/// Last Fetch version that identifies topics by name.
 const FETCH_VERSION: i16 = 12;
 const PRODUCE_VERSION: i16 = 9;
 
@@ -31,13 +32,14 @@ const CHECKS: [Check<()>; 2] = [
     },
 ];
 
-/// Makes the checks.
 pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
     make("wire fetch", &Ok(()), &CHECKS, broker)
 }
 
-/// Three partitions have three batches of a thousand bytes each, and each answer has space for `max_bytes`: one batch at
-/// least. The second and third partition must not wait until the first is read.
+/// Fetches from three partitions with three 1,000-byte batches each, with responses limited to
+/// `max_bytes` (but at least one batch). The other partitions must not starve until the first is
+/// drained.
+// RENAME turns check_partition_rotation
 fn turns(broker: &Broker, topic: &str, max_bytes: i32) -> Result<(), Failure> {
     let mut connection = Connection::open(&broker.bootstrap())?;
     create(&mut connection, topic)?;
@@ -47,7 +49,7 @@ fn turns(broker: &Broker, topic: &str, max_bytes: i32) -> Result<(), Failure> {
     let mut asked: Vec<i32> = (0..PARTITIONS).collect();
     let (mut session, mut epoch) = (0, 0);
     let mut order = Vec::new();
-    // Each answer brings a batch; one without would only end after its wait.
+    // Every response should contain a batch. An empty one would return only after `max_wait_ms`.
     for _ in 0..BATCHES * positions.len() {
         let request = request(topic, &asked, &positions, (session, epoch), max_bytes);
         let response = connection.call(FETCH_VERSION, &request)?;
@@ -64,7 +66,7 @@ fn turns(broker: &Broker, topic: &str, max_bytes: i32) -> Result<(), Failure> {
         {
             let records = partition.records.clone().unwrap_or_default();
             let bytes = records.into_bytes().map_err(|error| error.to_string())?;
-            // Kafka sends the beginning of a batch that has no space.
+            // Kafka may end the response with a partial batch.
             for batch in Batch::split_lenient(bytes) {
                 let batch = batch.map_err(|error| error.to_string())?;
                 let index = partition.partition_index;
@@ -83,7 +85,7 @@ fn turns(broker: &Broker, topic: &str, max_bytes: i32) -> Result<(), Failure> {
             .all(|position| *position == i64::try_from(BATCHES).unwrap_or(0)),
         format!("read up to {positions:?} in the order {order:?}"),
     )?;
-    // Kafka's turns begin with the second fetch.
+    // Kafka starts rotating the partitions with the second fetch.
     let soon = order.get(..=positions.len()).unwrap_or(&order);
     expect(
         (0..PARTITIONS).all(|partition| soon.contains(&partition)),
@@ -144,11 +146,11 @@ fn fill(connection: &mut Connection, topic: &str) -> Result<(), Failure> {
     for partition in 0..PARTITIONS {
         let mut written = 0;
         while written < BATCHES {
-            // The partitions may need a moment until they are led.
+            // Retry until the new partition has a leader.
             if produce(connection, topic, partition)? == 0 {
                 written += 1;
             } else if std::time::Instant::now() > end {
-                return Err(format!("{topic}-{partition} is not led"));
+                return Err(format!("{topic}-{partition} has no leader"));
             }
         }
     }
@@ -181,5 +183,5 @@ fn produce(connection: &mut Connection, topic: &str, index: i32) -> Result<i16, 
         .responses
         .first()
         .and_then(|topic| topic.partition_responses.first());
-    Ok(partition.ok_or("no partition in the answer")?.error_code)
+    Ok(partition.ok_or("no partition in the response")?.error_code)
 }

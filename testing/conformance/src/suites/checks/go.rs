@@ -1,10 +1,9 @@
-//! franz-go: the program in `testing/conformance/go`.
+//! Runs the franz-go checks in `testing/conformance/go`.
 
 use super::{Clients, program};
 use crate::harness::brokers::Broker;
 use crate::report::Outcome;
 
-/// All of its checks.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     match &clients.go {
         Ok(go) => program(

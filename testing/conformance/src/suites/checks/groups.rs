@@ -1,6 +1,7 @@
-//! The group APIs at every version, answer by answer, beside what Kafka answers.
+//! Compares the responses of the group APIs, at every version, with those of Kafka.
 //!
-//! `golden/groups/` holds what Kafka says in each scenario; with `UPDATE_GOLDEN=1` a run against Kafka writes it again.
+//! `golden/groups/` holds Kafka's responses for each scenario. A run against Kafka with
+//! `UPDATE_GOLDEN=1` regenerates the files.
 
 mod requests;
 mod scenarios;
@@ -15,10 +16,9 @@ use crate::{Failure, root};
 
 use requests::make_topic;
 
-/// Where groups are kept.
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// One scenario: what is asked, and a note of every answer.
+/// Sends a series of requests and records every response.
 type Scenario = fn(&mut Stage) -> Result<(), Failure>;
 
 const SCENARIOS: [(&str, Scenario); 7] = [
@@ -31,7 +31,8 @@ const SCENARIOS: [(&str, Scenario); 7] = [
     ("groups-are-deleted", scenarios::deletion),
 ];
 
-/// What a scenario works with.
+/// The connection and transcript of one scenario.
+// RENAME Stage Fixture
 struct Stage {
     bootstrap: String,
     connection: Connection,
@@ -39,9 +40,8 @@ struct Stage {
     transcript: Transcript,
 }
 
-/// Plays all scenarios.
 pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
-    // All scenarios ask one broker, which coordinates all groups.
+    // All scenarios talk to a single broker, so it must coordinate every group.
     let made = make_topic(&broker.bootstrap()).and_then(|topic_id| {
         broker.lead(requests::TOPIC)?;
         broker.lead(OFFSETS_TOPIC)?;
@@ -53,6 +53,7 @@ pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
             let bootstrap = broker.bootstrap();
             let connection = Connection::open(&bootstrap)?;
             let transcript = Transcript::default();
+            // RENAME stage fixture
             let mut stage = Stage {
                 bootstrap,
                 connection,
@@ -74,13 +75,15 @@ pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
     outcomes
 }
 
+// RENAME golden golden_path
 fn golden(name: &str) -> PathBuf {
     root()
         .join("testing/conformance/golden/groups")
         .join(format!("{name}.txt"))
 }
 
-/// Compares with what Kafka said, line by line.
+/// Compares a transcript with Kafka's, line by line.
+// RENAME said transcript
 fn compare(name: &str, said: &str, is_ours: bool) -> Result<(), Failure> {
     let path = golden(name);
     let at = |error: std::io::Error| format!("{}: {error}", path.display());
@@ -93,9 +96,9 @@ fn compare(name: &str, said: &str, is_ours: bool) -> Result<(), Failure> {
         .zip(expected.lines())
         .find(|(said, expected)| said != expected);
     match lines {
-        Some((said, expected)) => Err(format!("said {said}\nnot  {expected}")),
+        Some((said, expected)) => Err(format!("actual:   {said}\nexpected: {expected}")),
         None if said.lines().count() != expected.lines().count() => {
-            Err("some lines are missing, or too many".into())
+            Err("the transcript has the wrong number of lines".into())
         }
         None => Ok(()),
     }
@@ -106,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_scenario_has_kafka_s_answers() {
+    fn every_scenario_has_golden_file() {
         for (name, _) in SCENARIOS {
             assert!(golden(name).exists(), "{name}");
         }

@@ -1,4 +1,4 @@
-//! Kafka's own client (`testing/conformance/java`) and its command-line tools.
+//! Checks with Kafka's Java client (`testing/conformance/java`) and command-line tools.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::harness::process::Run;
 use crate::report::Outcome;
 use crate::tools::Java;
 
-/// The Java client.
+/// Runs the Java client checks.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     match &clients.java {
         Ok(java) => {
@@ -21,7 +21,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     }
 }
 
-/// The tools.
+/// Runs the command-line tool checks.
 pub(super) fn tools_suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     let mut outcomes = make("java tools", &clients.java, &CHECKS, broker);
     if broker.is_among_others() {
@@ -32,7 +32,8 @@ pub(super) fn tools_suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome
 
 const TOOLS: &str = "org.apache.kafka.tools";
 
-/// The topic that the tools' checks share: each costs a JVM, so they build on each other.
+/// Topic shared by the tool checks. Each step starts a JVM, so the checks build on each other to
+/// save time.
 const TOPIC: &str = "tools";
 
 const CHECKS: [Check<Java>; 25] = [
@@ -158,7 +159,8 @@ const CHECKS: [Check<Java>; 25] = [
     },
 ];
 
-/// What needs more than one broker.
+/// Checks that need more than one broker.
+// RENAME AMONG_OTHERS MULTI_BROKER_CHECKS
 const AMONG_OTHERS: [Check<Java>; 2] = [
     Check {
         name: "reassign-partitions with log_dirs",
@@ -187,7 +189,8 @@ fn offsets(java: &Java, broker: &Broker, time: &str) -> Run {
     tool(java, broker, "GetOffsetShell").args(["--topic", TOPIC, "--time", time])
 }
 
-/// Runs it; its output must contain `text`, whatever its exit code.
+/// Runs a tool and checks that its output contains `text`, regardless of the exit code.
+// RENAME says expect_output
 fn says(run: Run, text: &str) -> Result<(), Failure> {
     let output = run.output()?;
     if output.all().contains(text) {
@@ -212,7 +215,7 @@ fn cluster_id(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> 
     )
 }
 
-/// A replica moves to another broker, into the directory that is named.
+/// Reassigns a replica to a specific log directory of another broker.
 fn reassign(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failure> {
     let bootstrap = broker.bootstrap();
     let cluster = broker.cluster()?;
@@ -238,7 +241,8 @@ fn reassign(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failur
     })
 }
 
-/// A broker that is down is unregistered by way of each that is up, and is a member again when it returns.
+/// Unregisters a stopped broker through each running broker in turn, and checks that it rejoins on
+/// restart.
 fn unregister(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     let class = format!("{TOOLS}.ClusterTool");
     let cluster = broker.cluster()?;
@@ -263,7 +267,7 @@ fn unregister(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> 
             listed.lines().find(begins_with).is_none(),
             format!("still listed by {via}: {listed}"),
         )?;
-        // Who is not registered cannot be unregistered.
+        // Unregistering the same broker again must fail.
         let run = tool(["unregister", &unregister], &bootstrap);
         says(run, "BrokerIdNotRegisteredException")?;
         cluster.node(gone)?.up()?;
@@ -295,6 +299,7 @@ fn lines(count: usize) -> String {
     (0..count).map(|n| format!("k{n}:v{n}\n")).collect()
 }
 
+// RENAME feed console_produce
 fn feed(
     java: &Java,
     broker: &Broker,
@@ -316,6 +321,7 @@ fn feed(
         .map(drop)
 }
 
+// RENAME different_values count_distinct_values
 fn different_values(java: &Java, broker: &Broker, topic: &str) -> Result<usize, Failure> {
     let run =
         tool(java, broker, "consumer.ConsoleConsumer").args(["--topic", topic, "--from-beginning"]);
@@ -336,6 +342,8 @@ fn console_zstd(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure
     feed(java, broker, TOPIC, 1000, &["--compression-codec", "zstd"])
 }
 
+// RENAME sum_of_offsets check_offset_sum
+// RENAME wanted expected
 fn sum_of_offsets(java: &Java, broker: &Broker, time: &str, wanted: i64) -> Result<(), Failure> {
     let text = offsets(java, broker, time).output()?.success()?.text();
     let offset = |line: &str| {
@@ -472,7 +480,10 @@ fn verifiable(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Fail
         "5000",
     ]);
     let text = run.args(["--acks", "-1"]).output()?.text();
-    expect(text.contains("\"acked\":5000"), "not all were acknowledged")?;
+    expect(
+        text.contains("\"acked\":5000"),
+        "not all records were acknowledged",
+    )?;
     let run =
         tool(java, broker, "VerifiableConsumer").args(["--topic", unique, "--group-id", unique]);
     let run = run.args(["--max-messages", "5000", "--reset-policy", "earliest"]);

@@ -1,4 +1,4 @@
-//! kcat: produce, consume and look around from a shell.
+//! Checks with kcat: producing, consuming and listing metadata.
 
 use super::{Check, Clients, expect, make};
 use crate::Failure;
@@ -7,12 +7,11 @@ use crate::harness::process::{Output, Run};
 use crate::report::Outcome;
 use crate::tools::Kcat;
 
-/// All of its checks.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     make("kcat", &clients.kcat, &CHECKS, broker)
 }
 
-/// The few that every change must pass.
+/// Runs the subset of checks that belongs to the smoke test.
 pub(super) fn smoke(kcat: &Kcat, broker: &mut Broker) -> Vec<Outcome> {
     let names = [
         "metadata lists",
@@ -131,11 +130,17 @@ fn sorted(text: &str) -> Vec<&str> {
     lines
 }
 
+// RENAME same_lines expect_same_lines
+// RENAME wanted expected
 fn same_lines(got: &str, wanted: &str) -> Result<(), Failure> {
     let (got, wanted) = (sorted(got), sorted(wanted));
     expect(
         got == wanted,
-        format!("{} lines came back of {}", got.len(), wanted.len()),
+        format!(
+            "the {} consumed lines differ from the {} produced lines",
+            got.len(),
+            wanted.len()
+        ),
     )
 }
 
@@ -185,13 +190,13 @@ fn idempotent(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failu
     run.stdin(text.as_str()).output()?.success()?;
     expect(
         consume(kcat, broker, topic)? == text,
-        "not what was sent, or not in order",
+        "the consumed records differ in content or order",
     )
 }
 
 fn with_acks(kcat: &Kcat, broker: &Broker, topic: &str, acks: &str) -> Result<(), Failure> {
     let text = numbers(0, 1000);
-    // Without acknowledgement a message to a topic that is not there yet may be lost.
+    // Create the topic first, because an unacknowledged record for a missing topic may be lost.
     produce(kcat, broker, topic, "first\n", &["acks=all"])?;
     produce(kcat, broker, topic, &text, &[&format!("acks={acks}")])?;
     let end = std::time::Instant::now() + std::time::Duration::from_secs(20);
@@ -204,6 +209,7 @@ fn with_acks(kcat: &Kcat, broker: &Broker, topic: &str, acks: &str) -> Result<()
     }
 }
 
+// RENAME fields record_fields
 fn fields(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run = kcat.run(&broker.bootstrap());
     let run = run.args([
@@ -218,6 +224,7 @@ fn fields(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> 
     )
 }
 
+// RENAME empty empty_partition
 fn empty(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run = kcat
         .run(&broker.bootstrap())
@@ -234,6 +241,7 @@ fn empty(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     )
 }
 
+// RENAME by_time offsets_by_timestamp
 fn by_time(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run = kcat
         .run(&broker.bootstrap())
@@ -258,7 +266,7 @@ fn by_time(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure>
     let wanted = ("10".to_owned(), "0".to_owned(), "0".to_owned());
     expect(
         answers == wanted,
-        format!("end, start and first after 1970: {answers:?}"),
+        format!("offsets for latest, earliest and timestamp 1000: {answers:?}"),
     )
 }
 
@@ -300,7 +308,8 @@ fn group(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     same_lines(&member("50")?, &numbers(100, 150))
 }
 
-/// Acknowledged records are there after the process was killed and started again.
+/// Checks that acknowledged records survive `kill -9` and a restart.
+// RENAME killed survives_kill
 pub(crate) fn killed(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let text = numbers(0, 20_000);
     produce(kcat, broker, topic, &text, &["acks=all"])?;

@@ -1,4 +1,4 @@
-//! Logins by SASL: each client with each mechanism that it has, once with the right password or token and once with a wrong one.
+//! Checks SASL authentication for every client and mechanism, with valid and invalid credentials.
 
 use super::authorization::Authorization;
 use super::{Clients, expect};
@@ -13,18 +13,23 @@ const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule req
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 const USER: &str = "alice";
 const PASSWORD: &str = "alice-secret";
+// RENAME TOKENS OAUTH
 const TOKENS: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
+// RENAME ALL MECHANISMS
 const ALL: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", BEARER];
-/// What URLs and files settings may name; `urls` or `files` follows.
+/// Prefix of the JVM properties (`.urls`, `.files`) that list the URLs and files allowed in OAuth
+/// settings.
+// RENAME ALLOWED ALLOW_LIST_PROPERTY
 const ALLOWED: &str = "org.apache.kafka.sasl.oauthbearer.allowed";
 const BEARER: &str = "OAUTHBEARER";
-/// Of what a client prints, this much is shown.
+/// Maximum length of client output in a failure message.
+// RENAME SHOWN_CHARACTERS MAX_OUTPUT_CHARS
 const SHOWN_CHARACTERS: usize = 300;
 
-/// How a client program is called; none where the client is missing.
+/// Builds a client command from the mechanism, user and password.
 type Program<'a> = Box<dyn Fn(&str, &str, &str) -> Run + 'a>;
 
-/// A broker of the same kind whose clients have to log in.
+/// Starts a broker of the same implementation with SASL enabled and runs all clients against it.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     let java = match &clients.java {
         Ok(java) => java,
@@ -40,8 +45,8 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         "logins: kafka-configs makes users of SCRAM",
         make_users(java, &secure),
     )];
-    for (client, mechanisms, program) in programs(clients, &secure) {
-        for mechanism in mechanisms {
+    for (client, program) in programs(clients, &secure) {
+        for mechanism in ALL {
             let forged = server.forged();
             let passwords = match *mechanism {
                 BEARER => [
@@ -68,6 +73,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     outcomes
 }
 
+// RENAME beside template
 fn start(beside: &Broker, server: &Authorization) -> Result<Broker, Failure> {
     let plain = format!(
         "listener.name.plaintext.plain.sasl.jaas.config={PLAIN} username=\"admin\" password=\"admin-secret\" \
@@ -94,7 +100,7 @@ fn start(beside: &Broker, server: &Authorization) -> Result<Broker, Failure> {
         &plain,
     ];
     settings.extend(of_mechanisms.iter().map(String::as_str));
-    // Kafka reads this from the virtual machine alone.
+    // Kafka reads this setting only from a JVM system property.
     let kind = match beside.kind() {
         Kind::Kafka(java) => {
             Kind::Kafka(java.with_option(format!("-D{ALLOWED}.urls={}", server.keys)))
@@ -104,7 +110,8 @@ fn start(beside: &Broker, server: &Authorization) -> Result<Broker, Failure> {
     Broker::start(kind, &settings)
 }
 
-/// The settings of a Java client, in a file.
+/// Writes a Java client properties file and returns its path.
+// RENAME client_file write_client_config
 fn client_file(broker: &Broker, mechanism: &str, user: &str, password: &str) -> String {
     let path = broker.data().with_file_name("client.properties");
     let secret = match mechanism {
@@ -122,18 +129,19 @@ fn client_file(broker: &Broker, mechanism: &str, user: &str, password: &str) -> 
     let text = format!(
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\nsasl.jaas.config={secret}\n"
     );
-    // What cannot be written is found by who reads it.
+    // A failed write surfaces when the client reads the file.
     drop(std::fs::write(&path, text));
     path.display().to_string()
 }
 
-/// Where the token of a Java client is.
+/// Returns the path of the Java client's token file.
 fn token_file(broker: &Broker) -> String {
     let path = broker.data().with_file_name("token");
     path.display().to_string()
 }
 
-/// One mechanism after the other: the tool cannot add both at once.
+/// Creates SCRAM credentials one mechanism at a time, because the tool cannot add both at once.
+// RENAME make_users create_scram_users
 fn make_users(java: &Java, broker: &Broker) -> Result<(), Failure> {
     let admin = client_file(broker, "PLAIN", "admin", "admin-secret");
     for mechanism in ["SCRAM-SHA-256", "SCRAM-SHA-512"] {
@@ -148,15 +156,11 @@ fn make_users(java: &Java, broker: &Broker) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Each client with the mechanisms that it has.
+/// Returns the program of each client library, by name.
 fn programs<'a>(
     clients: &'a Clients,
     broker: &'a Broker,
-) -> Vec<(
-    &'static str,
-    &'static [&'static str],
-    Result<Program<'a>, Missing>,
-)> {
+) -> Vec<(&'static str, Result<Program<'a>, Missing>)> {
     let bootstrap = broker.bootstrap();
     let java = clients.java.as_ref().map(|java| -> Program<'a> {
         Box::new(move |mechanism, user, password| {
@@ -197,24 +201,21 @@ fn programs<'a>(
         })
     };
     vec![
-        ("java", ALL, java.map_err(Clone::clone)),
-        (
-            "librdkafka",
-            ALL,
-            of_python("confluent").map_err(Clone::clone),
-        ),
-        ("franz-go", ALL, of_go("login").map_err(Clone::clone)),
+        ("java", java.map_err(Clone::clone)),
+        ("librdkafka", of_python("confluent").map_err(Clone::clone)),
+        ("franz-go", of_go("login").map_err(Clone::clone)),
         (
             "kafka-python",
-            ALL,
             of_python("kafka-python").map_err(Clone::clone),
         ),
-        ("sarama", ALL, of_go("login-sarama").map_err(Clone::clone)),
-        ("kafkajs", ALL, node),
+        ("sarama", of_go("login-sarama").map_err(Clone::clone)),
+        ("kafkajs", node),
     ]
 }
 
-/// Whether a client was let in or refused, as expected. The Java tools say so in their own words.
+/// Checks that the client was accepted (`IN`) or rejected (`REFUSED`) as expected. The Java tools
+/// report a rejection with their own messages.
+// RENAME says expect_authentication
 fn says(output: &Output, expected: &str) -> Result<(), Failure> {
     let text = output.all();
     let is_refused = [

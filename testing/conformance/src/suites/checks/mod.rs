@@ -1,4 +1,5 @@
-//! The checks, by client. Each is made the same way against either broker.
+//! Conformance checks, grouped by client. Each check runs in the same way against Kafka and
+//! Highwater.
 
 mod authorization;
 mod bad_input;
@@ -19,10 +20,10 @@ use crate::harness::process::Output;
 use crate::report::{Outcome, parse};
 use crate::tools::{Kcat, Missing};
 
-/// All checks of one client.
+/// Runs all checks of one client.
 type Suite = fn(&Clients, &mut Broker) -> Vec<Outcome>;
 
-/// The suites by name, in the order they are made in. The last one stops the broker.
+/// The suites by name, in execution order. The last one stops the broker.
 pub const SUITES: [(&str, Suite); 11] = [
     ("groups", |_, broker| groups::suite(broker)),
     ("fetch", |_, broker| fetch::suite(broker)),
@@ -37,13 +38,14 @@ pub const SUITES: [(&str, Suite); 11] = [
     ("disk", disk::suite),
 ];
 
-/// One thing to check against a broker with one client.
+/// A named check that uses a client of type `C`.
 struct Check<C> {
     name: &'static str,
     run: fn(&C, &mut Broker, &str) -> Result<(), Failure>,
 }
 
-/// Makes the checks of one client; each gets a name for topics and groups of its own.
+/// Runs the checks of one client, passing each a unique name for its topics and groups.
+// RENAME make run_checks
 fn make<C>(
     client: &str,
     tool: &Result<C, Missing>,
@@ -64,27 +66,30 @@ fn make<C>(
     outcomes
 }
 
-/// An error unless `held`.
+/// Fails with `message` unless `condition` holds.
+// RENAME held condition
+// RENAME what message
 fn expect(held: bool, what: impl Into<String>) -> Result<(), Failure> {
     if held { Ok(()) } else { Err(what.into()) }
 }
 
-/// The smoke test of kcat: round trips and a kill.
+/// Runs the kcat smoke test: produce and consume round trips, and recovery from `kill -9`.
 pub(crate) fn kcat_smoke(kcat: &Kcat, broker: &mut Broker) -> Vec<Outcome> {
     kcat::smoke(kcat, broker)
 }
 
-/// Fetch sessions on the wire.
+/// Runs the protocol-level checks of fetch sessions.
 pub(crate) fn fetch(broker: &mut Broker) -> Vec<Outcome> {
     fetch::suite(broker)
 }
 
-/// The bad input that every change must stand.
+/// Runs the malformed-input checks, which are part of the smoke test.
 pub(crate) fn bad_input(broker: &mut Broker) -> Vec<Outcome> {
     bad_input::suite(broker)
 }
 
-/// What one of our client programs printed, and a failure where it did not come to its end.
+/// Parses the outcomes that a client program printed, and adds a failure if it did not finish.
+// RENAME program program_outcomes
 pub(crate) fn program(client: &str, output: Result<Output, Failure>) -> Vec<Outcome> {
     let output = match output {
         Ok(output) => output,

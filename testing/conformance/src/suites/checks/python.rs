@@ -1,10 +1,9 @@
-//! confluent-kafka and kafka-python: the programs in `testing/conformance/python`.
+//! Runs the confluent-kafka and kafka-python checks in `testing/conformance/python`.
 
 use super::{Clients, program};
 use crate::harness::brokers::Broker;
 use crate::report::Outcome;
 
-/// All of their checks.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     let programs = [
         ("confluent-kafka", "confluent_checks.py", "confluent"),

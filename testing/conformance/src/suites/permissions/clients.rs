@@ -1,4 +1,5 @@
-//! Clients of other libraries: each writes to a topic to which it may, and to one to which it may not.
+//! Authorization checks for the non-Java clients: each produces to one topic that it may write to
+//! and to one that it may not.
 
 use super::client_file;
 use crate::Failure;
@@ -7,19 +8,18 @@ use crate::harness::process::{Output, Run};
 use crate::tools::{self, Java, Missing};
 
 const USER: &str = "bob";
-/// The topics, and what clients have to print.
+/// Topic names and the expected client output.
 const TOPICS: [(&str, &str); 2] = [
     ("clients-allowed", "ALLOWED"),
     ("clients-refused", "REFUSED"),
 ];
 
-/// How a program of a library is called with a topic.
+/// Builds the command that produces to a topic with one client library.
 type Program<'a> = Box<dyn Fn(&str) -> Run + 'a>;
 
-/// A line for each library and topic.
-///
-/// # Errors
-/// The topics cannot be prepared; a client is missing on a build server.
+/// Returns one result line per library and topic. A library that is not installed is skipped,
+/// except in CI, where that is an error.
+// RENAME answers run_cases
 pub(super) fn answers(broker: &Broker, java: &Java) -> Result<Vec<String>, Failure> {
     prepare(broker, java)?;
     let mut answers = Vec::new();
@@ -62,7 +62,7 @@ fn prepare(broker: &Broker, java: &Java) -> Result<(), Failure> {
     run.output().and_then(Output::success).map(drop)
 }
 
-/// The programs by the names of their libraries; Java's client has its own cases.
+/// Returns the programs by library name. The Java client is covered by its own cases.
 fn programs(bootstrap: &str) -> Vec<(&'static str, Result<Program<'_>, Missing>)> {
     let password = format!("{USER}-secret");
     let words = move |first: &str, topic: &str| -> Vec<String> {

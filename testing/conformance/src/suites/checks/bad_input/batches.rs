@@ -1,4 +1,4 @@
-//! Batches that lie, and produce requests that ask for what cannot be.
+//! Malformed record batches and invalid produce requests.
 
 use bytes::Bytes;
 use codec::{Records, Text};
@@ -18,12 +18,12 @@ use crate::harness::brokers::Broker;
 
 const TOPIC: &str = "bad-input";
 const COMPACTED: &str = "bad-input-compacted";
-/// A version with topic names, record errors and flexible fields.
+/// A Produce version with topic names, per-record errors and flexible encoding.
 const VERSION: i16 = 9;
-/// Another with none of the newer fields.
+/// A Produce version without per-record errors or flexible encoding.
 const OLD_VERSION: i16 = 3;
 
-/// Where to send a batch, and how.
+/// Destination and parameters of a produce request.
 #[derive(Clone)]
 struct Target {
     topic: &'static str,
@@ -39,7 +39,8 @@ const TARGET: Target = Target {
     version: VERSION,
 };
 
-/// Sends each case, and notes the code that comes back.
+/// Sends each case and records the error code in the response.
+// RENAME answers run_cases
 pub(super) fn answers(broker: &Broker) -> Result<Answers, Failure> {
     let bootstrap = &broker.bootstrap();
     make_topics(broker)?;
@@ -51,7 +52,9 @@ pub(super) fn answers(broker: &Broker) -> Result<Answers, Failure> {
     Ok(answers)
 }
 
-/// What it means that no answer came.
+/// Maps an I/O error to its golden file value: `closed`, or `silence` for a timeout.
+// RENAME closed describe_io_error
+// RENAME why error
 pub(super) fn closed(why: &str) -> String {
     if why.contains("fill whole buffer") || why.contains("reset") {
         "closed".to_owned()
@@ -62,6 +65,7 @@ pub(super) fn closed(why: &str) -> String {
     }
 }
 
+// RENAME make_topics create_topics
 fn make_topics(broker: &Broker) -> Result<(), Failure> {
     let bootstrap = &broker.bootstrap();
     let topic = |name: &str, configs: Vec<CreatableTopicConfig>| CreatableTopic {
@@ -82,16 +86,16 @@ fn make_topics(broker: &Broker) -> Result<(), Failure> {
     };
     let response = Connection::open(bootstrap)?.call(5, &request)?;
     if let Some(topic) = response.topics.iter().find(|topic| topic.error_code != 0) {
-        return Err(format!("{} is not made: {topic:?}", topic.name));
+        return Err(format!("cannot create {}: {topic:?}", topic.name));
     }
-    // The partitions may need a moment until they are led.
+    // Retry until the new partitions have a leader.
     for topic in [TOPIC, COMPACTED] {
         broker.lead(topic)?;
         let target = Target { topic, ..TARGET };
         let end = std::time::Instant::now() + std::time::Duration::from_secs(20);
         while produce(bootstrap, &target, Some(keyed().build()))? != "NONE" {
             if std::time::Instant::now() > end {
-                return Err(format!("{topic} is not led"));
+                return Err(format!("{topic} has no leader"));
             }
             std::thread::sleep(std::time::Duration::from_millis(50));
         }
@@ -120,7 +124,7 @@ fn produce(bootstrap: &str, target: &Target, batch: Option<Bytes>) -> Result<Str
         .responses
         .first()
         .and_then(|topic| topic.partition_responses.first());
-    let partition = partition.ok_or("no partition in the answer")?;
+    let partition = partition.ok_or("no partition in the response")?;
     let code = ErrorCode::from_code(partition.error_code);
     let mut answer = code.map_or(partition.error_code.to_string(), |code| {
         code.name().to_owned()
@@ -153,20 +157,21 @@ fn keyed() -> BatchBuilder {
     batch(Compression::None)
 }
 
-/// The batch with some bytes replaced and the checksum made right again.
+/// Returns the batch with the bytes at `at` replaced and the CRC recomputed.
 fn patched(batch: &Bytes, at: usize, with: &[u8]) -> Bytes {
     let mut bytes = batch.to_vec();
     bytes[at..at + with.len()].copy_from_slice(with);
     sealed(bytes)
 }
 
+// RENAME sealed with_valid_crc
 fn sealed(mut bytes: Vec<u8>) -> Bytes {
     let crc = crc32c::crc32c(&bytes[21..]);
     bytes[17..21].copy_from_slice(&crc.to_be_bytes());
     bytes.into()
 }
 
-/// The header of a compressed batch of three with another body.
+/// Returns a compressed three-record batch whose body is replaced with `body`.
 fn with_body(codec: Compression, body: &[u8]) -> Bytes {
     let mut bytes = batch(codec).build().to_vec();
     bytes.truncate(HEADER_LEN);
@@ -192,6 +197,7 @@ fn case(name: &str, batch: Bytes) -> Case {
     (name.to_owned(), TARGET, Some(batch))
 }
 
+// RENAME headers header_cases
 fn headers() -> Vec<Case> {
     let good = keyed().build();
     let mut wrong_crc = good.to_vec();
@@ -238,6 +244,7 @@ fn headers() -> Vec<Case> {
     ]
 }
 
+// RENAME lengths length_cases
 fn lengths() -> Vec<Case> {
     let good = keyed().build();
     let length = |length: i32| patched(&good, 8, &length.to_be_bytes());
@@ -270,9 +277,11 @@ fn lengths() -> Vec<Case> {
     ]
 }
 
+// RENAME bodies record_cases
 fn bodies() -> Vec<Case> {
     let good = keyed().build();
-    // Of each record: length, attributes, time, offset, then key, value, headers; one byte each but key and value.
+    // Record layout: length, attributes, timestamp delta, offset delta, key, value, headers. Here,
+    // each field before the key takes one byte.
     let record = HEADER_LEN;
     let offset = |delta: u8| patched(&good, record + 3, &[delta << 1]);
     let byte = |at: usize, value: u8| patched(&good, record + at, &[value]);
@@ -322,6 +331,7 @@ fn bodies() -> Vec<Case> {
     ]
 }
 
+// RENAME codecs codec_cases
 fn codecs() -> Vec<Case> {
     let plain = keyed().build().slice(HEADER_LEN..);
     let mut cases = Vec::new();
@@ -348,7 +358,7 @@ fn codecs() -> Vec<Case> {
         cases.push(named("cut short", &good[..middle]));
         let mut endless = BatchBuilder::new(Offset(0)).compression(codec);
         for n in 0..4_u8 {
-            // The first three are what the header counts; the fourth is more than anybody wants to inflate.
+            // The header counts only the first three records. The fourth is a decompression bomb.
             let zeros = if n == 3 {
                 vec![0; 64 << 20]
             } else {
@@ -364,6 +374,7 @@ fn codecs() -> Vec<Case> {
     cases
 }
 
+// RENAME producers producer_cases
 fn producers() -> Vec<Case> {
     let from = |id: i64, epoch: i16, sequence: i32| {
         let mut batch =
@@ -388,6 +399,7 @@ fn producers() -> Vec<Case> {
     ]
 }
 
+// RENAME requests request_cases
 fn requests() -> Vec<Case> {
     let good = keyed().build();
     let to = |name: &str, target: Target| (name.to_owned(), target, Some(good.clone()));
@@ -447,11 +459,14 @@ fn requests() -> Vec<Case> {
     ]
 }
 
-/// The topic that must be unharmed in the end: a few kilobytes.
+/// A topic with a few kilobytes of data that must survive fuzzing intact.
+// RENAME WITNESS CANARY_TOPIC
 pub(super) const WITNESS: &str = "bad-input-witness";
+// RENAME WITNESS_BATCHES CANARY_BATCHES
 const WITNESS_BATCHES: usize = 20;
 
-/// Writes what must be there unharmed in the end.
+/// Creates and fills the canary topic.
+// RENAME store_witness write_canary
 pub(super) fn store_witness(broker: &Broker) -> Result<(), Failure> {
     let bootstrap = &broker.bootstrap();
     let topic = CreatableTopic {
@@ -478,14 +493,15 @@ pub(super) fn store_witness(broker: &Broker) -> Result<(), Failure> {
         stored += usize::from(answer == "NONE");
         if std::time::Instant::now() > end {
             return Err(format!(
-                "{stored} of {WITNESS_BATCHES} batches were taken: {answer}"
+                "{stored} of {WITNESS_BATCHES} batches were accepted: {answer}"
             ));
         }
     }
     Ok(())
 }
 
-/// Reads it back, whole and valid.
+/// Checks that the canary topic still has all its records, with valid CRCs.
+// RENAME witness verify_canary
 pub(super) fn witness(bootstrap: &str) -> Result<(), Failure> {
     let partition = FetchPartition {
         partition: 0,
@@ -514,10 +530,10 @@ pub(super) fn witness(bootstrap: &str) -> Result<(), Failure> {
         .into_iter()
         .next()
         .and_then(|t| t.partitions.into_iter().next());
-    let partition = partition.ok_or("no partition in the answer")?;
+    let partition = partition.ok_or("no partition in the response")?;
     if partition.error_code != 0 {
         return Err(format!(
-            "what was stored cannot be read: error {}",
+            "cannot read the canary topic: error {}",
             partition.error_code
         ));
     }

@@ -1,4 +1,4 @@
-//! Frames that are broken, or ask for what nobody has.
+//! Malformed frames, and requests with unknown API keys or versions.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -6,10 +6,12 @@ use std::time::Duration;
 
 use super::Answers;
 
-/// How long to wait for an answer that should not come.
+/// Time after which the broker is assumed not to respond.
+// RENAME SILENCE RESPONSE_TIMEOUT
 const SILENCE: Duration = Duration::from_millis(1500);
 
-/// Sends each on a connection of its own.
+/// Sends each case on a new connection.
+// RENAME answers run_cases
 pub(super) fn answers(bootstrap: &str) -> Answers {
     let cases = cases();
     let answer = |(name, bytes): &(&str, Vec<u8>)| {
@@ -29,7 +31,7 @@ fn framed(body: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// A request header of version 1 with a client id, and a body.
+/// Returns a frame with a version 1 request header and `body`.
 fn request(key: i16, version: i16, body: &[u8]) -> Vec<u8> {
     let mut bytes = key.to_be_bytes().to_vec();
     bytes.extend_from_slice(&version.to_be_bytes());
@@ -89,7 +91,8 @@ fn cases() -> Vec<(&'static str, Vec<u8>)> {
     ]
 }
 
-/// What the broker does with the bytes.
+/// Sends `bytes` and reports whether the broker responds, closes the connection or stays silent.
+// RENAME ask send_frame
 fn ask(bootstrap: &str, bytes: &[u8], hang_up: bool) -> std::io::Result<String> {
     let mut stream = TcpStream::connect(bootstrap)?;
     stream.set_read_timeout(Some(SILENCE))?;
@@ -100,7 +103,8 @@ fn ask(bootstrap: &str, bytes: &[u8], hang_up: bool) -> std::io::Result<String> 
     let mut head = [0; 10];
     let answer = match stream.read_exact(&mut head[..8]) {
         Ok(()) => {
-            // Only answers of the first versions are looked into: an error code follows the correlation id.
+            // Only ApiVersions responses are inspected. Their error code follows the correlation
+            // ID.
             let is_api_versions = bytes.get(4..6) == Some(&[0, 18]);
             if is_api_versions && stream.read_exact(&mut head[8..]).is_ok() {
                 format!("answered, error {}", i16::from_be_bytes([head[8], head[9]]))

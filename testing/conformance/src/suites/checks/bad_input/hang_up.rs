@@ -1,4 +1,5 @@
-//! Clients that hang up while they wait: nobody waits for them any more.
+//! Checks that the broker releases the connection of a client that disconnects during a delayed
+//! fetch.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -12,16 +13,19 @@ use crate::Failure;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::Broker;
 
-/// Clients that wait at a time.
+/// Number of concurrently waiting clients.
 const CLIENTS: usize = 40;
-/// Files that the broker may open meanwhile.
+/// Number of unrelated files that the broker may open during the check.
+// RENAME SLACK SPARE_FILES
 const SLACK: usize = 5;
-/// How long each of them would wait.
+/// `max_wait_ms` of each fetch request.
 const WAIT_MS: i32 = 600_000;
-/// How soon the broker must have let go of them.
+/// Time within which the broker must close the sockets.
+// RENAME LIMIT CLOSE_TIMEOUT
 const LIMIT: Duration = Duration::from_secs(10);
 
-/// Lets clients wait for records that do not come, and hang up; the broker closes their sockets long before their wait is over.
+/// Sends fetch requests that cannot be satisfied and disconnects. The broker must close the sockets
+/// long before the fetches expire.
 pub(super) fn run(broker: &Broker) -> Result<(), Failure> {
     let process = broker.process_id().ok_or("the broker is not running")?;
     let mut clients = Vec::with_capacity(CLIENTS);
@@ -30,7 +34,7 @@ pub(super) fn run(broker: &Broker) -> Result<(), Failure> {
         client.send(11, &fetch())?;
         clients.push(client);
     }
-    // Connections are taken in their order: this answer says that all of them are there.
+    // Connections are accepted in order, so this response proves that all earlier ones are open.
     Connection::open(&broker.bootstrap())?.call(0, &ApiVersionsRequest::default())?;
     let waiting = open_files(process)?;
     drop(clients);

@@ -1,12 +1,16 @@
-//! What no honest client sends: broken frames, lying batches, damaged requests. Each gets the answer that Kafka gives.
+//! Sends malformed frames, invalid batches and invalid requests, and checks that each gets the same
+//! response as from Kafka.
 //!
-//! `golden/bad-input.txt` holds Kafka's answers; with `UPDATE_GOLDEN=1` a run against Kafka writes it again.
-//! `golden/bad-input-ours.txt` holds those answers of Highwater that differ, below the reason. `golden/bad-input-three.txt` holds
-//! those of Kafka's answers that differ where it has two other brokers beside it.
+//! `golden/bad-input.txt` holds the responses of a single Kafka broker; a run against Kafka with
+//! `UPDATE_GOLDEN=1` regenerates it. `golden/bad-input-three.txt` holds the responses that differ
+//! in a three-broker Kafka cluster. `golden/bad-input-ours.txt` holds Highwater's intended
+//! differences, each below its reason.
 
 mod batches;
 mod frames;
+// RENAME hang_up disconnect
 mod hang_up;
+// RENAME mutants fuzz
 mod mutants;
 mod requests;
 
@@ -19,14 +23,17 @@ use crate::harness::brokers::Broker;
 use crate::report::Outcome;
 use crate::{Failure, root};
 
-/// Kafka's answers, and those that differ among three.
+/// Golden files for a single broker, and for the differences in a three-broker cluster.
+// RENAME ALONE SINGLE_BROKER_FILE
 const ALONE: &str = "bad-input.txt";
+// RENAME AMONG_THREE THREE_BROKER_FILE
 const AMONG_THREE: &str = "bad-input-three.txt";
 
-/// What was sent, and what came back: in words that are the same for every run.
+/// Pairs of case name and response, normalized to be identical in every run.
+// RENAME Answers Responses
 type Answers = Vec<(String, String)>;
 
-/// Sends all of it. Only our own broker gets the damaged requests.
+/// Runs all cases. The fuzzing and disconnect checks run only against Highwater.
 pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
     let mut outcomes =
         compare(broker).unwrap_or_else(|why| vec![Outcome::of::<()>("bad input", Err(why))]);
@@ -43,11 +50,13 @@ pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
     outcomes
 }
 
+// RENAME golden golden_path
 fn golden(name: &str) -> PathBuf {
     root().join("testing/conformance/golden").join(name)
 }
 
-/// Answers from a file, by what was sent.
+/// Reads a golden file into a map from case name to response.
+// RENAME read read_golden
 fn read(name: &str) -> Result<BTreeMap<String, String>, Failure> {
     let text = fs::read_to_string(golden(name)).map_err(|error| format!("{name}: {error}"))?;
     let lines = text.lines().filter(|line| !line.starts_with('#'));
@@ -57,7 +66,10 @@ fn read(name: &str) -> Result<BTreeMap<String, String>, Failure> {
         .collect())
 }
 
-/// Writes down what Kafka says; of one among three, what it says otherwise than one that is alone.
+/// Rewrites the golden file. For a three-broker cluster, only the differences from a single broker
+/// are written.
+// RENAME update update_golden
+// RENAME among is_multi_broker
 fn update(answers: &Answers, among: bool) -> Result<(), Failure> {
     let (name, known) = match among {
         true => (AMONG_THREE, read(ALONE)?),
@@ -91,17 +103,18 @@ fn compare(broker: &Broker) -> Result<Vec<Outcome>, Failure> {
     let outcome = |(sent, got): &(String, String)| {
         let wanted = wanted
             .get(sent)
-            .map_or("nothing that is known", String::as_str);
+            .map_or("(no golden response)", String::as_str);
         let same = got == wanted || !is_kafka && says_more(got, wanted);
         Outcome::of(
             format!("bad input: {sent}"),
-            expect(same, format!("{got}, not {wanted}")),
+            expect(same, format!("got {got}, expected {wanted}")),
         )
     };
     Ok(answers.iter().map(outcome).collect())
 }
 
-/// Whether answers differ only in errors that are explained where Kafka is silent.
+/// Returns whether the responses differ only in error messages that Kafka leaves null or empty.
+// RENAME says_more only_adds_error_messages
 fn says_more(got: &str, wanted: &str) -> bool {
     const FIELD: &str = "error_message: ";
     const SAID: &str = "Some(\"said\")";
@@ -125,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_error_may_be_explained_where_kafka_is_silent() {
+    fn error_message_is_allowed_where_kafka_has_none() {
         let answer = |code: i16, message: &str| {
             format!("R {{ error_code: {code}, error_message: {message}, name: 1 }}")
         };

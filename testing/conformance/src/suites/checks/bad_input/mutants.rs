@@ -1,4 +1,5 @@
-//! Requests of every API key and version that the broker offers, damaged at random, through a socket.
+//! Fuzzes the broker over a socket with randomly corrupted requests for every API key and version
+//! that it advertises.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,16 +16,19 @@ use crate::{Failure, root};
 
 use super::batches;
 
-/// Undamaged it takes the broker out of the cluster, as it should.
+/// Not fuzzed, because a request that stays valid would remove the broker from the cluster.
+// RENAME TAKES_DOWN EXCLUDED_API
 const TAKES_DOWN: ApiKey = ApiKey::UnregisterBroker;
-/// Damaged requests for each key and version.
+/// Number of corrupted requests per API key and version.
+// RENAME MUTANTS REQUESTS_PER_VERSION
 const MUTANTS: usize = 200;
-/// How much the process may grow.
+/// Maximum growth of the broker's resident memory.
 const GROWTH_KIB_MAX: u64 = 64 << 10;
-/// Longest wait for an answer; a request that may wait is left alone then: its client hangs up.
+/// Response timeout. The client abandons a request that the broker delays, and reconnects.
+// RENAME PATIENCE RESPONSE_TIMEOUT
 const PATIENCE: Duration = Duration::from_millis(20);
 
-/// A small random generator: the same damage in every run.
+/// A small PRNG with a fixed seed, so that every run sends the same requests.
 struct Random(u64);
 
 impl Random {
@@ -45,7 +49,8 @@ impl Random {
     }
 }
 
-/// Sends them all; afterwards the broker serves as before, with what it had, in little more memory.
+/// Sends all corrupted requests, then checks that the broker still serves its data and that its
+/// memory use has barely grown.
 pub(super) fn run(broker: &mut Broker) -> Result<(), Failure> {
     let bootstrap = broker.bootstrap();
     batches::store_witness(broker)?;
@@ -65,7 +70,8 @@ pub(super) fn run(broker: &mut Broker) -> Result<(), Failure> {
             one_version(&bootstrap, key, version, bodies, &mut random)
                 .map_err(|why| format!("{} v{version}: {why}", key.name()))?;
         }
-        // What the first key costs is what any work costs: buffers, threads, caches.
+        // Take the baseline after the first API key, once buffers, threads and caches are
+        // allocated.
         let now = resident_kib(process)?;
         before.get_or_insert(now);
     }
@@ -76,10 +82,10 @@ pub(super) fn run(broker: &mut Broker) -> Result<(), Failure> {
     batches::witness(&bootstrap)
 }
 
-/// Bodies of requests by message name and version.
+/// Request bodies by message name and version.
 type Seeds = BTreeMap<(String, i16), Vec<Vec<u8>>>;
 
-/// Taken from the golden bytes of Kafka's own serializers.
+/// Loads the seed corpus from the golden bytes written by Kafka's serializers.
 fn seeds() -> Result<Seeds, Failure> {
     let path = root().join("crates/formats/protocol/tests/golden.txt");
     let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
@@ -110,6 +116,7 @@ fn seeds() -> Result<Seeds, Failure> {
     Ok(seeds)
 }
 
+// RENAME one_version fuzz_version
 fn one_version(
     bootstrap: &str,
     key: ApiKey,
@@ -119,7 +126,7 @@ fn one_version(
 ) -> Result<(), Failure> {
     let connect = || -> Result<TcpStream, Failure> {
         let stream =
-            TcpStream::connect(bootstrap).map_err(|error| format!("nobody listens: {error}"))?;
+            TcpStream::connect(bootstrap).map_err(|error| format!("cannot connect: {error}"))?;
         stream
             .set_read_timeout(Some(PATIENCE))
             .map_err(|error| error.to_string())?;
@@ -156,6 +163,7 @@ fn framed(key: ApiKey, version: i16, body: &[u8]) -> Vec<u8> {
     frame
 }
 
+// RENAME damage corrupt
 fn damage(random: &mut Random, body: &mut Vec<u8>) {
     for _ in 0..=random.below(3) {
         let at = random.below(body.len());
@@ -169,7 +177,8 @@ fn damage(random: &mut Random, body: &mut Vec<u8>) {
     }
 }
 
-/// Whether a whole answer came.
+/// Reads and discards one response. Returns whether it arrived completely.
+// RENAME takes_answer discard_response
 fn takes_answer(stream: &mut TcpStream) -> bool {
     let mut length = [0; 4];
     if stream.read_exact(&mut length).is_err() {
@@ -189,7 +198,7 @@ fn takes_answer(stream: &mut TcpStream) -> bool {
     true
 }
 
-/// Memory of a process, in KiB.
+/// Returns the resident set size of a process, in KiB.
 fn resident_kib(process: u32) -> Result<u64, Failure> {
     let path = format!("/proc/{process}/status");
     let status = fs::read_to_string(&path).map_err(|_| "the broker is gone".to_owned())?;

@@ -1,4 +1,4 @@
-//! Requests about groups, as old and new clients make them.
+//! Builders for group requests at all protocol versions.
 
 use std::time::{Duration, Instant};
 
@@ -25,18 +25,20 @@ use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignmen
 use crate::Failure;
 use crate::clients::wire::Connection;
 
-/// The topic that groups have offsets in; it has one partition.
+/// The single-partition topic for which the groups commit offsets.
 pub(super) const TOPIC: &str = "wire";
-/// An id that no topic has.
+/// A topic ID that does not exist.
+// RENAME UNKNOWN UNKNOWN_TOPIC_ID
 const UNKNOWN: Uuid = Uuid::from_u128(0x1234_5678_0000_0000_9999_0000_0000_0001);
-/// From here on topics are named by their ids, in commits and fetches alike.
+/// First version of OffsetCommit and OffsetFetch that identifies topics by ID.
 const TOPIC_ID_VERSION: i16 = 10;
 
 pub(super) fn text(text: &str) -> Text {
     Text::from(text)
 }
 
-/// Makes the topic, waits for it and for the coordinators, and returns its id.
+/// Creates the topic, waits for it and for a group coordinator, and returns the topic ID.
+// RENAME make_topic create_topic
 pub(super) fn make_topic(bootstrap: &str) -> Result<Uuid, Failure> {
     let mut connection = Connection::open(bootstrap)?;
     let topic = CreatableTopic {
@@ -79,10 +81,10 @@ pub(super) fn make_topic(bootstrap: &str) -> Result<Uuid, Failure> {
         }
         std::thread::sleep(Duration::from_millis(100));
     }
-    Err("the topic, or the coordinator, does not come".into())
+    Err("timed out waiting for the topic and the coordinator".into())
 }
 
-/// A subscription to [`TOPIC`].
+/// Returns a serialized consumer subscription to [`TOPIC`].
 fn subscription() -> Bytes {
     let mut bytes = vec![0, 1, 0, 0, 0, 1, 0, 4];
     bytes.extend_from_slice(TOPIC.as_bytes());
@@ -106,7 +108,8 @@ pub(super) fn join(group: &str, member: &str) -> JoinGroupRequest {
     }
 }
 
-/// With the assignments that a leader brings; the protocol is said where the version can.
+/// Builds a SyncGroup request with the leader's assignments. Versions 5 and later include the
+/// protocol.
 pub(super) fn sync(
     version: i16,
     group: &str,
@@ -140,7 +143,8 @@ pub(super) fn heartbeat(group: &str, member: &str, generation: i32) -> Heartbeat
     }
 }
 
-/// Members leave, by id or by instance; older versions name one.
+/// Builds a LeaveGroup request from member IDs and instance IDs. Versions before 3 carry only the
+/// last member.
 pub(super) fn leave(
     version: i16,
     group: &str,
@@ -166,7 +170,7 @@ pub(super) fn leave(
     }
 }
 
-/// A commit of a partition that exists, of one that does not, or to a topic that does not.
+/// Builds an OffsetCommit request for one partition. A `topic` of `None` refers to a missing topic.
 pub(super) fn commit(
     version: i16,
     topic: Option<Uuid>,
@@ -199,7 +203,7 @@ pub(super) fn commit(
     }
 }
 
-/// A fetch of some partitions of a topic; without partitions, of all that have offsets.
+/// Builds an OffsetFetch request. If `partitions` is `None`, it requests all committed offsets.
 pub(super) fn fetch(
     version: i16,
     topic: Option<Uuid>,

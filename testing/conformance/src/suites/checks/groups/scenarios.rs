@@ -1,4 +1,4 @@
-//! What is asked, and in which order. Groups have names of their own in each scenario.
+//! Request sequences for the group APIs. Each scenario uses its own group names.
 
 use std::fmt;
 use std::thread::sleep;
@@ -18,9 +18,11 @@ use crate::Failure;
 use crate::clients::wire::Connection;
 
 impl Stage {
-    /// Asks, and notes the answer.
+    /// Sends a request and records the response in the transcript.
+    // RENAME ask record
     fn ask<R: Request>(
         &mut self,
+        // RENAME what case
         what: &str,
         version: i16,
         request: &R,
@@ -34,9 +36,10 @@ impl Stage {
         Ok(answer)
     }
 
-    /// Joins, with the id that the broker asks to be named where it does.
+    /// Joins a group, retrying with the assigned member ID after `MEMBER_ID_REQUIRED`.
     fn join(
         &mut self,
+        // RENAME what case
         what: &str,
         version: i16,
         request: &JoinGroupRequest,
@@ -53,16 +56,27 @@ impl Stage {
         self.ask("with the id", version, &named)
     }
 
-    fn describe(&mut self, version: i16, group: &str, operations: bool) -> Result<(), Failure> {
+    fn describe(&mut self, version: i16, group: &str) -> Result<(), Failure> {
         let request = DescribeGroupsRequest {
             groups: vec![text(group)],
-            include_authorized_operations: operations,
+            include_authorized_operations: false,
         };
-        self.ask(group, version, &request).map(|_| ())
+        self.ask(group, version, &request).map(drop)
+    }
+
+    /// Describes a group, including the authorized operations if `version` supports them.
+    fn describe_with_operations(&mut self, version: i16, group: &str) -> Result<(), Failure> {
+        let request = DescribeGroupsRequest {
+            groups: vec![text(group)],
+            include_authorized_operations: version >= 3,
+        };
+        self.ask(group, version, &request).map(drop)
     }
 }
 
-/// Every request about a group that is not there, or has no name.
+/// Sends every group request for a missing group and for an empty group ID.
+// RENAME missing missing_groups
+// RENAME stage fixture
 pub(super) fn missing(stage: &mut Stage) -> Result<(), Failure> {
     for version in 4..=6 {
         for key_type in [2, 7] {
@@ -100,10 +114,10 @@ pub(super) fn missing(stage: &mut Stage) -> Result<(), Failure> {
             },
         )?;
         for version in 0..=6 {
-            stage.describe(version, group, false)?;
+            stage.describe(version, group)?;
         }
-        stage.describe(5, group, true)?;
-        stage.describe(6, group, true)?;
+        stage.describe_with_operations(5, group)?;
+        stage.describe_with_operations(6, group)?;
         for version in 0..=3 {
             stage.ask(
                 group,
@@ -120,7 +134,8 @@ pub(super) fn missing(stage: &mut Stage) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Offsets of groups that have no members.
+/// Commits and fetches offsets of groups without members.
+// RENAME stage fixture
 pub(super) fn offsets(stage: &mut Stage) -> Result<(), Failure> {
     let (topic, none) = (Some(stage.topic_id), None);
     let large = "x".repeat(5000);
@@ -162,7 +177,7 @@ pub(super) fn offsets(stage: &mut Stage) -> Result<(), Failure> {
             version,
             &commit(version, topic, (&group, "m", 3), (0, 9, "")),
         )?;
-        stage.describe(version.min(6), &group, version >= 3)?;
+        stage.describe_with_operations(version.min(6), &group)?;
     }
     for version in 1..=10 {
         for group in ["offsets-5", "nope"] {
@@ -184,7 +199,9 @@ pub(super) fn offsets(stage: &mut Stage) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Joins that cannot be right.
+/// Sends invalid JoinGroup requests.
+// RENAME refused_joins rejected_joins
+// RENAME stage fixture
 pub(super) fn refused_joins(stage: &mut Stage) -> Result<(), Failure> {
     for version in 0..=9 {
         let good = join("refused", "");
@@ -230,7 +247,9 @@ pub(super) fn refused_joins(stage: &mut Stage) -> Result<(), Failure> {
     Ok(())
 }
 
-/// One member from its first join to its leaving, at each version.
+/// Takes one member from its first join until it leaves, at each version.
+// RENAME life member_lifecycle
+// RENAME stage fixture
 pub(super) fn life(stage: &mut Stage) -> Result<(), Failure> {
     for version in 0..=9 {
         let group = format!("life-{version}");
@@ -245,7 +264,9 @@ pub(super) fn life(stage: &mut Stage) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME becomes_stable sync_member
 fn becomes_stable(
+    // RENAME stage fixture
     stage: &mut Stage,
     version: i16,
     group: &str,
@@ -289,6 +310,8 @@ fn becomes_stable(
     Ok(())
 }
 
+// RENAME lives use_stable_group
+// RENAME stage fixture
 fn lives(stage: &mut Stage, version: i16, group: &str, member: &str) -> Result<(), Failure> {
     let topic = Some(stage.topic_id);
     let commits = (version + 1).clamp(2, 10);
@@ -306,7 +329,7 @@ fn lives(stage: &mut Stage, version: i16, group: &str, member: &str) -> Result<(
             &commit(commits, topic, (group, id, generation), (0, 5, "")),
         )?;
     }
-    stage.describe(version.min(6), group, false)?;
+    stage.describe(version.min(6), group)?;
     let delete = DeleteGroupsRequest {
         groups_names: vec![text(group)],
     };
@@ -316,6 +339,8 @@ fn lives(stage: &mut Stage, version: i16, group: &str, member: &str) -> Result<(
     Ok(())
 }
 
+// RENAME leaves leave_group
+// RENAME stage fixture
 fn leaves(stage: &mut Stage, version: i16, group: &str, member: &str) -> Result<(), Failure> {
     let leaves = version.min(5);
     stage.ask(
@@ -323,7 +348,7 @@ fn leaves(stage: &mut Stage, version: i16, group: &str, member: &str) -> Result<
         leaves,
         &leave(leaves, group, &[("zz", None), (member, None)]),
     )?;
-    stage.describe(version.min(6), group, false)?;
+    stage.describe(version.min(6), group)?;
     stage.ask("after", version.min(4), &heartbeat(group, member, 1))?;
     stage.ask("unsubscribed", 0, &delete_offset(group, TOPIC, 0))?;
     let delete = DeleteGroupsRequest {
@@ -333,7 +358,8 @@ fn leaves(stage: &mut Stage, version: i16, group: &str, member: &str) -> Result<
     Ok(())
 }
 
-/// Static members restart, are fenced and are removed.
+/// Restarts, fences and removes static members.
+// RENAME stage fixture
 pub(super) fn static_members(stage: &mut Stage) -> Result<(), Failure> {
     let topic = Some(stage.topic_id);
     for version in 5..=9 {
@@ -371,7 +397,7 @@ pub(super) fn static_members(stage: &mut Stage) -> Result<(), Failure> {
         let mut late = commit(9, topic, (&group, &first, 1), (0, 3, ""));
         late.group_instance_id = instance;
         stage.ask("fenced", 9, &late)?;
-        stage.describe(6, &group, true)?;
+        stage.describe_with_operations(6, &group)?;
         let leaving = [
             ("", Some("zz")),
             (first.as_str(), Some("i1")),
@@ -382,7 +408,9 @@ pub(super) fn static_members(stage: &mut Stage) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Two members, of which one comes later and one leaves; and a member that never asks for its assignment.
+/// Rebalances as a second member joins and leaves. Finally, the remaining member never sends
+/// SyncGroup.
+// RENAME stage fixture
 pub(super) fn rebalance(stage: &mut Stage) -> Result<(), Failure> {
     let (group, topic) = ("rebalance", Some(stage.topic_id));
     let mut other = Connection::open(&stage.bootstrap)?;
@@ -445,13 +473,14 @@ pub(super) fn rebalance(stage: &mut Stage) -> Result<(), Failure> {
     stage.ask("a follower unchanged", 9, &join(group, &b))?;
     stage.ask("the follower leaves", 5, &leave(5, group, &[(&b, None)]))?;
     stage.ask("alone again", 9, &join(group, &a))?;
-    // Its time to rejoin, which is also its time to ask for the assignment, is 3 s.
+    // The rebalance timeout, which also limits the wait for SyncGroup, is 3 s.
     sleep(Duration::from_millis(4500));
     stage.ask("too late", 4, &heartbeat(group, &a, 3))?;
-    stage.describe(6, group, false)
+    stage.describe(6, group)
 }
 
-/// The groups that are left, listed and deleted.
+/// Lists and deletes the groups left by the earlier scenarios.
+// RENAME stage fixture
 pub(super) fn deletion(stage: &mut Stage) -> Result<(), Failure> {
     for version in 0..=5 {
         let mut list = stage

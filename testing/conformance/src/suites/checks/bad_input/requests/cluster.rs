@@ -1,4 +1,4 @@
-//! The cluster: brokers, elections, reassignments and coordinators that are not there.
+//! Invalid requests about brokers, elections, reassignments, log directories and coordinators.
 
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
@@ -23,6 +23,8 @@ use protocol::messages::unregister_controller::UnregisterControllerRequest;
 use super::{Asker, ELSEWHERE, MISSING, TOPIC, text};
 use crate::Failure;
 
+// RENAME ask run_cases
+// RENAME asker recorder
 pub(super) fn ask(asker: &mut Asker) -> Result<(), Failure> {
     elect(asker)?;
     reassign(asker)?;
@@ -53,7 +55,10 @@ pub(super) fn ask(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Clients that expect another broker, or do not say which one.
+/// Sends ApiVersions requests whose expected cluster ID and node ID are correct, wrong or
+/// incomplete.
+// RENAME mistaken misrouted_connections
+// RENAME asker recorder
 fn mistaken(asker: &mut Asker) -> Result<(), Failure> {
     let own = asker.cluster_id.clone();
     for (what, cluster_id, node_id) in [
@@ -78,6 +83,7 @@ fn mistaken(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME asker recorder
 fn elect(asker: &mut Asker) -> Result<(), Failure> {
     for (what, election_type, topic, partition) in [
         ("an unknown topic", 0, MISSING, 0),
@@ -106,6 +112,7 @@ fn elect(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME asker recorder
 fn reassign(asker: &mut Asker) -> Result<(), Failure> {
     let cases: [(&str, &str, i32, Option<&[i32]>); 9] = [
         ("an unknown topic", MISSING, 0, Some(&[0])),
@@ -152,6 +159,8 @@ fn reassign(asker: &mut Asker) -> Result<(), Failure> {
     asker.ask("all", 0, &all)
 }
 
+// RENAME place alter_log_dirs
+// RENAME asker recorder
 fn place(asker: &mut Asker) -> Result<(), Failure> {
     for (what, path, topic, partition) in [
         ("an unknown directory", "/nowhere", TOPIC, 0),
@@ -204,6 +213,7 @@ fn place(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME asker recorder
 fn describe(asker: &mut Asker) -> Result<(), Failure> {
     for endpoint_type in [0, 1, 2, 9] {
         let request = DescribeClusterRequest {
@@ -258,6 +268,7 @@ fn describe(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME asker recorder
 fn coordinators(asker: &mut Asker) -> Result<(), Failure> {
     for (what, key_type, key) in [
         ("of an unknown type", 9, "g"),
@@ -288,6 +299,7 @@ fn coordinators(asker: &mut Asker) -> Result<(), Failure> {
     asker.ask("of nothing", 4, &none)
 }
 
+// RENAME asker recorder
 fn producer_ids(asker: &mut Asker) -> Result<(), Failure> {
     let none = InitProducerIdRequest::default();
     let none = InitProducerIdRequest {
@@ -330,7 +342,7 @@ fn producer_ids(asker: &mut Asker) -> Result<(), Failure> {
     ];
     for (what, request) in cases {
         for version in [0, 3, 5] {
-            // Before version 3 nobody could ask for the next epoch.
+            // The producer ID and epoch fields were added in version 3.
             if version < 3 && request.producer_id + i64::from(request.producer_epoch) > -2 {
                 continue;
             }

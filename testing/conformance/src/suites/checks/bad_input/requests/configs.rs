@@ -1,4 +1,4 @@
-//! Settings: described and changed as nobody should.
+//! Invalid requests to describe and alter configs.
 
 use codec::Text;
 use protocol::messages::alter_configs::{
@@ -13,9 +13,13 @@ use protocol::messages::list_config_resources::ListConfigResourcesRequest;
 use super::{Asker, MISSING, TOPIC, text};
 use crate::Failure;
 
+// RENAME TOPICS TOPIC_RESOURCE
 const TOPICS: i8 = 2;
+// RENAME BROKERS BROKER_RESOURCE
 const BROKERS: i8 = 4;
 
+// RENAME ask run_cases
+// RENAME asker recorder
 pub(super) fn ask(asker: &mut Asker) -> Result<(), Failure> {
     describe(asker)?;
     incremental(asker)?;
@@ -36,6 +40,7 @@ pub(super) fn ask(asker: &mut Asker) -> Result<(), Failure> {
     asker.ask("an old version", 0, &ListConfigResourcesRequest::default())
 }
 
+// RENAME asker recorder
 fn describe(asker: &mut Asker) -> Result<(), Failure> {
     let cases: [(&str, i8, &str, Option<&[&str]>); 13] = [
         ("an unknown topic", TOPICS, MISSING, None),
@@ -80,7 +85,7 @@ fn describe(asker: &mut Asker) -> Result<(), Failure> {
                 include_documentation: false,
             };
             asker.ask_for(what, version, &request, |response| {
-                // Of all settings one is enough.
+                // If all configs are returned, comparing one of them is enough.
                 for resource in &mut response.results {
                     resource.configs.retain(|config| {
                         &*config.name == "retention.ms"
@@ -109,6 +114,7 @@ fn change(resource_type: i8, name: &str, configs: Vec<AlterableConfig>) -> Alter
     }
 }
 
+// RENAME changes incremental_request
 fn changes(resources: Vec<AlterConfigsResource>) -> IncrementalAlterConfigsRequest {
     IncrementalAlterConfigsRequest {
         resources,
@@ -116,6 +122,7 @@ fn changes(resources: Vec<AlterConfigsResource>) -> IncrementalAlterConfigsReque
     }
 }
 
+// RENAME asker recorder
 fn incremental(asker: &mut Asker) -> Result<(), Failure> {
     let cases = [
         ("a good one", vec![set("retention.ms", 0, Some("1000"))]),
@@ -178,6 +185,7 @@ fn incremental(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME asker recorder
 fn incremental_resources(asker: &mut Asker) -> Result<(), Failure> {
     let good = || vec![set("retention.ms", 0, Some("1000"))];
     let broker = || vec![set("log.retention.ms", 0, Some("1000"))];
@@ -229,6 +237,8 @@ fn incremental_resources(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME whole alter_configs
+// RENAME asker recorder
 fn whole(asker: &mut Asker) -> Result<(), Failure> {
     let set = |name: &str, value: Option<&str>| OldConfig {
         name: text(name),

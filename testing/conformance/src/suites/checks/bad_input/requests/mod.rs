@@ -1,6 +1,7 @@
-//! Well-formed requests for what does not exist, cannot be or is not allowed: the whole answers, field by field.
+//! Well-formed requests with invalid arguments or for missing resources. Responses are compared
+//! field by field.
 //!
-//! The words of an error message are everybody's own; whether there is one is not.
+//! The text of an error message may differ between implementations; only its presence is compared.
 
 mod cluster;
 mod configs;
@@ -28,17 +29,19 @@ use crate::clients::wire::Connection;
 use crate::harness::brokers::Broker;
 use crate::harness::cluster::until;
 
-/// A topic with two partitions; the first holds three records.
+/// A topic with two partitions, the first of which holds three records.
 const TOPIC: &str = "bad-requests";
-/// A topic of another broker, where there are others.
+/// A topic hosted only by another broker. Exists only in multi-broker clusters.
+// RENAME ELSEWHERE REMOTE_TOPIC
 const ELSEWHERE: &str = "bad-requests-elsewhere";
-/// Longest wait until a topic is known.
+/// Timeout for a new topic to appear in metadata.
+// RENAME KNOWN_LIMIT METADATA_TIMEOUT
 const KNOWN_LIMIT: std::time::Duration = std::time::Duration::from_secs(20);
-/// A topic that nobody makes.
+/// A topic that is never created.
 const MISSING: &str = "bad-requests-missing";
-/// The time of the first record; the second is ten later, the third five.
+/// Timestamp of the first record. The second is 10 ms later, the third 5 ms later than the first.
 const FIRST_TIME_MS: i64 = 1_600_000_000_000;
-/// An id that no topic has.
+/// A topic ID that does not exist.
 const MISSING_ID: protocol::Uuid =
     protocol::Uuid::from_u128(0x1234_5678_0000_0000_9999_0000_0000_0001);
 
@@ -46,8 +49,10 @@ fn text(text: &str) -> Text {
     Text::from(text)
 }
 
-/// Sends each request, and notes what comes back.
+/// Sends every request and returns the normalized responses.
+// RENAME answers run_cases
 pub(super) fn answers(broker: &Broker) -> Result<Answers, Failure> {
+    // RENAME asker recorder
     let mut asker = Asker::new(broker)?;
     asker.prepare(broker)?;
     topics::ask(&mut asker)?;
@@ -57,16 +62,19 @@ pub(super) fn answers(broker: &Broker) -> Result<Answers, Failure> {
     Ok(asker.answers)
 }
 
-/// Asks one question after the other.
+/// Sends requests one at a time and records the normalized responses.
+// RENAME Asker Recorder
 struct Asker {
     bootstrap: String,
     connection: Connection,
-    /// What is another for each broker, and what stands for it.
+    /// Broker-specific strings and the placeholders that replace them.
+    // RENAME own placeholders
     own: Vec<(String, &'static str)>,
     topic_id: protocol::Uuid,
     cluster_id: Text,
-    /// Whether there are other brokers.
+    // RENAME is_among_others is_multi_broker
     is_among_others: bool,
+    // RENAME answers responses
     answers: Answers,
 }
 
@@ -84,13 +92,13 @@ impl Asker {
         })
     }
 
-    /// Makes the topic with its records, and learns the names that differ between brokers.
+    /// Creates and fills the topic, and collects the values that differ between brokers.
     fn prepare(&mut self, broker: &Broker) -> Result<(), Failure> {
         let keep = CreatableTopicConfig {
             name: text("retention.ms"),
             value: Some(text("-1")),
         };
-        // The broker that is asked has all of it, also where there are others.
+        // Assign both partitions to the broker under test, even in a multi-broker cluster.
         let here = |partition_index| CreatableReplicaAssignment {
             partition_index,
             broker_ids: vec![0],
@@ -134,14 +142,16 @@ impl Asker {
             let port = address.rsplit(':').next().unwrap_or_default();
             self.own.push((format!("port: {port}"), "port: <port>"));
         }
-        // Which broker is named as the controller is chance where there are several.
+        // In a multi-broker cluster, any broker may be reported as the controller.
         let others = 1..broker.addresses().len();
         let named = others.map(|id| (format!("controller_id: {id},"), "controller_id: 0,"));
         self.own.extend(named);
         Ok(())
     }
 
-    /// Makes a topic of one partition that only another broker has, and waits until it is known here.
+    /// Creates a single-partition topic on another broker and waits until this broker's metadata
+    /// has it.
+    // RENAME make_elsewhere create_remote_topic
     fn make_elsewhere(&mut self, topic: &str) -> Result<(), Failure> {
         let there = CreatableReplicaAssignment {
             partition_index: 0,
@@ -175,7 +185,7 @@ impl Asker {
         })
     }
 
-    /// The broker's log directory.
+    /// Returns the broker's log directory.
     fn directory(&mut self) -> Result<Text, Failure> {
         let all = DescribeLogDirsRequest { topics: None };
         let reported = self.connection.call(4, &all)?;
@@ -218,14 +228,14 @@ impl Asker {
             match partition.map(|partition| partition.error_code) {
                 Some(0) => return Ok(()),
                 code if std::time::Instant::now() > end => {
-                    return Err(format!("{TOPIC} takes no records: {code:?}"));
+                    return Err(format!("cannot produce to {TOPIC}: {code:?}"));
                 }
                 _ => std::thread::sleep(std::time::Duration::from_millis(50)),
             }
         }
     }
 
-    /// Waits for the first coordinator and the first producer id.
+    /// Waits until the broker can find a coordinator and allocate a producer ID.
     fn warm_up(&mut self) -> Result<(), Failure> {
         let find = FindCoordinatorRequest {
             key: text("any"),
@@ -245,9 +255,11 @@ impl Asker {
             }
             std::thread::sleep(std::time::Duration::from_millis(50));
         }
-        Err("there are no coordinators, or no producer ids".into())
+        Err("timed out waiting for a coordinator and a producer ID".into())
     }
 
+    // RENAME ask record
+    // RENAME what case
     fn ask<R: Request>(&mut self, what: &str, version: i16, request: &R) -> Result<(), Failure>
     where
         R::Response: Debug,
@@ -255,12 +267,15 @@ impl Asker {
         self.ask_for(what, version, request, |_| {})
     }
 
-    /// Asks, and notes what `simpler` leaves of the answer.
+    /// Sends a request and records the response after applying `simplify` to it.
+    // RENAME ask_for record_with
     fn ask_for<R: Request>(
         &mut self,
+        // RENAME what case
         what: &str,
         version: i16,
         request: &R,
+        // RENAME simpler simplify
         simpler: impl FnOnce(&mut R::Response),
     ) -> Result<(), Failure>
     where
@@ -282,6 +297,7 @@ impl Asker {
         Ok(())
     }
 
+    // RENAME without_own normalize
     fn without_own(&self, said: &str) -> String {
         let said = self
             .own
@@ -293,7 +309,8 @@ impl Asker {
     }
 }
 
-/// The text of a message becomes `said`, unless it is Kafka's word for nothing or is empty.
+/// Replaces the text of every error message with `said`, unless it is empty or Kafka's `NONE`.
+// RENAME without_words mask_error_messages
 fn without_words(said: &str) -> String {
     const FIELD: &str = "error_message: Some(\"";
     let mut result = String::new();
@@ -326,7 +343,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_words_of_messages_are_left_out() {
+    fn only_error_message_text_is_masked() {
         let said = r#"A { error_message: Some("a \"b\" c"), name: "n", error_message: Some("NONE"), error_message: None }"#;
         let wanted = r#"A { error_message: Some("said"), name: "n", error_message: Some("NONE"), error_message: None }"#;
         assert_eq!(without_words(said), wanted);

@@ -1,4 +1,4 @@
-//! Reading: offsets, epochs and sessions that are not there.
+//! Read requests with invalid offsets, leader epochs and fetch sessions.
 
 use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
@@ -17,6 +17,8 @@ use protocol::messages::offset_for_leader_epoch::{
 use super::{Asker, FIRST_TIME_MS, MISSING, MISSING_ID, TOPIC, text};
 use crate::Failure;
 
+// RENAME ask run_cases
+// RENAME asker recorder
 pub(super) fn ask(asker: &mut Asker) -> Result<(), Failure> {
     fetch(asker)?;
     fetch_limits(asker)?;
@@ -54,6 +56,7 @@ fn partition(partition: i32, fetch_offset: i64) -> FetchPartition {
     }
 }
 
+// RENAME fetching fetch_request
 fn fetching(topic: &str, topic_id: protocol::Uuid, partition: FetchPartition) -> FetchRequest {
     let topic = FetchTopic {
         topic: text(topic),
@@ -68,6 +71,7 @@ fn fetching(topic: &str, topic_id: protocol::Uuid, partition: FetchPartition) ->
     }
 }
 
+// RENAME asker recorder
 fn fetch(asker: &mut Asker) -> Result<(), Failure> {
     let id = asker.topic_id;
     let at_epoch = |epoch| FetchPartition {
@@ -118,6 +122,7 @@ fn fetch(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME asker recorder
 fn fetch_limits(asker: &mut Asker) -> Result<(), Failure> {
     let id = asker.topic_id;
     let good = || fetching(TOPIC, id, partition(0, 0));
@@ -173,7 +178,8 @@ fn fetch_limits(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Without the records: where they are served, others look at them.
+/// Removes the records from a response. Other checks verify them.
+// RENAME shorter strip_records
 fn shorter(response: &mut protocol::messages::fetch::FetchResponse) {
     for partition in response
         .responses
@@ -190,6 +196,7 @@ fn shorter(response: &mut protocol::messages::fetch::FetchResponse) {
     }
 }
 
+// RENAME asker recorder
 fn fetch_sessions(asker: &mut Asker) -> Result<(), Failure> {
     let id = asker.topic_id;
     let cases = [
@@ -212,6 +219,7 @@ fn fetch_sessions(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME asker recorder
 fn offsets(asker: &mut Asker) -> Result<(), Failure> {
     let listing = |topic: &str, partition_index, current_leader_epoch, timestamp| {
         let partition = ListOffsetsPartition {
@@ -278,6 +286,7 @@ fn offsets(asker: &mut Asker) -> Result<(), Failure> {
     asker.ask("an unknown isolation level", 7, &isolated)
 }
 
+// RENAME asker recorder
 fn epochs(asker: &mut Asker) -> Result<(), Failure> {
     let cases = [
         ("an unknown topic", MISSING, 0, -1, 0),
@@ -311,6 +320,7 @@ fn epochs(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME asker recorder
 fn delete_records(asker: &mut Asker) -> Result<(), Failure> {
     for (what, topic, partition_index, offset) in [
         ("an unknown topic", MISSING, 0, 1),

@@ -1,4 +1,4 @@
-//! Topics: made, grown, deleted and described as nobody should.
+//! Invalid requests to create, expand, delete and describe topics.
 
 use protocol::messages::create_partitions::{
     CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsTopic,
@@ -14,6 +14,8 @@ use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use super::{Asker, MISSING, MISSING_ID, TOPIC, text};
 use crate::Failure;
 
+// RENAME ask run_cases
+// RENAME asker recorder
 pub(super) fn ask(asker: &mut Asker) -> Result<(), Failure> {
     create(asker)?;
     create_with_settings(asker)?;
@@ -34,14 +36,23 @@ fn topic(name: &str, partitions: i32, replicas: i16) -> CreatableTopic {
     }
 }
 
-fn creation(topics: Vec<CreatableTopic>, validate_only: bool) -> CreateTopicsRequest {
+// RENAME creation create_request
+fn creation(topics: Vec<CreatableTopic>) -> CreateTopicsRequest {
     CreateTopicsRequest {
         topics,
         timeout_ms: 10_000,
-        validate_only,
+        validate_only: false,
     }
 }
 
+fn validate_request(topics: Vec<CreatableTopic>) -> CreateTopicsRequest {
+    CreateTopicsRequest {
+        validate_only: true,
+        ..creation(topics)
+    }
+}
+
+// RENAME asker recorder
 fn create(asker: &mut Asker) -> Result<(), Failure> {
     let long = "x".repeat(250);
     for name in [
@@ -56,7 +67,7 @@ fn create(asker: &mut Asker) -> Result<(), Failure> {
         "__cluster_metadata",
     ] {
         let what = format!("a topic named {:.20}", format!("{name:?}"));
-        asker.ask(&what, 7, &creation(vec![topic(name, 1, 1)], true))?;
+        asker.ask(&what, 7, &validate_request(vec![topic(name, 1, 1)]))?;
     }
     for (partitions, replicas) in [
         (0, 1),
@@ -71,26 +82,22 @@ fn create(asker: &mut Asker) -> Result<(), Failure> {
         asker.ask(
             &what,
             7,
-            &creation(vec![topic("new", partitions, replicas)], true),
+            &validate_request(vec![topic("new", partitions, replicas)]),
         )?;
     }
     let twice = vec![topic("twice", 1, 1), topic("twice", 2, 1), topic("", 2, 1)];
-    asker.ask("a name twice", 7, &creation(twice, true))?;
-    asker.ask("no topics", 7, &creation(Vec::new(), false))?;
-    asker.ask(
-        "an old version",
-        2,
-        &creation(vec![topic(TOPIC, 1, 1)], false),
-    )?;
+    asker.ask("a name twice", 7, &validate_request(twice))?;
+    asker.ask("no topics", 7, &creation(Vec::new()))?;
+    asker.ask("an old version", 2, &creation(vec![topic(TOPIC, 1, 1)]))?;
     asker.ask(
         "validated only",
         4,
-        &creation(vec![topic("new", 3, 1)], true),
+        &validate_request(vec![topic("new", 3, 1)]),
     )?;
     asker.ask_for(
         "validated only",
         7,
-        &creation(vec![topic("new", 3, 1)], true),
+        &validate_request(vec![topic("new", 3, 1)]),
         |response| {
             for topic in &mut response.topics {
                 topic.topic_id = protocol::Uuid::ZERO;
@@ -101,16 +108,17 @@ fn create(asker: &mut Asker) -> Result<(), Failure> {
     asker.ask(
         "a dotted name",
         4,
-        &creation(vec![topic("alike.name", 1, 1)], false),
+        &creation(vec![topic("alike.name", 1, 1)]),
     )?;
     asker.ask(
         "a name alike",
         4,
-        &creation(vec![topic("alike_name", 1, 1)], false),
+        &creation(vec![topic("alike_name", 1, 1)]),
     )?;
     Ok(())
 }
 
+// RENAME asker recorder
 fn create_with_settings(asker: &mut Asker) -> Result<(), Failure> {
     let with = |name: &str, value: Option<&str>| CreatableTopic {
         configs: vec![CreatableTopicConfig {
@@ -129,14 +137,15 @@ fn create_with_settings(asker: &mut Asker) -> Result<(), Failure> {
         ("", Some("1")),
     ] {
         let what = format!("{name:?} set to {value:?}");
-        asker.ask(&what, 7, &creation(vec![with(name, value)], true))?;
+        asker.ask(&what, 7, &validate_request(vec![with(name, value)]))?;
     }
     Ok(())
 }
 
-/// What is odd, the numbers of partitions and replicas, and the replicas of each partition.
+/// Case name, partition count, replication factor, and the replicas of each partition.
 type AssignedCase = (&'static str, i32, i16, &'static [(i32, &'static [i32])]);
 
+// RENAME asker recorder
 fn create_assigned(asker: &mut Asker) -> Result<(), Failure> {
     let assigned = |name: &str, partitions: i32, replicas: i16, lists: &[(i32, &[i32])]| {
         let assignments = lists
@@ -167,11 +176,12 @@ fn create_assigned(asker: &mut Asker) -> Result<(), Failure> {
     ];
     for (what, partitions, replicas, lists) in cases {
         let topic = assigned("new", partitions, replicas, lists);
-        asker.ask(what, 7, &creation(vec![topic], true))?;
+        asker.ask(what, 7, &validate_request(vec![topic]))?;
     }
     Ok(())
 }
 
+// RENAME asker recorder
 fn delete(asker: &mut Asker) -> Result<(), Failure> {
     let named = |name: Option<&str>, topic_id| DeleteTopicState {
         name: name.map(text),
@@ -210,7 +220,7 @@ fn delete(asker: &mut Asker) -> Result<(), Failure> {
             ..DeleteTopicsRequest::default()
         };
         asker.ask_for(what, 6, &request, |response| {
-            // Some of them come in no order.
+            // The order of the results is unspecified.
             response
                 .responses
                 .sort_by_key(|response| format!("{response:?}"));
@@ -225,6 +235,8 @@ fn delete(asker: &mut Asker) -> Result<(), Failure> {
     asker.ask("an unknown name", 1, &old)
 }
 
+// RENAME partitions create_partitions
+// RENAME asker recorder
 fn partitions(asker: &mut Asker) -> Result<(), Failure> {
     let grown = |name: &str, count: i32, lists: Option<&[&[i32]]>| CreatePartitionsTopic {
         name: text(name),
@@ -274,6 +286,7 @@ fn partitions(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME asker recorder
 fn metadata(asker: &mut Asker) -> Result<(), Failure> {
     let of = |name: Option<&str>, topic_id| MetadataRequestTopic {
         name: name.map(text),
@@ -337,6 +350,8 @@ fn metadata(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME allowed_operations authorized_operations
+// RENAME asker recorder
 fn allowed_operations(asker: &mut Asker) -> Result<(), Failure> {
     let of = |name: &str| MetadataRequestTopic {
         name: Some(text(name)),
@@ -359,6 +374,7 @@ fn allowed_operations(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME asker recorder
 fn describe(asker: &mut Asker) -> Result<(), Failure> {
     let cursor = |topic: &str, partition_index| {
         let topic_name = text(topic);
