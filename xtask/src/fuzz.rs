@@ -1,4 +1,4 @@
-//! `cargo xtask fuzz`: damaged input for every parser, for as long as is asked for.
+//! `cargo xtask fuzz`: feeds corrupt input to every parser for a given time.
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader};
@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use devtools::{root, today, write_report};
 
-/// Builds it and runs it. A run of all targets that comes to its end is written down.
+/// Builds and runs the fuzzer. Writes a report after a successful run of all targets.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let mut child = Command::new(env!("CARGO"))
         .current_dir(root())
@@ -43,6 +43,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     Ok(())
 }
 
+// RENAME write_down write_fuzz_report
 fn write_down(arguments: &[String], lines: &[String]) -> Result<(), String> {
     let mut command = vec!["cargo xtask fuzz".to_owned()];
     command.extend_from_slice(arguments);

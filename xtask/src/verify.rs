@@ -1,4 +1,5 @@
-//! `cargo xtask verify`: everything that must hold before a change is taken. It never writes outside the target folder.
+//! `cargo xtask verify`: all checks that a change must pass. It writes only to the target
+//! directory.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -10,13 +11,13 @@ use devtools::{build, root};
 
 use crate::{CONFORMANCE, cargo_tests, codegen, layers, mutants, structure, tidy};
 
-/// Something that can fail.
 type Step = fn() -> Result<(), String>;
 
-/// Damaged messages for each message and version.
+/// Number of corrupted inputs per message type and version.
+// RENAME MUTANTS DECODER_MUTANTS
 const MUTANTS: &str = "10000";
 
-/// The broker in the hands of several threads, under a scheduler that tries orders of them.
+/// Cargo arguments for the tests that run the broker under many thread interleavings.
 const SCHEDULES: [&str; 10] = [
     "test",
     "--package",
@@ -41,11 +42,12 @@ const LINTS: [&str; 8] = [
     "warnings",
 ];
 
-/// About two minutes on two cores.
+/// Number of simulated histories, which takes about two minutes on two cores.
 const HISTORIES: &str = "150";
 const SIMULATION_SECONDS_MAX: &str = "1800";
 
-/// Each commit that changes the crates gets new seeds, and the same ones on every machine.
+/// Derives the seed from the `crates` tree, so that each change gets new seeds and all machines use
+/// the same ones.
 fn first_seed() -> Result<u64, String> {
     let hash: String = git(&["rev-parse", "HEAD:crates"])?
         .chars()
@@ -59,7 +61,7 @@ fn simulate() -> Result<(), String> {
     let output = Command::new("timeout")
         .arg(SIMULATION_SECONDS_MAX)
         .arg(build::debug("sim")?)
-        // From ten minutes on the simulator demands that every fault happens.
+        // Stay below ten minutes, from which the simulator requires every fault to occur.
         .args(["--from", &from, "--histories", HISTORIES, "--minutes", "9"])
         .output()
         .map_err(|error| format!("cannot run the simulator: {error}"))?;
@@ -79,7 +81,8 @@ fn soak() -> Result<(), String> {
     crate::conformance(&["soak", "--minutes", "2", "--seed", &seed], &[])
 }
 
-/// Selects the whole workspace, as the tests do: one package alone would have other features, and be built again.
+/// Selects the whole workspace, as the tests do. A single package would have different features and
+/// be rebuilt.
 fn decode_mutants() -> Result<(), String> {
     let arguments = ["test", "--workspace", "--locked", "--test", "hostile"];
     cargo_with(&arguments, &[("HIGHWATER_MUTANTS", MUTANTS)]).map(drop)
@@ -169,7 +172,7 @@ fn run_suite(suite: &str, counted: &mut Tally) -> Result<(), String> {
         .ok_or_else(|| status.to_string())
 }
 
-/// `cargo xtask fix`: writes what can be written by a program.
+/// `cargo xtask fix`: regenerates all generated files and formats the code.
 pub(crate) fn fix() -> Result<(), String> {
     codegen::run(codegen::Options::default())?;
     fs::create_dir_all(root().join("docs")).map_err(|error| error.to_string())?;
@@ -200,7 +203,8 @@ fn metrics_are_fresh() -> Result<(), String> {
     }
 }
 
-/// Tries orders of threads, and says how many.
+/// Runs the thread interleaving tests and prints how many interleavings they explored.
+// RENAME try_orders run_schedule_tests
 fn try_orders(steps: &mut Steps) {
     let mut orders = String::new();
     steps.step("schedules", || {
@@ -210,7 +214,8 @@ fn try_orders(steps: &mut Steps) {
     println!("    {orders}");
 }
 
-/// Adds up the lines `800 orders: …`, one for each scene.
+/// Sums the `800 orders: …` lines, one per scenario.
+// RENAME orders_tried summarize_schedules
 fn orders_tried(printed: &str) -> String {
     let orders = printed.lines().filter_map(|line| {
         let (before, _) = line.split_once(" orders: ")?;
@@ -218,7 +223,7 @@ fn orders_tried(printed: &str) -> String {
     });
     let orders: Vec<usize> = orders.collect();
     format!(
-        "{} orders of threads in {} scenes",
+        "{} thread interleavings in {} scenarios",
         orders.iter().sum::<usize>(),
         orders.len()
     )
@@ -229,8 +234,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_orders_of_all_scenes_are_added_up() {
+    fn schedule_counts_are_summed_over_scenarios() {
         let printed = "test a ... 800 orders: a reader\nok\n20 orders: a topic\n";
-        assert_eq!(orders_tried(printed), "820 orders of threads in 2 scenes");
+        assert_eq!(
+            orders_tried(printed),
+            "820 thread interleavings in 2 scenarios"
+        );
     }
 }

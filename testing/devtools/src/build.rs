@@ -5,25 +5,20 @@ use std::process::Command;
 
 use crate::{Failure, root, target};
 
-/// Builds a program as the tests do, and returns its path.
-///
-/// # Errors
-/// It does not build.
+/// Builds a binary with the same profile and features as the tests, and returns its path.
 pub fn debug(program: &str) -> Result<PathBuf, Failure> {
     build(&as_in_tests(program), "debug", program)
 }
 
-/// Cargo's arguments for a program. With the whole workspace and any one test, Cargo gives dependencies the features that they have
-/// in tests. With other features it would build most crates a second time.
+/// Returns Cargo's arguments for [`debug`]. Selecting the whole workspace and one test gives
+/// dependencies the features that they have in tests. Other features would rebuild most crates.
 #[must_use]
+// RENAME as_in_tests debug_build_args
 pub fn as_in_tests(program: &str) -> [&str; 5] {
     ["--workspace", "--bin", program, "--test", "hostile"]
 }
 
-/// Builds the program of a package of the same name as it is released, and returns its path.
-///
-/// # Errors
-/// It does not build.
+/// Builds the package `program` with the release profile, and returns the path of its binary.
 pub fn release(program: &str) -> Result<PathBuf, Failure> {
     build(&["--release", "--package", program], "release", program)
 }

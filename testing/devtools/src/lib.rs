@@ -55,7 +55,8 @@ pub fn write_report(name: &str, text: &str) -> Result<(), Failure> {
 pub fn today() -> String {
     let seconds = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
     let days = i64::try_from(seconds.map_or(0, |since| since.as_secs()) / 86_400).unwrap_or(0);
-    // Days since the first of March of year zero, then eras of 400 years: leap days come last.
+    // Counts days from March 1 of year 0 in 400-year eras, so that a leap day is the last day of
+    // its year.
     let days = days + 719_468;
     let (era, day) = (days.div_euclid(146_097), days.rem_euclid(146_097));
     let year = (day - day / 1460 + day / 36_524 - day / 146_096) / 365;

@@ -1,15 +1,15 @@
-//! How checks ended.
+//! Check outcomes and their totals.
 
 use std::fmt;
 
-/// How one check ended.
+/// The result of one check.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Ending CheckStatus
 pub enum Ending {
-    /// As it should.
     Passed,
-    /// Not as it should, and why.
+    /// Failed, with the reason.
     Failed(String),
-    /// Not at all, and why.
+    /// Not run, with the reason.
     Skipped(String),
 }
 
@@ -23,17 +23,17 @@ impl fmt::Display for Ending {
     }
 }
 
-/// One check by its name.
+/// A check's name and result.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Outcome {
-    /// The client and what it does.
+    /// The client and the behaviour under test.
     pub name: String,
-    /// How it ended.
+    // RENAME ending status
     pub ending: Ending,
 }
 
 impl Outcome {
-    /// The outcome of something that can fail.
+    /// Returns a pass for `Ok` and a failure for `Err`.
     #[must_use]
     pub fn of<T>(name: impl Into<String>, result: Result<T, String>) -> Self {
         let ending = match result {
@@ -46,7 +46,7 @@ impl Outcome {
         }
     }
 
-    /// A check that was not made; a failure where nothing may be skipped.
+    /// Returns a skipped check, or a failure in CI, where checks must not be skipped.
     #[must_use]
     pub fn skipped(name: impl Into<String>, why: impl fmt::Display) -> Self {
         let ending = if nothing_may_be_skipped() {
@@ -62,7 +62,8 @@ impl Outcome {
 }
 
 impl Outcome {
-    /// A check that this machine does not allow, whatever is installed on it: skipped also where nothing else may be.
+    /// Returns a check that this machine cannot run regardless of what is installed. It is skipped
+    /// even in CI.
     #[must_use]
     pub fn impossible(name: impl Into<String>, why: impl fmt::Display) -> Self {
         Self {
@@ -72,13 +73,14 @@ impl Outcome {
     }
 }
 
-/// Whether this is a run that must not skip anything: the variable `CI` is set.
+/// Returns whether `CI` is set, in which case skipped checks count as failures.
 #[must_use]
+// RENAME nothing_may_be_skipped is_ci
 pub fn nothing_may_be_skipped() -> bool {
     std::env::var_os("CI").is_some_and(|value| !value.is_empty())
 }
 
-/// Reads the lines `PASS name`, `FAIL name: why` and `SKIP name: why` that our client programs print.
+/// Parses the `PASS name`, `FAIL name: why` and `SKIP name: why` lines that the test clients print.
 #[must_use]
 pub fn parse(client: &str, printed: &str) -> Vec<Outcome> {
     let outcome = |line: &str| {
@@ -98,19 +100,16 @@ pub fn parse(client: &str, printed: &str) -> Vec<Outcome> {
     printed.lines().filter_map(outcome).collect()
 }
 
-/// How many ended how.
+/// Numbers of passed, failed and skipped checks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Tally {
-    /// As they should.
     pub passed: usize,
-    /// Not as they should.
     pub failed: usize,
-    /// Not made.
     pub skipped: usize,
 }
 
 impl Tally {
-    /// Reads `N passed, N failed, N skipped`; none where a line says something else.
+    /// Parses `N passed, N failed, N skipped`. Returns `None` for any other line.
     #[must_use]
     pub fn parse(line: &str) -> Option<Self> {
         let number = |part: Option<&str>, word: &str| part?.strip_suffix(word)?.trim().parse().ok();
@@ -122,7 +121,6 @@ impl Tally {
         })
     }
 
-    /// Counts outcomes.
     #[must_use]
     pub fn of(outcomes: &[Outcome]) -> Self {
         let mut tally = Self::default();
@@ -162,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_count_is_read_as_it_is_written() {
+    fn tally_round_trips_through_text() {
         let tally = Tally {
             passed: 41,
             failed: 2,
@@ -173,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lines_of_a_client_are_read() {
+    fn client_output_is_parsed_into_outcomes() {
         let printed =
             "noise\nPASS produce\nFAIL consume: 3 of 5\nSKIP share groups: not supported\n";
         let outcomes = parse("go", printed);

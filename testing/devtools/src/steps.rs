@@ -1,40 +1,42 @@
-//! A list of steps, each of which passes, fails or is skipped, and is timed.
+//! Runs named steps, and prints the result and duration of each.
 
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
 use crate::report::{Ending, Outcome, Tally};
 
-/// What was done so far.
+/// The outcomes of the steps run so far.
 #[derive(Default)]
 pub struct Steps {
     outcomes: Vec<Outcome>,
-    /// Tests that were counted by somebody else.
+    /// Totals reported by child programs.
+    // RENAME counted external
     counted: Tally,
 }
 
 impl Steps {
-    /// Makes one step, and says how it ended.
+    /// Runs one step and prints its result.
     pub fn step(&mut self, name: &str, run: impl FnOnce() -> Result<(), String>) {
         let begun = Instant::now();
         let outcome = Outcome::of(name, run());
         self.say(outcome, Some(begun));
     }
 
-    /// Takes over outcomes of checks.
+    /// Records and prints the outcomes of checks that have already run.
     pub fn extend(&mut self, outcomes: Vec<Outcome>) {
         for outcome in outcomes {
             self.say(outcome, None);
         }
     }
 
-    /// Adds tests that a program counted.
+    /// Adds the totals that a child program reported.
     pub fn count(&mut self, tally: Tally) {
         self.counted.passed += tally.passed;
         self.counted.failed += tally.failed;
         self.counted.skipped += tally.skipped;
     }
 
+    // RENAME say record
     fn say(&mut self, outcome: Outcome, begun: Option<Instant>) {
         let time = begun.map_or(String::new(), |at| {
             format!(" ({:.1} s)", at.elapsed().as_secs_f64())
@@ -47,7 +49,7 @@ impl Steps {
         self.outcomes.push(outcome);
     }
 
-    /// All of it: what the last line says.
+    /// Returns the totals over all steps and child programs.
     pub fn tally(&self) -> Tally {
         let own = Tally::of(&self.outcomes);
         Tally {
@@ -57,7 +59,7 @@ impl Steps {
         }
     }
 
-    /// An error when anything failed.
+    /// Prints the totals. Fails if any step or test failed.
     pub fn result(&self) -> Result<(), String> {
         let tally = self.tally();
         println!("{tally}");
@@ -77,12 +79,12 @@ fn indented(text: &str) -> String {
         .to_owned()
 }
 
-/// Runs cargo in the workspace and gathers what it says.
+/// Runs Cargo in the workspace and returns its stdout.
 pub fn cargo(arguments: &[&str]) -> Result<String, String> {
     cargo_with(arguments, &[])
 }
 
-/// As [`cargo`], with variables set.
+/// Like [`cargo`], with additional environment variables.
 pub fn cargo_with(arguments: &[&str], variables: &[(&str, &str)]) -> Result<String, String> {
     let output = crate::build::cargo()
         .envs(variables.iter().copied())
@@ -98,7 +100,8 @@ pub fn cargo_with(arguments: &[&str], variables: &[(&str, &str)]) -> Result<Stri
     Err(summarize_failure(&text, &errors))
 }
 
-/// Returns the end of both outputs. Tests report on the first, and the compiler on the second.
+/// Returns the last lines of both streams, because tests report on stdout and the compiler on
+/// stderr.
 fn summarize_failure(stdout: &str, stderr: &str) -> String {
     let tails = [stdout, stderr].map(|text| {
         let lines: Vec<&str> = text.lines().collect();
@@ -107,7 +110,7 @@ fn summarize_failure(stdout: &str, stderr: &str) -> String {
     tails.join("\n").trim().to_owned()
 }
 
-/// What `git` answers about the workspace.
+/// Runs `git` in the workspace and returns its stdout.
 pub fn git(arguments: &[&str]) -> Result<String, String> {
     let output = Command::new("git")
         .current_dir(crate::root())
@@ -122,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn failure_names_the_test_after_a_long_build() {
+    fn failure_summary_keeps_test_name_after_long_build() {
         let summary = summarize_failure("test a::b ... FAILED\n", &"Compiling\n".repeat(200));
         assert!(summary.contains("a::b"), "{summary}");
     }
