@@ -1,4 +1,4 @@
-//! Kafka's outcomes beside ours: what is worse, and the document of both.
+//! Compares Highwater's outcomes with Kafka's and renders the report.
 
 use std::fmt::Write as _;
 
@@ -7,23 +7,26 @@ use crate::report::{Ending, Outcome, Tally};
 use crate::suites::third_party::unsupported;
 use crate::today;
 
-/// What only Kafka's directory can be asked has another name on our side.
+/// Marks checks that run only on Kafka's log directory. Their Highwater counterpart has a different
+/// name.
+// RENAME ONLY_THEIRS KAFKA_ONLY_MARKER
 const ONLY_THEIRS: &str = "Highwater opens";
 
-/// One suite; none of a side that was not asked.
+/// The results of one suite. A side is `None` if it was not run.
 pub(super) struct Suite {
     pub(super) name: String,
-    /// How many brokers it met.
+    /// Number of brokers.
     pub(super) nodes: usize,
     pub(super) kafka: Option<Made>,
     pub(super) ours: Option<Made>,
 }
 
-/// What came of a suite on one side.
+/// The results of a suite against one product.
+// RENAME Made SuiteResults
 pub(super) struct Made {
-    /// The checks that are known by name.
+    /// The checks that are reported by name.
     pub(super) outcomes: Vec<Outcome>,
-    /// All of them.
+    /// Totals over all checks, including unnamed ones.
     pub(super) tally: Tally,
 }
 
@@ -43,8 +46,10 @@ impl Suite {
         self.ours.as_ref().map_or(&[], |made| &made.outcomes)
     }
 
-    /// What we do not pass, unless Kafka does not pass it either or it needs what is not supported; and what Kafka passes
-    /// and nobody asked us.
+    /// Returns the checks that Highwater fails or skips, except those that Kafka does not pass
+    /// either or that need an unsupported feature. Also returns checks that Kafka passed but that
+    /// were not run against Highwater.
+    // RENAME worse regressions
     pub(super) fn worse(&self) -> Vec<String> {
         let passes = |ending: &Ending| matches!(ending, Ending::Passed);
         let mut worse = Vec::new();
@@ -68,15 +73,15 @@ impl Suite {
                 ending(self.ours(), &outcome.name).is_some() || outcome.name.contains(ONLY_THEIRS);
             self.ours.is_some() && !asked
         });
-        worse.extend(not_asked.map(|outcome| format!("{}: not made", outcome.name)));
+        worse.extend(not_asked.map(|outcome| format!("{}: not run", outcome.name)));
         worse
     }
 
-    /// What the suite shows.
+    /// Summarizes the comparison as a goal.
     pub(super) fn goal(&self) -> Goal {
         let tally = |made: &Option<Made>| {
             made.as_ref()
-                .map_or("not asked".to_owned(), |made| made.tally.to_string())
+                .map_or("not run".to_owned(), |made| made.tally.to_string())
         };
         let apart = self
             .ours()
@@ -88,7 +93,7 @@ impl Suite {
         let apart = if apart == 0 {
             String::new()
         } else {
-            format!(" ({apart} need what is not there)")
+            format!(" ({apart} need unsupported features)")
         };
         let measured = format!(
             "Kafka: {}; Highwater: {}{apart}",
@@ -96,8 +101,8 @@ impl Suite {
             tally(&self.ours)
         );
         let worse = self.worse();
-        let goal = "what Kafka passes, Highwater passes";
-        // Where a side passes nothing, it was not the brokers that were compared.
+        let goal = "Highwater passes every check that Kafka passes";
+        // If one side passes nothing, the setup is broken and the comparison is meaningless.
         let sides = [&self.kafka, &self.ours];
         let verdict = if sides
             .into_iter()
@@ -117,22 +122,23 @@ fn ending<'a>(outcomes: &'a [Outcome], name: &str) -> Option<&'a Ending> {
     found.map(|outcome| &outcome.ending)
 }
 
-/// The count of all suites of one side.
+/// Returns one side's totals over all suites.
 pub(super) fn tally(suites: &[Suite], side: fn(&Suite) -> Option<&Made>) -> Tally {
     suites.iter().filter_map(side).map(|made| made.tally).sum()
 }
 
-/// Suite by suite and check by check.
+/// Renders the Markdown report, with one table of suites and one of checks.
 pub(super) fn document(versions: &[String], suites: &[Suite]) -> String {
     let mut text = String::from(
         "# Conformance\n\nThe same checks with the same clients against Kafka and against Highwater, one broker each, \
-         written by `cargo xtask conformance`. What Kafka passes, Highwater must pass. An answer to bad input passes where \
-         it is Kafka's, or one of [ours that differ on purpose](../testing/conformance/golden/bad-input-ours.txt), each with its \
-         reason. Suites of other projects are compared by difference, apart from what needs something \
-         [that is not there](../testing/conformance/third-party-unsupported.txt); of some of them only the tests that did not pass are \
-         known by name.\n\n",
+         written by `cargo xtask conformance`. Highwater must pass every check that Kafka passes. A response to bad input must match Kafka's or be an [intentional difference](../testing/conformance/golden/bad-input-ours.txt). For third-party suites only the differences count, except in tests that need an [unsupported feature](../testing/conformance/third-party-unsupported.txt). Some of these suites name only the tests that did not pass.\n\n",
     );
-    let _ = writeln!(text, "Made on {} with {}.\n", today(), versions.join("; "));
+    let _ = writeln!(
+        text,
+        "Generated on {} with {}.\n",
+        today(),
+        versions.join("; ")
+    );
     let _ = writeln!(text, "| | Kafka | Highwater | |\n|---|---|---|---|");
     for suite in suites {
         let side = |made: &Option<Made>| made.as_ref().map(|made| made.tally).unwrap_or_default();
@@ -151,7 +157,7 @@ pub(super) fn document(versions: &[String], suites: &[Suite]) -> String {
     text
 }
 
-/// How each check ended on both sides.
+/// Renders a table of each check's result on both sides.
 pub(super) fn checks(suites: &[Suite]) -> String {
     let mut text = "| check | Kafka | Highwater |\n|---|---|---|\n".to_owned();
     for suite in suites {
@@ -168,7 +174,7 @@ pub(super) fn checks(suites: &[Suite]) -> String {
             let plain = |text: String| text.replace('|', "/").replace('\n', " ");
             let mine = match (ending(suite.ours(), name), unsupported(name, suite.nodes)) {
                 (Some(Ending::Passed), _) | (_, None) => cell(suite.ours()),
-                (_, Some(what)) => format!("needs what is not there: {what}"),
+                (_, Some(what)) => format!("needs an unsupported feature: {what}"),
             };
             let _ = writeln!(
                 text,
@@ -211,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn a_suite_that_no_broker_passes_shows_nothing() {
+    fn suite_is_inconclusive_if_one_side_passes_nothing() {
         let verdict = |kafka, ours| suite(&[("a", kafka)], &[("a", ours)]).goal().verdict;
         assert_eq!(verdict(failed(), failed()), Verdict::Missing);
         assert_eq!(verdict(failed(), Ending::Passed), Verdict::Missing);
@@ -220,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn what_kafka_does_not_pass_is_not_held_against_us() {
+    fn failure_shared_with_kafka_is_not_regression() {
         assert!(worse(&[("a", failed())], &[("a", failed())]).is_empty());
         assert!(worse(&[("a", failed())], &[("a", Ending::Passed)]).is_empty());
         let skipped = Ending::Skipped("no share groups".to_owned());
@@ -236,8 +242,8 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_asked_us_is_not_passed() {
-        assert_eq!(worse(&[("a", Ending::Passed)], &[]), ["a: not made"]);
+    fn check_run_only_against_kafka_is_regression() {
+        assert_eq!(worse(&[("a", Ending::Passed)], &[]), ["a: not run"]);
         assert!(worse(&[("disk: Highwater opens it", Ending::Passed)], &[]).is_empty());
     }
 }

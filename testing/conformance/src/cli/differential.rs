@@ -1,4 +1,5 @@
-//! `cargo xtask conformance differential`: random requests to Highwater and to Kafka, answer by answer.
+//! `cargo xtask conformance differential`: sends random requests to Highwater and Kafka and
+//! compares the responses.
 
 use std::time::Duration;
 
@@ -43,11 +44,12 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
     }
     match failed {
         0 => Ok(()),
-        failed => Err(format!("{failed} differences are not intended")),
+        failed => Err(format!("{failed} unintended differences")),
     }
 }
 
-/// Where there are several kinds of clusters, one broker gets a quarter of the time: it is faster than three.
+/// Returns a layout's share of the time. The single broker gets only a quarter because it is faster
+/// than a three-broker cluster.
 fn share(time: Duration, shape: Shape, shapes: usize) -> Duration {
     match (shapes, shape) {
         (1, _) => time,
@@ -58,7 +60,7 @@ fn share(time: Duration, shape: Shape, shapes: usize) -> Duration {
 
 fn print(shape: Shape, seed: u64, summary: &Summary) {
     println!(
-        "brokers {}, from seed {seed}: {} sequences, {} requests, {} kinds of differences that are not intended",
+        "brokers {}, from seed {seed}: {} sequences, {} requests, {} kinds of unintended differences",
         shape.name(),
         summary.sequences,
         summary.requests,

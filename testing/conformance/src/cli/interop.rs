@@ -1,4 +1,5 @@
-//! `cargo xtask conformance interop`: our broker among Java brokers, and Java brokers under our controller.
+//! `cargo xtask conformance interop`: runs a Highwater broker in a Kafka cluster, and a Kafka
+//! broker under a Highwater controller.
 
 use std::fmt::Write as _;
 
@@ -13,10 +14,11 @@ use crate::write_report;
 
 use super::is_selected;
 
-/// The experiment that has to succeed.
+/// Name of the experiment that must succeed.
+// RENAME AMONG REQUIRED_EXPERIMENT
 const AMONG: &str = "among Java brokers";
 
-/// Runs both with each release of Kafka that is named, or with all, and writes a report.
+/// Runs both experiments with the selected Kafka releases (all by default) and writes a report.
 pub(super) fn run(selected: &[String]) -> Result<(), String> {
     let is_selected = |version: &&str| is_selected(selected, version);
     let versions = KAFKA_4_VERSIONS.into_iter().filter(is_selected);
@@ -28,7 +30,7 @@ pub(super) fn run(selected: &[String]) -> Result<(), String> {
     }
     let mut missed = 0;
     for outcome in &outcomes {
-        // The reverse is tried and reported; nothing is promised of it.
+        // The reverse setup is reported but not supported, so it may fail.
         let must = outcome.name.contains(AMONG);
         let held = outcome.ending == Ending::Passed;
         missed += usize::from(must && !held);
@@ -43,11 +45,12 @@ pub(super) fn run(selected: &[String]) -> Result<(), String> {
     write_report("interop.md", &document(&clients, &outcomes))?;
     match missed {
         0 => Ok(()),
-        _ => Err(format!("{missed} steps do not work")),
+        _ => Err(format!("{missed} steps failed")),
     }
 }
 
-/// Both experiments with the nodes of one release.
+/// Runs both experiments with one Kafka release.
+// RENAME beside run_experiments
 fn beside(version: &'static str, ours: &Kind, clients: &Clients) -> Result<Vec<Outcome>, String> {
     let kafka = Kind::Kafka(kafka_4(version).map_err(|missing| missing.to_string())?);
     let experiments = [
@@ -73,11 +76,8 @@ fn beside(version: &'static str, ours: &Kind, clients: &Clients) -> Result<Vec<O
 
 fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
     let mut text = format!(
-        "# Among Kafka's nodes\n\nWritten by `cargo xtask conformance interop`. First a cluster of one Java controller and two Java \
-         brokers, into which a Highwater broker comes as the third; then Highwater's controller and broker, to which a Java \
-         broker comes. \
-         Each step builds on the one before; after one that fails the rest is not tried. All nodes have the same \
-         `server.properties` but for ids and ports.\n\nMade on {} with {}.\n\n| step | |\n|---|---|\n",
+        "# Among Kafka's nodes\n\nWritten by `cargo xtask conformance interop`. First, a Highwater broker joins one Java controller and two Java brokers. Then a Java broker joins a Highwater controller and broker. Each step builds on the previous one, so a failure skips the rest. All nodes have the same \
+         `server.properties` except for IDs and ports.\n\nGenerated on {} with {}.\n\n| step | |\n|---|---|\n",
         today(),
         clients.versions().join("; ")
     );
@@ -92,9 +92,8 @@ fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
     }
     let _ = write!(
         text,
-        "\n## What to mind\n\n\
-         - The Java cluster is formatted with unsupported features at level 0: `{}`. A Highwater broker says in its registration which \
-         levels it knows; a cluster at a higher one refuses it.\n\
+        "\n## Caveats\n\n\
+         - The Java cluster is formatted with unsupported features at level 0: `{}`. A Highwater broker registers with the levels that it supports; a cluster at a higher level rejects it.\n\
          - Internal topics for transactions and share groups are to be kept on Java brokers: a Highwater broker that led a partition of \
          `__transaction_state` or `__share_group_state` would hold its records and coordinate nothing.\n\
          - `flush.messages=1` holds on our replicas; Java replicas cannot promise that what they acknowledge is flushed.\n",

@@ -1,4 +1,4 @@
-//! `cargo xtask conformance programs`: what people run beside Kafka, with Highwater and with Kafka.
+//! `cargo xtask conformance programs`: runs ecosystem programs against Highwater and Kafka.
 
 use crate::clients::Clients;
 use crate::harness::goal::{Goal, Verdict};
@@ -9,7 +9,7 @@ use crate::write_report;
 
 use super::{Brokers, Product, is_selected};
 
-/// Runs it. All programs with both kinds of broker make a report.
+/// Runs the selected programs. Writes a report if all programs ran against both products.
 pub(super) fn run(only: Option<Product>, names: &[String]) -> Result<(), String> {
     let is_whole = names.is_empty() && only.is_none();
     let chosen = PROGRAMS
@@ -28,7 +28,7 @@ pub(super) fn run(only: Option<Product>, names: &[String]) -> Result<(), String>
             kafka.as_ref(),
         ));
     }
-    let text = programs::document(&format!("Made on {}.", today()), &rows);
+    let text = programs::document(&format!("Generated on {}.", today()), &rows);
     println!("{text}");
     if is_whole {
         write_report("programs.md", &text)?;
@@ -36,6 +36,7 @@ pub(super) fn run(only: Option<Product>, names: &[String]) -> Result<(), String>
     judge(&rows)
 }
 
+// RENAME judge print_verdicts
 fn judge(rows: &[Row]) -> Result<(), String> {
     let mut missed = 0;
     for row in rows {
@@ -48,7 +49,7 @@ fn judge(rows: &[Row]) -> Result<(), String> {
             Ending::Skipped(why) => (why.clone(), Verdict::Missing),
         };
         missed += usize::from(verdict == Verdict::Missed);
-        let goal = "goes on after a worker and a broker were killed, and loses nothing";
+        let goal = "survives the loss of a worker and a broker without losing data";
         println!(
             "{}",
             Goal::new(&worked.outcome.name, goal, measured, verdict)
@@ -56,6 +57,6 @@ fn judge(rows: &[Row]) -> Result<(), String> {
     }
     match missed {
         0 => Ok(()),
-        _ => Err(format!("{missed} programs do not work")),
+        _ => Err(format!("{missed} programs failed")),
     }
 }

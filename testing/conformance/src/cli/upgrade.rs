@@ -1,4 +1,4 @@
-//! `cargo xtask conformance upgrade`: clusters of an earlier release that are upgraded while they run.
+//! `cargo xtask conformance upgrade`: rolling upgrades from earlier releases.
 
 use std::cell::LazyCell;
 
@@ -11,14 +11,14 @@ use crate::suites::upgrade;
 
 type NewLayout = fn() -> Layout;
 
-/// Which clusters are upgraded.
+/// The cluster layouts to upgrade.
 const LAYOUTS: [(&str, NewLayout); 3] = [
     ("combined", || Layout::combined(3)),
     ("separate", || Layout::separate(3, 3)),
     ("zookeeper", || Layout::in_zookeeper(3, 1)),
 ];
 
-/// The check of transactions, which needs one cluster.
+/// Name of the transactions check, which runs with a single layout.
 const TRANSACTIONS: &str = "transactions";
 
 #[derive(Debug, clap::Args)]
@@ -38,7 +38,7 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
         .as_deref()
         .map_or(RELEASES.to_vec(), |from| vec![from]);
     let today = highwater()?;
-    // The check of transactions needs none.
+    // Lazy because the transactions check needs no third-party clients.
     let clients = LazyCell::new(Clients::find);
     let mut steps = Steps::default();
     let is_wanted = |name: &str| super::is_selected(&options.checks, name);

@@ -1,5 +1,5 @@
-//! `cargo xtask conformance zookeeper` and `takeover`: what we keep in ZooKeeper beside what a Kafka 3.9 keeps there, and a Kafka
-//! 3.9 whose place we take.
+//! `cargo xtask conformance zookeeper` compares Highwater's znodes with those of Kafka 3.9.
+//! `takeover` replaces the brokers of a Kafka 3.9 cluster.
 
 use crate::harness::brokers::{Kind, highwater};
 use crate::harness::goal::{Goal, Verdict};
@@ -21,7 +21,7 @@ pub(super) struct Options {
 pub(super) fn run(options: &Options) -> Result<(), String> {
     let kafka = kafka_3().map_err(|missing| missing.to_string())?;
     if options.kafka_alone {
-        // Two runs of Kafka must not differ, or the comparison says nothing.
+        // Two runs of Kafka must match, or the comparison is meaningless.
         let theirs = Kind::Kafka(kafka.clone());
         return tell("zookeeper", &znodes::run(Part::Trees, &theirs, &kafka)?);
     }
@@ -33,7 +33,7 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
     tell("zookeeper", &outcomes)
 }
 
-/// A stopped Kafka 3.9 becomes a Highwater cluster.
+/// Converts a stopped Kafka 3.9 cluster to Highwater.
 pub(super) fn takeover(only: Option<&str>) -> Result<(), String> {
     let kafka = kafka_3().map_err(|missing| missing.to_string())?;
     let (ours, mut outcomes) = (highwater()?, Vec::new());
@@ -45,6 +45,7 @@ pub(super) fn takeover(only: Option<&str>) -> Result<(), String> {
     tell("takeover", &outcomes)
 }
 
+// RENAME tell print_verdicts
 fn tell(what: &str, outcomes: &[Outcome]) -> Result<(), String> {
     let mut missed = 0;
     for outcome in outcomes {
@@ -56,6 +57,6 @@ fn tell(what: &str, outcomes: &[Outcome]) -> Result<(), String> {
     }
     match missed {
         0 => Ok(()),
-        _ => Err(format!("{missed} of {} do not hold", outcomes.len())),
+        _ => Err(format!("{missed} of {} checks failed", outcomes.len())),
     }
 }

@@ -1,4 +1,4 @@
-//! The first partition of a topic, on the wire: batches go in, and records come out with their offsets.
+//! Produces to and fetches from partition 0 of a topic with raw requests.
 
 use bytes::Bytes;
 use codec::{Records, Text};
@@ -10,18 +10,15 @@ use types::Offset;
 use crate::Failure;
 use crate::clients::wire::Connection;
 
-/// The first versions that know topics by name alone and say all that is needed here.
+/// Request versions that identify topics by name and have all the fields needed here.
 const PRODUCE: i16 = 9;
 const FETCH: i16 = 12;
-/// Bytes of one answer to a fetch.
+/// Maximum size of a fetch response.
 const FETCH_BYTES: i32 = 4 << 20;
-/// What the records of a batch may inflate to.
+/// Maximum decompressed size of a batch.
 const INFLATED_BYTES_MAX: u64 = 1 << 30;
 
-/// Sends a batch to all in-sync replicas; the error code of the answer.
-///
-/// # Errors
-/// The connection has ended.
+/// Produces a batch with `acks=all` and returns the error code.
 pub fn produce(connection: &mut Connection, topic: &str, batch: Bytes) -> Result<i16, Failure> {
     let partition = PartitionProduceData {
         index: 0,
@@ -41,13 +38,11 @@ pub fn produce(connection: &mut Connection, topic: &str, batch: Bytes) -> Result
     let response = connection.call(PRODUCE, &request)?;
     let mut topics = response.responses.iter();
     let partition = topics.find_map(|topic| topic.partition_responses.first());
-    Ok(partition.ok_or("no partition is answered for")?.error_code)
+    Ok(partition.ok_or("the response has no partition")?.error_code)
 }
 
-/// Hands on every record that consumers may see, from an offset on; where the next one will be.
-///
-/// # Errors
-/// The answer is an error, or a batch is damaged.
+/// Calls `each` for every data record from `from` up to the high watermark, and returns the next
+/// offset. Fails on an error response or a corrupt batch.
 pub fn read(
     bootstrap: &str,
     topic: &str,
@@ -60,7 +55,7 @@ pub fn read(
         let response = connection.call(FETCH, &request(topic, next))?;
         let mut topics = response.responses.into_iter();
         let partition = topics.find_map(|topic| topic.partitions.into_iter().next());
-        let partition = partition.ok_or("no partition is answered for")?;
+        let partition = partition.ok_or("the response has no partition")?;
         let before = next;
         let at = |what: &dyn std::fmt::Display| format!("{topic} at {before}: {what}");
         if partition.error_code != 0 {
@@ -87,7 +82,10 @@ pub fn read(
             return Ok(next);
         }
         if next == before {
-            return Err(at(&format!("nothing, of {}", partition.high_watermark)));
+            return Err(at(&format!(
+                "no records below the high watermark {}",
+                partition.high_watermark
+            )));
         }
     }
 }

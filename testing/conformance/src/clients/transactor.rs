@@ -1,4 +1,5 @@
-//! A transactional producer of single requests, for checks that need a transaction in a certain state.
+//! A transactional producer that sends raw requests, for checks that need a transaction in a
+//! specific state.
 
 use std::time::Duration;
 
@@ -19,12 +20,21 @@ use crate::Failure;
 use crate::clients::wire::Connection;
 use crate::harness::cluster::until;
 
-/// Longest wait for a coordinator, for a leader, and for the end of the transaction before.
+/// Timeout for finding a coordinator or leader, and for the previous transaction to complete.
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(60);
-/// `FindCoordinator`: of a transactional id.
+/// The `FindCoordinator` key type for transactional IDs.
+// RENAME OF_TRANSACTION TRANSACTION_KEY_TYPE
 const OF_TRANSACTION: i8 = 1;
 
-/// A producer that adds partitions by itself, as clients do before `transaction.version` 2.
+/// How to end a transaction.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum TransactionResult {
+    Commit,
+    Abort,
+}
+
+/// A producer that adds partitions explicitly, as clients do before `transaction.version` 2.
 #[derive(Debug)]
 pub struct Transactor {
     bootstrap: String,
@@ -34,6 +44,7 @@ pub struct Transactor {
     sequence: i32,
 }
 
+// RENAME checked check_error_code
 fn checked(what: &str, code: i16) -> Result<(), Failure> {
     match ErrorCode::from_code(code) {
         Some(ErrorCode::None) => Ok(()),
@@ -42,18 +53,16 @@ fn checked(what: &str, code: i16) -> Result<(), Failure> {
     }
 }
 
-/// The coordinator of a transactional id: where it listens, or the error and what is said of it.
-///
-/// # Errors
-/// The broker does not answer.
+/// Returns the address of the coordinator for `id`, or the error code and message. The outer error
+/// means that the broker did not respond.
 pub fn coordinator(bootstrap: &str, id: &str) -> Result<Result<String, (i16, String)>, Failure> {
     let request = FindCoordinatorRequest {
         key_type: OF_TRANSACTION,
         coordinator_keys: vec![Text::from(id)],
         ..FindCoordinatorRequest::default()
     };
-    let answer = Connection::open(bootstrap)?.call(4, &request)?;
-    let found = answer.coordinators.first().ok_or("no coordinator")?;
+    let response = Connection::open(bootstrap)?.call(4, &request)?;
+    let found = response.coordinators.first().ok_or("no coordinator")?;
     Ok(match found.error_code {
         0 => Ok(format!("{}:{}", &*found.host, found.port)),
         code => {
@@ -64,10 +73,7 @@ pub fn coordinator(bootstrap: &str, id: &str) -> Result<Result<String, (i16, Str
 }
 
 impl Transactor {
-    /// Begins as the producer of a transactional id, whose transactions may take so long.
-    ///
-    /// # Errors
-    /// There is no coordinator in time.
+    /// Initializes a producer with transactional ID `id` and the given transaction timeout.
     pub fn begin(bootstrap: &str, id: &str, timeout_ms: i32) -> Result<Self, Failure> {
         let mut begun = Self {
             bootstrap: bootstrap.to_owned(),
@@ -84,14 +90,15 @@ impl Transactor {
             ..InitProducerIdRequest::default()
         };
         let (producer_id, epoch) = until(LIMIT, "a transactional producer", || {
-            let answer = begun.ask_coordinator(3, &request)?;
-            checked("InitProducerId", answer.error_code)?;
-            Ok(Some((answer.producer_id, answer.producer_epoch)))
+            let response = begun.ask_coordinator(3, &request)?;
+            checked("InitProducerId", response.error_code)?;
+            Ok(Some((response.producer_id, response.producer_epoch)))
         })?;
         (begun.producer_id, begun.epoch) = (producer_id, epoch);
         Ok(begun)
     }
 
+    // RENAME ask_coordinator call_coordinator
     fn ask_coordinator<R: Request>(
         &self,
         version: i16,
@@ -103,10 +110,7 @@ impl Transactor {
         }
     }
 
-    /// Writes one record to the first partition of a topic, in the transaction.
-    ///
-    /// # Errors
-    /// The coordinator or the leader refuses it.
+    /// Adds partition 0 of `topic` to the transaction and writes one record to it.
     pub fn write(&mut self, topic: &str, value: &str) -> Result<(), Failure> {
         let add = AddPartitionsToTxnRequest {
             v3_and_below_transactional_id: Text::from(&*self.id),
@@ -119,8 +123,8 @@ impl Transactor {
             ..AddPartitionsToTxnRequest::default()
         };
         until(LIMIT, "the partition is in the transaction", || {
-            let answer = self.ask_coordinator(3, &add)?;
-            let topics = answer.results_by_topic_v3_and_below.iter();
+            let response = self.ask_coordinator(3, &add)?;
+            let topics = response.results_by_topic_v3_and_below.iter();
             for partition in topics.flat_map(|topic| &topic.results_by_partition) {
                 checked("AddPartitionsToTxn", partition.partition_error_code)?;
             }
@@ -147,8 +151,8 @@ impl Transactor {
                 ..TopicProduceData::default()
             }],
         };
-        let answer = Connection::open(&self.leader(topic)?)?.call(9, &request)?;
-        let topics = answer.responses.iter();
+        let response = Connection::open(&self.leader(topic)?)?.call(9, &request)?;
+        let topics = response.responses.iter();
         for partition in topics.flat_map(|topic| &topic.partition_responses) {
             checked("Produce", partition.error_code)?;
         }
@@ -156,7 +160,7 @@ impl Transactor {
         Ok(())
     }
 
-    /// Where the leader of the first partition listens.
+    /// Returns the address of the leader of partition 0.
     fn leader(&self, topic: &str) -> Result<String, Failure> {
         let request = MetadataRequest {
             topics: Some(vec![MetadataRequestTopic {
@@ -166,29 +170,26 @@ impl Transactor {
             ..MetadataRequest::default()
         };
         until(LIMIT, "a leader", || {
-            let answer = Connection::open(&self.bootstrap)?.call(9, &request)?;
-            let partition = answer.topics.first().and_then(|it| it.partitions.first());
+            let response = Connection::open(&self.bootstrap)?.call(9, &request)?;
+            let partition = response.topics.first().and_then(|it| it.partitions.first());
             let leader = partition.map(|partition| partition.leader_id);
-            let mut brokers = answer.brokers.iter();
+            let mut brokers = response.brokers.iter();
             let broker = brokers.find(|broker| Some(broker.node_id) == leader);
             Ok(broker.map(|broker| format!("{}:{}", &*broker.host, broker.port)))
         })
     }
 
-    /// Ends the transaction.
-    ///
-    /// # Errors
-    /// The coordinator refuses it.
-    pub fn end(&self, commits: bool) -> Result<(), Failure> {
+    /// Commits or aborts the transaction.
+    pub fn end(&self, result: TransactionResult) -> Result<(), Failure> {
         let request = EndTxnRequest {
             transactional_id: Text::from(&*self.id),
             producer_id: self.producer_id,
             producer_epoch: self.epoch,
-            committed: commits,
+            committed: result == TransactionResult::Commit,
         };
         until(LIMIT, "the end of a transaction", || {
-            let answer = self.ask_coordinator(3, &request)?;
-            checked("EndTxn", answer.error_code)?;
+            let response = self.ask_coordinator(3, &request)?;
+            checked("EndTxn", response.error_code)?;
             Ok(Some(()))
         })
     }

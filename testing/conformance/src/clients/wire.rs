@@ -1,4 +1,5 @@
-//! A connection that speaks the protocol itself, version by version, where clients would hide what a broker says.
+//! A raw protocol connection, for checks of specific API versions and of response details that
+//! clients hide.
 
 use std::fmt;
 use std::io::{Read, Write};
@@ -12,9 +13,10 @@ use rustls::{ClientConfig, ClientConnection, StreamOwned};
 
 use crate::Failure;
 
-/// Longest wait for an answer.
+/// Default timeout for connecting and for each response.
+// RENAME ANSWER_LIMIT RESPONSE_TIMEOUT
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
-/// The largest answer that is taken.
+// RENAME ANSWER_BYTES_MAX RESPONSE_BYTES_MAX
 const ANSWER_BYTES_MAX: usize = 16 << 20;
 
 /// A TCP or TLS stream.
@@ -22,7 +24,7 @@ trait Stream: Read + Write + Send + fmt::Debug {}
 
 impl<T: Read + Write + Send + fmt::Debug> Stream for T {}
 
-/// One connection; requests on it are answered in order.
+/// A broker connection. Responses arrive in request order.
 #[derive(Debug)]
 pub struct Connection {
     stream: Box<dyn Stream>,
@@ -30,27 +32,20 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Connects.
-    ///
-    /// # Errors
-    /// Nobody listens there.
+    /// Connects with the default timeout.
     pub fn open(bootstrap: &str) -> Result<Self, Failure> {
         Self::open_within(bootstrap, ANSWER_LIMIT)
     }
 
-    /// As [`Connection::open`], with another longest wait for an answer.
-    ///
-    /// # Errors
-    /// Nobody listens there.
+    /// Connects with a custom timeout for connecting and for each response.
+    // RENAME open_within open_with_timeout
     pub fn open_within(bootstrap: &str, limit: Duration) -> Result<Self, Failure> {
         let (stream, _) = connect(bootstrap, limit)?;
         Ok(Self::over(stream))
     }
 
-    /// As [`Connection::open_within`], with TLS. The handshake is part of the first request.
-    ///
-    /// # Errors
-    /// The connection fails.
+    /// Like [`Connection::open_with_timeout`], but with TLS. The handshake happens with the first
+    /// request.
     pub fn open_tls(
         bootstrap: &str,
         limit: Duration,
@@ -69,10 +64,7 @@ impl Connection {
         }
     }
 
-    /// Sends a request.
-    ///
-    /// # Errors
-    /// The version cannot say it, or the connection has ended.
+    /// Sends a request without waiting for the response.
     pub fn send<R: Request>(&mut self, version: i16, request: &R) -> Result<(), Failure> {
         self.correlation_id += 1;
         let say = |error: &dyn fmt::Display| format!("{} v{version}: {error}", R::NAME);
@@ -86,17 +78,14 @@ impl Connection {
         self.stream.write_all(&bytes).map_err(|e| say(&e))
     }
 
-    /// Takes the next answer, which is one to a request of this kind.
-    ///
-    /// # Errors
-    /// There is none in time, or it is something else.
+    /// Reads the next response and decodes it as the response to `R`.
     pub fn receive<R: Request>(&mut self, version: i16) -> Result<R::Response, Failure> {
         let say = |error: &dyn fmt::Display| format!("{} v{version}: {error}", R::NAME);
         let mut length = [0; 4];
         self.stream.read_exact(&mut length).map_err(|e| say(&e))?;
         let length = usize::try_from(i32::from_be_bytes(length)).map_err(|e| say(&e))?;
         if length > ANSWER_BYTES_MAX {
-            return Err(say(&format!("an answer of {length} bytes")));
+            return Err(say(&format!("a response of {length} bytes")));
         }
         let mut bytes = vec![0; length];
         self.stream.read_exact(&mut bytes).map_err(|e| say(&e))?;
@@ -105,10 +94,7 @@ impl Connection {
         Ok(response)
     }
 
-    /// Sends a request and takes its answer.
-    ///
-    /// # Errors
-    /// As [`Connection::send`] and [`Connection::receive`].
+    /// Sends a request and returns its response.
     pub fn call<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, Failure> {
         self.send(version, request)?;
         self.receive::<R>(version)
@@ -128,8 +114,8 @@ fn connect(bootstrap: &str, limit: Duration) -> Result<(TcpStream, SocketAddr), 
     open().map_err(|error: std::io::Error| format!("{bootstrap}: {error}"))
 }
 
-/// What a broker said, in lines that two brokers' runs have in common: names that are made by chance are numbered in the order
-/// of their first appearance.
+/// A log of broker responses that can be compared across runs. Random UUIDs are replaced with
+/// numbers in order of first appearance.
 #[derive(Debug, Default)]
 pub struct Transcript {
     lines: Vec<String>,
@@ -137,7 +123,9 @@ pub struct Transcript {
 }
 
 impl Transcript {
-    /// Adds what was said to `what`.
+    /// Appends `response` under `label`.
+    // RENAME what label
+    // RENAME said response
     pub fn note(&mut self, what: &str, said: &impl fmt::Debug) {
         let said = format!("{said:?}")
             .replace("throttle_time_ms: 0, ", "")
@@ -146,7 +134,7 @@ impl Transcript {
         self.lines.push(format!("{what}: {said}"));
     }
 
-    /// All lines.
+    /// Returns the transcript, one line per response.
     #[must_use]
     pub fn text(&self) -> String {
         let mut text = self.lines.join("\n");
@@ -154,6 +142,7 @@ impl Transcript {
         text
     }
 
+    // RENAME numbered replace_uuids
     fn numbered(&mut self, text: &str) -> String {
         let mut rest = text;
         let mut result = String::new();
@@ -181,7 +170,7 @@ impl Transcript {
     }
 }
 
-/// Length of a UUID in its usual form.
+/// Length of a hyphenated UUID.
 const UUID_LENGTH: usize = 36;
 
 fn is_uuid(text: &str) -> bool {
@@ -199,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_made_by_chance_are_numbered() {
+    fn uuids_are_numbered_in_order_of_appearance() {
         let mut transcript = Transcript::default();
         let (a, b) = (
             "a-01234567-89ab-4def-8123-456789abcdef",

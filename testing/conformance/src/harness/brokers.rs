@@ -1,4 +1,4 @@
-//! A broker of either kind in a temporary folder: started, killed, started again.
+//! A Highwater or Kafka broker that runs in a temporary directory.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -11,24 +11,25 @@ use crate::harness::process::{Output, Run, Running};
 use crate::tools::Java;
 use crate::{Failure, build, target};
 
-/// Longest wait until a broker answers.
+// RENAME START_LIMIT START_TIMEOUT
 const START_LIMIT: Duration = Duration::from_secs(240);
-/// Longest wait for a clean stop.
+// RENAME STOP_LIMIT STOP_TIMEOUT
 const STOP_LIMIT: Duration = Duration::from_secs(60);
-/// Longest wait until a broker leads what it is asked to lead.
+/// Timeout for each step of [`Broker::lead`].
+// RENAME LEAD_LIMIT LEADERSHIP_TIMEOUT
 const LEAD_LIMIT: Duration = Duration::from_secs(60);
 
-/// Which broker.
+/// The broker implementation under test.
 #[derive(Clone, Debug)]
 pub enum Kind {
-    /// Ours: the binary.
+    /// Highwater, with the path of its binary.
     Highwater(PathBuf),
-    /// Apache Kafka from its jars.
+    /// Apache Kafka, run from its jars.
     Kafka(Java),
 }
 
 impl Kind {
-    /// Its name, for reports.
+    /// Returns the name to use in reports.
     #[must_use]
     pub fn name(&self) -> String {
         match self {
@@ -37,31 +38,27 @@ impl Kind {
         }
     }
 
-    /// Whether it is ours.
     #[must_use]
+    // RENAME is_ours is_highwater
     pub fn is_ours(&self) -> bool {
         matches!(self, Self::Highwater(_))
     }
 
-    /// Whether it is a Kafka of before the requests that only a quorum's clusters have.
+    /// Returns whether this is Kafka 3, which lacks the KRaft-only APIs in ZooKeeper mode.
     #[must_use]
+    // RENAME is_old is_kafka_3
     pub fn is_old(&self) -> bool {
         matches!(self, Self::Kafka(java) if java.knows_zookeeper())
     }
 }
 
-/// Builds our binary, with the profile that everything else is built with; or takes the one that `HIGHWATER_BINARY` names.
-///
-/// # Errors
-/// It does not build.
+/// Builds Highwater with the debug profile, unless `HIGHWATER_BINARY` specifies a binary.
 pub fn highwater() -> Result<Kind, Failure> {
     built(build::debug)
 }
 
-/// Builds our binary as it is released, for what is measured; or takes the one that `HIGHWATER_BINARY` names.
-///
-/// # Errors
-/// It does not build.
+/// Builds Highwater with the release profile, for measurements, unless `HIGHWATER_BINARY` specifies
+/// a binary.
 pub fn released() -> Result<Kind, Failure> {
     built(build::release)
 }
@@ -73,42 +70,36 @@ fn built(build: fn(&str) -> Result<PathBuf, Failure>) -> Result<Kind, Failure> {
         .map(Kind::Highwater)
 }
 
-/// One broker with its folder. Killed and cleared away when it is dropped.
+/// A broker and its directory. Dropping it kills the process and deletes the directory.
 #[derive(Debug)]
 pub struct Broker {
     kind: Kind,
+    // RENAME folder dir
     folder: PathBuf,
     keep: bool,
-    /// The size of the file system of its own that its log directory is on.
+    /// Size of the dedicated file system that holds the log directory, if any.
     disk_bytes: Option<u64>,
     bootstrap: SocketAddr,
     running: Option<Running>,
-    /// The cluster that it is the first node of, and that runs it then.
+    /// The cluster that manages this broker as its first node, or `None` for a standalone broker.
     cluster: Option<Cluster>,
 }
 
 impl Broker {
-    /// A broker in a new folder below the target folder, started. `settings` are lines of its `server.properties`.
-    ///
-    /// # Errors
-    /// It does not come up.
+    /// Starts a broker in a new directory under the target directory. `settings` are additional
+    /// lines for `server.properties`.
     pub fn start(kind: Kind, settings: &[&str]) -> Result<Self, Failure> {
         Self::start_with(kind, settings, &[])
     }
 
-    /// As [`Broker::start`], with its log directory on a file system of so many bytes, in memory, that only its process sees and
-    /// that goes with it. Where [`small_disk_is_possible`].
-    ///
-    /// # Errors
-    /// It does not come up.
+    /// Like [`Broker::start`], but puts the log directory on a private tmpfs of size `bytes`, which
+    /// disappears with the process. Requires [`check_small_disk_support`] to succeed.
     pub fn start_on_small_disk(kind: Kind, settings: &[&str], bytes: u64) -> Result<Self, Failure> {
         Self::start_new(kind, settings, &[], Some(bytes))
     }
 
-    /// As [`Broker::start`], with levels of features that Kafka formats its directory with, such as `group.version=0`.
-    ///
-    /// # Errors
-    /// It does not come up.
+    /// Like [`Broker::start`], but formats Kafka's storage with the given feature levels, such as
+    /// `group.version=0`.
     pub fn start_with(kind: Kind, settings: &[&str], features: &[&str]) -> Result<Self, Failure> {
         Self::start_new(kind, settings, features, None)
     }
@@ -136,10 +127,9 @@ impl Broker {
         Ok(broker)
     }
 
-    /// The first of so many brokers, each a controller too, with as many replicas of every topic as there may be, up to three.
-    ///
-    /// # Errors
-    /// They do not come up.
+    /// Starts a cluster of `brokers` combined nodes with a replication factor of up to three, and
+    /// returns the first node.
+    // RENAME start_among start_in_cluster
     pub fn start_among(kind: Kind, settings: &[&str], brokers: usize) -> Result<Self, Failure> {
         let mut layout = Layout::combined(brokers);
         layout.settings = settings.iter().map(|line| (*line).to_owned()).collect();
@@ -161,10 +151,8 @@ impl Broker {
         })
     }
 
-    /// A broker over the log directory of another one, which must be stopped: does either kind open the other's?
-    ///
-    /// # Errors
-    /// It does not come up.
+    /// Starts a broker on a copy of the log directory of `from`, which must be stopped. Tests
+    /// whether each product can open the other's data.
     pub fn adopt(kind: Kind, from: &Self) -> Result<Self, Failure> {
         let folder = from.folder.with_extension("adopted");
         drop(std::fs::remove_dir_all(&folder));
@@ -176,7 +164,7 @@ impl Broker {
             &folder.join("data").display().to_string(),
         );
         if matches!(kind, Kind::Kafka(_)) {
-            // Kafka takes its voters from its own format step or from this older key.
+            // Kafka reads its voters from its own format step or from this older setting.
             let (key, older) = (
                 "controller.quorum.bootstrap.servers=",
                 "controller.quorum.voters=0@",
@@ -257,31 +245,30 @@ impl Broker {
         self.folder.join("server.properties")
     }
 
-    /// Its log directory.
     #[must_use]
     pub fn data(&self) -> PathBuf {
         self.folder.join("data")
     }
 
-    /// Where clients connect, `host:port`.
+    /// Returns the client address as `host:port`.
     #[must_use]
     pub fn bootstrap(&self) -> String {
         self.bootstrap.to_string()
     }
 
-    /// Which it is.
     #[must_use]
     pub fn kind(&self) -> &Kind {
         &self.kind
     }
 
-    /// Whether there are others beside it.
+    /// Returns whether the broker is part of a multi-node cluster.
     #[must_use]
+    // RENAME is_among_others is_in_cluster
     pub fn is_among_others(&self) -> bool {
         self.cluster.is_some()
     }
 
-    /// The addresses of all brokers that it is one of, `host:port`.
+    /// Returns the client addresses of all brokers in the cluster.
     #[must_use]
     pub fn addresses(&self) -> Vec<String> {
         match &self.cluster {
@@ -290,26 +277,21 @@ impl Broker {
         }
     }
 
-    /// The cluster that it is the first node of.
-    ///
-    /// # Errors
-    /// It is alone.
+    /// Returns the broker's cluster. Fails for a standalone broker.
     pub fn cluster(&mut self) -> Result<&mut Cluster, Failure> {
         self.cluster
             .as_mut()
-            .ok_or_else(|| "there are no others".to_owned())
+            .ok_or_else(|| "the broker is not part of a cluster".to_owned())
     }
 
-    /// Has this broker lead all of a topic, for checks that ask no other. One that is alone leads it anyway.
-    ///
-    /// # Errors
-    /// There is no such topic in time, or it does not move.
+    /// Makes this broker the leader of all partitions of `topic`, for checks that talk to only one
+    /// broker. Does nothing for a standalone broker.
     pub fn lead(&self, topic: &str) -> Result<(), Failure> {
         let Some(cluster) = &self.cluster else {
             return Ok(());
         };
         let (admin, brokers) = (cluster.admin(), cluster.brokers());
-        let view = until(LEAD_LIMIT, "the topic is there", || {
+        let view = until(LEAD_LIMIT, "the topic exists", || {
             let view = admin.topic(topic)?;
             Ok((!view.partitions.is_empty()).then_some(view))
         })?;
@@ -319,12 +301,12 @@ impl Broker {
             .map(|partition| (*partition, brokers.as_slice()))
             .collect();
         admin.reassign(topic, &moves)?;
-        until(LEAD_LIMIT, "all replicas are where they should be", || {
+        until(LEAD_LIMIT, "the reassignment completes", || {
             Ok((admin.moving()? == 0).then_some(()))
         })?;
         admin.elect_preferred(topic, &partitions)?;
         until(LEAD_LIMIT, "the first broker leads", || {
-            // Others may still forward to who led before: what counts is what they all say.
+            // Wait for all brokers, because some may still report the previous leader.
             for address in self.addresses() {
                 let view = Admin::of(vec![address]).topic(topic)?;
                 if view
@@ -339,7 +321,7 @@ impl Broker {
         })
     }
 
-    /// Its process id, while it runs.
+    /// Returns the process ID, or `None` if the broker is not running.
     #[must_use]
     pub fn process_id(&self) -> Option<u32> {
         match &self.cluster {
@@ -348,7 +330,7 @@ impl Broker {
         }
     }
 
-    /// Keeps the folder when this is dropped, for a look at what went wrong.
+    /// Keeps the directory after the broker is dropped, for debugging.
     pub fn keep(&mut self) -> &Path {
         self.keep = true;
         if let Some(cluster) = &mut self.cluster {
@@ -357,10 +339,8 @@ impl Broker {
         &self.folder
     }
 
-    /// Starts it, and waits until it answers.
-    ///
-    /// # Errors
-    /// It ends, or does not answer in time.
+    /// Starts the broker and waits until it responds.
+    // RENAME up start_and_wait
     pub fn up(&mut self) -> Result<(), Failure> {
         if let Some(cluster) = &mut self.cluster {
             return cluster.node(0)?.up();
@@ -386,7 +366,7 @@ impl Broker {
                 let tail: Vec<&str> = log.lines().rev().take(8).collect();
                 let tail: Vec<&str> = tail.into_iter().rev().collect();
                 return Err(format!(
-                    "{} does not come up: {}",
+                    "{} failed to start: {}",
                     self.kind.name(),
                     tail.join(" | ")
                 ));
@@ -397,10 +377,10 @@ impl Broker {
         Ok(())
     }
 
-    /// Kills it (`kill -9`).
+    /// Kills the broker with SIGKILL.
     pub fn kill(&mut self) {
         if let Some(cluster) = &mut self.cluster {
-            // The first node is always there.
+            // Node 0 always exists.
             drop(cluster.node(0).map(Node::kill));
         }
         if let Some(mut running) = self.running.take() {
@@ -408,10 +388,7 @@ impl Broker {
         }
     }
 
-    /// Stops it cleanly.
-    ///
-    /// # Errors
-    /// It does not end by itself in time.
+    /// Shuts the broker down gracefully. Fails if it does not exit in time.
     pub fn stop(&mut self) -> Result<(), Failure> {
         if let Some(cluster) = &mut self.cluster {
             return cluster.node(0)?.stop();
@@ -423,7 +400,7 @@ impl Broker {
             Ok(())
         } else {
             Err(format!(
-                "{} does not stop in {} s",
+                "{} did not stop within {} s",
                 self.kind.name(),
                 STOP_LIMIT.as_secs()
             ))
@@ -435,14 +412,14 @@ impl Drop for Broker {
     fn drop(&mut self) {
         self.kill();
         if !self.keep {
-            // A folder that cannot be removed is only litter in the target folder.
+            // A leftover directory under the target directory is harmless.
             drop(std::fs::remove_dir_all(&self.folder));
         }
     }
 }
 
-/// Mounts a file system for a program that takes its place, in namespaces of its own, which need no privilege. The program sees
-/// the size, the directory, and then itself.
+/// Command prefix that runs [`MOUNT`] in unprivileged user and mount namespaces. The script's
+/// arguments are the size, the directory and the program to run.
 const SMALL_DISK: [&str; 6] = [
     "unshare",
     "--user",
@@ -460,10 +437,8 @@ fn on_small_disk(run: Run, bytes: u64, data: &Path) -> Run {
     run.within(&words)
 }
 
-/// Whether a process can have a small file system of its own here.
-///
-/// # Errors
-/// Why not.
+/// Checks that this machine lets a process mount a private tmpfs.
+// RENAME small_disk_is_possible check_small_disk_support
 pub fn small_disk_is_possible() -> Result<(), Failure> {
     let folder = target().join("brokers").join("small-disk");
     std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
@@ -471,9 +446,10 @@ pub fn small_disk_is_possible() -> Result<(), Failure> {
     tried
         .and_then(Output::success)
         .map(drop)
-        .map_err(|why| format!("no file system can be mounted in namespaces of its own: {why}"))
+        .map_err(|why| format!("cannot mount a tmpfs in a private namespace: {why}"))
 }
 
+// RENAME copy_folder copy_dir
 fn copy_folder(from: &Path, to: &Path) -> Result<(), Failure> {
     let (from, to) = (from.display().to_string(), to.display().to_string());
     Run::new("cp")
@@ -483,12 +459,13 @@ fn copy_folder(from: &Path, to: &Path) -> Result<(), Failure> {
         .map(drop)
 }
 
-/// Whether a broker answers `ApiVersions`.
+/// Returns whether the broker at `address` responds to `ApiVersions`.
+// RENAME answers is_responding
 pub(crate) fn answers(address: SocketAddr) -> bool {
     let ask = || -> std::io::Result<i32> {
         let mut stream = TcpStream::connect_timeout(&address, Duration::from_millis(500))?;
         stream.set_read_timeout(Some(Duration::from_secs(2)))?;
-        // Length, key 18, version 0, correlation id 7, no client id.
+        // Length, API key 18, version 0, correlation ID 7, null client ID.
         stream.write_all(&[0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 7, 0xff, 0xff])?;
         let mut answer = [0; 10];
         stream.read_exact(&mut answer)?;

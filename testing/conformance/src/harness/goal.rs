@@ -2,24 +2,23 @@
 
 use std::fmt;
 
-/// What a line of a goal begins with.
+// RENAME MARK LINE_PREFIX
 const MARK: &str = "GOAL ";
-/// Between the fields of a line.
+// RENAME BETWEEN FIELD_SEPARATOR
 const BETWEEN: &str = " | ";
 
 /// Whether a goal was reached.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// It was.
     Met,
-    /// It was measured, and it was not.
+    /// Measured, but not met.
     Missed,
-    /// It was not measured.
+    /// Not measured.
     Missing,
 }
 
 impl Verdict {
-    /// Met where `held`, else missed.
+    /// Returns `Met` if `held` is true, and `Missed` otherwise.
     #[must_use]
     pub fn of(held: bool) -> Self {
         if held { Self::Met } else { Self::Missed }
@@ -36,23 +35,22 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// One goal, and what came of it.
+/// A goal and its measured result.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Goal {
-    /// What is measured or checked.
+    /// Name of the metric or check.
     pub figure: String,
-    /// What it must reach.
+    /// The target value.
     pub goal: String,
-    /// What it reached.
+    /// The measured value.
     pub measured: String,
-    /// Whether that is enough.
     pub verdict: Verdict,
-    /// Why not, where that is known; else empty.
+    /// Explanation of a miss, or empty if there is none.
     pub reason: String,
 }
 
 impl Goal {
-    /// A goal that needs no reason.
+    /// Creates a goal without a reason.
     #[must_use]
     pub fn new(
         figure: impl Into<String>,
@@ -69,7 +67,7 @@ impl Goal {
         }
     }
 
-    /// The same, with the reason why it is missed.
+    /// Sets the reason why the goal was missed.
     #[must_use]
     pub fn because(mut self, reason: impl Into<String>) -> Self {
         self.reason = reason.into();
@@ -79,7 +77,7 @@ impl Goal {
 
 impl fmt::Display for Goal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // A field must not look like two, nor a goal like two lines.
+        // Replace the field and line separators, so that the output stays parseable.
         let plain = |text: &str| text.replace('|', "/").replace('\n', " ");
         let fields = [&self.figure, &self.goal, &self.measured].map(|text| plain(text));
         write!(f, "{MARK}{}{BETWEEN}{}", fields.join(BETWEEN), self.verdict)?;

@@ -1,6 +1,7 @@
-//! Ports for brokers and what runs beside them.
+//! Allocates ports for brokers and helper processes.
 //!
-//! They are below those that systems give to outgoing connections: one of these could take the port of a broker that is down.
+//! The ports are below the ephemeral range, so that an outgoing connection cannot take the port of
+//! a broker that is temporarily down.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::ops::Range;
@@ -8,13 +9,14 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::Failure;
 
-/// The ports, unless the variable names others as `FIRST-LAST`.
+/// Default port range. `HIGHWATER_PORTS=FIRST-LAST` overrides it.
 const PORTS: Range<u32> = 10_000..32_768;
 const VARIABLE: &str = "HIGHWATER_PORTS";
-/// So far apart begin two processes of which one was started after the other.
+/// Distance between the first ports of processes with consecutive PIDs.
+// RENAME APART PID_STRIDE
 const APART: u32 = 61;
 
-/// A port of this machine that nobody listens on now, and that this process was not given before.
+/// Returns a loopback address with a free port. Successive calls cycle through the range.
 pub(crate) fn free_address() -> Result<SocketAddr, Failure> {
     static GIVEN: AtomicU32 = AtomicU32::new(0);
     let ports = match std::env::var(VARIABLE) {
@@ -33,10 +35,11 @@ pub(crate) fn free_address() -> Result<SocketAddr, Failure> {
         }
     }
     Err(format!(
-        "all ports of {ports:?} are in use: {VARIABLE}=FIRST-LAST names others"
+        "all ports of {ports:?} are in use: set {VARIABLE}=FIRST-LAST to use others"
     ))
 }
 
+// RENAME read parse_range
 fn read(text: &str) -> Result<Range<u32>, Failure> {
     let parse = |text: &str| text.trim().parse::<u16>().ok().map(u32::from);
     let ends = text.split_once('-');
@@ -54,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_port_is_given_once_and_is_none_of_outgoing_connections() {
+    fn ports_are_distinct_and_below_ephemeral_range() {
         let (one, other) = (free_address(), free_address());
         let (one, other) = (one.expect("a port"), other.expect("a port"));
         assert_ne!(one, other);
@@ -62,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn the_variable_names_the_first_and_the_last_port() {
+    fn port_range_is_inclusive_and_validated() {
         assert_eq!(read("20000-20999"), Ok(20_000..21_000));
         assert!(read("20000").is_err() && read("7-3").is_err() && read("1-70000").is_err());
     }

@@ -1,4 +1,4 @@
-//! Runs programs with a time limit, and ends them by their id.
+//! Runs child processes with a timeout, and stops them by PID.
 
 use std::ffi::OsStr;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -9,48 +9,43 @@ use std::time::{Duration, Instant};
 
 use crate::Failure;
 
-/// One run of a program: what to start, what to feed it, how long to wait.
+/// A command with its standard input and timeout.
 #[derive(Debug)]
 pub struct Run {
     command: Command,
     stdin: Vec<u8>,
+    // RENAME limit timeout
     limit: Duration,
 }
 
-/// How a run ended.
+/// The exit code and output of a finished process.
 #[derive(Clone, Debug)]
 pub struct Output {
-    /// Its exit code; none when it was killed, also by the time limit.
+    /// `None` if the process was killed by a signal or timed out.
     pub code: Option<i32>,
-    /// What it printed.
     pub stdout: Vec<u8>,
-    /// What it complained about.
     pub stderr: Vec<u8>,
 }
 
 impl Output {
-    /// What it printed, as text.
+    /// Returns stdout as text.
     #[must_use]
     pub fn text(&self) -> String {
         String::from_utf8_lossy(&self.stdout).into_owned()
     }
 
-    /// What it printed and complained about, as text.
+    /// Returns stdout followed by stderr, as text.
     #[must_use]
     pub fn all(&self) -> String {
         self.text() + &String::from_utf8_lossy(&self.stderr)
     }
 
-    /// Whether it ended with exit code zero.
     #[must_use]
     pub fn is_success(&self) -> bool {
         self.code == Some(0)
     }
 
-    /// The output, if the run was a success.
-    ///
-    /// # Errors
-    /// The exit code and the end of what it said.
+    /// Returns `self` if the exit code is zero, and [`Output::failure_message`] otherwise.
     pub fn success(self) -> Result<Self, Failure> {
         if self.is_success() {
             Ok(self)
@@ -59,8 +54,9 @@ impl Output {
         }
     }
 
-    /// The exit code and the end of what it said, on one line.
+    /// Returns the exit code and the last lines of output, on one line.
     #[must_use]
+    // RENAME complaint failure_message
     pub fn complaint(&self) -> Failure {
         let all = self.all();
         let lines: Vec<&str> = all.lines().filter(|line| !line.trim().is_empty()).collect();
@@ -69,18 +65,16 @@ impl Output {
             .skip(lines.len().saturating_sub(6))
             .copied()
             .collect::<Vec<_>>();
-        let code = self
-            .code
-            .map_or("killed or out of time".to_owned(), |code| {
-                format!("exit {code}")
-            });
+        let code = self.code.map_or("killed or timed out".to_owned(), |code| {
+            format!("exit {code}")
+        });
         let text: String = tail.join(" | ").chars().take(600).collect();
         format!("{code}: {text}")
     }
 }
 
 impl Run {
-    /// A run of `program`, for a minute at most.
+    /// Creates a command with a timeout of one minute.
     #[must_use]
     pub fn new(program: impl AsRef<OsStr>) -> Self {
         Self {
@@ -90,36 +84,38 @@ impl Run {
         }
     }
 
-    /// Adds arguments.
     #[must_use]
     pub fn args<A: AsRef<OsStr>>(mut self, arguments: impl IntoIterator<Item = A>) -> Self {
         self.command.args(arguments);
         self
     }
 
-    /// Sets a variable of its environment.
     #[must_use]
     pub fn env(mut self, name: &str, value: impl AsRef<OsStr>) -> Self {
         self.command.env(name, value);
         self
     }
 
-    /// Where to run.
+    /// Sets the working directory.
     #[must_use]
+    // RENAME folder current_dir
     pub fn folder(mut self, folder: &Path) -> Self {
         self.command.current_dir(folder);
         self
     }
 
-    /// What it reads.
+    /// Sets the bytes to write to standard input.
     #[must_use]
     pub fn stdin(mut self, bytes: impl Into<Vec<u8>>) -> Self {
         self.stdin = bytes.into();
         self
     }
 
-    /// Runs it by another program, which takes it as its last arguments.
+    /// Runs the command through a wrapper, such as `strace`, by appending it to the wrapper's
+    /// arguments.
     #[must_use]
+    // RENAME within wrapped_in
+    // RENAME other wrapper
     pub fn within(self, other: &[&str]) -> Self {
         let Some((program, arguments)) = other.split_first() else {
             return self;
@@ -139,17 +135,15 @@ impl Run {
         Self { command, ..self }
     }
 
-    /// How long to wait before it is killed.
+    /// Sets the timeout after which the process is killed.
     #[must_use]
+    // RENAME limit_seconds timeout_seconds
     pub fn limit_seconds(mut self, seconds: u64) -> Self {
         self.limit = Duration::from_secs(seconds);
         self
     }
 
-    /// Runs it to its end.
-    ///
-    /// # Errors
-    /// It cannot be started.
+    /// Runs the command to completion. Fails only if it cannot be started.
     pub fn output(mut self) -> Result<Output, Failure> {
         let name = self.command.get_program().to_string_lossy().into_owned();
         self.command
@@ -162,7 +156,7 @@ impl Run {
             .map_err(|error| format!("{name}: {error}"))?;
         let feed = child.stdin.take().map(|mut stdin| {
             let bytes = std::mem::take(&mut self.stdin);
-            // A program that stops reading ends the feed; its exit code tells.
+            // Ignore write errors: the exit code shows whether the program failed.
             thread::spawn(move || drop(stdin.write_all(&bytes)))
         });
         let stdout = child.stdout.take().map(collect);
@@ -180,10 +174,8 @@ impl Run {
         Ok(output)
     }
 
-    /// Runs it, and passes on each line that it prints.
-    ///
-    /// # Errors
-    /// It cannot be started, or does not end well in time.
+    /// Runs the command and calls `each` for every line of stdout. Fails unless the command exits
+    /// successfully in time.
     pub fn lines(mut self, mut each: impl FnMut(&[u8])) -> Result<(), Failure> {
         let name = self.command.get_program().to_string_lossy().into_owned();
         self.command
@@ -221,10 +213,7 @@ impl Run {
         .map(drop)
     }
 
-    /// Starts it with its output going to a file, and leaves it running.
-    ///
-    /// # Errors
-    /// It cannot be started, or the file cannot be made.
+    /// Starts the command in the background and appends its output to `log`.
     pub fn start(mut self, log: &Path) -> Result<Running, Failure> {
         let name = self.command.get_program().to_string_lossy().into_owned();
         let file = std::fs::File::options().create(true).append(true).open(log);
@@ -241,10 +230,9 @@ impl Run {
         })
     }
 
-    /// Starts it with its input left open for the caller, its output going to a file.
-    ///
-    /// # Errors
-    /// As [`Run::start`].
+    /// Starts the command in the background with its output redirected to `log`, and returns its
+    /// standard input too.
+    // RENAME start_fed start_with_stdin
     pub fn start_fed(mut self, log: &Path) -> Result<(Running, ChildStdin), Failure> {
         let file =
             std::fs::File::create(log).map_err(|error| format!("{}: {error}", log.display()))?;
@@ -261,10 +249,8 @@ impl Run {
         ))
     }
 
-    /// Starts a program that answers each line of its input with a line. Its errors go to a file.
-    ///
-    /// # Errors
-    /// As [`Run::start`].
+    /// Starts a program that prints one line for each line of input. Appends its stderr to `log`.
+    // RENAME start_dialogue start_interactive
     pub fn start_dialogue(mut self, log: &Path) -> Result<Dialogue, Failure> {
         let file = std::fs::File::options().create(true).append(true).open(log);
         let file = file.map_err(|error| format!("{}: {error}", log.display()))?;
@@ -284,8 +270,9 @@ impl Run {
     }
 }
 
-/// A running program that answers lines; killed when this is dropped.
+/// A process with a line-based request/response protocol. It is killed when dropped.
 #[derive(Debug)]
+// RENAME Dialogue InteractiveProcess
 pub struct Dialogue {
     input: ChildStdin,
     output: BufReader<ChildStdout>,
@@ -293,16 +280,14 @@ pub struct Dialogue {
 }
 
 impl Dialogue {
-    /// Sends a line and waits for the answer.
-    ///
-    /// # Errors
-    /// The program has ended.
+    /// Sends a line and returns the response. Fails if the program has exited.
+    // RENAME ask request
     pub fn ask(&mut self, line: &str) -> Result<String, Failure> {
-        let mut answer = String::new();
-        match writeln!(self.input, "{line}").and_then(|()| self.output.read_line(&mut answer)) {
-            Ok(1..) => Ok(answer.trim_end().to_owned()),
+        let mut response = String::new();
+        match writeln!(self.input, "{line}").and_then(|()| self.output.read_line(&mut response)) {
+            Ok(1..) => Ok(response.trim_end().to_owned()),
             _ => Err(format!(
-                "no answer to \"{line}\": {}",
+                "no response to \"{line}\": {}",
                 self.running.log_text()
             )),
         }
@@ -312,13 +297,13 @@ impl Dialogue {
 fn collect(mut pipe: impl Read + Send + 'static) -> thread::JoinHandle<Vec<u8>> {
     thread::spawn(move || {
         let mut bytes = Vec::new();
-        // What was read before an error is still worth showing.
+        // Keep any output that was read before an error.
         drop(pipe.read_to_end(&mut bytes));
         bytes
     })
 }
 
-/// Waits for the end, and kills at the limit: none then.
+/// Waits for the child to exit. On timeout, kills it and returns `None`.
 fn wait(child: &mut Child, limit: Duration) -> Option<ExitStatus> {
     let end = Instant::now() + limit;
     loop {
@@ -334,56 +319,52 @@ fn wait(child: &mut Child, limit: Duration) -> Option<ExitStatus> {
     }
 }
 
-/// Sends a signal, as `kill -NAME ID` does.
-///
-/// # Errors
-/// There is no such process.
+/// Sends a signal with `kill -NAME ID`.
 pub fn signal(id: u32, name: &str) -> Result<(), Failure> {
     let sent = Command::new("kill")
         .args([format!("-{name}"), id.to_string()])
         .status();
     match sent {
         Ok(status) if status.success() => Ok(()),
-        _ => Err(format!("process {id} takes no signal {name}")),
+        _ => Err(format!("cannot send signal {name} to process {id}")),
     }
 }
 
-/// A process that was started and left running; killed when this is dropped.
+/// A background process. It is killed when dropped.
 #[derive(Debug)]
+// RENAME Running BackgroundProcess
 pub struct Running {
     child: Child,
     log: PathBuf,
 }
 
 impl Running {
-    /// Its process id.
     #[must_use]
     pub fn id(&self) -> u32 {
         self.child.id()
     }
 
-    /// Whether it has not ended yet.
     pub fn is_alive(&mut self) -> bool {
         matches!(self.child.try_wait(), Ok(None))
     }
 
-    /// Kills it, as `kill -9` does, and waits until it is gone.
+    /// Sends SIGKILL and waits for the process to exit.
     pub fn kill(&mut self) {
         drop(self.child.kill());
         drop(self.child.wait());
     }
 
-    /// Asks it to end (SIGTERM) and waits; killed at the limit. Whether it ended by itself.
+    /// Sends SIGTERM and returns whether the process exited in time. Kills it otherwise.
     pub fn terminate(&mut self, limit: Duration) -> bool {
         signal(self.id(), "TERM").is_ok() && wait(&mut self.child, limit).is_some()
     }
 
-    /// Waits for its end: its exit code, none at the limit or when it was killed.
+    /// Waits for the exit code. Returns `None` if the process timed out or was killed.
     pub fn wait(&mut self, limit: Duration) -> Option<i32> {
         wait(&mut self.child, limit).and_then(|status| status.code())
     }
 
-    /// What it has printed so far.
+    /// Returns the output so far.
     #[must_use]
     pub fn log_text(&self) -> String {
         let bytes = std::fs::read(&self.log).unwrap_or_default();

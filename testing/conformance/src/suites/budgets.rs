@@ -1,6 +1,8 @@
-//! What one produced batch costs its leader and a follower, in counts that do not depend on the speed of the machine.
+//! Measures the cost of one produced batch on the leader and on a follower, in counts that do not
+//! depend on machine speed.
 //!
-//! One batch is under way at a time. On a slow machine each high watermark takes a fetch of its own, and the budgets allow for that.
+//! Only one batch is in flight at a time. On a slow machine each high watermark update needs its
+//! own fetch, which the budgets allow for.
 
 use std::array::from_fn;
 use std::net::SocketAddr;
@@ -19,26 +21,30 @@ use crate::suites::programs::http;
 use crate::tools::{self, Strace};
 
 const TOPIC: &str = "counted";
-/// A batch is as large as those of the Java client.
+/// Matches the Java client's default batch size.
 const VALUE_BYTES: usize = 16_000;
-/// The cheapest round counts: others have heartbeats and checkpoints in them.
+/// Only the cheapest round counts, because the others include heartbeats and checkpoints.
 const ROUNDS: usize = 10;
 const BATCHES: u64 = 20;
 
+// RENAME COUNTED COST_NAMES
 const COUNTED: [&str; 4] = ["system calls", "allocations", "copied bytes", "requests"];
 type Counts = [u64; COUNTED.len()];
-/// For one batch. Its bytes are copied twice: from the socket, and into the file. The requests of followers count at the leader.
+/// Budgets per batch. Its bytes are copied twice: from the socket and into the file. Follower
+/// requests are counted on the leader.
 const BUDGETS: [(&str, Counts); 2] = [
     ("leader", [24, 130, 58_000, 5]),
     ("follower", [7, 45, 36_000, 0]),
 ];
 
-/// The scheduler decides how often threads wait.
+/// `strace` filter that excludes waits, whose number depends on the scheduler.
+// RENAME NOT_COUNTED TRACE_FILTER
 const NOT_COUNTED: &str = "trace=!futex,sched_yield,/^epoll_p?wait,/^clock_";
 /// System calls that return how many bytes they copied.
+// RENAME COPYING COPYING_SYSCALLS
 const COPYING: [&str; 6] = ["read", "pread", "recv", "write", "pwrite", "send"];
 
-/// Counts, and holds each count against its budget.
+/// Measures each cost and compares it with its budget.
 #[must_use]
 pub fn check(kind: &Kind) -> Vec<Outcome> {
     let measured = match tools::strace().and_then(|strace| Ok((strace, tools::counting()?))) {
@@ -80,14 +86,14 @@ fn measure(kind: &Kind, strace: &Strace, library: &Path) -> Result<[Counts; 2], 
     let batch = batch.build();
     let mut least = [[u64::MAX; COUNTED.len()]; 2];
     for _ in 0..ROUNDS {
-        // Metrics cost the broker something, so they are read outside of the other counts.
+        // Scraping metrics has a cost, so do it outside the measured interval.
         let requests = [leader.requests()?, follower.requests()?];
         let before = [leader.costs()?, follower.costs()?];
         let errors: Result<Vec<i16>, _> = (0..BATCHES)
             .map(|_| produce(&mut connection, TOPIC, batch.clone()))
             .collect();
         let after = [leader.costs()?, follower.costs()?];
-        // A new leader may refuse the first batches.
+        // A new leader may reject the first batches.
         if errors?.iter().any(|error| *error != 0) {
             continue;
         }
@@ -105,7 +111,7 @@ fn measure(kind: &Kind, strace: &Strace, library: &Path) -> Result<[Counts; 2], 
     Ok(least)
 }
 
-/// Where the counts of one broker are.
+/// The sources of one broker's counts.
 struct Counter {
     calls: PathBuf,
     memory: PathBuf,
@@ -130,14 +136,14 @@ impl Counter {
         Ok(counter)
     }
 
-    /// System calls, allocations and copied bytes since the start.
+    /// Returns the system calls, allocations and copied bytes since startup.
     fn costs(&self) -> Result<[u64; 3], Failure> {
         let read = |path: &Path| {
             std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))
         };
         let memory = read(&self.memory)?;
         let ([allocations, copied], _) = memory.as_chunks() else {
-            return Err("the preloaded library has not counted".to_owned());
+            return Err("the preloaded library wrote no counts".to_owned());
         };
         let (calls, by_system) = traced(&String::from_utf8_lossy(&read(&self.calls)?));
         Ok([
@@ -147,13 +153,13 @@ impl Counter {
         ])
     }
 
-    /// Requests that the broker has received.
+    /// Returns the number of requests that the broker has received.
     fn requests(&self) -> Result<u64, Failure> {
         let text = http::send("GET", self.metrics, "/metrics", "")?;
         let lines = text
             .lines()
             .filter(|line| line.starts_with("kafka_network_requestmetrics_requests_total"));
-        // Each of these is counted by its sender too.
+        // Skip fetches, which would be counted twice because their sender counts them too.
         let once = lines.filter(|line| !line.contains("\"Fetch\""));
         Ok(once
             .filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok())
@@ -161,7 +167,8 @@ impl Counter {
     }
 }
 
-/// The finished system calls in a trace, and the bytes that they copied.
+/// Returns the number of completed system calls in a trace, and the bytes that they copied.
+// RENAME traced parse_trace
 fn traced(trace: &str) -> (u64, u64) {
     let (mut calls, mut copied) = (0, 0);
     for (call, result) in trace.lines().filter_map(|line| line.rsplit_once(" = ")) {
@@ -180,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_interrupted_line_is_one_call_and_sendfile_copies_nothing() {
+    fn trace_counts_resumed_call_once_and_ignores_sendfile_bytes() {
         let trace = "7 recvfrom(9,  <unfinished ...>\n8 sendfile(9, 4, [0] => [50], 50) = 50\n7 <... recvfrom resumed>\"\"..., 99) = 30\n\
                      7 read(3, 0x1, 8) = -1 EAGAIN (try again)\n8 pwritev(4, [...], 2, 0) = 12\n";
         assert_eq!(traced(trace), (4, 42));

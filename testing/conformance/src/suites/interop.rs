@@ -1,5 +1,5 @@
-//! A Highwater broker among Kafka's: it registers with a Java controller, follows, leads, is followed, and hands back. And Java
-//! brokers under a Highwater controller.
+//! Mixed clusters. A Highwater broker registers with a Kafka controller, follows, leads and hands
+//! leadership back. A Kafka broker also runs under a Highwater controller.
 
 use std::time::Duration;
 
@@ -11,45 +11,48 @@ use crate::harness::process::Output;
 use crate::report::Outcome;
 
 const TOPIC: &str = "shared";
-/// Ours among theirs.
+/// ID of the Highwater broker in the Kafka cluster.
+// RENAME OURS HIGHWATER_BROKER
 const OURS: i32 = 2;
-/// Longest wait for anything that a cluster does by itself.
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// What both experiments work with.
+// RENAME Stage Fixture
 struct Stage<'a> {
     clients: &'a Clients,
     cluster: Cluster,
-    /// Lines that were acknowledged so far.
+    /// Number of records acknowledged so far.
     written: usize,
 }
 
-/// One step; those after one that failed are not made.
+/// A named step. A failure skips the remaining steps.
 type Step = (&'static str, fn(&mut Stage<'_>) -> Result<(), Failure>);
 
+// RENAME AMONG_THEIRS KAFKA_CLUSTER_STEPS
 const AMONG_THEIRS: [Step; 8] = [
     (
-        "registers with the Java controller and is let in",
+        "registers with the Java controller and is unfenced",
         registers,
     ),
     ("follows a Java leader and enters the ISR", follows),
     ("has the same bytes as the Java replicas", same_bytes),
     (
-        "is elected, and takes writes with acks=all that Java brokers follow",
+        "is elected, and accepts acks=all writes that Java brokers replicate",
         leads,
     ),
     (
-        "shrinks the ISR when a Java follower dies, and expands it when that returns",
+        "shrinks the ISR when a Java follower dies, and expands it when the follower returns",
         proposes,
     ),
     ("hands its leadership back when it is stopped", hands_back),
-    ("joins again after it", joins_again),
+    ("rejoins the ISR after a restart", joins_again),
     (
-        "dies as the leader, and a Java broker leads with all that was acknowledged",
+        "is killed as leader, and a Java broker takes over with all acknowledged records",
         dies,
     ),
 ];
 
+// RENAME UNDER_OURS HIGHWATER_CLUSTER_STEPS
 const UNDER_OURS: [Step; 3] = [
     (
         "a Java broker registers with a Highwater controller",
@@ -65,10 +68,8 @@ const UNDER_OURS: [Step; 3] = [
     ),
 ];
 
-/// A Highwater broker in a cluster of Kafka's.
-///
-/// # Errors
-/// The cluster of Java nodes does not come up.
+/// Tests a Highwater broker in a Kafka cluster.
+// RENAME among_theirs in_kafka_cluster
 pub fn among_theirs(ours: &Kind, kafka: &Kind, clients: &Clients) -> Result<Vec<Outcome>, Failure> {
     let mut layout = Layout::separate(3, 1);
     layout.features = UNSUPPORTED.map(str::to_owned).to_vec();
@@ -78,15 +79,15 @@ pub fn among_theirs(ours: &Kind, kafka: &Kind, clients: &Clients) -> Result<Vec<
         cluster.node(id)?.spawn()?;
     }
     cluster.wait_until_formed()?;
-    let stage = Stage {
+    let fixture = Stage {
         clients,
         cluster,
         written: 0,
     };
-    Ok(make("among Java brokers", &AMONG_THEIRS, stage))
+    Ok(make("among Java brokers", &AMONG_THEIRS, fixture))
 }
 
-/// Features of Kafka that we do not serve, at the level that turns them off.
+/// Feature levels that disable the Kafka features that are unsupported in a mixed cluster.
 pub const UNSUPPORTED: [&str; 4] = [
     "group.version=0",
     "share.version=0",
@@ -94,32 +95,31 @@ pub const UNSUPPORTED: [&str; 4] = [
     "transaction.version=0",
 ];
 
-/// A Java broker in a cluster whose controller and other broker are ours.
-///
-/// # Errors
-/// Our nodes do not come up.
+/// Tests a Kafka broker in a Highwater cluster.
+// RENAME under_ours in_highwater_cluster
 pub fn under_ours(ours: &Kind, kafka: &Kind, clients: &Clients) -> Result<Vec<Outcome>, Failure> {
     let mut layout = Layout::separate(2, 1);
     layout.features = UNSUPPORTED.map(str::to_owned).to_vec();
-    // Formatted by Kafka, so that all agree on the id of the cluster.
+    // Let Kafka format all directories, so that the nodes agree on the cluster ID.
     let mut cluster = Cluster::prepare(kafka, &layout)?;
     for id in [FIRST_CONTROLLER, 0] {
         cluster.node(id)?.become_kind(ours.clone());
         cluster.node(id)?.spawn()?;
     }
     cluster.wait_until_formed()?;
-    let stage = Stage {
+    let fixture = Stage {
         clients,
         cluster,
         written: 0,
     };
-    Ok(make("under our controller", &UNDER_OURS, stage))
+    Ok(make("under our controller", &UNDER_OURS, fixture))
 }
 
-fn make(where_: &str, steps: &[Step], mut stage: Stage<'_>) -> Vec<Outcome> {
+// RENAME make run_steps
+fn make(where_: &str, steps: &[Step], mut fixture: Stage<'_>) -> Vec<Outcome> {
     let mut outcomes = Vec::new();
     for (name, step) in steps {
-        let made = step(&mut stage);
+        let made = step(&mut fixture);
         let failed = made.is_err();
         outcomes.push(Outcome::of(format!("{where_}: {name}"), made));
         if failed {
@@ -145,10 +145,10 @@ impl Stage<'_> {
         Ok(())
     }
 
-    /// Waits until a reader finds all that was written, in order.
+    /// Waits until a consumer reads all written records in order.
     fn read(&self) -> Result<(), Failure> {
         let kcat = self.clients.kcat.as_ref().map_err(ToString::to_string)?;
-        until(LIMIT, "a reader finds all that was written", || {
+        until(LIMIT, "a consumer reads all records", || {
             let output = kcat
                 .run(&self.cluster.bootstrap())
                 .args(["-C", "-t", TOPIC, "-p", "0", "-o", "beginning", "-e", "-q"])
@@ -168,7 +168,7 @@ impl Stage<'_> {
     }
 
     fn until_isr(&self, wanted: &[i32]) -> Result<(), Failure> {
-        let what = format!("in sync are {wanted:?}");
+        let what = format!("the ISR is {wanted:?}");
         let admin = self.cluster.admin();
         admin
             .until_partition(TOPIC, LIMIT, &what, |view| view.isr == wanted)
@@ -183,6 +183,7 @@ impl Stage<'_> {
             .map(drop)
     }
 
+    // RENAME have_lead move_leadership
     fn have_lead(&self, order: &[i32]) -> Result<(), Failure> {
         let admin = self.cluster.admin();
         admin.reassign(TOPIC, &[(0, order)])?;
@@ -194,41 +195,44 @@ impl Stage<'_> {
     }
 }
 
-fn let_in(stage: &mut Stage<'_>, id: i32) -> Result<(), Failure> {
-    stage.cluster.node(id)?.up()?;
-    let admin = stage.cluster.admin();
-    until(LIMIT, "the controller lets it in", || {
+// RENAME let_in start_and_await_unfencing
+fn let_in(fixture: &mut Stage<'_>, id: i32) -> Result<(), Failure> {
+    fixture.cluster.node(id)?.up()?;
+    let admin = fixture.cluster.admin();
+    until(LIMIT, "the broker is unfenced", || {
         Ok(admin.brokers()?.contains(&id).then_some(()))
     })?;
-    let own = Admin::of(vec![stage.cluster.node(id)?.bootstrap()]);
-    until(LIMIT, "it knows of the others", || {
+    let own = Admin::of(vec![fixture.cluster.node(id)?.bootstrap()]);
+    until(LIMIT, "the broker sees the other brokers", || {
         Ok((own.brokers()?.len() >= 2).then_some(()))
     })
 }
 
-fn registers(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    let_in(stage, OURS)
+fn registers(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    let_in(fixture, OURS)
 }
 
-fn registers_under_ours(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    let_in(stage, 1)
+// RENAME registers_under_ours java_broker_registers
+fn registers_under_ours(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    let_in(fixture, 1)
 }
 
-fn follows(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    let replicas = stage.cluster.brokers();
+fn follows(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    let replicas = fixture.cluster.brokers();
     let topic = NewTopic::placed(TOPIC, &[&replicas]).with("min.insync.replicas", "2");
-    stage.cluster.admin().create(&topic)?;
-    stage.write(500)?;
-    stage.until_isr(&replicas)?;
-    stage.read()
+    fixture.cluster.admin().create(&topic)?;
+    fixture.write(500)?;
+    fixture.until_isr(&replicas)?;
+    fixture.read()
 }
 
-fn same_bytes(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    let ids = stage.cluster.brokers();
+// RENAME same_bytes logs_are_identical
+fn same_bytes(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    let ids = fixture.cluster.brokers();
     until(LIMIT, "the logs are the same", || {
         let mut logs = Vec::new();
         for id in &ids {
-            logs.push(stage.cluster.node(*id)?.log_bytes(TOPIC, 0)?);
+            logs.push(fixture.cluster.node(*id)?.log_bytes(TOPIC, 0)?);
         }
         let lengths: Vec<usize> = logs.iter().map(Vec::len).collect();
         let same = logs.iter().all(|log| Some(log) == logs.first());
@@ -239,52 +243,56 @@ fn same_bytes(stage: &mut Stage<'_>) -> Result<(), Failure> {
     })
 }
 
-fn leads(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    stage.have_lead(&[OURS, 0, 1])?;
-    stage.write(500)?;
-    stage.until_isr(&[0, 1, 2])?;
-    stage.read()?;
-    same_bytes(stage)
+fn leads(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    fixture.have_lead(&[OURS, 0, 1])?;
+    fixture.write(500)?;
+    fixture.until_isr(&[0, 1, 2])?;
+    fixture.read()?;
+    same_bytes(fixture)
 }
 
-fn java_leads(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    stage.have_lead(&[1, 0])?;
-    stage.write(500)?;
-    stage.until_isr(&[0, 1])?;
-    stage.read()?;
-    same_bytes(stage)
+fn java_leads(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    fixture.have_lead(&[1, 0])?;
+    fixture.write(500)?;
+    fixture.until_isr(&[0, 1])?;
+    fixture.read()?;
+    same_bytes(fixture)
 }
 
-fn proposes(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    stage.cluster.node(1)?.kill();
-    stage.until_isr(&[0, 2])?;
-    stage.write(100)?;
-    stage.cluster.node(1)?.up()?;
-    stage.until_isr(&[0, 1, 2])?;
-    stage.read()
+// RENAME proposes shrinks_and_expands_isr
+fn proposes(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    fixture.cluster.node(1)?.kill();
+    fixture.until_isr(&[0, 2])?;
+    fixture.write(100)?;
+    fixture.cluster.node(1)?.up()?;
+    fixture.until_isr(&[0, 1, 2])?;
+    fixture.read()
 }
 
-fn hands_back(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    stage.cluster.node(OURS)?.stop()?;
-    stage.until_isr(&[0, 1])?;
-    stage.write(100)?;
-    stage.read()
+// RENAME hands_back hands_over_leadership
+fn hands_back(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    fixture.cluster.node(OURS)?.stop()?;
+    fixture.until_isr(&[0, 1])?;
+    fixture.write(100)?;
+    fixture.read()
 }
 
-fn joins_again(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    stage.cluster.node(OURS)?.up()?;
-    stage.until_isr(&[0, 1, 2])?;
-    same_bytes(stage)
+// RENAME joins_again rejoins_isr
+fn joins_again(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    fixture.cluster.node(OURS)?.up()?;
+    fixture.until_isr(&[0, 1, 2])?;
+    same_bytes(fixture)
 }
 
-fn dies(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    stage.have_lead(&[OURS, 0, 1])?;
-    stage.write(100)?;
-    stage.cluster.node(OURS)?.kill();
-    stage.until_isr(&[0, 1])?;
-    stage.write(100)?;
-    stage.read()?;
-    stage.cluster.node(OURS)?.up()?;
-    stage.until_isr(&[0, 1, 2])?;
-    same_bytes(stage)
+// RENAME dies fails_over_to_java_broker
+fn dies(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    fixture.have_lead(&[OURS, 0, 1])?;
+    fixture.write(100)?;
+    fixture.cluster.node(OURS)?.kill();
+    fixture.until_isr(&[0, 1])?;
+    fixture.write(100)?;
+    fixture.read()?;
+    fixture.cluster.node(OURS)?.up()?;
+    fixture.until_isr(&[0, 1, 2])?;
+    same_bytes(fixture)
 }

@@ -1,4 +1,5 @@
-//! The few minutes of real clients that every change must pass, against our binary alone.
+//! A smoke test of a few minutes with real clients, which every change must pass. It runs only
+//! against Highwater.
 
 pub mod manual;
 
@@ -11,10 +12,8 @@ use crate::suites::faults;
 use crate::suites::released;
 use crate::tools;
 
-/// kcat over a `kill -9`, one Java client and one Go client. What is missing is skipped.
-///
-/// # Errors
-/// Our binary does not build or does not come up.
+/// Runs kcat across a `kill -9`, a Java client, a Go client, and the quick protocol, disk, release
+/// and fault checks. Skips clients that are missing.
 pub fn run() -> Result<Vec<Outcome>, Failure> {
     let kind = highwater()?;
     let mut broker = Broker::start(kind.clone(), &[])?;

@@ -1,5 +1,5 @@
-//! A cluster of Kafka 3.9 in ZooKeeper is filled, stopped, taken over by one command, and goes on as Highwater brokers on the same
-//! ensemble and directories. So is one that was killed.
+//! Migration from Kafka 3.9 on ZooKeeper. The test fills a Kafka cluster, stops or kills it, runs
+//! `cluster import-zookeeper`, and starts Highwater on the same ZooKeeper and log directories.
 
 mod clients;
 
@@ -12,10 +12,11 @@ use crate::harness::process::{Output, Run};
 use crate::report::Outcome;
 use crate::tools::{Java, Kcat};
 
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(60);
 const TOPICS: [&str; 2] = ["idempotent", "plain"];
 const RECORDS: usize = 1000;
-/// How many of them the group has committed.
+/// Number of records that the group has consumed and committed.
 const COMMITTED: usize = 300;
 const GROUP: &str = "readers";
 
@@ -23,40 +24,42 @@ type Step = (&'static str, fn(&mut Takeover<'_>) -> Result<(), Failure>);
 
 const STEPS: [Step; 5] = [
     (
-        "before the import a Highwater broker stops at once and says which command is missing",
+        "before the import a Highwater broker exits and names the import command",
         refused,
     ),
     (
-        "a dry run tells every topic and changes no znode",
+        "a dry run lists every topic and changes no znode",
         reported_and_nothing_changed,
     ),
     (
-        "the import is done once; after it every partition of a topic is in sync again, with its settings",
+        "after the import all partitions are in sync and topic configs are preserved",
         taken_over,
     ),
     (
-        "every record and committed offset is there, for kcat and for Kafka's tools, and the deleted topic is not",
+        "kcat and Kafka's tools see all records and committed offsets, but not the deleted topic",
         all_there,
     ),
-    ("the group and a producer go on where they were", goes_on),
+    (
+        "the group and a producer resume where they stopped",
+        goes_on,
+    ),
 ];
 
 const STEPS_AFTER_A_KILL: [Step; 3] = [
     (
-        "of a cluster that was killed with -9 nothing is taken over while its sessions live: the command names who may run",
+        "after kill -9 the import fails while the sessions are alive, and names the brokers",
         living,
     ),
     (
-        "when they have ended, the command names the directories that were not closed in order; every partition is in sync again",
+        "after the sessions expire the import reports the unclean shutdowns, and all partitions are in sync",
         taken_over_after_a_kill,
     ),
     (
-        "every acknowledged record and committed offset is there after the kill, and the deleted topic is not",
+        "every acknowledged record and committed offset survives the kill, and the deleted topic stays deleted",
         all_there,
     ),
 ];
 
-/// What the steps work with.
 struct Takeover<'a> {
     ours: &'a Kind,
     kafka: &'a Java,
@@ -64,18 +67,12 @@ struct Takeover<'a> {
     cluster: Cluster,
 }
 
-/// Takes a Kafka over that has ACLs, users and quotas.
-///
-/// # Errors
-/// As [`run`].
+/// Takes over a Kafka cluster with ACLs, users and quotas.
 pub fn run_with_clients(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
     clients::run(ours, kafka)
 }
 
-/// Fills a Kafka, ends it in order, and takes it over step by step; then another one that is killed.
-///
-/// # Errors
-/// A cluster of Kafka does not come up, or cannot be filled.
+/// Takes over one Kafka cluster that was shut down gracefully and one that was killed.
 pub fn run(ours: &Kind, kafka: &Java, kcat: &Kcat) -> Result<Vec<Outcome>, Failure> {
     let mut outcomes = Vec::new();
     let ways: [(&[Step], bool); 2] = [(&STEPS, false), (&STEPS_AFTER_A_KILL, true)];
@@ -101,7 +98,8 @@ pub fn run(ours: &Kind, kafka: &Java, kcat: &Kcat) -> Result<Vec<Outcome>, Failu
     Ok(outcomes)
 }
 
-/// Makes the steps, up to the first that fails.
+/// Runs the steps until one fails.
+// RENAME go run_steps
 fn go(mut takeover: Takeover<'_>, steps: &[Step]) -> Vec<Outcome> {
     let mut outcomes = Vec::new();
     for (name, step) in steps {
@@ -124,7 +122,8 @@ fn lines(topic: &str, first: usize, count: usize) -> String {
         .collect()
 }
 
-/// Topics that differ in how they were written, one with settings of its own, one that is deleted, and a group with an offset.
+/// Creates topics with different producer settings, a deleted topic, and a group with a committed
+/// offset.
 fn fill(cluster: &Cluster, kafka: &Java, kcat: &Kcat) -> Result<(), Failure> {
     let admin = cluster.admin();
     let bootstrap = cluster.bootstrap();
@@ -205,6 +204,7 @@ impl Takeover<'_> {
     }
 }
 
+// RENAME refused start_fails_before_import
 fn refused(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let node = takeover.cluster.node(0)?;
     node.spawn()?;
@@ -218,25 +218,27 @@ fn refused(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     }
 }
 
+// RENAME reported_and_nothing_changed dry_run_changes_nothing
 fn reported_and_nothing_changed(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let before = takeover.tree()?;
     let reported = takeover.import(&["--dry-run"])?.success()?.text();
     let missing = TOPICS.iter().find(|topic| !reported.contains(**topic));
     if let Some(topic) = missing {
-        return Err(format!("it does not tell of {topic}: {reported}"));
+        return Err(format!("the dry run does not list {topic}: {reported}"));
     }
     match takeover.tree()? == before {
         true => Ok(()),
-        false => Err("the tree is another one after the dry run".to_owned()),
+        false => Err("the dry run changed the znodes".to_owned()),
     }
 }
 
+// RENAME living import_fails_while_sessions_are_alive
 fn living(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let refused = takeover.import(&[])?;
     let reported = refused.all();
     let parts = ["/brokers/ids/0: broker 0 runs", "nothing was changed"];
     if refused.is_success() || parts.iter().any(|part| !reported.contains(part)) {
-        return Err(format!("it says {reported}"));
+        return Err(format!("unexpected output: {reported}"));
     }
     match takeover.tree()?.contains("/highwater") {
         false => Ok(()),
@@ -244,6 +246,7 @@ fn living(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     }
 }
 
+// RENAME taken_over_after_a_kill import_succeeds_after_kill
 fn taken_over_after_a_kill(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let reported = until(LIMIT, "the sessions have ended", || {
         let reported = takeover.import(&["--dry-run"])?.success()?;
@@ -256,6 +259,7 @@ fn taken_over_after_a_kill(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     taken_over(takeover)
 }
 
+// RENAME taken_over import_succeeds
 fn taken_over(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     takeover.import(&[])?.success()?;
     takeover.cluster.launch()?;
@@ -289,6 +293,7 @@ fn taken_over(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     }
 }
 
+// RENAME all_there data_is_preserved
 fn all_there(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let bootstrap = takeover.cluster.bootstrap();
     for topic in TOPICS {
@@ -321,7 +326,7 @@ fn all_there(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
         }
     }
     if takeover.cluster.admin().topic("gone").is_ok() {
-        return Err("the deleted topic is there again".to_owned());
+        return Err("the deleted topic has reappeared".to_owned());
     }
     let groups = takeover
         .kafka
@@ -351,6 +356,7 @@ fn all_there(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     }
 }
 
+// RENAME goes_on clients_resume
 fn goes_on(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let bootstrap = takeover.cluster.bootstrap();
     let topic = TOPICS[0];

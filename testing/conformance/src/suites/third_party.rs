@@ -1,8 +1,9 @@
-//! Test suites of other projects, pointed at a broker.
+//! Runs the test suites of other projects against a broker.
 //!
-//! Each is a script in the directory that `--third-party DIR` names; the scripts are not in this repository. It takes
-//! `BOOTSTRAP`, `SUITE_CACHE` and `LIMIT`, prints a line for each test that did not pass (some for each that did), and ends
-//! with `N passed, N failed, N skipped`.
+//! Each suite is a script in the directory given by `--third-party DIR`; the scripts are not in
+//! this repository. A script reads `BOOTSTRAP`, `SUITE_CACHE` and `LIMIT` from its environment. It
+//! prints a line for each test that did not pass (some also print passed tests), and finally
+//! `N passed, N failed, N skipped`.
 
 use std::path::Path;
 
@@ -11,22 +12,22 @@ use crate::harness::process::Run;
 use crate::report::{Ending, Outcome, Tally};
 use crate::{Failure, target};
 
-/// Longest time to fetch and build what a suite needs, once, on a busy machine.
+/// Time allowed for downloading and building a suite's dependencies on a busy machine.
 const FETCH_SECONDS: u64 = 3600;
 
-/// A suite, by the name of its script.
 #[derive(Clone, Copy, Debug)]
 pub struct Suite {
-    /// The script's name without its ending.
+    /// The script's file name without the extension.
     pub name: &'static str,
-    /// What the suite expects of a broker.
+    /// Broker settings that the suite requires.
     settings: &'static [&'static str],
-    /// Longest run of its tests: a few times what a busy machine needs. What waits for something that is not supported ends
-    /// with it.
+    /// Timeout for the tests, a few times what a busy machine needs. It also ends tests that hang
+    /// on an unsupported feature.
+    // RENAME limit_seconds timeout_seconds
     limit_seconds: u64,
 }
 
-/// All of them. One whose script is not there fails.
+/// All third-party suites. A suite fails if its script is missing.
 pub const SUITES: [Suite; 4] = [
     Suite {
         name: "kafka-python",
@@ -50,14 +51,15 @@ pub const SUITES: [Suite; 4] = [
     },
 ];
 
-/// Tests that need what is not supported yet, each with what that is: lines `suite: test = what`, where a `*` in the name stands
-/// for any letters. Those of [`AMONG_SEVERAL`] need it where there are several brokers.
+/// Tests that need an unsupported feature, as lines of `suite: test = feature`. A `*` in the test
+/// name is a wildcard.
 const UNSUPPORTED: &str = include_str!("../../third-party-unsupported.txt");
 
-/// How a line begins that holds for several brokers only.
+/// Prefix of lines that apply only to clusters with several brokers.
+// RENAME AMONG_SEVERAL MULTI_BROKER_PREFIX
 const AMONG_SEVERAL: &str = "among several, ";
 
-/// What a test needs that is not supported yet, or not there by so many brokers, if that is known of it.
+/// Returns the unsupported feature that `test` needs on a cluster of `nodes` brokers, if any.
 #[must_use]
 pub fn unsupported(test: &str, nodes: usize) -> Option<&'static str> {
     let lines = UNSUPPORTED
@@ -70,7 +72,8 @@ pub fn unsupported(test: &str, nodes: usize) -> Option<&'static str> {
     found.next().map(|(_, what)| what.trim())
 }
 
-/// Whether a name fits a pattern with stars.
+/// Returns whether `name` matches a pattern with `*` wildcards.
+// RENAME fits matches_glob
 pub(crate) fn fits(pattern: &str, name: &str) -> bool {
     let Some((before, after)) = pattern.split_once('*') else {
         return pattern == name;
@@ -81,7 +84,8 @@ pub(crate) fn fits(pattern: &str, name: &str) -> bool {
     })
 }
 
-/// Runs one suite against a fresh broker, or a cluster of so many: the tests that it names, and how many there were of all.
+/// Runs a suite against a new cluster of `nodes` brokers. Returns the tests that it reports by
+/// name, and the totals.
 #[must_use]
 pub fn run(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> (Vec<Outcome>, Tally) {
     match print(kind, suite, scripts, nodes) {
@@ -94,11 +98,13 @@ pub fn run(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> (Vec<Out
     }
 }
 
-/// The check that a suite comes to an end and counts.
+/// Returns the name of the check that a suite finishes and prints its totals.
+// RENAME end completion_check_name
 fn end(suite: &str) -> String {
     format!("{suite}: comes to its end")
 }
 
+// RENAME print run_script
 fn print(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> Result<String, Failure> {
     let script = scripts.join(suite.name).with_extension("sh");
     if !script.is_file() {
@@ -121,7 +127,8 @@ fn print(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> Result<Str
     Ok(output.text())
 }
 
-/// The tests that a script names, and the count of its last line.
+/// Parses the named tests in a script's output, and the totals on its last line.
+// RENAME read parse_output
 fn read(suite: &str, printed: &str) -> (Vec<Outcome>, Tally) {
     let mut outcomes = Vec::new();
     for line in printed.lines() {
@@ -135,7 +142,7 @@ fn read(suite: &str, printed: &str) -> (Vec<Outcome>, Tally) {
             "SKIP" | "SKIPPED" | "ignored" => Ending::Skipped(why()),
             _ => continue,
         };
-        // A count in brackets may come before the name.
+        // A count in brackets may precede the name.
         let mut words = rest
             .split([' ', '\t'])
             .filter(|word| !word.starts_with('['));
@@ -158,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_star_stands_for_any_letters() {
+    fn star_matches_any_characters() {
         assert!(fits("s: a*", "s: abc") && fits("s: *b*", "s: abc") && fits("s: abc", "s: abc"));
         assert!(!fits("s: b*", "s: abc") && !fits("s: ab", "s: abc") && !fits("s: *b", "s: abc"));
         assert_eq!(
@@ -169,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_chance_among_several_is_none_of_one() {
+    fn multi_broker_exception_does_not_apply_to_single_broker() {
         let test =
             "kafka-python: test/integration/test_admin_integration.py::test_alter_replica_log_dirs";
         assert_eq!(unsupported(test, 1), None);
@@ -177,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_suite_is_read_test_by_test() {
+    fn output_is_parsed_into_outcomes_and_totals() {
         let (outcomes, tally) = read(
             "s",
             "noise\nPASS a\nFAILED b - why\nSKIPPED [1] c: no\n7 passed, 1 failed, 1 skipped\n",
@@ -192,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_suite_that_passes_nothing_did_not_come_to_its_end() {
+    fn suite_without_passed_tests_fails_completion_check() {
         for printed in ["", "cannot fetch", "0 passed, 1 failed, 0 skipped"] {
             let (outcomes, tally) = read("s", printed);
             let last = outcomes.last().expect("the end");

@@ -1,11 +1,11 @@
-//! What Debian's packages hold: unpacked into the target folder, never installed.
+//! Debian packages, which are unpacked into the target directory instead of being installed.
 
 use std::path::{Path, PathBuf};
 
 use super::{Missing, announce, folder, require};
 use crate::harness::process::{Output, Run};
 
-/// Libraries that kcat may miss on a bare machine, and the packages that have them.
+/// Libraries that kcat may lack on a minimal machine, and the packages that provide them.
 const LIBRARIES: [(&str, &[&str]); 7] = [
     ("libsasl2", &["libsasl2-2"]),
     ("liblz4", &["liblz4-1"]),
@@ -16,17 +16,17 @@ const LIBRARIES: [(&str, &[&str]); 7] = [
     ("libz.", &["zlib1g"]),
 ];
 
-/// The command-line client over librdkafka.
+/// kcat, the command-line client built on librdkafka.
 #[derive(Clone, Debug)]
 pub struct Kcat {
     program: PathBuf,
     libraries: PathBuf,
-    /// What it says about itself.
+    /// The kcat and librdkafka versions.
     pub version: String,
 }
 
 impl Kcat {
-    /// A run of kcat against a broker.
+    /// Returns a kcat command for the given brokers.
     #[must_use]
     pub fn run(&self, bootstrap: &str) -> Run {
         self.bare().args(["-b", bootstrap])
@@ -37,10 +37,7 @@ impl Kcat {
     }
 }
 
-/// Finds or fetches kcat.
-///
-/// # Errors
-/// There is no `apt-get` or `dpkg`, or the packages cannot be fetched or do not run here.
+/// Locates or downloads kcat. Requires `apt-get` and `dpkg`.
 pub fn kcat() -> Result<Kcat, Missing> {
     let folder = folder("kcat")?;
     let triple = format!("{}-linux-gnu", std::env::consts::ARCH);
@@ -83,7 +80,8 @@ pub fn kcat() -> Result<Kcat, Missing> {
     Ok(kcat)
 }
 
-/// Fetches the libraries that neither the machine nor the folder has.
+/// Downloads the shared libraries that kcat is missing.
+// RENAME fill_in fetch_missing_libraries
 fn fill_in(kcat: &Kcat, folder: &Path) -> Result<(), Missing> {
     for _ in 0..LIBRARIES.len() {
         let listed = Run::new("ldd")
@@ -106,7 +104,8 @@ fn fill_in(kcat: &Kcat, folder: &Path) -> Result<(), Missing> {
     Ok(())
 }
 
-/// Unpacks a package into `folder`, with all that it needs and this machine lacks.
+/// Unpacks a package and all its dependencies that are not installed.
+// RENAME unpack_whole unpack_with_dependencies
 pub(super) fn unpack_whole(folder: &Path, package: &str) -> Result<(), Missing> {
     require("apt-get")?;
     let install = ["install", "--simulate", "--no-install-recommends", package];
@@ -123,7 +122,9 @@ pub(super) fn unpack_whole(folder: &Path, package: &str) -> Result<(), Missing> 
     unpack(folder, &packages)
 }
 
-/// What `apt-get` prints; the package lists are renewed only where it fails.
+/// Runs an `apt-get` command and returns its output. If it fails, updates the package lists and
+/// retries once.
+// RENAME with_lists run_apt_get
 fn with_lists(run: impl Fn() -> Run) -> Result<String, Missing> {
     let attempt = || run().limit_seconds(300).output().and_then(Output::success);
     if let Ok(output) = attempt() {
@@ -136,7 +137,7 @@ fn with_lists(run: impl Fn() -> Run) -> Result<String, Missing> {
     Ok(output.text())
 }
 
-/// Downloads packages and unpacks them into `folder`.
+/// Downloads and unpacks packages.
 pub(super) fn unpack(folder: &Path, packages: &[&str]) -> Result<(), Missing> {
     require("apt-get")?;
     require("dpkg")?;
@@ -154,10 +155,7 @@ pub(super) fn unpack(folder: &Path, packages: &[&str]) -> Result<(), Missing> {
     Ok(())
 }
 
-/// Real text that a package ships: the files of the Unicode character database, some 30 MB.
-///
-/// # Errors
-/// It cannot be fetched.
+/// Returns about 30 MB of real text: the files of the Unicode Character Database.
 pub fn data_set() -> Result<Vec<PathBuf>, Missing> {
     let folder = folder("unicode-data")?;
     let texts = folder.join("usr/share/unicode");

@@ -1,15 +1,12 @@
-//! A small Debian system, which packages are installed into.
+//! A minimal Debian system for testing package installation.
 
 use std::path::PathBuf;
 
 use super::{Missing, announce, apt, folder, require};
 use crate::harness::process::{Output, Run};
 
-/// Finds or fetches the root file system of a Debian with systemd, of the same release as this machine if that is one of Debian's.
-/// Nobody may change it.
-///
-/// # Errors
-/// This is not root, or the packages cannot be fetched.
+/// Locates or bootstraps a Debian root file system with systemd, of the same release as the host.
+/// Callers must not modify it. Requires root.
 pub fn debian() -> Result<PathBuf, Missing> {
     let tools = folder("debian")?;
     let root = tools.join("root");
@@ -31,7 +28,8 @@ pub fn debian() -> Result<PathBuf, Missing> {
     Ok(root)
 }
 
-/// The release of this machine, whose libraries are as new as those that a binary is linked with here.
+/// Returns the host's release name, so that the guest has the library versions that binaries are
+/// linked against.
 fn suite() -> String {
     let text = std::fs::read_to_string("/etc/os-release").unwrap_or_default();
     let name = text

@@ -1,4 +1,4 @@
-//! Our small program over franz-go.
+//! The Go test client, built on franz-go.
 
 use std::path::PathBuf;
 
@@ -6,22 +6,21 @@ use super::{Missing, announce, folder, require};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
-/// The program, built.
+/// The compiled Go client.
 #[derive(Clone, Debug)]
 pub struct GoClient {
     program: PathBuf,
-    /// The library and the compiler.
+    /// The franz-go and Go versions.
     pub version: String,
 }
 
 impl GoClient {
-    /// A run of it.
     #[must_use]
     pub fn run(&self) -> Run {
         Run::new(&self.program)
     }
 
-    /// The name and the version of a library in it, by the path of its module.
+    /// Returns the name and version of the dependency with the module path `module`.
     #[must_use]
     pub fn version_of(&self, module: &str) -> String {
         let name = module.rsplit('/').next().unwrap_or(module);
@@ -39,10 +38,7 @@ fn version_of(module: &str) -> String {
     version.unwrap_or("?").to_owned()
 }
 
-/// Builds the program of `testing/conformance/go`; its modules are fetched by Go itself.
-///
-/// # Errors
-/// There is no `go`, it is too old, or the modules cannot be fetched.
+/// Builds `testing/conformance/go`. Go downloads the modules itself.
 pub fn go_client() -> Result<GoClient, Missing> {
     require("go")?;
     let program = folder("go")?.join("client");

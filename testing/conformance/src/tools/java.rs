@@ -1,4 +1,4 @@
-//! Kafka's own jars: its broker, its tools and its client.
+//! Kafka's jars, which contain its broker, tools and client.
 
 use std::path::{Path, PathBuf};
 
@@ -7,14 +7,14 @@ use super::{Missing, require};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
-/// The Kafka that everything is compared with.
+/// The reference Kafka version for all comparisons.
 pub const KAFKA_VERSION: &str = "4.4.0";
-/// The releases of Kafka whose nodes share a cluster with ours.
+/// Kafka versions that are tested in mixed clusters.
 pub const KAFKA_4_VERSIONS: [&str; 3] = ["4.2.0", "4.3.1", KAFKA_VERSION];
-/// The last Kafka that keeps a cluster in ZooKeeper.
+/// The last Kafka release line that supports ZooKeeper.
 pub const KAFKA_3_VERSION: &str = "3.9.1";
 
-/// Our own programs in `testing/conformance/java`.
+/// The test programs in `testing/conformance/java`.
 const PROGRAMS: [&str; 7] = [
     "Checks",
     "Ride",
@@ -25,13 +25,13 @@ const PROGRAMS: [&str; 7] = [
     "Load",
 ];
 
-/// What differs between releases of Kafka for who runs them.
+/// A Kafka version and its logging setup.
 #[derive(Clone, Copy, Debug)]
 struct Release {
     kafka: &'static str,
-    /// The artifact that writes what is logged: group, name, version.
+    /// Maven coordinates of the logging backend.
     logger: [&'static str; 3],
-    /// Its settings: the file's name and text, and the property that names the file.
+    /// The logging config's file name, its contents, and the JVM option that selects it.
     logging: (&'static str, &'static str, &'static str),
 }
 
@@ -66,11 +66,12 @@ const KAFKA_3: Release = Release {
 /// A JDK with Kafka's jars.
 #[derive(Clone, Debug)]
 pub struct Java {
+    // RENAME folder dir
     folder: PathBuf,
     release: Release,
-    /// Options of every virtual machine.
+    /// Additional JVM options.
     options: Vec<String>,
-    /// What it says about itself.
+    /// The JDK version.
     pub version: String,
 }
 
@@ -80,7 +81,7 @@ impl Java {
         self.folder.join("lib")
     }
 
-    /// The same with one more option of its virtual machines, such as `-Dname=value`.
+    /// Returns a copy with an additional JVM option, such as `-Dname=value`.
     #[must_use]
     pub fn with_option(&self, option: String) -> Self {
         let mut java = self.clone();
@@ -88,13 +89,13 @@ impl Java {
         java
     }
 
-    /// A run of a class with a small heap: for tools and clients.
+    /// Returns a command that runs `class` with a small heap, for tools and clients.
     #[must_use]
     pub fn run(&self, class: &str) -> Run {
         self.sized("256m", class)
     }
 
-    /// A run of a class with a heap of `heap`.
+    /// Returns a command that runs `class` with the maximum heap size `heap`.
     #[must_use]
     pub fn sized(&self, heap: &str, class: &str) -> Run {
         Run::new("java")
@@ -108,7 +109,7 @@ impl Java {
             .args(["-cp", &self.class_path(), class])
     }
 
-    /// A shell script that runs a class, as Kafka's own scripts do.
+    /// Returns a shell script that runs `class`, like Kafka's own scripts.
     #[must_use]
     pub fn script(&self, class: &str) -> String {
         let (logging, class_path) = (self.logging(), self.class_path());
@@ -117,7 +118,7 @@ impl Java {
         )
     }
 
-    /// A run of Kafka's broker, as warm as it gets: no limit on its compiler.
+    /// Returns a command that runs Kafka's broker with full JIT compilation.
     #[must_use]
     pub fn broker(&self, class: &str) -> Run {
         Run::new("java").args(&self.options).args([
@@ -130,7 +131,8 @@ impl Java {
         ])
     }
 
-    /// A run of Kafka's broker with a heap of `heap`, for when several share a machine.
+    /// Returns a command that runs Kafka's broker with the maximum heap size `heap`, for brokers
+    /// that share a machine.
     #[must_use]
     pub fn sized_broker(&self, heap: &str, class: &str) -> Run {
         Run::new("java").args([
@@ -143,31 +145,31 @@ impl Java {
         ])
     }
 
-    /// A run of our own program `testing/conformance/java/Checks.java`.
+    /// Returns a command that runs `testing/conformance/java/Checks.java`.
     #[must_use]
     pub fn checks(&self) -> Run {
         self.run("Checks")
     }
 
-    /// A run of our own program `testing/conformance/java/Chaos.java`.
+    /// Returns a command that runs `testing/conformance/java/Chaos.java`.
     #[must_use]
     pub fn chaos(&self) -> Run {
         self.sized("768m", "Chaos")
     }
 
-    /// A run of our own program `testing/conformance/java/Bank.java`.
+    /// Returns a command that runs `testing/conformance/java/Bank.java`.
     #[must_use]
     pub fn bank(&self) -> Run {
         self.run("Bank")
     }
 
-    /// A run of our own program `testing/conformance/java/Ride.java`.
+    /// Returns a command that runs `testing/conformance/java/Ride.java`.
     #[must_use]
     pub fn ride(&self) -> Run {
         self.run("Ride")
     }
 
-    /// Compiles our own programs where one is newer than its class.
+    /// Compiles the test programs if any source is newer than its class file.
     fn compile(&self) -> Result<(), Missing> {
         let age = |path: &Path| path.metadata().and_then(|found| found.modified()).ok();
         let classes = self.folder.join("classes");
@@ -195,19 +197,21 @@ impl Java {
         Ok(())
     }
 
-    /// The release of Kafka.
+    /// Returns the Kafka version.
     #[must_use]
     pub fn kafka(&self) -> &'static str {
         self.release.kafka
     }
 
-    /// Whether a cluster of this Kafka can be kept in ZooKeeper. Such a Kafka lacks requests that came later.
+    /// Returns whether this Kafka supports ZooKeeper, in which case it lacks some newer APIs.
     #[must_use]
+    // RENAME knows_zookeeper supports_zookeeper
     pub fn knows_zookeeper(&self) -> bool {
         self.release.kafka == KAFKA_3_VERSION
     }
 
-    /// A run of ZooKeeper's shell as it comes with this Kafka, at a server. It reads its commands from standard input.
+    /// Returns a command that runs this Kafka's ZooKeeper shell, which reads commands from standard
+    /// input.
     pub(super) fn zookeeper_shell(&self, server: &str) -> Run {
         self.run("org.apache.zookeeper.ZooKeeperMain").args([
             "-waitforconnection",
@@ -226,28 +230,20 @@ impl Java {
     }
 }
 
-/// Finds or fetches the jars of Kafka, and compiles our own programs against them.
-///
-/// # Errors
-/// There is no `java` or `mvn`, or the jars cannot be fetched.
+/// Locates or downloads the jars of [`KAFKA_VERSION`] and compiles the test programs. Requires a
+/// JDK and Maven.
 pub fn java() -> Result<Java, Missing> {
     let java = of_release(KAFKA_4)?;
     java.compile()?;
     Ok(java)
 }
 
-/// Finds or fetches the jars of one of [`KAFKA_4_VERSIONS`].
-///
-/// # Errors
-/// As [`java`].
+/// Locates or downloads the jars of one of [`KAFKA_4_VERSIONS`].
 pub fn kafka_4(kafka: &'static str) -> Result<Java, Missing> {
     of_release(Release { kafka, ..KAFKA_4 })
 }
 
-/// Finds or fetches the jars of the last Kafka that keeps a cluster in ZooKeeper.
-///
-/// # Errors
-/// As [`java`].
+/// Locates or downloads the jars of [`KAFKA_3_VERSION`].
 pub fn kafka_3() -> Result<Java, Missing> {
     of_release(KAFKA_3)
 }

@@ -1,4 +1,4 @@
-//! Programs of others that run on Java, with small classes of our own.
+//! Third-party Java programs, combined with small test classes.
 
 use std::path::PathBuf;
 
@@ -7,7 +7,7 @@ use super::{Missing, require};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
-/// What writes the log, for all that logs over SLF4J 1.7.
+/// Logging backend for SLF4J 1.7.
 const LOGGER: Artifact<'_> = ["org.apache.logging.log4j", "log4j-slf4j-impl", "2.24.3"];
 const LOGGING: &str = r#"<Configuration>
   <Appenders><Console name="C" target="SYSTEM_ERR"><PatternLayout pattern="%d %p %c{1} %m%n"/></Console></Appenders>
@@ -15,18 +15,19 @@ const LOGGING: &str = r#"<Configuration>
 </Configuration>
 "#;
 
-/// A program with all that it depends on, and with our classes.
+/// A program's jars and the test classes compiled against them.
 #[derive(Clone, Debug)]
 pub struct JavaProgram {
+    // RENAME folder dir
     folder: PathBuf,
-    /// Where our classes are written, with the files that name those of them that the program looks for.
+    /// Directory with the test sources and their service loader files.
     sources: PathBuf,
-    /// The version of its first artifact.
+    /// Version of the first artifact.
     pub version: String,
 }
 
 impl JavaProgram {
-    /// A run of a class, with a small heap.
+    /// Returns a command that runs `class` with a small heap.
     #[must_use]
     pub fn run(&self, class: &str) -> Run {
         let folder = self.folder.display();
@@ -42,10 +43,8 @@ impl JavaProgram {
     }
 }
 
-/// Finds or fetches the artifacts, and compiles the classes of the folder `testing/conformance/java/NAME` against them.
-///
-/// # Errors
-/// There is no `java`, `javac` or `mvn`, or the artifacts cannot be fetched.
+/// Locates or downloads the artifacts, and compiles `testing/conformance/java/NAME` against them.
+/// Requires a JDK and Maven.
 pub fn java_program(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgram, Missing> {
     require("java")?;
     require("javac")?;

@@ -1,14 +1,15 @@
-//! Java programs as jars, with all that they depend on.
+//! Downloads jars and their dependencies with Maven.
 
 use std::path::{Path, PathBuf};
 
 use super::{Missing, announce, folder, require};
 use crate::harness::process::{Output, Run};
 
-/// An artifact: group, name, version.
+/// Maven coordinates: group, name and version.
 pub(super) type Artifact<'a> = [&'a str; 3];
 
-/// Fetches artifacts and what they depend on into `lib` of a folder of the name, once. The files are written beside it.
+/// Downloads the artifacts and their dependencies into `lib` under the tool directory `name`,
+/// unless that was done before. Also writes `files` to that directory.
 pub(super) fn jars(
     name: &str,
     what: &str,

@@ -1,4 +1,5 @@
-//! The clients: found or fetched into the target folder, once.
+//! Third-party programs. Each is located on this machine, or downloaded once into the target
+//! directory.
 
 mod apt;
 mod debian;
@@ -33,7 +34,7 @@ pub use zookeeper::{ServerOptions, ZOOKEEPER_VERSION, Zookeeper, ZookeeperServer
 
 use crate::target;
 
-/// Why a tool is not there.
+/// The reason why a tool is unavailable.
 #[derive(Clone, Debug)]
 pub struct Missing(pub String);
 
@@ -43,7 +44,8 @@ impl std::fmt::Display for Missing {
     }
 }
 
-/// The folder that the tools are fetched into.
+/// Creates and returns the download directory of a tool.
+// RENAME folder tool_dir
 fn folder(name: &str) -> Result<PathBuf, Missing> {
     let folder = target().join("tools").join(name);
     std::fs::create_dir_all(&folder)
@@ -51,7 +53,7 @@ fn folder(name: &str) -> Result<PathBuf, Missing> {
     Ok(folder)
 }
 
-/// Whether a program is on the path.
+/// Returns whether `program` is on the `PATH`.
 fn on_path(program: &str) -> bool {
     let paths = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&paths).any(|folder| folder.join(program).is_file())
@@ -65,7 +67,7 @@ fn require(program: &str) -> Result<(), Missing> {
     }
 }
 
-/// Says what takes its time.
+/// Prints a progress message before a slow download.
 fn announce(what: &str) {
     eprintln!("fetching {what} …");
 }

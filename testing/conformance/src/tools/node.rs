@@ -1,4 +1,4 @@
-//! kafkajs and an authorization server, in a folder of their own.
+//! Installs kafkajs and an OAuth authorization server into the target directory.
 
 use std::path::PathBuf;
 
@@ -6,16 +6,16 @@ use super::{Missing, announce, folder, require};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
-/// A Node.js with the client.
+/// Node.js with the installed packages.
 #[derive(Clone, Debug)]
 pub struct Node {
     modules: PathBuf,
-    /// The client and what runs it.
+    /// The kafkajs and Node.js versions.
     pub version: String,
 }
 
 impl Node {
-    /// A run of one of our own programs in `testing/conformance/node`.
+    /// Returns a command that runs a script in `testing/conformance/node`.
     #[must_use]
     pub fn run(&self, file: &str) -> Run {
         let source = root().join("testing/conformance/node").join(file);
@@ -25,17 +25,14 @@ impl Node {
     }
 }
 
-/// Finds or fetches it.
-///
-/// # Errors
-/// There is no `node` or `npm`, or the package cannot be fetched.
+/// Installs the packages if necessary. Requires `node` and `npm`.
 pub fn node() -> Result<Node, Missing> {
     require("node")?;
     let folder = folder("node")?;
     let modules = folder.join("node_modules");
     let wanted = std::fs::read_to_string(root().join("testing/conformance/node/package-lock.json"));
     let wanted = wanted.map_err(|error| Missing(error.to_string()))?;
-    // It names what was fetched.
+    // `ready` is a copy of the lock file that was last installed.
     let fetched = std::fs::read_to_string(folder.join("ready")).unwrap_or_default();
     if fetched != wanted {
         require("npm")?;

@@ -1,4 +1,4 @@
-//! PostgreSQL's server, from Debian's packages.
+//! The PostgreSQL server from Debian's packages.
 
 use std::path::{Path, PathBuf};
 
@@ -6,30 +6,26 @@ use super::{Missing, announce, apt, folder, require};
 use crate::Failure;
 use crate::harness::process::{Output, Run};
 
-/// The user `nobody`: PostgreSQL refuses to run as root.
+/// UID of `nobody`, because PostgreSQL does not run as root.
 const NOBODY: u32 = 65534;
 
-/// The programs of the server.
+/// The unpacked PostgreSQL binaries.
 #[derive(Clone, Debug)]
 pub struct Postgres {
     programs: PathBuf,
-    /// Folders with the libraries that this machine may lack, separated by colons.
+    /// `LD_LIBRARY_PATH` with the libraries that the host may lack.
     libraries: String,
-    /// What it says about itself.
     pub version: String,
 }
 
-/// Finds or fetches the version that this release of Debian has.
-///
-/// # Errors
-/// There is no `apt-get` or `dpkg`, or the packages cannot be fetched or do not run here.
+/// Locates or downloads the PostgreSQL version of this Debian release.
 pub fn postgres() -> Result<Postgres, Missing> {
     require("setpriv")?;
     let folder = folder("postgresql")?;
     let versions = folder.join("usr/lib/postgresql");
     if !versions.is_dir() {
         announce("PostgreSQL");
-        // This package has nothing but the name of the version.
+        // `postgresql` is a metapackage that depends on the versioned package.
         let listed = Run::new("apt-cache")
             .args(["depends", "postgresql"])
             .output();
@@ -60,10 +56,7 @@ pub fn postgres() -> Result<Postgres, Missing> {
 }
 
 impl Postgres {
-    /// Makes a database in a new folder.
-    ///
-    /// # Errors
-    /// The folder cannot be made, or PostgreSQL refuses it.
+    /// Creates the directory `data` and initializes a database in it.
     pub fn create(&self, data: &Path) -> Result<(), Failure> {
         std::fs::create_dir(data).map_err(|error| format!("{}: {error}", data.display()))?;
         if is_root() {
@@ -77,7 +70,8 @@ impl Postgres {
         Ok(())
     }
 
-    /// The server of that folder, on a port of loopback. Settings are like `wal_level=logical`.
+    /// Returns a command that serves `data` on a loopback port. Each setting has the form
+    /// `wal_level=logical`.
     #[must_use]
     pub fn server(&self, data: &Path, port: u16, settings: &[&str]) -> Run {
         let port = format!("port={port}");

@@ -1,4 +1,5 @@
-//! Libraries that are preloaded into a broker: flushes that fail or are slow, another clock, and counts of its work.
+//! `LD_PRELOAD` libraries that inject slow or failing flushes, shift the clock, or count
+//! allocations and copies.
 
 use std::path::PathBuf;
 
@@ -6,22 +7,17 @@ use super::{Missing, apt, folder, require};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
-/// Builds the library of `testing/conformance/native/disk.c`.
-///
-/// # Errors
-/// There is no C compiler.
+/// Builds `testing/conformance/native/disk.c`. Requires a C compiler.
 pub fn disk_faults() -> Result<PathBuf, Missing> {
     built("disk")
 }
 
-/// Builds the library of `testing/conformance/native/count.c`.
-///
-/// # Errors
-/// There is no C compiler.
+/// Builds `testing/conformance/native/count.c`. Requires a C compiler.
 pub fn counting() -> Result<PathBuf, Missing> {
     built("count")
 }
 
+// RENAME built build_library
 fn built(name: &str) -> Result<PathBuf, Missing> {
     require("cc")?;
     let library = folder("preload")?.join(format!("{name}.so"));
@@ -38,10 +34,7 @@ fn built(name: &str) -> Result<PathBuf, Missing> {
     Ok(library)
 }
 
-/// Finds or fetches libfaketime.
-///
-/// # Errors
-/// It cannot be fetched.
+/// Locates or downloads libfaketime.
 pub fn faketime() -> Result<PathBuf, Missing> {
     let folder = folder("faketime")?;
     let triple = format!("{}-linux-gnu", std::env::consts::ARCH);

@@ -1,4 +1,4 @@
-//! Prometheus, and the exporter that shows it a Kafka.
+//! Prometheus, and the JMX exporter that exposes Kafka's metrics to it.
 
 use std::path::{Path, PathBuf};
 
@@ -7,20 +7,20 @@ use super::{Missing, announce, apt, folder};
 use crate::Failure;
 use crate::harness::process::{Output, Run};
 
-/// The exporter of Java's metrics.
+/// Maven artifact of the JMX exporter.
 const EXPORTER: &str = "jmx_prometheus_javaagent";
 const EXPORTER_VERSION: &str = "1.0.1";
 
-/// The server and its tool.
+/// The `prometheus` and `promtool` binaries.
 #[derive(Clone, Debug)]
 pub struct Prometheus {
     programs: PathBuf,
-    /// What it says about itself.
     pub version: String,
 }
 
 impl Prometheus {
-    /// A run of the server with a file of settings and a folder for its data, which serves at `address`.
+    /// Returns a command that runs the server on `address` with the given config file and data
+    /// directory.
     #[must_use]
     pub fn server(&self, settings: &Path, data: &Path, address: &str) -> Run {
         Run::new(self.programs.join("prometheus")).args([
@@ -30,11 +30,9 @@ impl Prometheus {
         ])
     }
 
-    /// The answer of the server at `address` to a question: one line for each series, `NAME{LABEL="VALUE", …} => VALUE @[TIME]`.
-    /// `time` is that of the question, in seconds of 1970.
-    ///
-    /// # Errors
-    /// It does not answer.
+    /// Evaluates a query on the server at `address`, optionally at a Unix time in seconds. Returns
+    /// one line per series: `NAME{LABEL="VALUE", …} => VALUE @[TIME]`.
+    // RENAME ask query
     pub fn ask(&self, address: &str, question: &str, time: Option<f64>) -> Result<String, Failure> {
         let mut run = Run::new(self.programs.join("promtool")).args(["query", "instant"]);
         if let Some(time) = time {
@@ -44,20 +42,14 @@ impl Prometheus {
         Ok(run.output().and_then(Output::success)?.text())
     }
 
-    /// Runs the unit tests for alert rules in `file`.
-    ///
-    /// # Errors
-    /// A test fails, or a file is invalid.
+    /// Runs the alert rule unit tests in `file`.
     pub fn test_rules(&self, file: &Path) -> Result<(), Failure> {
         let run = Run::new(self.programs.join("promtool")).args(["test", "rules"]);
         run.args([file]).output()?.success().map(drop)
     }
 }
 
-/// Finds or fetches Prometheus.
-///
-/// # Errors
-/// There is no `apt-get` or `dpkg`, or the package cannot be fetched.
+/// Locates or downloads Prometheus.
 pub fn prometheus() -> Result<Prometheus, Missing> {
     let folder = folder("prometheus")?;
     let programs = folder.join("usr/bin");
@@ -73,17 +65,9 @@ pub fn prometheus() -> Result<Prometheus, Missing> {
     Ok(Prometheus { programs, version })
 }
 
-/// Finds or fetches the exporter that runs within a Java program: its jar.
-///
-/// # Errors
-/// There is no `mvn`, or the jar cannot be fetched.
+/// Locates or downloads the JMX exporter's Java agent. Requires Maven.
 pub fn java_exporter() -> Result<PathBuf, Missing> {
     let artifact = ["io.prometheus.jmx", EXPORTER, EXPORTER_VERSION];
-    let folder = jars(
-        "java-exporter",
-        "the exporter of Java's metrics",
-        &[artifact],
-        &[],
-    )?;
+    let folder = jars("java-exporter", "the JMX exporter", &[artifact], &[])?;
     Ok(folder.join(format!("lib/{EXPORTER}-{EXPORTER_VERSION}.jar")))
 }

@@ -1,4 +1,4 @@
-//! The Python clients, in an environment of their own.
+//! The Python clients, installed in virtual environments.
 
 use std::path::PathBuf;
 
@@ -6,7 +6,7 @@ use super::{Missing, announce, folder, require};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
-/// The clients, and what they need for every codec.
+/// The clients and their compression libraries.
 const CLIENTS: [&str; 6] = [
     "confluent-kafka==2.16.1",
     "kafka-python==3.0.12",
@@ -15,7 +15,7 @@ const CLIENTS: [&str; 6] = [
     "python-snappy",
     "crc32c",
 ];
-/// The maintained fork of Faust, what it speaks to brokers with, and the codecs that producers may use.
+/// The maintained fork of Faust, its Kafka client, and its other dependencies.
 const FAUST: [&str; 4] = [
     "faust-streaming==0.15.3",
     "aiokafka==0.14.0",
@@ -23,16 +23,16 @@ const FAUST: [&str; 4] = [
     "cramjam==2.15.0",
 ];
 
-/// A Python with the clients.
+/// A virtual environment's Python interpreter.
 #[derive(Clone, Debug)]
 pub struct Python {
     program: PathBuf,
-    /// The clients.
+    /// Names and versions of the main packages.
     pub version: String,
 }
 
 impl Python {
-    /// A run of one of our own programs in `testing/conformance/python`.
+    /// Returns a command that runs a script in `testing/conformance/python`.
     #[must_use]
     pub fn run(&self, file: &str) -> Run {
         let source = root().join("testing/conformance/python").join(file);
@@ -42,23 +42,18 @@ impl Python {
     }
 }
 
-/// Finds or makes the environment of the clients.
-///
-/// # Errors
-/// There is no `python3`, or the packages cannot be fetched.
+/// Locates or creates the clients' virtual environment. Requires `python3`.
 pub fn python() -> Result<Python, Missing> {
     environment("python", "the Python clients", &CLIENTS)
 }
 
-/// Finds or makes the environment of Faust.
-///
-/// # Errors
-/// As [`python`].
+/// Locates or creates Faust's virtual environment.
 pub fn faust() -> Result<Python, Missing> {
     environment("faust", "Faust", &FAUST)
 }
 
-/// An environment with these packages. The first two are what it is for.
+/// Locates or creates a virtual environment with `packages`. The first two are reported as its
+/// version.
 fn environment(name: &str, what: &str, packages: &[&str]) -> Result<Python, Missing> {
     require("python3")?;
     let folder = folder(name)?;

@@ -1,10 +1,10 @@
-//! The tracer of system calls, from Debian's package.
+//! strace, from Debian's package.
 
 use std::path::{Path, PathBuf};
 
 use super::{Missing, announce, apt, folder};
 
-/// The unpacked package.
+/// The directory of the unpacked package.
 #[derive(Clone, Debug)]
 pub struct Strace(PathBuf);
 
@@ -13,8 +13,10 @@ impl Strace {
         self.0.join("usr/bin/strace")
     }
 
-    /// What comes before a command whose calls go to `file`. The command keeps the process id, and the tracer ends with it.
+    /// Returns a command prefix that traces system calls to `file`. The traced program keeps its
+    /// PID, and strace exits with it.
     #[must_use]
+    // RENAME words command_prefix
     pub fn words(&self, filter: &str, file: &Path) -> Vec<String> {
         let libraries = format!(
             "LD_LIBRARY_PATH={}/usr/lib/{}-linux-gnu",
@@ -33,10 +35,7 @@ impl Strace {
     }
 }
 
-/// Finds or fetches strace.
-///
-/// # Errors
-/// It cannot be fetched.
+/// Locates or downloads strace.
 pub fn strace() -> Result<Strace, Missing> {
     let strace = Strace(folder("strace")?);
     if !strace.program().is_file() {

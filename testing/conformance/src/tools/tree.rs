@@ -1,4 +1,4 @@
-//! A tree of znodes as ZooKeeper's own shell shows it.
+//! Reads a znode tree with ZooKeeper's own shell.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -7,25 +7,23 @@ use super::java::Java;
 use crate::Failure;
 use crate::harness::process::Output;
 
-/// A znode as the shell shows it.
+/// A znode as the shell reports it.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Shown ZnodeInfo
 pub struct Shown {
-    /// What it holds; none when it was made without content.
+    /// `None` if the znode has no data.
     pub data: Option<String>,
-    /// How often its content was replaced.
+    /// The data version.
     pub version: i32,
-    /// Whether it ends with a session.
     pub is_ephemeral: bool,
 }
 
-/// Znodes by their path below the chroot.
+/// Znodes by path, relative to the chroot.
 pub type Tree = BTreeMap<String, Shown>;
 
 impl Java {
-    /// Everything below a chroot, as the shell that comes with this Kafka shows it. `connect` is as `zookeeper.connect` has it.
-    ///
-    /// # Errors
-    /// The shell does not come to an answer, or the tree changes while it is shown.
+    /// Reads all znodes under `connect`, which has the format of `zookeeper.connect`. Fails if
+    /// znodes disappear during the read.
     pub fn tree(&self, connect: &str) -> Result<Tree, Failure> {
         let listed = self.ask_shell(connect, "ls -R /\n")?;
         let paths: Vec<&str> = listed
@@ -45,23 +43,20 @@ impl Java {
         Ok(paths.zip(shown).collect())
     }
 
-    /// What the shell prints for commands, each on a line.
-    ///
-    /// # Errors
-    /// It cannot be run, or does not reach a server.
+    /// Runs shell commands, one per line, and returns stdout.
+    // RENAME ask_shell run_shell
     pub fn ask_shell(&self, connect: &str, commands: &str) -> Result<String, Failure> {
         self.ask_shell_with(connect, commands, "")
             .map(|output| output.text())
     }
 
-    /// As [`Java::ask_shell`], with more arguments of the Java virtual machine, and with what the shell complains about.
-    ///
-    /// # Errors
-    /// As [`Java::ask_shell`].
+    /// Like [`Java::run_shell`], but takes additional JVM options and also returns stderr.
+    // RENAME ask_shell_with run_shell_with
     pub fn ask_shell_with(
         &self,
         connect: &str,
         commands: &str,
+        // RENAME machine jvm_options
         machine: &str,
     ) -> Result<Output, Failure> {
         let mut run = self.zookeeper_shell(connect).stdin(commands);
@@ -72,11 +67,13 @@ impl Java {
     }
 }
 
-/// Takes the answers to `get -s` apart: each ends with the number of children.
+/// Parses the output of `get -s` commands. Each entry ends with its number of children.
 fn parse(printed: &str) -> Result<Vec<Shown>, Failure> {
-    // What the shell says of itself ends with a line about the terminal.
+    // The shell's banner ends with this line.
     let begin = "JLine support is disabled\n";
-    let (_, mut rest) = printed.split_once(begin).ok_or("the shell said nothing")?;
+    let (_, mut rest) = printed
+        .split_once(begin)
+        .ok_or("the shell printed no banner")?;
     let mut all = Vec::new();
     while let Some((data, after)) = rest.split_once("\ncZxid = ") {
         let (stat, next) = after
@@ -102,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_of_the_shell_are_taken_apart() {
+    fn shell_output_is_parsed_into_znodes() {
         let stat = |version: i32, owner: &str| {
             format!(
                 "cZxid = 0x44\nmtime = Fri\ndataVersion = {version}\nephemeralOwner = {owner}\nnumChildren = 1\n"

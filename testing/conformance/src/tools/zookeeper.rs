@@ -1,4 +1,4 @@
-//! ZooKeeper's own servers and shell.
+//! Runs real ZooKeeper servers and the ZooKeeper shell.
 
 use std::io::{Read as _, Write as _};
 use std::net::{IpAddr, Ipv4Addr, TcpListener, TcpStream};
@@ -9,7 +9,7 @@ use super::maven::jars;
 use super::{Missing, require};
 use crate::harness::process::{Run, Running};
 
-/// The ZooKeeper that the store is tried on.
+/// The ZooKeeper version that the metadata store is tested against.
 pub const ZOOKEEPER_VERSION: &str = "3.9.4";
 
 const LOGGING: &str = r#"<configuration>
@@ -21,38 +21,40 @@ const LOGGING: &str = r#"<configuration>
 /// A JDK with ZooKeeper's jars.
 #[derive(Clone, Debug)]
 pub struct Zookeeper {
+    // RENAME folder dir
     folder: PathBuf,
 }
 
-/// What servers are started with beside what all have.
+/// Additional configuration for the servers.
 #[derive(Clone, Debug, Default)]
 pub struct ServerOptions {
     /// Lines of `zoo.cfg`.
     pub settings: Vec<String>,
-    /// Arguments of the Java virtual machine.
+    /// JVM options.
+    // RENAME machine jvm_options
     pub machine: Vec<String>,
-    /// Whether brokers are served by TLS, at ports of their own; other settings say with what.
+    /// Whether brokers connect over TLS, on separate ports. `settings` must then configure the key
+    /// stores.
     pub tls: bool,
 }
 
-/// Servers that run as processes of this test.
+/// An ensemble whose servers run as child processes.
 #[derive(Debug)]
 pub struct ZookeeperServers {
     tool: Zookeeper,
     options: ServerOptions,
+    // RENAME folders dirs
     folders: Vec<PathBuf>,
     address: IpAddr,
-    /// The ports on which clients are served.
+    /// The plaintext client ports.
     pub ports: Vec<u16>,
-    /// The ports on which they are served by TLS.
+    /// The TLS client ports.
+    // RENAME encrypted tls_ports
     encrypted: Vec<u16>,
     running: Vec<Option<Running>>,
 }
 
-/// Finds or fetches ZooKeeper's jars.
-///
-/// # Errors
-/// There is no `java` or `mvn`, or the jars cannot be fetched.
+/// Locates or downloads ZooKeeper's jars. Requires Java and Maven.
 pub fn zookeeper() -> Result<Zookeeper, Missing> {
     require("java")?;
     let folder = jars(
@@ -78,10 +80,7 @@ impl Zookeeper {
             .args(["-cp", &class_path, class])
     }
 
-    /// What ZooKeeper's shell says to a command.
-    ///
-    /// # Errors
-    /// It cannot be run.
+    /// Runs one shell command and returns its output.
     pub fn shell(&self, server: &str, command: &[&str]) -> Result<String, String> {
         let run = self.run("org.apache.zookeeper.ZooKeeperMain", &[]);
         let output = run.args(["-server", server]).args(command).output();
@@ -90,18 +89,12 @@ impl Zookeeper {
             .map_err(|why| why.to_string())
     }
 
-    /// Starts an ensemble of so many servers in a folder.
-    ///
-    /// # Errors
-    /// Files or processes cannot be made.
+    /// Starts an ensemble of `servers` servers in the directory `at`.
     pub fn start(&self, at: &Path, servers: usize) -> Result<ZookeeperServers, String> {
         self.start_at(at, servers, None, &ServerOptions::default())
     }
 
-    /// As [`Zookeeper::start`], serving clients at an address of this machine that is not loopback.
-    ///
-    /// # Errors
-    /// As [`Zookeeper::start`].
+    /// Like [`Zookeeper::start`], with options and an optional client address other than loopback.
     pub fn start_at(
         &self,
         at: &Path,
@@ -111,7 +104,7 @@ impl Zookeeper {
     ) -> Result<ZookeeperServers, String> {
         let address = address.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
         let ports = |count: usize| -> Result<Vec<u16>, String> {
-            // All are held at once, so that they differ.
+            // Bind all ports at once, so that they are distinct.
             let bound = (0..count).map(|_| TcpListener::bind(("127.0.0.1", 0)));
             let bound: Vec<_> = bound
                 .collect::<Result<_, _>>()
@@ -174,7 +167,8 @@ impl Zookeeper {
     }
 }
 
-/// The lines of a server that is reached by TLS too.
+/// Returns the `zoo.cfg` lines that add a TLS port.
+// RENAME over_tls tls_settings
 fn over_tls(address: IpAddr, port: u16) -> String {
     format!(
         "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n\
@@ -183,10 +177,7 @@ fn over_tls(address: IpAddr, port: u16) -> String {
 }
 
 impl ZookeeperServers {
-    /// Starts one server that does not run.
-    ///
-    /// # Errors
-    /// The process cannot be made.
+    /// Starts a server that is not running.
     pub fn start(&mut self, server: usize) -> Result<(), String> {
         let folder = &self.folders[server];
         let class = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
@@ -199,10 +190,7 @@ impl ZookeeperServers {
         Ok(())
     }
 
-    /// Starts again those that were killed.
-    ///
-    /// # Errors
-    /// A process cannot be made.
+    /// Restarts all killed servers.
     pub fn start_killed(&mut self) -> Result<(), String> {
         for server in 0..self.running.len() {
             if self.running[server].is_none() {
@@ -212,15 +200,15 @@ impl ZookeeperServers {
         Ok(())
     }
 
-    /// Kills one server.
     pub fn kill(&mut self, server: usize) {
         if let Some(mut running) = self.running[server].take() {
             running.kill();
         }
     }
 
-    /// What `zookeeper.connect` says for brokers: where they are served by TLS, if they are to be.
+    /// Returns the brokers' `zookeeper.connect` value, which uses the TLS ports if TLS is enabled.
     #[must_use]
+    // RENAME connect_of_brokers broker_connect
     pub fn connect_of_brokers(&self) -> String {
         match self.options.tls {
             true => self.at(&self.encrypted),
@@ -228,12 +216,13 @@ impl ZookeeperServers {
         }
     }
 
-    /// What `zookeeper.connect` says for plain connections.
+    /// Returns the `zookeeper.connect` value for plaintext connections.
     #[must_use]
     pub fn connect(&self) -> String {
         self.at(&self.ports)
     }
 
+    // RENAME at connect_string
     fn at(&self, ports: &[u16]) -> String {
         let servers: Vec<_> = ports
             .iter()
@@ -242,7 +231,7 @@ impl ZookeeperServers {
         servers.join(",")
     }
 
-    /// Which server leads the others, if they have a leader; the lone one of an ensemble of one.
+    /// Returns the index of the leader or of a standalone server, if there is one.
     #[must_use]
     pub fn leader(&self) -> Option<usize> {
         let leads = |port: &u16| {
@@ -252,8 +241,9 @@ impl ZookeeperServers {
         self.ports.iter().position(leads)
     }
 
-    /// Whether every server belongs to the ensemble.
+    /// Returns whether every server has joined the ensemble.
     #[must_use]
+    // RENAME is_whole all_have_joined
     pub fn is_whole(&self) -> bool {
         let belongs = |port: &u16| {
             self.ask(*port, "srvr")
@@ -262,7 +252,8 @@ impl ZookeeperServers {
         self.ports.iter().all(belongs)
     }
 
-    /// The answer to one of ZooKeeper's words of four letters.
+    /// Sends a four-letter command and returns the response.
+    // RENAME ask four_letter_command
     fn ask(&self, port: u16, word: &str) -> std::io::Result<String> {
         let mut stream = TcpStream::connect((self.address, port))?;
         stream.set_read_timeout(Some(Duration::from_secs(1)))?;
@@ -272,15 +263,12 @@ impl ZookeeperServers {
         Ok(said)
     }
 
-    /// What ZooKeeper's shell says to a command.
-    ///
-    /// # Errors
-    /// It cannot be run.
+    /// Runs one shell command and returns its output.
     pub fn shell(&self, command: &[&str]) -> Result<String, String> {
         self.tool.shell(&self.connect(), command)
     }
 
-    /// The process of one server, to signal it.
+    /// Returns a server's process ID, or `None` if it is not running.
     #[must_use]
     pub fn id(&self, server: usize) -> Option<u32> {
         self.running[server].as_ref().map(Running::id)

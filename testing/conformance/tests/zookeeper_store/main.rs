@@ -41,28 +41,37 @@ fn ensemble_settings(servers: &ZookeeperServers) -> EnsembleSettings {
     EnsembleSettings::open(servers, Duration::from_secs(4), Duration::from_secs(60))
 }
 
-/// Something that happens wakes who waits for it.
+/// Wakes the test thread when a node has new events.
 #[derive(Default)]
+// RENAME Bell Notifier
 struct Bell {
+    // RENAME rings notifications
     rings: Mutex<u64>,
+    // RENAME rung condvar
     rung: Condvar,
 }
 
 impl Bell {
+    // RENAME ring notify
     fn ring(&self) {
-        *self.rings.lock().expect("sound") += 1;
+        *self.rings.lock().expect("lock is not poisoned") += 1;
         self.rung.notify_all();
     }
 
     fn wait(&self, most: Duration) {
-        let rings = self.rings.lock().expect("sound");
-        drop(self.rung.wait_timeout(rings, most).expect("sound"));
+        let rings = self.rings.lock().expect("lock is not poisoned");
+        drop(
+            self.rung
+                .wait_timeout(rings, most)
+                .expect("lock is not poisoned"),
+        );
     }
 }
 
-/// A store as a node.
+/// A metadata store hosted as a driver node.
 struct Instance {
     store: Mutex<(Zookeeper, Vec<StoreEvent>)>,
+    // RENAME bell notifier
     bell: Arc<Bell>,
 }
 
@@ -73,7 +82,7 @@ impl Instance {
         call: impl FnOnce(&mut Zookeeper, &mut Effects) -> T,
     ) -> T {
         let mut effects = Effects::default();
-        let mut guard = self.store.lock().expect("sound");
+        let mut guard = self.store.lock().expect("lock is not poisoned");
         let (store, reported) = &mut *guard;
         let result = call(store, &mut effects);
         let news = !effects.events.is_empty();
@@ -117,10 +126,12 @@ impl Node for Instance {
     }
 }
 
-/// A client that asks what a test wants to know.
+/// A plain ZooKeeper client that the test uses to inspect and change znodes.
 #[derive(Default)]
 struct Operator {
+    // RENAME reported events
     reported: Mutex<Vec<EnsembleEvent>>,
+    // RENAME bell notifier
     bell: Arc<Bell>,
 }
 
@@ -139,7 +150,10 @@ impl Node for Operator {
     fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
         match event {
             Event::Ensemble(event) => {
-                self.reported.lock().expect("sound").push(event);
+                self.reported
+                    .lock()
+                    .expect("lock is not poisoned")
+                    .push(event);
                 self.bell.ring();
             }
             Event::Stop => out.push(Output::Stopped),
@@ -151,8 +165,9 @@ impl Node for Operator {
 }
 
 impl Operator {
+    // RENAME reported events
     fn reported(&self) -> MutexGuard<'_, Vec<EnsembleEvent>> {
-        self.reported.lock().expect("sound")
+        self.reported.lock().expect("lock is not poisoned")
     }
 
     fn find<T>(&self, find: impl Fn(&EnsembleEvent) -> Option<T>) -> T {
@@ -162,7 +177,7 @@ impl Operator {
             }
             self.bell.wait(Duration::from_millis(10));
         }
-        panic!("it never comes: {:?}", self.reported().last());
+        panic!("timed out; last event: {:?}", self.reported().last());
     }
 
     fn wait_until_connected(&self) {
@@ -175,6 +190,7 @@ impl Operator {
         });
     }
 
+    // RENAME answer await_response
     fn answer(&self, id: u64) -> Result<Answer, EnsembleError> {
         self.find(|event| match event {
             EnsembleEvent::Done(done, result) if done.0 == id => Some(result.clone()),
@@ -183,14 +199,18 @@ impl Operator {
     }
 }
 
+// RENAME Real RealCluster
 struct Real {
     driver: Driver,
     instances: Vec<Arc<Instance>>,
     reported: Vec<Vec<StoreEvent>>,
     operator: Arc<Operator>,
+    // RENAME asked last_operation_id
     asked: u64,
     chroot: String,
+    // RENAME bell notifier
     bell: Arc<Bell>,
+    // RENAME kills kills_servers
     kills: bool,
     servers: ZookeeperServers,
     random: Random,
@@ -283,13 +303,13 @@ impl Real {
         let request = EnsembleRequest::Do(OperationId(self.asked), Operation::Write(vec![delete]));
         self.driver
             .execute(self.instances.len(), vec![Output::Ensemble(request)]);
-        // Nobody may have it just now.
+        // The znode may not exist at the moment.
         drop(self.operator.answer(self.asked));
     }
 
     fn take_reported(&mut self) {
         for (instance, reported) in self.instances.iter().zip(&mut self.reported) {
-            let guard = instance.store.lock().expect("sound");
+            let guard = instance.store.lock().expect("lock is not poisoned");
             let news = guard.1.get(reported.len()..).unwrap_or_default();
             reported.extend_from_slice(news);
         }
@@ -354,14 +374,14 @@ impl Cluster for Real {
             self.delete_controller();
             self.pass(Duration::from_millis(20));
         }
-        panic!("not everybody wins");
+        panic!("some instance never became the controller");
     }
 }
 
 #[test]
 #[ignore = "needs Java"]
-fn the_contract_is_kept_in_a_real_ensemble() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn store_contract_holds_on_real_zookeeper() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let servers = start_servers(folder.path());
     let mut real = Real::new(3, servers, "/one");
     commits_are_reported_in_order_and_to_everybody(&mut real);
@@ -390,7 +410,8 @@ fn the_contract_is_kept_in_a_real_ensemble() {
     );
 }
 
-/// Operations of one client that mean the same whatever came before.
+/// Returns a random operation on a small set of paths under `/same`.
+// RENAME operation random_operation
 fn operation(random: &mut Random) -> Operation {
     let mut path = || {
         let parts = (0..=random.below(2)).map(|_| format!("/{}", random.below(3)));
@@ -432,7 +453,7 @@ fn operation(random: &mut Random) -> Operation {
     }
 }
 
-/// What must be the same, whatever ids the ensemble has given.
+/// Normalizes the zxids and session IDs in a response, which differ between ensembles.
 fn comparable(result: Result<Answer, EnsembleError>) -> Result<Answer, EnsembleError> {
     let plain = |stat: Stat, first: i64| Stat {
         created: i64::from(stat.created == first),
@@ -454,8 +475,8 @@ fn comparable(result: Result<Answer, EnsembleError>) -> Result<Answer, EnsembleE
 
 #[test]
 #[ignore = "needs Java"]
-fn the_model_answers_as_a_real_ensemble_does() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn simulated_zookeeper_responds_like_real_one() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let servers = start_servers(folder.path());
     let operator = Arc::new(Operator::default());
     let driver = start(vec![hosted(operator.clone())]);
@@ -515,5 +536,5 @@ fn the_model_answers_as_a_real_ensemble_does() {
     let really: Vec<_> = really.collect();
     let seen = really.len();
     assert!(seen > 40, "{seen} changes");
-    assert_eq!(changes, really, "watches see the same, in the same order");
+    assert_eq!(changes, really, "watch events must match, in order");
 }

@@ -1,4 +1,4 @@
-//! The Debian package of a release, which `dpkg-deb` writes.
+//! Builds the Debian package with `dpkg-deb`.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -12,7 +12,8 @@ use super::release::{Release, VERSION, copy, write};
 const SETTINGS: &str = "etc/highwater/server.properties";
 const SCRIPTS: [&str; 3] = ["postinst", "prerm", "postrm"];
 
-/// Files of a release and their places in a system.
+/// Release files and their installation paths.
+// RENAME PLACES INSTALL_PATHS
 const PLACES: [(&str, &str); 9] = [
     ("highwater", "usr/bin/highwater"),
     ("server.properties", SETTINGS),
@@ -41,7 +42,7 @@ const PLACES: [(&str, &str); 9] = [
 ];
 
 impl Release {
-    /// Writes the package.
+    /// Builds the package and returns its path.
     pub(super) fn deb(&self) -> Result<PathBuf, String> {
         let tree = self.packages().join("deb");
         drop(fs::remove_dir_all(&tree));
@@ -93,7 +94,7 @@ fn control(architecture: &str, tree: &Path) -> Result<String, String> {
     ))
 }
 
-/// The newest version of glibc whose symbols a binary uses.
+/// Returns the newest glibc symbol version that `binary` references.
 fn glibc(binary: &[u8]) -> Option<String> {
     let prefix = b"\0GLIBC_2.";
     let after = binary.windows(prefix.len()).enumerate();
@@ -126,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_glibc_counts() {
+    fn newest_glibc_version_is_required() {
         let binary = b"x\0GLIBC_2.9\0GLIBC_2.34\0GLIBC_2.2.5\0GLIBC_PRIVATE\0";
         assert_eq!(glibc(binary).as_deref(), Some("2.34"));
         assert_eq!(glibc(b"static"), None);

@@ -9,9 +9,10 @@ use serde_json::Value;
 
 use crate::steps::cargo;
 
+// RENAME WORDS LICENCE_FILE_PREFIXES
 const WORDS: [&str; 4] = ["LICENSE", "LICENCE", "COPYRIGHT", "NOTICE"];
 
-/// A list of the crates with their licences, and then the texts, each once.
+/// Returns a list of the crates and their licences, followed by each distinct licence text.
 pub(super) fn text() -> Result<String, String> {
     let host = format!("{}-unknown-linux-gnu", std::env::consts::ARCH);
     let metadata = cargo(&[
@@ -37,7 +38,7 @@ pub(super) fn text() -> Result<String, String> {
         }
         let _ = writeln!(list, "{name}: {licence}");
         let folder = Path::new(field("manifest_path")).parent();
-        for file in licence_files(folder.ok_or("a crate without a folder")?) {
+        for file in licence_files(folder.ok_or("a crate without a directory")?) {
             let text = fs::read(&file).map_err(|error| format!("{}: {error}", file.display()))?;
             let text = String::from_utf8_lossy(&text).trim().to_owned();
             let users = texts.entry(text).or_default();
@@ -57,7 +58,8 @@ pub(super) fn text() -> Result<String, String> {
     Ok(list)
 }
 
-/// The ids of the packages that `highwater` is built from, without those that only build scripts and tests need.
+/// Returns the IDs of the packages that `highwater` depends on, excluding build and dev
+/// dependencies.
 fn linked(metadata: &Value) -> BTreeSet<&str> {
     let nodes = metadata["resolve"]["nodes"].as_array();
     let nodes = nodes.into_iter().flatten();
@@ -83,7 +85,7 @@ fn linked(metadata: &Value) -> BTreeSet<&str> {
     linked
 }
 
-/// The files of a crate that are about its licence, those of code that it contains among them.
+/// Returns a crate's licence files, including those of vendored code.
 fn licence_files(folder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut waiting = vec![folder.to_owned()];

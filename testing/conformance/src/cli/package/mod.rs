@@ -1,5 +1,5 @@
-//! `cargo xtask conformance package`: builds a Debian package, and an archive for other Linux systems, in `target/package`. It then
-//! uses them as people do, and installs from a Git repository.
+//! `cargo xtask conformance package`: builds a Debian package and a generic Linux archive in
+//! `target/package`, tests them as a user would, and tests installation from Git.
 
 mod deb;
 mod licences;
@@ -13,12 +13,13 @@ use crate::{root, target};
 
 use release::Release;
 
-/// Of the binary that `cargo install` builds. With debug information it has 100 MB.
+/// Maximum size of the binary that `cargo install` builds. With debug information it would be 100
+/// MB.
 const BYTES_MAX: u64 = 16_000_000;
 
 const INSTALL: &str = "cargo install --git";
 
-/// Writes the packages.
+/// Builds the packages.
 pub(super) fn build() -> Result<(), String> {
     let release = Release::build()?;
     for file in [release.archive()?, release.deb()?] {
@@ -28,7 +29,7 @@ pub(super) fn build() -> Result<(), String> {
     Ok(())
 }
 
-/// Runs the checks; with words, only the checks that have one of them in their names.
+/// Runs the checks whose names contain one of the words in `only`, or all checks if it is empty.
 pub(super) fn run(only: &[String]) -> Result<(), String> {
     let is_wanted =
         |name: &str| only.is_empty() || only.iter().any(|word| name.contains(word.as_str()));

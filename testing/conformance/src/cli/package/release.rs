@@ -1,4 +1,4 @@
-//! Everything that a release consists of, and an archive of it.
+//! Collects the files of a release and archives them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,16 +13,17 @@ pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 const SHELLS: [&str; 3] = ["bash", "fish", "zsh"];
 
-/// Everything that a release consists of, in one folder.
+/// A directory with all files of a release.
 pub(super) struct Release {
+    // RENAME folder dir
     pub(super) folder: PathBuf,
 }
 
 impl Release {
-    /// Builds the binary, and gathers everything in an empty folder.
+    /// Builds the binary and collects the release files in an empty directory.
     pub(super) fn build() -> Result<Self, String> {
         let Kind::Highwater(binary) = released()? else {
-            return Err("this is no binary of Highwater".to_owned());
+            return Err("not a Highwater binary".to_owned());
         };
         let packages = target().join("package");
         drop(fs::remove_dir_all(&packages));
@@ -51,7 +52,7 @@ impl Release {
         Ok(Self { folder })
     }
 
-    /// Packs the folder.
+    /// Creates a `tar.gz` archive and returns its path.
     pub(super) fn archive(&self) -> Result<PathBuf, String> {
         let archive = self.folder.with_added_extension("tar.gz");
         let name = self.folder.file_name().unwrap_or_default();
@@ -63,7 +64,7 @@ impl Release {
         Ok(archive)
     }
 
-    /// The folder of all packages.
+    /// Returns the output directory for packages.
     pub(super) fn packages(&self) -> &Path {
         self.folder.parent().unwrap_or(&self.folder)
     }
@@ -80,6 +81,7 @@ pub(super) fn write(path: &Path, text: &str) -> Result<(), String> {
     fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
 }
 
+// RENAME make_folder_of create_parent_dir
 fn make_folder_of(path: &Path) -> Result<(), String> {
     let folder = path.parent().unwrap_or(path);
     fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))

@@ -1,4 +1,4 @@
-//! What a cluster says about itself, and administrative requests to it. Any broker that answers is asked.
+//! A minimal admin client for inspecting and changing a test cluster.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -34,28 +34,31 @@ use crate::Failure;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::Kind;
 
-/// Longest wait for one answer: a broker that is paused is skipped.
+/// Timeout for one response, after which the next broker is tried. This skips paused brokers.
+// RENAME ANSWER_LIMIT RESPONSE_TIMEOUT
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);
-/// How long the controller may take for a change.
+/// The `timeout_ms` of requests to the controller.
+// RENAME CHANGE_LIMIT_MS CONTROLLER_TIMEOUT_MS
 const CHANGE_LIMIT_MS: i32 = 15_000;
-/// Longest wait until brokers know of a change.
+/// Timeout for a change to propagate to the brokers.
+// RENAME SEEN_LIMIT PROPAGATION_TIMEOUT
 const SEEN_LIMIT: Duration = Duration::from_secs(30);
-/// The resource type of a topic, and that of a broker.
+/// Config resource types.
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
 
-/// Asks brokers, one after the other until one answers.
+/// An admin client that tries its brokers in turn until one responds.
 #[derive(Debug)]
 pub struct Admin {
     addresses: Vec<String>,
-    /// Who answered last.
+    /// Index of the broker to try first, normally the last one that responded.
     first: Cell<usize>,
-    /// Whether they are a Kafka of before the requests that only a quorum's clusters have.
+    /// Whether the brokers run Kafka 3, which lacks the KRaft-only APIs in ZooKeeper mode.
+    // RENAME is_old is_kafka_3
     is_old: bool,
 }
 
 impl Admin {
-    /// One that asks these brokers.
     #[must_use]
     pub fn of(addresses: Vec<String>) -> Self {
         Self {
@@ -65,13 +68,15 @@ impl Admin {
         }
     }
 
-    /// The same, with requests that this kind knows.
+    /// Restricts the client to requests that `kind` supports.
     #[must_use]
+    // RENAME speaking_to for_kind
     pub fn speaking_to(mut self, kind: &Kind) -> Self {
         self.is_old = kind.is_old();
         self
     }
 
+    // RENAME alone for_broker
     fn alone(&self, address: &str) -> Self {
         Self {
             is_old: self.is_old,
@@ -81,18 +86,18 @@ impl Admin {
 
     fn call<R: Request>(&self, version: i16, request: &R) -> Result<R::Response, Failure> {
         let count = self.addresses.len();
-        let mut complaint = "no broker runs".to_owned();
+        let mut complaint = "no broker is running".to_owned();
         for turn in 0..count {
             let at = (self.first.get() + turn) % count;
             let Some(address) = self.addresses.get(at) else {
                 continue;
             };
-            let answer = Connection::open_within(address, ANSWER_LIMIT)
+            let response = Connection::open_within(address, ANSWER_LIMIT)
                 .and_then(|mut connection| connection.call(version, request));
-            match answer {
-                Ok(answer) => {
+            match response {
+                Ok(response) => {
                     self.first.set(at);
-                    return Ok(answer);
+                    return Ok(response);
                 }
                 Err(why) => complaint = why,
             }
@@ -100,56 +105,51 @@ impl Admin {
         Err(complaint)
     }
 
-    /// The ids of the brokers that are not fenced.
-    ///
-    /// # Errors
-    /// Nobody answers.
+    /// Returns the IDs of the unfenced brokers.
     pub fn brokers(&self) -> Result<Vec<i32>, Failure> {
         let request = DescribeClusterRequest::default();
-        let answer = self.call(1, &request)?;
-        checked(answer.error_code)?;
-        Ok(answer
+        let response = self.call(1, &request)?;
+        checked(response.error_code)?;
+        Ok(response
             .brokers
             .iter()
             .map(|broker| broker.broker_id)
             .collect())
     }
 
-    /// The broker that requests for the controller go to. In a cluster that is kept in ZooKeeper it is the active controller.
-    ///
-    /// # Errors
-    /// Nobody answers, or there is no controller.
+    /// Returns the ID of the broker that accepts controller requests. In ZooKeeper mode this is the
+    /// active controller.
     pub fn controller(&self) -> Result<i32, Failure> {
-        let answer = self.call(1, &DescribeClusterRequest::default())?;
-        checked(answer.error_code)?;
-        match answer.controller_id {
+        let response = self.call(1, &DescribeClusterRequest::default())?;
+        checked(response.error_code)?;
+        match response.controller_id {
             none if none < 0 => Err("no controller is active".to_owned()),
             id => Ok(id),
         }
     }
 
-    /// Asks the active controller from now on, where the others do not forward what is for it.
+    /// Directs further requests to the active controller if the brokers do not forward them (Kafka
+    /// 3).
+    // RENAME turn_to_controller prefer_controller
     fn turn_to_controller(&self) -> Result<(), Failure> {
         if !self.is_old {
             return Ok(());
         }
-        let answer = self.call(1, &DescribeClusterRequest::default())?;
-        let id = answer.controller_id;
-        let mut brokers = answer.brokers.iter();
+        let response = self.call(1, &DescribeClusterRequest::default())?;
+        let id = response.controller_id;
+        let mut brokers = response.brokers.iter();
         let controller = brokers.find(|broker| broker.broker_id == id);
         let controller = controller.ok_or("no controller is active")?;
         let address = format!("{}:{}", controller.host.as_str(), controller.port);
         let place = self.addresses.iter().position(|known| *known == address);
-        self.first.set(place.ok_or("the controller is not asked")?);
+        self.first
+            .set(place.ok_or("the controller is not among the client's brokers")?);
         Ok(())
     }
 
-    /// The active controller and its voters, as the first says that knows.
-    ///
-    /// # Errors
-    /// Nobody answers, or no controller is active.
+    /// Returns the quorum state from the first node that knows an active controller.
     pub fn quorum(&self) -> Result<QuorumView, Failure> {
-        let mut complaint = "no node runs".to_owned();
+        let mut complaint = "no node is running".to_owned();
         for address in &self.addresses {
             match Self::of(vec![address.clone()]).quorum_of_one() {
                 Ok(view) => return Ok(view),
@@ -166,9 +166,9 @@ impl Admin {
                 partitions: vec![PartitionData::default()],
             }],
         };
-        let answer = self.call(1, &request)?;
-        checked(answer.error_code)?;
-        let partition = answer
+        let response = self.call(1, &request)?;
+        checked(response.error_code)?;
+        let partition = response
             .topics
             .first()
             .and_then(|topic| topic.partitions.first());
@@ -188,10 +188,7 @@ impl Admin {
         })
     }
 
-    /// A topic as the first broker that answers knows it.
-    ///
-    /// # Errors
-    /// Nobody answers, or there is no such topic.
+    /// Describes a topic, as seen by the first broker that responds.
     pub fn topic(&self, name: &str) -> Result<TopicView, Failure> {
         if self.is_old {
             return self.topic_by_metadata(name);
@@ -200,8 +197,8 @@ impl Admin {
             topics: vec![TopicRequest { name: text(name) }],
             ..DescribeTopicPartitionsRequest::default()
         };
-        let answer = self.call(0, &request)?;
-        let topic = answer
+        let response = self.call(0, &request)?;
+        let topic = response
             .topics
             .into_iter()
             .next()
@@ -225,7 +222,7 @@ impl Admin {
         })
     }
 
-    /// As [`Admin::topic`], of brokers that do not describe eligible leaders.
+    /// Like [`Admin::topic`], for brokers without `DescribeTopicPartitions`. The ELR is left empty.
     fn topic_by_metadata(&self, name: &str) -> Result<TopicView, Failure> {
         let topic = MetadataRequestTopic {
             name: Some(text(name)),
@@ -235,8 +232,8 @@ impl Admin {
             topics: Some(vec![topic]),
             ..MetadataRequest::default()
         };
-        let answer = self.call(12, &request)?;
-        let topic = answer
+        let response = self.call(12, &request)?;
+        let topic = response
             .topics
             .into_iter()
             .next()
@@ -265,24 +262,18 @@ impl Admin {
         })
     }
 
-    /// The leaders of all partitions of all topics, -1 where there is none.
-    ///
-    /// # Errors
-    /// Nobody answers.
+    /// Returns the leader of every partition of every topic, or -1 for a leaderless partition.
     pub fn leaders(&self) -> Result<Vec<i32>, Failure> {
         let request = MetadataRequest {
             topics: None,
             ..MetadataRequest::default()
         };
-        let answer = self.call(12, &request)?;
-        let partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
+        let response = self.call(12, &request)?;
+        let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
         Ok(partitions.map(|partition| partition.leader_id).collect())
     }
 
-    /// The one partition of a topic, or its first.
-    ///
-    /// # Errors
-    /// As [`Admin::topic`].
+    /// Describes the first partition of a topic.
     pub fn partition(&self, topic: &str) -> Result<PartitionView, Failure> {
         let partitions = self.topic(topic)?.partitions;
         partitions
@@ -291,10 +282,7 @@ impl Admin {
             .ok_or_else(|| "no partition".to_owned())
     }
 
-    /// Waits until the first partition of a topic is as wanted.
-    ///
-    /// # Errors
-    /// It does not become so in time.
+    /// Waits until the first partition of a topic satisfies a predicate.
     pub fn until_partition(
         &self,
         topic: &str,
@@ -311,10 +299,8 @@ impl Admin {
         found.map_err(|why| format!("{why}; last seen {last}"))
     }
 
-    /// Makes a topic and waits until every broker that was named knows leaders for all of it.
-    ///
-    /// # Errors
-    /// The controller refuses it.
+    /// Creates a topic and waits until every broker of this client reports a leader for each
+    /// partition.
     pub fn create(&self, topic: &NewTopic) -> Result<(), Failure> {
         let request = CreateTopicsRequest {
             topics: vec![topic.request()],
@@ -323,24 +309,24 @@ impl Admin {
         };
         let ask = || -> Result<_, Failure> {
             self.turn_to_controller()?;
-            let answer = self.call(7, &request)?;
-            // An old Kafka may name one that is the controller no longer.
-            let is_elsewhere = answer
+            let response = self.call(7, &request)?;
+            // Kafka 3 may report a stale controller.
+            let is_elsewhere = response
                 .topics
                 .iter()
                 .any(|topic| self.is_old && topic.error_code == ErrorCode::NotController.code());
-            Ok((!is_elsewhere).then_some(answer))
+            Ok((!is_elsewhere).then_some(response))
         };
-        let answer = match ask()? {
-            Some(answer) => answer,
-            None => until(SEEN_LIMIT, "a controller makes the topic", ask)?,
+        let response = match ask()? {
+            Some(response) => response,
+            None => until(SEEN_LIMIT, "a controller creates the topic", ask)?,
         };
-        for made in &answer.topics {
+        for made in &response.topics {
             checked_with(made.error_code, made.error_message.as_ref())?;
         }
         for address in &self.addresses {
             let one = self.alone(address);
-            until(SEEN_LIMIT, "a new topic is led", || {
+            until(SEEN_LIMIT, "the new topic has leaders", || {
                 let seen = one.topic(topic.name())?.partitions;
                 let led = seen
                     .iter()
@@ -352,26 +338,17 @@ impl Admin {
         Ok(())
     }
 
-    /// Sets a topic's setting.
-    ///
-    /// # Errors
-    /// The controller refuses it.
+    /// Sets a topic config.
     pub fn set_topic(&self, topic: &str, name: &str, value: &str) -> Result<(), Failure> {
         self.set(TOPIC, topic, name, value)
     }
 
-    /// Sets a setting of all brokers.
-    ///
-    /// # Errors
-    /// The controller refuses it.
+    /// Sets a cluster-wide broker config.
     pub fn set_cluster(&self, name: &str, value: &str) -> Result<(), Failure> {
         self.set(BROKER, "", name, value)
     }
 
-    /// Sets a setting of one broker.
-    ///
-    /// # Errors
-    /// The controller refuses it.
+    /// Sets a config of one broker.
     pub fn set_broker(&self, broker: i32, name: &str, value: &str) -> Result<(), Failure> {
         let address = self.addresses.get(usize::try_from(broker).unwrap_or(0));
         let address = address.ok_or("there is no such broker")?;
@@ -379,10 +356,6 @@ impl Admin {
             .set(BROKER, &broker.to_string(), name, value)
     }
 
-    /// Removes a topic.
-    ///
-    /// # Errors
-    /// The controller refuses it.
     pub fn delete(&self, topic: &str) -> Result<(), Failure> {
         let request = DeleteTopicsRequest {
             topics: vec![DeleteTopicState {
@@ -399,10 +372,7 @@ impl Admin {
         Ok(())
     }
 
-    /// A producer id.
-    ///
-    /// # Errors
-    /// The broker has none to give in time.
+    /// Allocates a producer ID, retrying until the broker has one.
     pub fn producer_id(&self) -> Result<i64, Failure> {
         let request = InitProducerIdRequest {
             transactional_id: None,
@@ -412,9 +382,9 @@ impl Admin {
             ..InitProducerIdRequest::default()
         };
         until(SEEN_LIMIT, "a producer id", || {
-            let answer = self.call(4, &request)?;
-            checked(answer.error_code)?;
-            Ok(Some(answer.producer_id))
+            let response = self.call(4, &request)?;
+            checked(response.error_code)?;
+            Ok(Some(response.producer_id))
         })
     }
 
@@ -432,17 +402,14 @@ impl Admin {
             }],
             validate_only: false,
         };
-        let answer = self.call(1, &request)?;
-        for changed in &answer.responses {
+        let response = self.call(1, &request)?;
+        for changed in &response.responses {
             checked_with(changed.error_code, changed.error_message.as_ref())?;
         }
         Ok(())
     }
 
-    /// Gives partitions other replicas, the first of which is to lead.
-    ///
-    /// # Errors
-    /// The controller refuses it.
+    /// Starts reassigning partitions. The first replica of each is the preferred leader.
     pub fn reassign(&self, topic: &str, moves: &[(i32, &[i32])]) -> Result<(), Failure> {
         let partitions = moves
             .iter()
@@ -459,36 +426,35 @@ impl Admin {
             }],
         };
         self.turn_to_controller()?;
-        let answer = self.call(i16::from(!self.is_old), &request)?;
-        checked_with(answer.error_code, answer.error_message.as_ref())?;
-        for partition in answer.responses.iter().flat_map(|topic| &topic.partitions) {
+        let response = self.call(i16::from(!self.is_old), &request)?;
+        checked_with(response.error_code, response.error_message.as_ref())?;
+        for partition in response
+            .responses
+            .iter()
+            .flat_map(|topic| &topic.partitions)
+        {
             checked_with(partition.error_code, partition.error_message.as_ref())?;
         }
         Ok(())
     }
 
-    /// How many partitions are moving.
-    ///
-    /// # Errors
-    /// Nobody answers.
+    /// Returns the number of partitions that are being reassigned.
+    // RENAME moving reassignment_count
     pub fn moving(&self) -> Result<usize, Failure> {
         let request = ListPartitionReassignmentsRequest {
             timeout_ms: CHANGE_LIMIT_MS,
             topics: None,
         };
-        let answer = self.call(0, &request)?;
-        checked(answer.error_code)?;
-        Ok(answer
+        let response = self.call(0, &request)?;
+        checked(response.error_code)?;
+        Ok(response
             .topics
             .iter()
             .map(|topic| topic.partitions.len())
             .sum())
     }
 
-    /// Has the preferred replicas of some partitions elected.
-    ///
-    /// # Errors
-    /// The controller refuses it.
+    /// Triggers a preferred leader election for `partitions`.
     pub fn elect_preferred(&self, topic: &str, partitions: &[i32]) -> Result<(), Failure> {
         let request = ElectLeadersRequest {
             election_type: 0,
@@ -499,9 +465,9 @@ impl Admin {
             timeout_ms: CHANGE_LIMIT_MS,
         };
         self.turn_to_controller()?;
-        let answer = self.call(2, &request)?;
-        checked(answer.error_code)?;
-        let results = answer.replica_election_results.iter();
+        let response = self.call(2, &request)?;
+        checked(response.error_code)?;
+        let results = response.replica_election_results.iter();
         for result in results.flat_map(|topic| &topic.partition_result) {
             if result.error_code != ErrorCode::ElectionNotNeeded.code() {
                 checked_with(result.error_code, result.error_message.as_ref())?;
@@ -510,10 +476,8 @@ impl Admin {
         Ok(())
     }
 
-    /// Gives a topic more partitions.
-    ///
-    /// # Errors
-    /// The controller refuses it.
+    /// Increases a topic's partition count to `partitions`.
+    // RENAME grow create_partitions
     pub fn grow(&self, topic: &str, partitions: i32) -> Result<(), Failure> {
         let request = CreatePartitionsRequest {
             topics: vec![CreatePartitionsTopic {
@@ -524,25 +488,22 @@ impl Admin {
             timeout_ms: CHANGE_LIMIT_MS,
             validate_only: false,
         };
-        let answer = self.call(3, &request)?;
-        for grown in &answer.results {
+        let response = self.call(3, &request)?;
+        for grown in &response.results {
             checked_with(grown.error_code, grown.error_message.as_ref())?;
         }
         Ok(())
     }
 
-    /// The broker that coordinates a group.
-    ///
-    /// # Errors
-    /// No coordinator is there in time.
+    /// Returns the ID of a group's coordinator, retrying until there is one.
     pub fn coordinator(&self, group: &str) -> Result<i32, Failure> {
         let request = FindCoordinatorRequest {
             coordinator_keys: vec![text(group)],
             ..FindCoordinatorRequest::default()
         };
         until(SEEN_LIMIT, "a coordinator", || {
-            let answer = self.call(4, &request)?;
-            let found = answer
+            let response = self.call(4, &request)?;
+            let found = response
                 .coordinators
                 .first()
                 .ok_or("no coordinator is named")?;
@@ -551,10 +512,7 @@ impl Admin {
         })
     }
 
-    /// Where consumers find the end of a partition: its high watermark, as its leader says.
-    ///
-    /// # Errors
-    /// This broker is asked alone and does not lead it.
+    /// Returns a partition's high watermark. Fails unless the responding broker is the leader.
     pub fn high_watermark(&self, topic: &str, partition: i32) -> Result<i64, Failure> {
         let request = ListOffsetsRequest {
             replica_id: -1,
@@ -568,8 +526,8 @@ impl Admin {
             }],
             ..ListOffsetsRequest::default()
         };
-        let answer = self.call(7, &request)?;
-        let found = answer
+        let response = self.call(7, &request)?;
+        let found = response
             .topics
             .first()
             .and_then(|topic| topic.partitions.first());
@@ -583,10 +541,12 @@ fn text(text: &str) -> Text {
     Text::from(text)
 }
 
+// RENAME checked check_error_code
 fn checked(code: i16) -> Result<(), Failure> {
     checked_with(code, None)
 }
 
+// RENAME checked_with check_error
 fn checked_with(code: i16, message: Option<&Text>) -> Result<(), Failure> {
     if code == 0 {
         return Ok(());

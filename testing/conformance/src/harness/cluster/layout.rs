@@ -1,4 +1,4 @@
-//! The shape of a cluster: its brokers, its controllers and their settings.
+//! Describes a test cluster: its brokers, controllers and settings.
 
 use super::Security;
 use crate::tools::ServerOptions;
@@ -12,42 +12,41 @@ pub enum Store {
     Zookeeper,
 }
 
-/// Where the controllers are.
+/// Placement of the controllers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Controllers {
-    /// Every broker is one of them.
+    /// Every broker is also a controller.
     Combined,
-    /// The first brokers are, so many of them.
+    /// The first `n` brokers are also controllers.
     First(usize),
-    /// They are nodes of their own, so many of them.
+    /// There are `n` dedicated controller nodes.
     Separate(usize),
 }
 
-/// What a cluster looks like.
+/// The topology and configuration of a test cluster.
 #[derive(Clone, Debug)]
 pub struct Layout {
-    /// How many brokers.
     pub brokers: usize,
-    /// The id of the first broker; the others have the next.
+    /// ID of the first broker. The others are numbered consecutively.
     pub first_id: i32,
-    /// Where the controllers are.
     pub controllers: Controllers,
-    /// Whether every node gets an address of its own, so that it can be cut off.
+    /// Whether each node gets its own IP address, which allows network partitions.
     pub networked: bool,
-    /// More lines of every node's `server.properties`.
+    /// Additional lines for every node's `server.properties`.
     pub settings: Vec<String>,
-    /// Levels of features that Kafka formats its directories with.
+    /// Feature levels used to format Kafka's storage.
     pub features: Vec<String>,
-    /// How many servers the ZooKeeper ensemble has that the cluster is kept in; without any, the controllers are a quorum.
+    /// Number of ZooKeeper servers, or zero to use a Raft quorum.
     pub zookeepers: usize,
-    /// What those servers are started with beside what all have.
+    /// Additional options for the ZooKeeper servers.
+    // RENAME ensemble zookeeper_options
     pub ensemble: ServerOptions,
-    /// What protects the connections of clients and between nodes.
+    /// Security of client and inter-node connections.
     pub security: Security,
 }
 
 impl Layout {
-    /// Brokers that are controllers too, on loopback.
+    /// Returns a layout of combined broker and controller nodes on loopback.
     #[must_use]
     pub fn combined(brokers: usize) -> Self {
         Self {
@@ -63,7 +62,7 @@ impl Layout {
         }
     }
 
-    /// Brokers on loopback that are kept in a ZooKeeper ensemble of so many servers.
+    /// Returns a layout of brokers on loopback with `zookeepers` ZooKeeper servers.
     #[must_use]
     pub fn in_zookeeper(brokers: usize, zookeepers: usize) -> Self {
         Self {
@@ -72,7 +71,7 @@ impl Layout {
         }
     }
 
-    /// Brokers and so many controllers beside them, on loopback.
+    /// Returns a layout of brokers and dedicated controllers on loopback.
     #[must_use]
     pub fn separate(brokers: usize, controllers: usize) -> Self {
         Self {
@@ -94,7 +93,7 @@ impl Layout {
         self
     }
 
-    /// The same, with an address for every node.
+    /// Gives each node its own IP address.
     #[must_use]
     pub fn networked(self) -> Self {
         Self {
@@ -103,13 +102,12 @@ impl Layout {
         }
     }
 
-    /// The same, with connections that are protected like this.
     #[must_use]
     pub fn secured(self, security: Security) -> Self {
         Self { security, ..self }
     }
 
-    /// The same, with a line more in every node's settings.
+    /// Adds a line to every node's `server.properties`.
     #[must_use]
     pub fn with(mut self, line: &str) -> Self {
         self.settings.push(line.to_owned());

@@ -1,10 +1,12 @@
-//! A cluster of either kind in a temporary folder: its nodes are killed, paused, stopped, cut off and started again.
+//! A Highwater or Kafka cluster in a temporary directory. Tests can kill, pause, stop, partition
+//! and restart its nodes.
 
 mod admin;
 mod layout;
 mod names;
 mod network;
 mod node;
+// RENAME patience polling
 mod patience;
 pub(crate) mod security;
 mod views;
@@ -28,42 +30,40 @@ pub use patience::{throughout, until};
 pub use security::Security;
 pub use views::{NewTopic, PartitionView, QuorumView, TopicView};
 
-/// Longest wait until a cluster serves.
+/// Timeout for all brokers to register and a controller to become active.
+// RENAME FORM_LIMIT FORMATION_TIMEOUT
 const FORM_LIMIT: Duration = Duration::from_secs(300);
-/// Node ids of controllers that are no brokers begin here.
+/// Node ID of the first dedicated controller.
 pub const FIRST_CONTROLLER: i32 = 100;
-/// Where clients and followers connect in a networked cluster.
+/// Port for clients and followers in a networked cluster.
 const CLIENT_PORT: u16 = 9092;
-/// The id that Kafka's directories are formatted with.
+/// Cluster ID used to format Kafka's storage.
 const CLUSTER_ID: &str = "aGlnaHdhdGVyLXRlc3RzMw";
 
-/// Nodes that belong together. Killed and cleared away when this is dropped.
+/// A test cluster. Dropping it kills the nodes and deletes their directories.
 #[derive(Debug)]
 pub struct Cluster {
     kind: Kind,
+    // RENAME folder dir
     folder: PathBuf,
     keep: bool,
     nodes: Vec<Node>,
     network: Option<Network>,
     layout: Layout,
+    // RENAME ensemble zookeeper
     ensemble: Option<ZookeeperServers>,
 }
 
 impl Cluster {
-    /// Makes the folders, starts every node, and waits until all brokers serve and a controller is active.
-    ///
-    /// # Errors
-    /// A node does not come up, or they do not find each other.
+    /// Prepares and starts all nodes, and waits until all brokers are serving and a controller is
+    /// active.
     pub fn start(kind: &Kind, layout: &Layout) -> Result<Self, Failure> {
         let mut cluster = Self::prepare(kind, layout)?;
         cluster.launch()?;
         Ok(cluster)
     }
 
-    /// Starts every node of a prepared cluster, and waits until it serves.
-    ///
-    /// # Errors
-    /// A node does not come up, or they do not find each other.
+    /// Starts the nodes of a prepared cluster and waits until it has formed.
     pub fn launch(&mut self) -> Result<(), Failure> {
         for node in &mut self.nodes {
             node.spawn()?;
@@ -71,10 +71,8 @@ impl Cluster {
         self.wait_until_formed()
     }
 
-    /// Makes the folders and starts nothing.
-    ///
-    /// # Errors
-    /// There is no place, no port, or Kafka does not format a directory.
+    /// Creates the node directories and configuration, and starts ZooKeeper if the layout needs it.
+    /// Does not start the nodes.
     pub fn prepare(kind: &Kind, layout: &Layout) -> Result<Self, Failure> {
         static NUMBER: AtomicUsize = AtomicUsize::new(0);
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
@@ -141,7 +139,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// The line of every node's settings that says what keeps the cluster.
+    /// Returns the `server.properties` line that selects the metadata store.
     fn store(&self, seats: &[&Seat]) -> String {
         match &self.ensemble {
             Some(ensemble) => format!("zookeeper.connect={}\n", ensemble.connect_of_brokers()),
@@ -149,7 +147,8 @@ impl Cluster {
         }
     }
 
-    /// Where a new node will be.
+    /// Allocates the addresses of a new node.
+    // RENAME seat allocate_node
     fn seat(
         &self,
         place: usize,
@@ -172,7 +171,7 @@ impl Cluster {
         })
     }
 
-    /// Writes a node's settings and formats its directory where that is needed.
+    /// Writes a node's configuration and formats its storage if necessary.
     fn add(&mut self, seat: Seat, store: &str) -> Result<(), Failure> {
         let folder = self.folder.join(format!("node-{}", seat.id));
         std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
@@ -195,13 +194,11 @@ impl Cluster {
         Ok(())
     }
 
-    /// Adds a broker that is no controller, and starts it. Its id.
-    ///
-    /// # Errors
-    /// It does not come up; or the cluster is networked, whose addresses are all given out.
+    /// Adds and starts a broker-only node, and returns its ID. Fails for a networked cluster, whose
+    /// addresses are fixed.
     pub fn add_broker(&mut self) -> Result<i32, Failure> {
         if self.network.is_some() {
-            return Err("a networked cluster does not grow".to_owned());
+            return Err("cannot add a broker to a networked cluster".to_owned());
         }
         let brokers = self.nodes.iter().filter(|node| node.is_broker()).count();
         let id = self.layout.first_id + id_of(brokers);
@@ -213,10 +210,8 @@ impl Cluster {
         Ok(id)
     }
 
-    /// Waits until every running broker is known and serves, and a controller is active.
-    ///
-    /// # Errors
-    /// It takes too long, or a node has ended.
+    /// Waits until every running broker sees all the others and a controller is active. Fails on
+    /// timeout or if a node exits.
     pub fn wait_until_formed(&mut self) -> Result<(), Failure> {
         let brokers = self.running_brokers();
         let end = Instant::now() + FORM_LIMIT;
@@ -238,7 +233,7 @@ impl Cluster {
             }
             if Instant::now() > end {
                 return Err(format!(
-                    "{} of {} brokers does not form: {}",
+                    "{} cluster of {} brokers did not form: {}",
                     self.kind.name(),
                     brokers.len(),
                     self.folder.display()
@@ -248,10 +243,7 @@ impl Cluster {
         }
     }
 
-    /// The id of the active controller.
-    ///
-    /// # Errors
-    /// None is active, or nobody answers.
+    /// Returns the ID of the active controller.
     pub fn active_controller(&self) -> Result<i32, Failure> {
         match &self.ensemble {
             Some(_) => self.admin().controller(),
@@ -259,16 +251,16 @@ impl Cluster {
         }
     }
 
-    /// The ensemble that the cluster is kept in.
-    ///
-    /// # Errors
-    /// It is kept by a quorum.
+    /// Returns the cluster's ZooKeeper servers. Fails if the cluster uses a Raft quorum.
+    // RENAME ensemble zookeeper
     pub fn ensemble(&mut self) -> Result<&mut ZookeeperServers, Failure> {
-        let missing = "the cluster is not kept in ZooKeeper";
+        let missing = "the cluster does not use ZooKeeper";
         self.ensemble.as_mut().ok_or_else(|| missing.to_owned())
     }
 
-    /// Makes every node one of the other kind, over the same folders and what keeps the cluster, from its next start on.
+    /// Switches all nodes to `kind` at their next start. They keep their directories and metadata
+    /// store.
+    // RENAME become_kind set_kind
     pub fn become_kind(&mut self, kind: &Kind) {
         self.kind = kind.clone();
         for node in &mut self.nodes {
@@ -276,26 +268,24 @@ impl Cluster {
         }
     }
 
-    /// The folder of all of it.
     #[must_use]
+    // RENAME folder dir
     pub fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// Which it is.
     #[must_use]
     pub fn kind(&self) -> &Kind {
         &self.kind
     }
 
-    /// The ids of all brokers.
     #[must_use]
     pub fn brokers(&self) -> Vec<i32> {
         let brokers = self.nodes.iter().filter(|node| node.is_broker());
         brokers.map(Node::id).collect()
     }
 
-    /// The ids of the brokers that run and are not paused.
+    /// Returns the IDs of the brokers that are running and not paused.
     #[must_use]
     pub fn running_brokers(&self) -> Vec<i32> {
         let brokers = self.nodes.iter().filter(|node| node.is_broker());
@@ -305,35 +295,34 @@ impl Cluster {
             .collect()
     }
 
-    /// The ids of all controllers.
     #[must_use]
     pub fn controllers(&self) -> Vec<i32> {
         let controllers = self.nodes.iter().filter(|node| node.is_controller());
         controllers.map(Node::id).collect()
     }
 
-    /// The process id of a node that runs.
+    /// Returns a node's process ID, or `None` if it is not running.
     #[must_use]
     pub fn process_id(&self, id: i32) -> Option<u32> {
         let node = self.nodes.iter().find(|node| node.id() == id);
         node.and_then(Node::process_id)
     }
 
-    /// The process ids of all nodes that run.
+    /// Returns the process IDs of all running nodes.
     #[must_use]
     pub fn process_ids(&self) -> Vec<u32> {
         self.nodes.iter().filter_map(Node::process_id).collect()
     }
 
-    /// Where clients connect: all brokers, `host:port,host:port`.
+    /// Returns the comma-separated client addresses of all brokers.
     #[must_use]
     pub fn bootstrap(&self) -> String {
         let brokers = self.nodes.iter().filter(|node| node.is_broker());
         brokers.map(Node::bootstrap).collect::<Vec<_>>().join(",")
     }
 
-    /// A client program whose next argument is where the running brokers are. In a cluster with [`Security`] it gets the protected
-    /// listeners, and what it needs there.
+    /// Appends the addresses of the running brokers to a client command. With [`Security`], uses
+    /// the secure listeners and adds the client's credentials.
     #[must_use]
     pub fn client(&self, run: Run) -> Run {
         let running = self.nodes.iter().filter(|node| node.is_running());
@@ -345,7 +334,7 @@ impl Cluster {
             .args([addresses.join(",")])
     }
 
-    /// Where administrators connect: the brokers that run now.
+    /// Returns an admin client for the running brokers.
     #[must_use]
     pub fn admin(&self) -> Admin {
         let running = self.running_brokers();
@@ -356,10 +345,7 @@ impl Cluster {
         Admin::of(there.map(Node::bootstrap).collect()).speaking_to(&self.kind)
     }
 
-    /// Where consumers find the end of a partition now.
-    ///
-    /// # Errors
-    /// It has no leader, or that does not answer.
+    /// Returns a partition's high watermark, as reported by its leader.
     pub fn high_watermark(&self, topic: &str, partition: i32) -> Result<i64, Failure> {
         let view = self.admin().topic(topic)?;
         let found = view
@@ -372,8 +358,9 @@ impl Cluster {
         Admin::of(vec![node.bootstrap()]).high_watermark(topic, partition)
     }
 
-    /// Asks the controllers themselves, all but one.
+    /// Returns an admin client that connects directly to all controllers except `id`.
     #[must_use]
+    // RENAME controllers_but controllers_except
     pub fn controllers_but(&self, id: i32) -> Admin {
         let others = self
             .nodes
@@ -382,10 +369,6 @@ impl Cluster {
         Admin::of(others.map(Node::controller).collect())
     }
 
-    /// A node by its id.
-    ///
-    /// # Errors
-    /// There is none.
     pub fn node(&mut self, id: i32) -> Result<&mut Node, Failure> {
         self.nodes
             .iter_mut()
@@ -393,87 +376,70 @@ impl Cluster {
             .ok_or_else(|| format!("there is no node {id}"))
     }
 
-    /// Whether every node has an address of its own.
+    /// Returns whether each node has its own IP address. The network faults below require this.
     #[must_use]
     pub fn is_networked(&self) -> bool {
         self.network.is_some()
     }
 
-    /// Stops all traffic between two nodes, both ways. Clients reach both.
-    ///
-    /// # Errors
-    /// The cluster is not networked.
+    /// Drops all traffic between two nodes in both directions. Clients can still reach both.
+    // RENAME cut disconnect
     pub fn cut(&mut self, one: i32, other: i32) -> Result<(), Failure> {
         let (one, other) = (self.place(one)?, self.place(other)?);
         self.network()?.cut(one, other)
     }
 
-    /// Stops all traffic of a node, with clients too.
-    ///
-    /// # Errors
-    /// The cluster is not networked.
+    /// Drops all traffic to and from a node, including client traffic.
     pub fn isolate(&mut self, id: i32) -> Result<(), Failure> {
         let place = self.place(id)?;
         self.network()?.isolate(place)
     }
 
-    /// Stops all traffic from a node; to one other, or to everybody. What comes to it is not touched.
-    ///
-    /// # Errors
-    /// The cluster is not networked.
+    /// Drops a node's outgoing traffic to node `to`, or to all destinations if `to` is `None`.
+    // RENAME mute block_outgoing
     pub fn mute(&mut self, id: i32, to: Option<i32>) -> Result<(), Failure> {
         let from = self.place(id)?;
         let to = to.map(|to| self.place(to)).transpose()?;
         self.network()?.lose(Some(from), to)
     }
 
-    /// Stops all traffic to a node, from everybody. What it sends is not touched.
-    ///
-    /// # Errors
-    /// The cluster is not networked.
+    /// Drops all incoming traffic of a node. Outgoing traffic is unaffected.
+    // RENAME deafen block_incoming
     pub fn deafen(&mut self, id: i32) -> Result<(), Failure> {
         let place = self.place(id)?;
         self.network()?.lose(None, Some(place))
     }
 
-    /// Drops what one node sends to the client port of another, which followers fetch from.
-    ///
-    /// # Errors
-    /// The cluster is not networked.
+    /// Drops packets from node `from` to the client port of node `to`, which followers fetch from.
     pub fn block_fetches(&mut self, from: i32, to: i32) -> Result<(), Failure> {
         let (from, to) = (self.place(from)?, self.place(to)?);
         self.network()?.block_port(from, to, CLIENT_PORT)
     }
 
-    /// Limits the bandwidth towards a node until [`Cluster::heal`].
-    ///
-    /// # Errors
-    /// The cluster is not networked.
+    /// Limits a node's incoming bandwidth until [`Cluster::heal`] is called.
     pub fn limit_bandwidth(&mut self, id: i32, kilobits_per_second: u32) -> Result<(), Failure> {
         let place = self.place(id)?;
         self.network()?.limit_bandwidth(place, kilobits_per_second)
     }
 
-    /// Ends all cuts and limits.
-    ///
-    /// # Errors
-    /// The cluster is not networked.
+    /// Removes all network partitions and bandwidth limits.
     pub fn heal(&mut self) -> Result<(), Failure> {
         self.network()?.heal()
     }
 
     fn network(&mut self) -> Result<&mut Network, Failure> {
-        let missing = "the nodes have no addresses of their own";
+        let missing = "the cluster is not networked";
         self.network.as_mut().ok_or_else(|| missing.to_owned())
     }
 
+    // RENAME place node_index
     fn place(&self, id: i32) -> Result<usize, Failure> {
         let node = self.nodes.iter().find(|node| node.id() == id);
         let node = node.ok_or_else(|| format!("there is no node {id}"))?;
         Ok(node.seat().place)
     }
 
-    /// Keeps the folder when this is dropped, for a look at what went wrong.
+    /// Keeps the directory after the cluster is dropped, for debugging.
     pub fn keep(&mut self) -> String {
         self.keep = true;
         self.folder.display().to_string()
@@ -486,26 +452,29 @@ impl Drop for Cluster {
             node.kill();
         }
         if !self.keep && std::env::var_os("KEEP_BROKERS").is_none() {
-            // A folder that cannot be removed is only litter in the target folder.
+            // A leftover directory under the target directory is harmless.
             drop(std::fs::remove_dir_all(&self.folder));
         }
     }
 }
 
-/// A node's place: its id, its roles and where it is reached.
+/// A node's ID and listener addresses, which determine its roles.
 #[derive(Clone, Debug)]
+// RENAME Seat NodeSpec
 pub(crate) struct Seat {
     pub(crate) id: i32,
+    // RENAME place index
     place: usize,
     pub(crate) client: Option<SocketAddr>,
     secure: Option<SocketAddr>,
     pub(crate) controller: Option<SocketAddr>,
-    /// Whether its controller is reached where its clients connect.
+    /// Whether the controller shares the client listener, as in ZooKeeper mode.
+    // RENAME shares shares_client_listener
     pub(crate) shares: bool,
 }
 
 impl Seat {
-    /// The settings that every node of either kind starts with.
+    /// Returns the base configuration, which is the same for both products.
     fn settings(&self, store: &str, data: &str, brokers: usize) -> String {
         let named = |name: &str, address: Option<SocketAddr>| {
             address.map(|address| (name.to_owned(), address))

@@ -1,8 +1,9 @@
-//! Host names in a networked cluster: a name server that goes silent, and a host that is replaced.
+//! DNS faults in a networked cluster: an unresponsive name server, and a host that changes its
+//! address.
 //!
-//! Each node has its own mount namespace, in which the resolver's files are those of the cluster.
-//! The resolver asks the name server first and reads the hosts file afterwards, so a silent server
-//! delays every lookup by five seconds, as the first of two servers does.
+//! Each node has its own mount namespace with the cluster's resolver files. The resolver queries
+//! the name server before it reads the hosts file, so an unresponsive server delays every lookup by
+//! five seconds, as if the first of two name servers were down.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -11,14 +12,12 @@ use std::net::{IpAddr, Ipv4Addr};
 use super::{Cluster, Node, Seat};
 use crate::Failure;
 
-/// Mounts the files in the folder `$0` over the resolver's, and runs the remaining arguments.
+/// Bind-mounts the resolver files from the directory `$0`, then runs the remaining arguments.
 const WITH_RESOLVER_FILES: &str = r#"for f in hosts resolv.conf nsswitch.conf; do mount --bind "$0/$f" "/etc/$f" || exit; done; exec "$@""#;
 
 impl Cluster {
-    /// Makes the nodes reach their controllers or ZooKeeper by name. Call it before they start.
-    ///
-    /// # Errors
-    /// The cluster is not networked, or a file cannot be written.
+    /// Makes the nodes reach their controllers or ZooKeeper by host name. Must be called before
+    /// they start.
     pub fn use_names(&mut self) -> Result<(), Failure> {
         self.write_hosts()?;
         self.write_resolver_file("nsswitch.conf", "hosts: dns files\n")?;
@@ -38,10 +37,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Sends all name lookups to an address whose packets the router drops.
-    ///
-    /// # Errors
-    /// The cluster is not networked, or a file cannot be written.
+    /// Sends all DNS lookups to an address whose packets the router drops.
     pub fn silence_name_server(&mut self) -> Result<(), Failure> {
         let unused = self.nodes.len() + 1;
         let network = self.network()?;
@@ -50,19 +46,13 @@ impl Cluster {
         self.set_name_server(address)
     }
 
-    /// Sends all name lookups to a port that refuses them at once.
-    ///
-    /// # Errors
-    /// A file cannot be written.
+    /// Sends all DNS lookups to a port that refuses them immediately.
     pub fn restore_name_server(&self) -> Result<(), Failure> {
         self.set_name_server(Ipv4Addr::LOCALHOST.into())
     }
 
-    /// Lets the host of a node vanish, and starts the node with the same name and data at the spare
-    /// address. That works once for a cluster.
-    ///
-    /// # Errors
-    /// The cluster is not networked, or the node does not start.
+    /// Isolates and kills a node, then restarts it with the same name and data at the spare
+    /// address. Can be called only once per cluster.
     pub fn replace_host(&mut self, id: i32) -> Result<(), Failure> {
         self.isolate(id)?;
         let (old, spare) = (self.place(id)?, self.nodes.len());
@@ -89,7 +79,7 @@ impl Cluster {
     }
 
     fn write_hosts(&mut self) -> Result<(), Failure> {
-        // Java looks up the name of the machine.
+        // Keep the existing entries, because Java resolves the local host name.
         let mut hosts = fs::read_to_string("/etc/hosts").unwrap_or_default();
         for (address, name) in self.names()? {
             let _ = write!(hosts, "\n{address} {name}\n");

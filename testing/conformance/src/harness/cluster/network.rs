@@ -1,38 +1,38 @@
-//! A small network for a cluster: a namespace for every node, and a router between them that can lose packets on request.
+//! A virtual network with one namespace per node and a router that can drop packets.
 //!
-//! The router is a namespace too. Each node hangs on it by a cable of its own, and so does this machine. A cut is a rule
-//! of the router that drops what goes from one address to another, silently, as a broken switch does.
+//! The router is a namespace too. Each node and the host are connected to it by a veth pair. A
+//! network partition is a routing rule that silently drops packets between two addresses, like a
+//! broken switch.
 
 use std::net::{IpAddr, Ipv4Addr};
 
 use crate::Failure;
 use crate::harness::process::Run;
 
-/// The namespaces and cables; taken away when this is dropped.
+/// The namespaces and veth pairs. They are removed when this is dropped.
 #[derive(Debug)]
 pub struct Network {
     name: String,
-    /// The first three bytes of all addresses.
+    /// The first three octets of every address.
     prefix: [u8; 3],
     nodes: usize,
-    /// The commands that end the present faults.
+    /// Commands that undo the active faults.
+    // RENAME repairs undo_commands
     repairs: Vec<String>,
 }
 
 impl Network {
-    /// Lays the cables for so many nodes.
-    ///
-    /// # Errors
-    /// This is not root, there is no `ip`, or namespaces are not allowed here.
+    /// Creates a network for `nodes` nodes. Requires root, `ip` and network namespaces.
+    // RENAME make create
     pub fn make(nodes: usize) -> Result<Self, Failure> {
         if nodes > 60 {
-            return Err("a network has space for 60 nodes".to_owned());
+            return Err("a network supports at most 60 nodes".to_owned());
         }
         let id = std::process::id();
         let byte = |value: u32| u8::try_from(value % 200).unwrap_or(0);
         for attempt in 0..50_u32 {
             let name = format!("hw{}x{attempt}", id % 100_000);
-            // Another cluster of this process may have the name.
+            // Another cluster in this process may already use the name.
             if ip(&["netns", "add", &format!("{name}r")]).is_ok() {
                 let network = Self {
                     name,
@@ -44,14 +44,16 @@ impl Network {
                 return Ok(network);
             }
         }
-        Err("no network namespace can be made (`ip netns add` as root)".to_owned())
+        Err("no network namespace could be created (`ip netns add` requires root)".to_owned())
     }
 
-    /// The address of this machine as the nodes see it.
+    /// Returns the host's address as seen from the nodes.
+    // RENAME outside host_address
     pub fn outside(&self) -> IpAddr {
         self.at(0, 2)
     }
 
+    // RENAME lay create_links
     fn lay(&self) -> Result<(), Failure> {
         let router = self.router();
         self.on_router("sysctl -q -w net.ipv4.ip_forward=1")?;
@@ -94,50 +96,43 @@ impl Network {
         format!("{}r", self.name)
     }
 
+    // RENAME cable interface_name
     fn cable(&self, number: usize, end: char) -> String {
         format!("{}{end}{number}", self.name)
     }
 
+    // RENAME at link_address
     fn at(&self, cable: usize, end: u8) -> IpAddr {
         let [a, b, c] = self.prefix;
         let last = u8::try_from(cable * 4).unwrap_or(0) + end;
         IpAddr::V4(Ipv4Addr::new(a, b, c, last))
     }
 
-    /// The namespace of a node.
     #[must_use]
     pub fn namespace(&self, place: usize) -> String {
         format!("{}n{place}", self.name)
     }
 
-    /// The address of a node.
     #[must_use]
     pub fn address(&self, place: usize) -> IpAddr {
         self.at(place + 1, 2)
     }
 
-    /// Loses all packets between two nodes.
-    ///
-    /// # Errors
-    /// The router does not take the rule.
+    /// Drops all packets between two nodes.
+    // RENAME cut disconnect
     pub fn cut(&mut self, one: usize, other: usize) -> Result<(), Failure> {
         self.lose(Some(one), Some(other))?;
         self.lose(Some(other), Some(one))
     }
 
-    /// Loses all packets from and to a node.
-    ///
-    /// # Errors
-    /// The router does not take the rule.
+    /// Drops all packets to and from a node.
     pub fn isolate(&mut self, node: usize) -> Result<(), Failure> {
         self.lose(Some(node), None)?;
         self.lose(None, Some(node))
     }
 
-    /// Loses all packets of one direction.
-    ///
-    /// # Errors
-    /// The router does not take the rule.
+    /// Drops all packets in one direction. `None` matches any address.
+    // RENAME lose block
     pub fn lose(&mut self, from: Option<usize>, to: Option<usize>) -> Result<(), Failure> {
         let all = |place: Option<usize>| {
             place.map_or("all".to_owned(), |place| self.address(place).to_string())
@@ -145,19 +140,14 @@ impl Network {
         self.drop_packets(&format!("from {} to {}", all(from), all(to)))
     }
 
-    /// Loses the packets from one node to a TCP port of another.
-    ///
-    /// # Errors
-    /// The router does not take the rule.
+    /// Drops packets from one node to a TCP port of another.
     pub fn block_port(&mut self, from: usize, to: usize, port: u16) -> Result<(), Failure> {
         let (from, to) = (self.address(from), self.address(to));
         self.drop_packets(&format!("from {from} to {to} ipproto tcp dport {port}"))
     }
 
-    /// Limits the bandwidth from the router to a node.
-    ///
-    /// # Errors
-    /// There is no `tc`, or the kernel has no token bucket filter.
+    /// Limits the bandwidth from the router to a node. Requires `tc` and the kernel's token bucket
+    /// filter.
     pub fn limit_bandwidth(
         &mut self,
         place: usize,
@@ -168,10 +158,7 @@ impl Network {
         self.add_fault("tc qdisc", &format!("dev {cable} root tbf {limit}"))
     }
 
-    /// Ends all faults.
-    ///
-    /// # Errors
-    /// The router does not take a rule away.
+    /// Removes all faults.
     pub fn heal(&mut self) -> Result<(), Failure> {
         for command in std::mem::take(&mut self.repairs) {
             self.on_router(&command)?;
@@ -199,7 +186,7 @@ impl Network {
 
 impl Drop for Network {
     fn drop(&mut self) {
-        // What is left over is litter of a run that was killed, and has a name of its own.
+        // Ignore errors: leftovers have unique names and do not affect later runs.
         drop(ip(&["link", "del", &self.cable(0, 'n')]));
         for place in 0..self.nodes {
             drop(ip(&["netns", "del", &self.namespace(place)]));
@@ -223,9 +210,9 @@ mod tests {
 
     use super::*;
 
-    /// Needs root and namespaces; where they are missing nothing is shown.
+    /// Passes without checking anything if root or network namespaces are unavailable.
     #[test]
-    fn a_cut_loses_packets_and_healing_ends_it() {
+    fn isolated_node_is_unreachable_until_healed() {
         let Ok(mut network) = Network::make(1) else {
             return;
         };

@@ -1,4 +1,4 @@
-//! One node of a cluster: a process with a folder.
+//! One node of a test cluster: a process and its directory.
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
@@ -9,24 +9,26 @@ use crate::Failure;
 use crate::harness::brokers::{Kind, answers};
 use crate::harness::process::{Output, Run, Running, signal};
 
-/// Longest wait until a node answers.
+// RENAME START_LIMIT START_TIMEOUT
 const START_LIMIT: Duration = Duration::from_secs(240);
-/// Longest wait for a clean stop.
+// RENAME STOP_LIMIT STOP_TIMEOUT
 const STOP_LIMIT: Duration = Duration::from_secs(60);
-/// Heap of one Kafka node: three share a machine with their clients.
+/// Heap size per Kafka node. It is small because three nodes share a machine with their clients.
 const KAFKA_HEAP: &str = "512m";
 
-/// A node.
 #[derive(Debug)]
 pub struct Node {
     kind: Kind,
+    // RENAME seat spec
     seat: Seat,
+    // RENAME folder dir
     folder: PathBuf,
-    /// The program that runs it, with its arguments; empty where it runs by itself.
+    /// Wrapper command that runs the node, or empty to run it directly.
+    // RENAME within wrapper
     within: Vec<String>,
     running: Option<Running>,
     paused: bool,
-    /// Variables of its environment.
+    /// Additional environment variables.
     environment: Vec<(String, String)>,
 }
 
@@ -46,41 +48,39 @@ impl Node {
         }
     }
 
+    // RENAME seat spec
     pub(crate) fn seat(&self) -> &Seat {
         &self.seat
     }
 
-    /// Its id.
     #[must_use]
     pub fn id(&self) -> i32 {
         self.seat.id
     }
 
-    /// Whether clients connect to it.
     #[must_use]
     pub fn is_broker(&self) -> bool {
         self.seat.client.is_some()
     }
 
-    /// Whether it votes.
     #[must_use]
     pub fn is_controller(&self) -> bool {
         self.seat.controller.is_some() || self.seat.shares
     }
 
-    /// Whether it was started and not ended by [`Node::kill`] or [`Node::stop`].
+    /// Returns whether the node was started and not stopped by [`Node::kill`] or [`Node::stop`].
     #[must_use]
     pub fn is_running(&self) -> bool {
         self.running.is_some()
     }
 
-    /// Whether it is stopped by [`Node::pause`].
+    /// Returns whether the node is suspended by [`Node::pause`].
     #[must_use]
     pub fn is_paused(&self) -> bool {
         self.paused
     }
 
-    /// Where clients reach it, `host:port`; nothing for a controller alone.
+    /// Returns the client address, or an empty string for a dedicated controller.
     #[must_use]
     pub fn bootstrap(&self) -> String {
         self.seat
@@ -89,7 +89,7 @@ impl Node {
             .unwrap_or_default()
     }
 
-    /// Where its controller is reached, `host:port`; nothing for a broker alone.
+    /// Returns the controller address, or an empty string for a broker-only node.
     #[must_use]
     pub fn controller(&self) -> String {
         let shared = self.seat.client.filter(|_| self.seat.shares);
@@ -100,42 +100,42 @@ impl Node {
             .unwrap_or_default()
     }
 
-    /// Its process id, while it runs.
+    /// Returns the process ID, or `None` if the node is not running.
     #[must_use]
     pub fn process_id(&self) -> Option<u32> {
         self.running.as_ref().map(Running::id)
     }
 
-    /// Which it is.
     #[must_use]
     pub fn kind(&self) -> &Kind {
         &self.kind
     }
 
-    /// Makes it one of the other kind, over the same folder, from its next start on.
+    /// Switches the node to `kind` at its next start. It keeps its directory.
+    // RENAME become_kind set_kind
     pub fn become_kind(&mut self, kind: Kind) {
         self.kind = kind;
     }
 
-    /// Its log directory.
+    /// Returns the log directory.
     #[must_use]
     pub fn data(&self) -> PathBuf {
         self.folder.join("data")
     }
 
-    /// The folder of all that is its own.
     #[must_use]
+    // RENAME folder dir
     pub fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// The folder of a partition's log.
+    /// Returns the directory of a partition's log.
     #[must_use]
     pub fn partition(&self, topic: &str, partition: i32) -> PathBuf {
         self.data().join(format!("{topic}-{partition}"))
     }
 
-    /// What it has printed since its first start.
+    /// Returns the node's output since its first start.
     #[must_use]
     pub fn log_text(&self) -> String {
         let bytes = std::fs::read(self.log()).unwrap_or_default();
@@ -150,31 +150,25 @@ impl Node {
         self.folder.join("server.properties")
     }
 
-    /// Writes its settings, which it reads when it starts.
-    ///
-    /// # Errors
-    /// The file cannot be written.
+    /// Overwrites `server.properties`. Takes effect at the next start.
     pub fn configure(&self, settings: &str) -> Result<(), Failure> {
         std::fs::write(self.properties(), settings).map_err(|error| error.to_string())
     }
 
-    /// Adds a line to its settings, which it reads when it starts.
-    ///
-    /// # Errors
-    /// The file cannot be written.
+    /// Appends a line to `server.properties`. Takes effect at the next start.
     pub fn set(&self, line: &str) -> Result<(), Failure> {
         let path = self.properties();
         let text = std::fs::read_to_string(&path).map_err(|error| error.to_string())?;
         self.configure(&format!("{text}{line}\n"))
     }
 
-    /// Replaces text in its settings, which it reads when it starts.
+    /// Replaces text in `server.properties`. Takes effect at the next start.
     pub(super) fn replace_in_settings(&self, old: &str, new: &str) -> Result<(), Failure> {
         let text = std::fs::read_to_string(self.properties()).map_err(|error| error.to_string())?;
         self.configure(&text.replace(old, new))
     }
 
-    /// Moves it from one network namespace to another, from its next start on.
+    /// Moves the node to another network namespace at its next start.
     pub(super) fn relocate(&mut self, place: usize, ip: IpAddr, (from, to): &(String, String)) {
         let seat = &mut self.seat;
         seat.place = place;
@@ -186,20 +180,18 @@ impl Node {
         }
     }
 
-    /// Sets a variable of its environment, from its next start on.
+    /// Sets an environment variable for future starts.
     pub fn set_variable(&mut self, name: &str, value: &str) {
         self.environment.push((name.to_owned(), value.to_owned()));
     }
 
-    /// Has another program run it, from its next start on.
+    /// Adds a wrapper command for future starts.
+    // RENAME run_within add_wrapper
     pub(crate) fn run_within(&mut self, words: Vec<String>) {
         self.within.extend(words);
     }
 
-    /// Gives it one more listener, which other brokers do not use, from its next start on.
-    ///
-    /// # Errors
-    /// The file of its settings cannot be written.
+    /// Adds a client-only listener. Takes effect at the next start.
     pub fn add_listener(&self, name: &str, address: &str) -> Result<(), Failure> {
         let path = self.properties();
         let text = std::fs::read_to_string(&path).map_err(|error| error.to_string())?;
@@ -212,7 +204,7 @@ impl Node {
         self.configure(&format!("{text}inter.broker.listener.name=PLAINTEXT\n"))
     }
 
-    /// Formats the directory, for the kind that needs it.
+    /// Formats Kafka's storage. Does nothing for Highwater, which needs no formatting.
     pub(crate) fn format(&self, cluster_id: &str, features: &[String]) -> Result<(), Failure> {
         let Kind::Kafka(java) = &self.kind else {
             return Ok(());
@@ -226,10 +218,7 @@ impl Node {
             .map(drop)
     }
 
-    /// Starts it and does not wait.
-    ///
-    /// # Errors
-    /// There is no such program.
+    /// Starts the node without waiting for it.
     pub fn spawn(&mut self) -> Result<(), Failure> {
         let properties = self.properties().display().to_string();
         let mut run = match &self.kind {
@@ -247,19 +236,14 @@ impl Node {
         Ok(())
     }
 
-    /// Starts it, and waits until it answers.
-    ///
-    /// # Errors
-    /// It ends, or does not answer in time.
+    /// Starts the node and waits until it responds.
+    // RENAME up start
     pub fn up(&mut self) -> Result<(), Failure> {
         self.spawn()?;
         self.wait_until_up()
     }
 
-    /// Waits until it answers.
-    ///
-    /// # Errors
-    /// It ends, or does not answer in time.
+    /// Waits until the node responds. Fails on timeout or if it exits.
     pub fn wait_until_up(&mut self) -> Result<(), Failure> {
         let address = self.seat.client.or(self.seat.controller);
         let address = address.ok_or("a node without a listener")?;
@@ -267,26 +251,28 @@ impl Node {
         while !answers(address) {
             self.complain_if_ended()?;
             if Instant::now() > end {
-                return Err(self.complaint("does not come up"));
+                return Err(self.complaint("failed to start"));
             }
             std::thread::sleep(Duration::from_millis(10));
         }
         Ok(())
     }
 
-    /// Nothing, unless it was started and has ended by itself.
+    /// Fails if the node has exited unexpectedly.
+    // RENAME complain_if_ended check_not_exited
     pub(crate) fn complain_if_ended(&mut self) -> Result<(), Failure> {
         let ended = self
             .running
             .as_mut()
             .is_some_and(|running| !running.is_alive());
         if ended {
-            Err(self.complaint("has ended"))
+            Err(self.complaint("exited"))
         } else {
             Ok(())
         }
     }
 
+    // RENAME complaint failure_message
     fn complaint(&self, what: &str) -> Failure {
         let log = self.log_text();
         let lines: Vec<&str> = log.lines().collect();
@@ -301,12 +287,11 @@ impl Node {
         )
     }
 
-    /// Whether its process lives.
     pub fn is_alive(&mut self) -> bool {
         self.running.as_mut().is_some_and(Running::is_alive)
     }
 
-    /// Kills it (`kill -9`), also when it is paused.
+    /// Kills the node with SIGKILL, even if it is paused.
     pub fn kill(&mut self) {
         if let Some(mut running) = self.running.take() {
             running.kill();
@@ -314,20 +299,14 @@ impl Node {
         self.paused = false;
     }
 
-    /// Stops it where it stands (SIGSTOP).
-    ///
-    /// # Errors
-    /// It does not run.
+    /// Suspends the node with SIGSTOP.
     pub fn pause(&mut self) -> Result<(), Failure> {
         self.send("STOP")?;
         self.paused = true;
         Ok(())
     }
 
-    /// Lets it go on (SIGCONT).
-    ///
-    /// # Errors
-    /// It does not run.
+    /// Resumes the node with SIGCONT.
     pub fn resume(&mut self) -> Result<(), Failure> {
         self.send("CONT")?;
         self.paused = false;
@@ -335,14 +314,11 @@ impl Node {
     }
 
     fn send(&self, name: &str) -> Result<(), Failure> {
-        let id = self.process_id().ok_or("it does not run")?;
+        let id = self.process_id().ok_or("the node is not running")?;
         signal(id, name)
     }
 
-    /// Stops it cleanly (SIGTERM).
-    ///
-    /// # Errors
-    /// It does not end by itself in time.
+    /// Shuts the node down gracefully with SIGTERM. Fails if it does not exit in time.
     pub fn stop(&mut self) -> Result<(), Failure> {
         let Some(mut running) = self.running.take() else {
             return Ok(());
@@ -350,15 +326,12 @@ impl Node {
         if running.terminate(STOP_LIMIT) {
             Ok(())
         } else {
-            Err(self.complaint("does not stop"))
+            Err(self.complaint("did not stop"))
         }
     }
 
-    /// Has a node that was killed take itself for one whose machine lost power: anything that it did not flush may be gone. A
-    /// Kafka takes itself for one after every kill.
-    ///
-    /// # Errors
-    /// The mark of its run is not there.
+    /// Makes a killed node treat its next start as following a power loss, in which unflushed data
+    /// may have been lost. Does nothing for Kafka, which assumes this after every kill.
     pub fn lose_power(&self) -> Result<(), Failure> {
         if !self.kind.is_ours() {
             return Ok(());
@@ -369,15 +342,13 @@ impl Node {
         std::fs::write(&path, text).map_err(|error| error.to_string())
     }
 
-    /// Tears the end off the log of a partition, within its last batch, as a loss of power may.
-    ///
-    /// # Errors
-    /// There is no such log, or nothing in it.
+    /// Truncates a partition's log inside its last batch, to simulate a torn write.
+    // RENAME tear tear_last_batch
     pub fn tear(&self, topic: &str, partition: i32) -> Result<(), Failure> {
         let segments = self.segments(topic, partition)?;
         let path = segments.last().ok_or("there is no segment")?;
         let bytes = read(path)?;
-        // A segment may be made larger than it is filled.
+        // A segment may be preallocated with zeros.
         let last = bytes.iter().rposition(|byte| *byte != 0);
         let last = last.ok_or("the segment is empty")?;
         let file = std::fs::OpenOptions::new().write(true).open(path);
@@ -385,10 +356,7 @@ impl Node {
         torn.map_err(|error| format!("{}: {error}", path.display()))
     }
 
-    /// The files of segments in a partition's log, oldest first.
-    ///
-    /// # Errors
-    /// There is no such folder.
+    /// Returns a partition's segment files, oldest first.
     pub fn segments(&self, topic: &str, partition: i32) -> Result<Vec<PathBuf>, Failure> {
         let folder = self.partition(topic, partition);
         let listed =
@@ -401,10 +369,7 @@ impl Node {
         Ok(segments)
     }
 
-    /// The bytes of a partition's log, all segments in a row.
-    ///
-    /// # Errors
-    /// It cannot be read.
+    /// Returns the concatenated contents of a partition's segments.
     pub fn log_bytes(&self, topic: &str, partition: i32) -> Result<Vec<u8>, Failure> {
         let mut bytes = Vec::new();
         for path in self.segments(topic, partition)? {

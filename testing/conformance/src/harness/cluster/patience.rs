@@ -1,4 +1,4 @@
-//! Waiting for what a cluster does by itself.
+//! Polls a cluster until a condition holds.
 
 use std::time::{Duration, Instant};
 
@@ -21,13 +21,14 @@ impl Admin {
     }
 }
 
-/// Asks until there is an answer: what `ask` says in the end.
-///
-/// # Errors
-/// There is none in time; the last complaint says why.
+/// Calls `probe` until it returns a value, retrying on errors. On timeout, the failure includes
+/// `condition` and the last attempt's error.
 pub fn until<T>(
+    // RENAME limit timeout
     limit: Duration,
+    // RENAME what condition
     what: &str,
+    // RENAME ask probe
     mut ask: impl FnMut() -> Result<Option<T>, Failure>,
 ) -> Result<T, Failure> {
     let end = Instant::now() + limit;
@@ -47,12 +48,10 @@ pub fn until<T>(
     }
 }
 
-/// Watches that nothing happens for a while.
-///
-/// # Errors
-/// What `ask` says happened.
+/// Calls `check` repeatedly for `time`, and fails on its first error.
 pub fn throughout(
     time: Duration,
+    // RENAME ask check
     mut ask: impl FnMut() -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let end = Instant::now() + time;

@@ -1,6 +1,6 @@
-//! Clusters whose clients and nodes encrypt their connections, and may have to log in.
+//! TLS and SASL configuration for test clusters.
 //!
-//! Each broker keeps its plain listener, on which the checks ask for the state of the cluster.
+//! Each broker keeps its plaintext listener, which the checks use to inspect the cluster.
 
 use std::path::{Path, PathBuf};
 
@@ -8,19 +8,19 @@ use crate::Failure;
 use crate::harness::brokers::Kind;
 use crate::harness::process::Run;
 
-/// The listener of clients, and of replication where that is protected too.
+/// Name of the secure listener. Clients use it, and so does replication with [`Security::SaslSsl`].
 pub(super) const LISTENER: &str = "SECURE";
 const MODULES: &str = "org.apache.kafka.common.security";
 const CLIENT: &str = "client";
 
-/// What protects the connections of a cluster.
+/// The security protocol of a cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Security {
-    /// Nothing.
     Plaintext,
     /// TLS between clients and brokers.
     Ssl,
-    /// TLS and logins everywhere, as `highwater dev --secure` has them: PLAIN for clients, and SCRAM between nodes.
+    /// TLS and SASL on client and inter-node connections, as in `highwater dev --secure`: PLAIN for
+    /// clients and SCRAM between nodes.
     SaslSsl,
 }
 
@@ -29,7 +29,8 @@ fn certificate(folder: &Path) -> PathBuf {
 }
 
 impl Security {
-    /// Creates a certificate for `hosts` in the folder of a cluster. Returns the settings of every node.
+    /// Creates a certificate for `hosts` in the cluster's directory, and returns the settings for
+    /// all nodes.
     pub(super) fn prepare(
         self,
         kind: &Kind,
@@ -48,7 +49,8 @@ impl Security {
         ))
     }
 
-    /// Gives a client program the certificate and the login of the cluster in `folder`.
+    /// Passes the cluster's certificate and the client credentials to a client program.
+    // RENAME admit configure_client
     pub(super) fn admit(self, run: Run, folder: &Path) -> Run {
         let trusting = |run: Run| run.env("CLIENT_TRUSTS", certificate(folder));
         match self {
@@ -61,6 +63,7 @@ impl Security {
     }
 }
 
+// RENAME logins sasl_settings
 fn logins(kind: &Kind) -> String {
     // Kafka's controllers cannot use SCRAM with each other.
     let between_nodes = if kind.is_ours() {

@@ -1,4 +1,4 @@
-//! What a cluster says of its topics and controllers, and a topic to be made.
+//! Topic and quorum descriptions returned by [`super::Admin`], and a builder for new topics.
 
 use codec::Text;
 use protocol::Uuid;
@@ -9,43 +9,38 @@ use protocol::messages::create_topics::{
 /// One partition, as a broker describes it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartitionView {
-    /// Its number.
     pub partition: i32,
-    /// Its leader; -1 while there is none.
+    /// Leader ID, or -1 if there is no leader.
     pub leader: i32,
-    /// The leader's epoch.
     pub leader_epoch: i32,
-    /// All replicas, the preferred leader first.
+    /// All replicas, with the preferred leader first.
     pub replicas: Vec<i32>,
-    /// Those in sync, in ascending order.
+    /// The ISR, sorted by broker ID.
     pub isr: Vec<i32>,
-    /// The eligible leaders outside the ISR (KIP-966).
+    /// The eligible leader replicas (KIP-966).
     pub elr: Vec<i32>,
 }
 
 /// One topic, as a broker describes it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TopicView {
-    /// Its id.
     pub id: Uuid,
-    /// Its partitions in order.
+    /// Sorted by partition index.
     pub partitions: Vec<PartitionView>,
 }
 
-/// The controllers, as their leader describes them.
+/// The controller quorum, as its leader describes it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QuorumView {
-    /// The active controller.
+    /// ID of the active controller.
     pub leader: i32,
-    /// Its epoch.
     pub epoch: i32,
-    /// What is committed.
     pub high_watermark: i64,
-    /// The voters and where their logs end.
+    /// Each voter's ID and log end offset.
     pub voters: Vec<(i32, i64)>,
 }
 
-/// A topic to be made.
+/// A topic to create.
 #[derive(Clone, Debug, Default)]
 pub struct NewTopic {
     name: String,
@@ -56,7 +51,7 @@ pub struct NewTopic {
 }
 
 impl NewTopic {
-    /// So many partitions with so many replicas, wherever the controller puts them.
+    /// Returns a topic whose replicas the controller assigns.
     #[must_use]
     pub fn spread(name: &str, partitions: i32, replicas: i16) -> Self {
         Self {
@@ -67,7 +62,7 @@ impl NewTopic {
         }
     }
 
-    /// A partition for each list of replicas.
+    /// Returns a topic with an explicit replica list for each partition.
     #[must_use]
     pub fn placed(name: &str, assignment: &[&[i32]]) -> Self {
         Self {
@@ -82,7 +77,7 @@ impl NewTopic {
         }
     }
 
-    /// With a setting.
+    /// Adds a topic config.
     #[must_use]
     pub fn with(mut self, name: &str, value: &str) -> Self {
         self.configs.push((name.to_owned(), value.to_owned()));
@@ -118,6 +113,7 @@ impl NewTopic {
         }
     }
 
+    // RENAME count partition_count
     pub(super) fn count(&self) -> usize {
         match self.assignment.len() {
             0 => usize::try_from(self.partitions).unwrap_or(0),

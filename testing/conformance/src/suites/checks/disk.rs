@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::kcat::{consume, numbers, produce};
 use super::{Clients, expect};
 use crate::Failure;
-use crate::clients::transactor::Transactor;
+use crate::clients::transactor::{TransactionResult, Transactor};
 use crate::harness::brokers::{Broker, Kind, highwater};
 use crate::harness::cluster::until;
 use crate::report::Outcome;
@@ -109,10 +109,13 @@ fn write(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
     run.output()?.success()?;
     write_outside(kcat, broker, "before\n")?;
     let bootstrap = broker.bootstrap();
-    for (id, commits) in [("committed", true), ("aborted", false)] {
+    for (id, result) in [
+        ("committed", TransactionResult::Commit),
+        ("aborted", TransactionResult::Abort),
+    ] {
         let mut transactor = Transactor::begin(&bootstrap, id, 60_000)?;
         transactor.write(LEDGER, id)?;
-        transactor.end(commits)?;
+        transactor.end(result)?;
     }
     let mut open = Transactor::begin(&bootstrap, "open", OPEN_MS)?;
     open.write(LEDGER, "open")?;

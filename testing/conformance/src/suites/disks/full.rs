@@ -1,4 +1,5 @@
-//! A small file system that is full: writes are refused until there is space again, and all else goes on.
+//! A full file system: the broker rejects writes until space is freed, and keeps serving everything
+//! else.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,20 +12,22 @@ use crate::harness::brokers::{Broker, Kind, small_disk_is_possible};
 use crate::harness::cluster::{NewTopic, until};
 use crate::report::Outcome;
 
-/// The whole file system.
+/// Size of the file system.
 const DISK_BYTES: u64 = 24 << 20;
-/// What is taken away, and given back as space.
+/// Size of a file that is deleted later to free space.
 const FILLER_BYTES: usize = 4 << 20;
-/// One record: not so small that filling takes long, and below the largest that is taken.
+/// Large enough to fill the disk quickly, but below the maximum message size.
 const RECORD_BYTES: usize = 512 << 10;
-/// Records that are more than there is space for.
+/// More records than fit on the disk.
 const RECORDS_MAX: usize = 64;
-/// Longest wait until there is space again.
+/// Timeout for writes to resume after space is freed.
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// Once with the reserve that appends leave, and once to the last byte.
+/// Fills the disk once with the default reserve and once without a reserve.
 pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
-    let reserved = "disks: a full disk refuses writes, and serves again when a topic is deleted";
+    let reserved =
+        "disks: a full disk rejects writes, and accepts them again when a topic is deleted";
     let to_the_end = "disks: a disk that is full to its last byte loses nothing";
     if let Err(why) = small_disk_is_possible() {
         return [reserved, to_the_end]
@@ -38,7 +41,7 @@ pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
 }
 
 fn start(kind: &Kind, setting: &str) -> Result<Broker, Failure> {
-    // What is deleted goes at once.
+    // Remove deleted logs almost immediately.
     let settings = [
         "log.segment.delete.delay.ms=100",
         "log.initial.task.delay.ms=500",
@@ -53,7 +56,8 @@ fn start(kind: &Kind, setting: &str) -> Result<Broker, Failure> {
     Ok(broker)
 }
 
-/// Writes until it is refused, which must be with an error that clients try again on; how many were taken.
+/// Writes until the broker rejects a record, which must be with a retriable error. Returns the
+/// number of accepted records.
 fn fill(broker: &Broker, topic: &str) -> Result<i64, Failure> {
     let value = vec![b'v'; RECORD_BYTES];
     for taken in 0..RECORDS_MAX {
@@ -62,16 +66,17 @@ fn fill(broker: &Broker, topic: &str) -> Result<i64, Failure> {
             code if code == ErrorCode::KafkaStorageError.code() => {
                 return i64::try_from(taken).map_err(|error| error.to_string());
             }
-            code => return Err(format!("refused with error {code}")),
+            code => return Err(format!("rejected with error {code}")),
         }
     }
-    Err(format!("{RECORDS_MAX} records found space"))
+    Err(format!("{RECORDS_MAX} records fit on the disk"))
 }
 
-/// Waits until a record is taken.
+/// Waits until the broker accepts a record.
+// RENAME takes_again wait_until_writable
 fn takes_again(broker: &Broker, topic: &str) -> Result<(), Failure> {
     let value = vec![b'v'; RECORD_BYTES];
-    until(LIMIT, "records are taken again", || {
+    until(LIMIT, "writes are accepted again", || {
         match produce(broker, topic, &value)? {
             0 => Ok(Some(())),
             code => Err(format!("error {code}")),
@@ -79,7 +84,8 @@ fn takes_again(broker: &Broker, topic: &str) -> Result<(), Failure> {
     })
 }
 
-/// What was acknowledged is there, and nothing of what was refused.
+/// Checks that the topic has all acknowledged records and no rejected ones.
+// RENAME holds check_record_count
 fn holds(broker: &Broker, topic: &str, taken: i64) -> Result<(), Failure> {
     let found = read_all(broker, topic)?;
     if found == taken {
@@ -91,17 +97,18 @@ fn holds(broker: &Broker, topic: &str, taken: i64) -> Result<(), Failure> {
     }
 }
 
+// RENAME refuses_and_serves_again rejects_writes_then_recovers
 fn refuses_and_serves_again(kind: &Kind) -> Result<(), Failure> {
     let mut broker = start(kind, "")?;
     let value = vec![b'v'; RECORD_BYTES];
     for _ in 0..4 {
         if produce(&broker, "kept", &value)? != 0 {
-            return Err("a disk with space refuses a record".to_owned());
+            return Err("a record was rejected although the disk has space".to_owned());
         }
     }
     let dropped = fill(&broker, "dropped")?;
     let kept = 4 + fill(&broker, "kept")?;
-    // Metadata go on, and everything is read.
+    // Metadata operations and reads still work.
     let admin = admin(&broker);
     admin.create(&NewTopic::spread("made-while-full", 1, 1))?;
     admin.delete("made-while-full")?;
@@ -114,13 +121,14 @@ fn refuses_and_serves_again(kind: &Kind) -> Result<(), Failure> {
     broker.stop()
 }
 
+// RENAME to_the_last_byte survives_without_reserve
 fn to_the_last_byte(kind: &Kind) -> Result<(), Failure> {
     let mut broker = start(kind, "highwater.disk.reserve.bytes=0")?;
     let filler = seen_by(&broker)?.join("filler");
     let written = std::fs::write(&filler, vec![0; FILLER_BYTES]);
     written.map_err(|error| format!("{}: {error}", filler.display()))?;
     let taken = fill(&broker, "kept")?;
-    // Smaller ones, down to where not even one byte finds space.
+    // Write ever smaller records until not even one byte fits.
     let mut more = 0;
     for value in [&[b'v'; 64 << 10][..], &[b'v'; 4 << 10], b"v"] {
         while produce(&broker, "kept", value)? == 0 {
@@ -134,7 +142,8 @@ fn to_the_last_byte(kind: &Kind) -> Result<(), Failure> {
     broker.stop()
 }
 
-/// The log directory as the broker's process sees it: nobody else does.
+/// Returns the path of the log directory in the broker's private mount namespace.
+// RENAME seen_by private_log_dir
 fn seen_by(broker: &Broker) -> Result<PathBuf, Failure> {
     let id = broker.process_id().ok_or("the broker does not run")?;
     let data = broker.data();

@@ -1,5 +1,6 @@
-//! Files of metadata that are gone while the partitions are there: the start is refused with the file and the remedy, or they
-//! are created again, and no partition loses anything. And a metadata log that is damaged while the broker runs.
+//! Lost metadata files. The broker must either recreate them or fail to start with a message that
+//! names the file and the remedy, and no partition may lose data. Also covers a metadata log that
+//! is corrupted while the broker runs.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,15 +16,18 @@ use crate::report::Outcome;
 
 const TOPIC: &str = "kept";
 const RECORDS: i64 = 20;
-/// Longest wait until damage is found and repaired.
+/// Timeout for the corruption to be detected and repaired.
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// What is taken away before a start.
+/// A set of files to remove before a restart.
 struct Loss {
     name: &'static str,
-    /// Whether a path below the log directory goes.
+    /// Selects the paths to remove, relative to the log directory.
+    // RENAME takes removes
     takes: fn(&str) -> bool,
-    /// What the refusal has to name; the start is not refused without any.
+    /// Fragments that the startup error must contain. Empty if the broker must start.
+    // RENAME named expected_error
     named: &'static [&'static str],
 }
 
@@ -71,10 +75,10 @@ const LOSSES: [Loss; 6] = [
     },
 ];
 
-/// Each after a stop in order, and after a kill.
+/// Tests each loss after a clean shutdown and after a kill.
 pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
     const ALL: &str = "disks: missing metadata deletes nothing";
-    const DAMAGED: &str = "disks: a metadata log that is damaged is repaired before the next start";
+    const DAMAGED: &str = "disks: a metadata log that is corrupt is repaired before the next start";
     let damaged = Outcome::of(DAMAGED, repairs_damage(kind));
     let mut broker = match filled(kind, &[]) {
         Ok(broker) => broker,
@@ -88,7 +92,7 @@ pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
             let failed = shown.is_err();
             outcomes.push(Outcome::of(name, shown));
             if failed {
-                // The next ones would stand on what this one left.
+                // The remaining cases would start from a broken state.
                 return outcomes;
             }
         }
@@ -96,18 +100,20 @@ pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
     outcomes
 }
 
+// RENAME filled start_with_records
 fn filled(kind: &Kind, settings: &[&str]) -> Result<Broker, Failure> {
     let broker = Broker::start(kind.clone(), settings)?;
     admin(&broker).create(&NewTopic::spread(TOPIC, 1, 1))?;
     for _ in 0..RECORDS {
         let code = produce(&broker, TOPIC, &[b'v'; 1000])?;
         if code != 0 {
-            return Err(format!("a record is refused with error {code}"));
+            return Err(format!("a record was rejected with error {code}"));
         }
     }
     Ok(broker)
 }
 
+// RENAME shown check_loss
 fn shown(broker: &mut Broker, loss: &Loss, killed: bool) -> Result<(), Failure> {
     match killed {
         true => broker.kill(),
@@ -118,17 +124,17 @@ fn shown(broker: &mut Broker, loss: &Loss, killed: bool) -> Result<(), Failure> 
     let aside = data.with_extension("aside");
     let taken = take(&data, &aside, loss.takes)?;
     if taken.is_empty() {
-        return Err("there is nothing to take away".to_owned());
+        return Err("no files matched".to_owned());
     }
     if !loss.named.is_empty() {
         let Err(why) = broker.up() else {
-            return Err("it starts as if nothing were missing".to_owned());
+            return Err("the broker started despite the missing files".to_owned());
         };
         if let Some(missing) = loss.named.iter().find(|word| !why.contains(**word)) {
             return Err(format!("\"{missing}\" is not in: {why}"));
         }
         if segments(&data)? != before {
-            return Err("the refused start has changed segments".to_owned());
+            return Err("the failed start changed segments".to_owned());
         }
         restore(&data, &aside, &taken)?;
     }
@@ -137,12 +143,14 @@ fn shown(broker: &mut Broker, loss: &Loss, killed: bool) -> Result<(), Failure> 
     if found != RECORDS {
         return Err(format!("{found} of {RECORDS} records are there"));
     }
-    // They take more, and the next case begins with what is there then.
+    // The next case starts from the files that the broker has now.
     drop(fs::remove_dir_all(&aside));
     Ok(())
 }
 
-/// A lone broker finds the damage while it runs, and has a snapshot in its place: no other voter could help at the next start.
+/// Checks that a standalone broker detects the corruption while running and replaces the log with a
+/// snapshot, because no other voter could help at the next start.
+// RENAME repairs_damage repairs_corruption
 fn repairs_damage(kind: &Kind) -> Result<(), Failure> {
     let mut broker = filled(kind, &["highwater.scrub.interval.ms=1000"])?;
     let directory = broker.data().join(METADATA);
@@ -154,7 +162,7 @@ fn repairs_damage(kind: &Kind) -> Result<(), Failure> {
         file.write_all_at(&[byte[0] ^ 0x10], at)
     };
     damage().map_err(|error| format!("{}: {error}", directory.display()))?;
-    until(LIMIT, "a snapshot is made", || {
+    until(LIMIT, "a snapshot is written", || {
         let files = fs::read_dir(&directory).map_err(|error| error.to_string())?;
         let mut names = files.flatten().map(|file| file.file_name());
         let found = names.any(|name| name.to_string_lossy().ends_with(".checkpoint"));
@@ -168,7 +176,7 @@ fn repairs_damage(kind: &Kind) -> Result<(), Failure> {
     }
 }
 
-/// All segments of all partitions, also in stray directories, with what is in them.
+/// Returns the contents of the test topic's segments, including those in stray directories.
 fn segments(data: &Path) -> Result<BTreeMap<String, Vec<u8>>, Failure> {
     let all = paths(data)?.into_iter();
     let segments = all.filter(|path| path.contains(TOPIC) && path.ends_with(".log"));
@@ -181,7 +189,7 @@ fn segments(data: &Path) -> Result<BTreeMap<String, Vec<u8>>, Failure> {
         .collect()
 }
 
-/// What is below a directory, two levels deep.
+/// Lists a directory two levels deep, as relative paths.
 fn paths(data: &Path) -> Result<Vec<String>, Failure> {
     let list = |at: &Path| -> Result<Vec<PathBuf>, Failure> {
         let entries = fs::read_dir(at).map_err(|error| format!("{}: {error}", at.display()))?;
@@ -198,7 +206,8 @@ fn paths(data: &Path) -> Result<Vec<String>, Failure> {
     Ok(below.map(|path| path.display().to_string()).collect())
 }
 
-/// Moves what is to go to another folder; its paths.
+/// Moves the selected files to `aside` and returns their paths.
+// RENAME take move_aside
 fn take(data: &Path, aside: &Path, takes: fn(&str) -> bool) -> Result<Vec<String>, Failure> {
     let taken: Vec<String> = paths(data)?
         .into_iter()
@@ -210,12 +219,13 @@ fn take(data: &Path, aside: &Path, takes: fn(&str) -> bool) -> Result<Vec<String
 
 fn restore(data: &Path, aside: &Path, taken: &[String]) -> Result<(), Failure> {
     for path in taken {
-        // The refused start may have made a file of that name.
+        // The failed start may have created a file with this name.
         drop(fs::remove_file(data.join(path)));
     }
     moved(aside, data, taken)
 }
 
+// RENAME moved move_files
 fn moved(from: &Path, to: &Path, paths: &[String]) -> Result<(), Failure> {
     for path in paths {
         let target = to.join(path);

@@ -1,4 +1,4 @@
-//! What becomes of a broker's disk, with its binary and real files: a file system that is full, and metadata that is gone.
+//! Disk failures with the real binary and real files: a full file system, and lost metadata.
 
 mod full;
 mod lost;
@@ -16,13 +16,13 @@ use crate::harness::brokers::{Broker, Kind};
 use crate::harness::cluster::Admin;
 use crate::report::Outcome;
 
-/// The first versions that know topics by name alone and say all that is needed here.
+/// Request versions that identify topics by name and have all the fields needed here.
 const PRODUCE: i16 = 9;
 const FETCH: i16 = 12;
-/// Bytes of one answer to a fetch.
+/// Maximum size of a fetch response.
 const FETCH_BYTES: i32 = 4 << 20;
 
-/// All of it, each with a lone broker of its own.
+/// Runs all disk checks against standalone brokers.
 #[must_use]
 pub fn suite(kind: &Kind) -> Vec<Outcome> {
     let mut outcomes = full::suite(kind);
@@ -34,7 +34,7 @@ fn admin(broker: &Broker) -> Admin {
     Admin::of(broker.addresses())
 }
 
-/// Sends one record, and returns the error code of the answer.
+/// Produces one record and returns the error code.
 fn produce(broker: &Broker, topic: &str, value: &[u8]) -> Result<i16, Failure> {
     let mut batch = BatchBuilder::new(Offset(0));
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
@@ -58,10 +58,11 @@ fn produce(broker: &Broker, topic: &str, value: &[u8]) -> Result<i16, Failure> {
     let response = Connection::open(&broker.bootstrap())?.call(PRODUCE, &request)?;
     let mut topics = response.responses.iter();
     let partition = topics.find_map(|topic| topic.partition_responses.first());
-    Ok(partition.ok_or("no partition is answered for")?.error_code)
+    Ok(partition.ok_or("the response has no partition")?.error_code)
 }
 
-/// Reads everything that consumers may see of a topic's first partition: how many records, which are whole and without a gap.
+/// Reads partition 0 up to the high watermark and returns the record count. Fails on a CRC error or
+/// an offset gap.
 fn read_all(broker: &Broker, topic: &str) -> Result<i64, Failure> {
     let end = admin(broker).high_watermark(topic, 0)?;
     let mut connection = Connection::open(&broker.bootstrap())?;
@@ -74,12 +75,14 @@ fn read_all(broker: &Broker, topic: &str) -> Result<i64, Failure> {
             let batch = whole.map_err(|error| format!("{topic} at {next}: {error}"))?;
             if batch.header().base_offset != next {
                 let found = batch.header().base_offset;
-                return Err(format!("{topic}: {found} where {next} should be"));
+                return Err(format!("{topic}: expected offset {next}, found {found}"));
             }
             next = batch.header().next_offset();
         }
         if next == before {
-            return Err(format!("{topic}: nothing at {next}, of {end}"));
+            return Err(format!(
+                "{topic}: no records at {next}, below the high watermark {end}"
+            ));
         }
     }
     Ok(next.0)
@@ -107,7 +110,7 @@ fn fetch(connection: &mut Connection, topic: &str, from: Offset) -> Result<Bytes
     let response = connection.call(FETCH, &request)?;
     let mut topics = response.responses.into_iter();
     let partition = topics.find_map(|topic| topic.partitions.into_iter().next());
-    let data = partition.ok_or("no partition is answered for")?;
+    let data = partition.ok_or("the response has no partition")?;
     if data.error_code != 0 {
         return Err(format!("{topic} at {from}: error {}", data.error_code));
     }

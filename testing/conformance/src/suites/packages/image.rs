@@ -1,4 +1,5 @@
-//! The container image, without a container engine: the steps of the `Containerfile` are carried out in a Debian system.
+//! Tests the container image without a container engine, by running the `Containerfile` steps in a
+//! Debian system.
 
 use std::path::{Path, PathBuf};
 
@@ -10,7 +11,7 @@ use super::{COUNT, Packages, RECORDS, START_LIMIT, expect};
 
 const CLUSTER: &str = "4L6g3nShT-eMCtK--X86sw";
 
-/// Settings as people give them to Kafka's image, some of them for Java.
+/// Typical environment variables for Kafka's image, including some that apply only to Java.
 const VARIABLES: [(&str, &str); 11] = [
     ("CLUSTER_ID", CLUSTER),
     ("KAFKA_NODE_ID", "5"),
@@ -34,7 +35,8 @@ const VARIABLES: [(&str, &str); 11] = [
     ("KAFKA_LOG4J_LOGGERS", "kafka.controller=DEBUG"),
 ];
 
-/// An image without settings is a cluster of one node.
+/// Checks that the image starts a single-node cluster without any settings.
+// RENAME alone default_settings
 pub(super) fn alone(packages: &Packages) -> Result<(), Failure> {
     let image = Image::build(&packages.folder, "container")?;
     image.start(&[])?;
@@ -44,7 +46,8 @@ pub(super) fn alone(packages: &Packages) -> Result<(), Failure> {
     image.stop()
 }
 
-/// Settings of Kafka's image have the same effect.
+/// Checks that the environment variables of Kafka's image have the same effect.
+// RENAME configured kafka_image_settings
 pub(super) fn configured(packages: &Packages) -> Result<(), Failure> {
     let image = Image::build(&packages.folder, "broker")?;
     image.system.shell("echo 127.0.0.1 broker >> /etc/hosts")?;
@@ -61,7 +64,7 @@ pub(super) fn configured(packages: &Packages) -> Result<(), Failure> {
     image.stop()
 }
 
-/// An image that was built: the system that its steps changed, and what runs in it.
+/// A built image: the resulting system, and its user and command.
 struct Image {
     system: System,
     user: String,
@@ -106,7 +109,7 @@ impl Image {
         Ok(())
     }
 
-    /// Starts the command, and waits until it serves clients.
+    /// Starts the image's command and waits until it serves clients.
     fn start(&self, variables: &[(&str, &str)]) -> Result<(), Failure> {
         let user = format!("--uid={}", self.user);
         let mut run = vec!["systemd-run", "--unit=image", &user];
@@ -131,16 +134,16 @@ impl Image {
         let log = self.system.shell("journalctl --unit image")?;
         match log.contains("Deactivated successfully") {
             true => Ok(()),
-            false => Err(format!("the node did not stop in order: {log}")),
+            false => Err(format!("the node did not shut down cleanly: {log}")),
         }
     }
 }
 
-/// The file that a pattern such as `highwater-*/highwater` stands for.
+/// Resolves a pattern such as `highwater-*/highwater`, which must match exactly one directory.
 fn only_match(context: &Path, pattern: &str) -> Result<PathBuf, Failure> {
     let (folder, name) = pattern
         .split_once('/')
-        .ok_or("a pattern without a folder")?;
+        .ok_or("a pattern without a directory")?;
     let start = folder.trim_end_matches('*');
     let listed = std::fs::read_dir(context).map_err(|error| error.to_string())?;
     let mut found = listed.flatten().filter(|entry| {
@@ -149,7 +152,7 @@ fn only_match(context: &Path, pattern: &str) -> Result<PathBuf, Failure> {
     match (found.next(), found.next()) {
         (Some(only), None) => Ok(only.path().join(name)),
         _ => Err(format!(
-            "not exactly one folder in {} is {folder}",
+            "expected exactly one directory in {} to match {folder}",
             context.display()
         )),
     }

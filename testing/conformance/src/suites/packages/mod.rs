@@ -1,4 +1,5 @@
-//! Packages as people use them: installed in Debian systems of their own, started by systemd, upgraded and removed.
+//! Tests the packages in isolated Debian systems: installation, startup by systemd, upgrade and
+//! removal.
 
 mod image;
 mod system;
@@ -13,22 +14,26 @@ use crate::harness::process::{Output, Run};
 use system::System;
 
 const SETTINGS: &str = "/etc/highwater/server.properties";
-/// Longest wait until nodes that start together serve clients.
+/// Timeout for nodes that start together to serve clients.
+// RENAME START_LIMIT START_TIMEOUT
 const START_LIMIT: Duration = Duration::from_secs(60);
+// RENAME RECORDS PRODUCE_COMMAND
 const RECORDS: &str = "seq 1000 | highwater produce orders";
-/// Reads the records of [`RECORDS`] and counts them.
+/// Consumes and counts the records that [`PRODUCE_COMMAND`] wrote.
+// RENAME COUNT COUNT_COMMAND
 const COUNT: &str = "highwater consume orders --from-beginning --exit-at-end | wc -l";
 
-/// What `cargo xtask package` has built.
+/// The output of `cargo xtask conformance package --build`.
 #[derive(Debug)]
 pub struct Packages {
     /// The Debian package.
     pub debian: PathBuf,
-    /// The folder of all packages, which the container image is built from.
+    /// The package directory, which is also the container build context.
+    // RENAME folder dir
     pub folder: PathBuf,
 }
 
-/// One check. It needs root.
+/// A package check. Requires root.
 pub type Check = fn(&Packages) -> Result<(), Failure>;
 
 /// All checks with their names.
@@ -45,13 +50,13 @@ pub const CHECKS: [(&str, Check); 5] = [
 
 fn install(system: &System, package: &Path) -> Result<(), Failure> {
     let package = system.take(package)?;
-    // As unattended upgrades do: a file that the user has changed stays.
+    // Keep config files that the user has changed, as unattended upgrades do.
     let options = "--force-confdef --force-confold";
     system.shell(&format!("dpkg {options} --install {package}"))?;
     Ok(())
 }
 
-/// Fails unless a command prints what is expected.
+/// Fails unless `command` prints `expected`.
 fn expect(system: &System, command: &str, expected: &str) -> Result<(), Failure> {
     let printed = system.shell(command)?;
     match printed == expected {
@@ -64,7 +69,7 @@ fn one_node(packages: &Packages) -> Result<(), Failure> {
     let system = System::boot("host1", None)?;
     install(&system, &packages.debian)?;
     expect(&system, "dpkg --verify highwater", "")?;
-    // People set the id before the first start.
+    // The service must not start on installation, so that users can set the node ID first.
     expect(&system, "systemctl is-active highwater || true", "inactive")?;
     system.shell("systemctl start highwater")?;
     system.shell("highwater --request-timeout 5 topic create orders")?;
@@ -77,7 +82,7 @@ fn one_node(packages: &Packages) -> Result<(), Failure> {
     if !["100000", &most].contains(&limit.split_whitespace().nth(3).unwrap_or_default()) {
         return Err(format!("the limit of LimitNOFILE=100000 is {limit}"));
     }
-    // A mount namespace would make every crash of the process look like one of the machine.
+    // A private mount namespace would make every process crash look like a machine crash.
     let same = format!("test $(readlink {process}/ns/mnt) = $(readlink /proc/1/ns/mnt)");
     system.shell(&same)?;
     system.shell("systemctl stop highwater")?;
@@ -126,7 +131,7 @@ fn upgrade(packages: &Packages) -> Result<(), Failure> {
     }
 }
 
-/// The package as an earlier version, with other default settings.
+/// Repacks the package with a lower version number and a different default configuration.
 fn previous(package: &Path) -> Result<PathBuf, Failure> {
     let tree = package.with_extension("previous");
     let previous = package.with_extension("previous.deb");
@@ -153,7 +158,7 @@ fn previous(package: &Path) -> Result<PathBuf, Failure> {
     Ok(previous)
 }
 
-/// What the comments of the settings say, on three machines.
+/// Sets up three machines by following the comments in the packaged `server.properties`.
 fn three_nodes(packages: &Packages) -> Result<(), Failure> {
     let network = Network::make(3)?;
     let names = ["host1", "host2", "host3"];

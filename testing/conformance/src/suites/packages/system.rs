@@ -1,5 +1,5 @@
-//! A Debian system of its own: a root file system, a network, and systemd as its first process. Nothing of the machine around it
-//! changes.
+//! An isolated Debian system with its own root file system and network, and systemd as PID 1. It
+//! does not modify the host.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -10,14 +10,15 @@ use crate::harness::process::{Output, Run, Running, signal};
 use crate::tools::debian;
 use crate::{Failure, target};
 
-/// Longest wait until systemd takes commands.
+/// Timeout for systemd to accept commands.
+// RENAME BOOT_LIMIT BOOT_TIMEOUT
 const BOOT_LIMIT: Duration = Duration::from_secs(60);
 
 /// Directory in the guest system that receives files from the host.
 const UPLOAD_DIR: &str = "/var/tmp/uploads";
 
-/// Mounts what a system needs, in namespaces of its own, and becomes its first process. The arguments are the folder of the root
-/// file system below, a folder for its changes, and its host name.
+/// Sets up the mounts in new namespaces and executes systemd. The arguments are the base root file
+/// system, a directory for the overlay, and the host name.
 const BOOT: &str = r#"set -e
 base=$1 changes=$2
 mount --make-rprivate /
@@ -43,21 +44,23 @@ ip link set lo up
 exec env -i container=highwater PATH=/usr/sbin:/usr/bin chroot . /usr/lib/systemd/systemd --unit=highwater-test.target --show-status=no
 "#;
 
-/// The target that is booted: the journal, and nothing that looks at hardware or sets up the kernel.
+/// The boot target. It starts the journal, but nothing that touches hardware or kernel settings.
 const TARGET: &str = "[Unit]\nWants=systemd-journald.service\nAfter=systemd-journald.service\n";
 
-/// A running system. It ends when this is dropped, and its files go.
+/// A running guest system. Dropping it stops the system and deletes its files.
 #[derive(Debug)]
 pub(super) struct System {
     name: String,
+    // RENAME folder dir
     folder: PathBuf,
     namespaces: Running,
-    /// The first process, as this machine counts.
+    /// Host PID of the guest's init process.
+    // RENAME first init_pid
     first: u32,
 }
 
 impl System {
-    /// Boots a system with a host name; in a network namespace, or without a network.
+    /// Boots a system with host name `name` in the given network namespace, or without a network.
     pub(super) fn boot(name: &str, network: Option<&str>) -> Result<Self, Failure> {
         let base = debian().map_err(|missing| missing.to_string())?;
         let unique = format!("{}-{name}", std::process::id());
@@ -79,7 +82,7 @@ impl System {
             run = run.within(&["ip", "netns", "exec", network]);
         }
         let namespaces = run.start(&folder.join("log"))?;
-        let first = until(BOOT_LIMIT, "the system has a first process", || {
+        let first = until(BOOT_LIMIT, "the init process starts", || {
             Ok(child(namespaces.id()))
         });
         let mut system = Self {
@@ -88,7 +91,7 @@ impl System {
             first: first.unwrap_or_default(),
             namespaces,
         };
-        let ready = until(BOOT_LIMIT, "systemd takes commands", || {
+        let ready = until(BOOT_LIMIT, "systemd accepts commands", || {
             let state = system.run(&["systemctl", "is-system-running"]).output()?;
             let state = state.text();
             Ok(["running", "degraded"]
@@ -105,7 +108,7 @@ impl System {
         }
     }
 
-    /// A run of a command in the system, as root.
+    /// Returns a command that runs as root in the guest.
     pub(super) fn run(&self, command: &[&str]) -> Run {
         let first = self.first.to_string();
         Run::new("nsenter")
@@ -116,7 +119,7 @@ impl System {
             .limit_seconds(200)
     }
 
-    /// What a shell command prints in the system.
+    /// Runs a shell command in the guest and returns its trimmed output.
     pub(super) fn shell(&self, command: &str) -> Result<String, Failure> {
         let output = self.run(&["sh", "-c", command]).output()?.success();
         match output {
@@ -126,6 +129,7 @@ impl System {
     }
 
     /// Copies a file into the guest system and returns its path there.
+    // RENAME take upload
     pub(super) fn take(&self, file: &Path) -> Result<String, Failure> {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let content = std::fs::read(file);
@@ -141,8 +145,9 @@ impl System {
         Ok(path)
     }
 
+    // RENAME end shut_down
     fn end(&mut self) {
-        // With the first process all others of the system end.
+        // Killing init kills every process in its PID namespace.
         if self.first != 0 {
             drop(signal(self.first, "KILL"));
         }
@@ -157,7 +162,7 @@ impl Drop for System {
     }
 }
 
-/// The only child of a process.
+/// Returns the PID of a process's only child.
 fn child(process: u32) -> Option<u32> {
     let path = format!("/proc/{process}/task/{process}/children");
     std::fs::read_to_string(path).ok()?.trim().parse().ok()

@@ -1,8 +1,8 @@
-//! Runs the procedures of `docs/secure-a-cluster.md` as the page gives them, on both metadata stores.
+//! Runs the procedures in `docs/secure-a-cluster.md` exactly as written, on both metadata stores.
 
+mod fixture;
 mod page;
 mod producer;
-mod site;
 
 use std::time::Duration;
 
@@ -11,13 +11,14 @@ use crate::harness::cluster::Store;
 use crate::report::Outcome;
 use crate::tools::{self, Java};
 use crate::{Failure, root};
+use fixture::Site;
 use page::Step;
 use producer::Producer;
-use site::Site;
 
 /// The page, relative to the workspace.
 pub(crate) const PAGE: &str = "docs/secure-a-cluster.md";
-/// The longest wait for any step. It is generous, so that an overloaded machine passes.
+/// Timeout for each step. It is generous so that the test passes on an overloaded machine.
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(120);
 
 /// The procedures that run under load, in order. Replacing the CA includes renewing the certificates,
@@ -81,12 +82,12 @@ fn run(kind: &Kind, java: &Java, store: Store, scenario: Scenario) -> Result<(),
         page,
         store,
         java,
-        site: Site::prepare(kind, store)?,
+        fixture: Site::prepare(kind, store)?,
         producer: None,
         written: Vec::new(),
     };
     scenario(&mut runner)
-        .map_err(|failure| format!("{failure}\nlogs are in {}", runner.site.cluster.keep()))
+        .map_err(|failure| format!("{failure}\nlogs are in {}", runner.fixture.cluster.keep()))
 }
 
 fn new_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
@@ -96,9 +97,9 @@ fn new_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
 }
 
 fn running_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
-    runner.site.start()?;
+    runner.fixture.start()?;
     runner
-        .site
+        .fixture
         .shell("highwater -b host1:9092 topic create orders")?;
     runner.restart_producer()?;
     for heading in UNDER_LOAD {
@@ -123,7 +124,7 @@ struct Runner<'a> {
     page: String,
     store: Store,
     java: &'a Java,
-    site: Site,
+    fixture: Site,
     producer: Option<Producer>,
     /// The records of all producers that have finished.
     written: Vec<String>,
@@ -135,14 +136,14 @@ impl Runner<'_> {
         for step in page::steps(&self.page, heading, self.store)? {
             match &step {
                 Step::Shell(script) => {
-                    reloads = self.site.reloads()?;
-                    self.site.shell(script).map(drop)
+                    reloads = self.fixture.reloads()?;
+                    self.fixture.shell(script).map(drop)
                 }
-                Step::Settings(lines) => self.site.configure(lines),
-                Step::Start => self.site.start(),
-                Step::RollingRestart => self.site.rolling_restart(),
+                Step::Settings(lines) => self.fixture.configure(lines),
+                Step::Start => self.fixture.start(),
+                Step::RollingRestart => self.fixture.rolling_restart(),
                 Step::RestartClients => self.restart_producer(),
-                Step::AwaitReload => self.site.await_reload(&reloads),
+                Step::AwaitReload => self.fixture.await_reload(&reloads),
             }
             .map_err(|failure| format!("{heading}: {step:?}: {failure}"))?;
         }
@@ -154,13 +155,13 @@ impl Runner<'_> {
             self.written.extend(producer.finish()?);
         }
         let name = format!("after{}", self.written.len());
-        self.producer = Some(Producer::start(self.java, &self.site, name)?);
+        self.producer = Some(Producer::start(self.java, &self.fixture, name)?);
         Ok(())
     }
 
     /// Checks that every record was written exactly once, and that the cluster enforces its ACLs.
     fn verify(&mut self) -> Result<(), Failure> {
-        let output = self.site.shell(
+        let output = self.fixture.shell(
             "highwater -b host1:9094 --command-config billing.properties consume orders --from-beginning --exit-at-end",
         )?;
         let mut read: Vec<&str> = output.lines().collect();
@@ -183,7 +184,7 @@ impl Runner<'_> {
     }
 
     fn expect_rejection(&self, script: &str, error: &str) -> Result<(), Failure> {
-        match self.site.shell(script) {
+        match self.fixture.shell(script) {
             Err(failure) if failure.contains(error) => Ok(()),
             other => Err(format!(
                 "`{script}` should fail with \"{error}\", but gave {other:?}"

@@ -79,7 +79,7 @@ mod tests {
         <!-- test: start -->\n\n## Third\n\n```yaml\na: 1\n```\n";
 
     #[test]
-    fn a_section_has_the_steps_of_included_sections_and_of_its_store() {
+    fn section_includes_referenced_sections_and_filters_by_store() {
         let shell = || Step::Shell("true".to_owned());
         assert_eq!(
             steps(PAGE, "Second", Store::Quorum),
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn a_block_that_cannot_be_run_is_an_error() {
+    fn unknown_block_language_is_rejected() {
         assert!(steps(PAGE, "Third", Store::Quorum).is_err());
     }
 }

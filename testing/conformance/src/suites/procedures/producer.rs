@@ -7,7 +7,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use super::LIMIT;
-use super::site::Site;
+use super::fixture::Site;
 use crate::Failure;
 use crate::harness::cluster::until;
 use crate::harness::process::Running;
@@ -26,17 +26,17 @@ const CLIENT_DEFAULTS: [&str; 4] = [
 pub(super) struct Producer {
     name: String,
     process: Running,
-    /// Dropping it ends the input of the process.
+    /// Dropping this closes the process's standard input.
     stop: Sender<()>,
     feeder: JoinHandle<usize>,
 }
 
 impl Producer {
     /// Starts a producer, as the user `shop` if its client file exists, and waits for its first record.
-    pub(super) fn start(java: &Java, site: &Site, name: String) -> Result<Self, Failure> {
-        let is_secure = site.folder.join("shop.properties").exists();
+    pub(super) fn start(java: &Java, fixture: &Site, name: String) -> Result<Self, Failure> {
+        let is_secure = fixture.folder.join("shop.properties").exists();
         let port = if is_secure { 9094 } else { 9092 };
-        let brokers = site.localize(&format!("host1:{port},host2:{port},host3:{port}"));
+        let brokers = fixture.localize(&format!("host1:{port},host2:{port},host3:{port}"));
         let client_file = if is_secure {
             &["--command-config", "shop.properties"][..]
         } else {
@@ -47,8 +47,8 @@ impl Producer {
             .args(["--bootstrap-server", &brokers, "--topic", "orders"])
             .args(CLIENT_DEFAULTS)
             .args(client_file)
-            .folder(&site.folder)
-            .start_fed(&site.folder.join(format!("{name}.log")))?;
+            .folder(&fixture.folder)
+            .start_fed(&fixture.folder.join(format!("{name}.log")))?;
         let (stop, stopped) = mpsc::channel();
         let prefix = name.clone();
         let feeder = std::thread::spawn(move || feed(input, &prefix, &stopped));
@@ -61,7 +61,7 @@ impl Producer {
             "highwater -b {brokers} {reader} consume orders --from-beginning --exit-at-end"
         );
         until(LIMIT, &format!("the producer {name} writes"), || {
-            Ok(site
+            Ok(fixture
                 .shell(&read)?
                 .contains(&format!("{name}-0\n"))
                 .then_some(()))

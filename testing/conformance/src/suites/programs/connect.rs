@@ -1,5 +1,5 @@
-//! Kafka Connect with distributed workers: `testing/conformance/java/connect` has a sink that writes the topic `input` to files, and a
-//! source that follows these files into the topic `output`.
+//! Kafka Connect in distributed mode. `testing/conformance/java/connect` has a sink that writes the
+//! topic `input` to files, and a source that tails these files into the topic `output`.
 
 use std::cell::RefCell;
 use std::net::SocketAddr;
@@ -15,9 +15,10 @@ use crate::harness::cluster::until;
 use crate::harness::process::Run;
 use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
 
-/// The runtime of Kafka Connect.
+/// Maven coordinates of the Kafka Connect runtime.
 pub(super) const RUNTIME: [&str; 3] = ["org.apache.kafka", "connect-runtime", KAFKA_VERSION];
-/// Longest wait until a worker takes a connector or a task.
+/// Timeout for a worker to accept a connector or start a task.
+// RENAME TAKE_LIMIT ASSIGNMENT_TIMEOUT
 const TAKE_LIMIT: Duration = Duration::from_secs(120);
 
 /// Workers of one Connect cluster.
@@ -25,7 +26,8 @@ pub(super) struct Workers {
     program: JavaProgram,
     /// Kafka Connect's `exactly.once.source.support`.
     exactly_once: &'static str,
-    /// Where each serves its REST interface, in the order of their numbers.
+    /// Each worker's REST address, indexed by worker number.
+    // RENAME served rest_addresses
     served: RefCell<Vec<SocketAddr>>,
 }
 
@@ -38,13 +40,13 @@ impl Workers {
         }
     }
 
-    /// One more worker.
-    pub(super) fn worker(&self, site: &Site<'_>, number: usize) -> Result<Run, Failure> {
+    /// Returns the command for a new worker.
+    pub(super) fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure> {
         let serve = free_address()?;
         let mut served = self.served.borrow_mut();
         served.truncate(number);
         served.push(serve);
-        let bootstrap = site.bootstrap();
+        let bootstrap = fixture.bootstrap();
         let exactly_once = self.exactly_once;
         let string = "org.apache.kafka.connect.storage.StringConverter";
         let settings = format!(
@@ -55,13 +57,13 @@ impl Workers {
              session.timeout.ms=6000\nheartbeat.interval.ms=2000\nscheduled.rebalance.max.delay.ms=1000\n\
              exactly.once.source.support={exactly_once}\n"
         );
-        let file = site.path(&format!("worker-{number}.properties"));
+        let file = fixture.path(&format!("worker-{number}.properties"));
         std::fs::write(&file, settings).map_err(|error| format!("{}: {error}", file.display()))?;
         let class = "org.apache.kafka.connect.cli.ConnectDistributed";
         Ok(self.program.run(class).args([file]))
     }
 
-    /// Creates a connector as soon as the first worker takes it.
+    /// Creates a connector, retrying until the first worker accepts it.
     pub(super) fn create(&self, name: &str, settings: &Value) -> Result<(), Failure> {
         let path = format!("/connectors/{name}/config");
         let first = self.served.borrow().first().copied();
@@ -73,7 +75,8 @@ impl Workers {
         )
     }
 
-    /// The number of the worker that runs the first task of a connector.
+    /// Returns the number of the worker that runs a connector's first task.
+    // RENAME of_task task_owner
     pub(super) fn of_task(&self, connector: &str) -> Result<usize, Failure> {
         let served = self.served.borrow();
         let first = served.first().ok_or("there is no worker")?;
@@ -97,12 +100,12 @@ pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
 struct Files(Workers);
 
 impl Pipeline for Files {
-    fn worker(&self, site: &Site<'_>, number: usize) -> Result<Run, Failure> {
-        self.0.worker(site, number)
+    fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure> {
+        self.0.worker(fixture, number)
     }
 
-    fn after_workers(&self, site: &mut Site<'_>) -> Result<(), Failure> {
-        let folder = site.path("files");
+    fn after_workers(&self, fixture: &mut Site<'_>) -> Result<(), Failure> {
+        let folder = fixture.path("files");
         std::fs::create_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
         let files = [0, 1, 2, 3].map(|partition| format!("{INPUT}-{partition}"));
         self.0.create(
@@ -128,29 +131,29 @@ pub(super) fn find_exact(_: &Clients) -> Result<Found, Missing> {
     Ok(Found::pipeline(version, ExactFiles(workers)))
 }
 
-/// A writer of our own writes the files, and a source copies each line into one record.
+/// A separate writer appends to files, and an exactly-once source copies each line to a record.
 struct ExactFiles(Workers);
 
 impl Pipeline for ExactFiles {
-    fn worker(&self, site: &Site<'_>, number: usize) -> Result<Run, Failure> {
-        self.0.worker(site, number)
+    fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure> {
+        self.0.worker(fixture, number)
     }
 
-    fn writer(&self, site: &Site<'_>) -> Result<Run, Failure> {
+    fn writer(&self, fixture: &Site<'_>) -> Result<Run, Failure> {
         let run = self.0.program.run("LinesWriter");
-        Ok(run.args([site.path("files")]).args([site.pace_us()]))
+        Ok(run.args([fixture.path("files")]).args([fixture.pace_us()]))
     }
 
-    fn before_workers(&self, site: &mut Site<'_>) -> Result<(), Failure> {
-        let folder = site.path("files");
+    fn before_workers(&self, fixture: &mut Site<'_>) -> Result<(), Failure> {
+        let folder = fixture.path("files");
         std::fs::create_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))
     }
 
-    fn after_workers(&self, site: &mut Site<'_>) -> Result<(), Failure> {
+    fn after_workers(&self, fixture: &mut Site<'_>) -> Result<(), Failure> {
         self.0.create(
             "source",
             &json!({
-                "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT, "folder": site.path("files"),
+                "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT, "folder": fixture.path("files"),
                 "files": "lines-0,lines-1", "exactly.once.support": "required", "transaction.boundary": "poll",
             }),
         )

@@ -1,29 +1,29 @@
-//! What arrived of what was sent: numbers from 0 on, each under a key that follows from it.
+//! Compares delivered records with acknowledged ones. Records are consecutive numbers starting at
+//! 0.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::Failure;
 
-/// How many keys there are: record `n` has the key `n % KEYS`. The programs that write know it too.
+/// Number of keys. Record `n` has the key `n % KEYS`; the producer programs use the same value.
 const KEYS: u64 = 16;
 
-/// What was counted, where everything arrived.
+/// Summary of a run in which every record was delivered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Count {
-    /// Records that were acknowledged to who wrote them.
+    /// Number of acknowledged records.
     pub acknowledged: usize,
-    /// Arrivals of records that had arrived before.
+    /// Number of duplicate deliveries.
     pub repeated: usize,
-    /// Whether records of one key had to arrive in their order, and did.
+    /// Whether per-key order was required and verified.
     pub ordered: bool,
 }
 
 impl Count {
-    /// Compares the acknowledged records with those that arrived, in the order of their arrival.
-    ///
-    /// # Errors
-    /// One is missing; or, where they must be `ordered`, one of a key arrived for the first time after a later one.
+    /// Compares the acknowledged records with the delivered ones, given in arrival order. Fails if
+    /// a record is missing or, with `ordered`, first arrived after a later record with the same
+    /// key.
     pub fn of(acknowledged: &[u64], arrived: &[u64], ordered: bool) -> Result<Self, Failure> {
         let missing = missing(acknowledged, arrived);
         if let Some(first) = missing.first() {
@@ -60,7 +60,7 @@ impl Count {
     }
 }
 
-/// The acknowledged records that have not arrived.
+/// Returns the acknowledged records that have not arrived.
 pub(super) fn missing(acknowledged: &[u64], arrived: &[u64]) -> Vec<u64> {
     let arrived: BTreeSet<&u64> = arrived.iter().collect();
     let missing = acknowledged
@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn losses_repeats_and_a_wrong_order_are_seen() {
+    fn losses_duplicates_and_reordering_are_detected() {
         let all = [0, 1, 16, 17];
         let count = Count::of(&all, &[1, 17, 0, 1, 16, 17], true).expect("all are there");
         assert_eq!((count.acknowledged, count.repeated), (4, 2));

@@ -1,4 +1,4 @@
-//! Debezium in Kafka Connect: rows that are inserted into a PostgreSQL become records of the topic `output`.
+//! Debezium on Kafka Connect: rows inserted into PostgreSQL become records in the topic `output`.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -16,14 +16,15 @@ use crate::tools::{JavaProgram, Missing, Postgres, java_program, postgres};
 
 const CONNECTOR: [&str; 3] = ["io.debezium", "debezium-connector-postgres", "3.7.1.Final"];
 
-/// Longest wait for the database.
+/// Timeout for the database to start.
+// RENAME START_LIMIT START_TIMEOUT
 const START_LIMIT: Duration = Duration::from_secs(60);
 
 struct Debezium {
     workers: Workers,
     program: JavaProgram,
     postgres: Postgres,
-    /// Where the database listens.
+    /// The database's port.
     port: Cell<u16>,
 }
 
@@ -48,14 +49,14 @@ impl Debezium {
 }
 
 impl Pipeline for Debezium {
-    fn before_workers(&self, site: &mut Site<'_>) -> Result<(), Failure> {
-        let data = site.path("database");
+    fn before_workers(&self, fixture: &mut Site<'_>) -> Result<(), Failure> {
+        let data = fixture.path("database");
         self.postgres.create(&data)?;
         self.port.set(free_address()?.port());
         let server = self
             .postgres
             .server(&data, self.port.get(), &["wal_level=logical"]);
-        site.start_beside("database", server)?;
+        fixture.start_beside("database", server)?;
         until(START_LIMIT, "the database has a table", || {
             let create = self.program.run("Rows").args([self.url()]);
             create.output().and_then(Output::success).map(Some)
@@ -63,11 +64,11 @@ impl Pipeline for Debezium {
         Ok(())
     }
 
-    fn worker(&self, site: &Site<'_>, number: usize) -> Result<Run, Failure> {
-        self.workers.worker(site, number)
+    fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure> {
+        self.workers.worker(fixture, number)
     }
 
-    fn after_workers(&self, _site: &mut Site<'_>) -> Result<(), Failure> {
+    fn after_workers(&self, _fixture: &mut Site<'_>) -> Result<(), Failure> {
         let json = "org.apache.kafka.connect.json.JsonConverter";
         let settings = json!({
             "connector.class": "io.debezium.connector.postgresql.PostgresConnector",
@@ -82,7 +83,7 @@ impl Pipeline for Debezium {
             "slot.retry.delay.ms": "1000",
             "key.converter": json, "key.converter.schemas.enable": "false",
             "value.converter": json, "value.converter.schemas.enable": "false",
-            // A change becomes its row, the row its number.
+            // Extract the row from the change event, and the number from the row.
             "transforms": "row,number,topic",
             "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState",
             "transforms.number.type": "org.apache.kafka.connect.transforms.ExtractField$Value",
@@ -94,12 +95,12 @@ impl Pipeline for Debezium {
         self.workers.create("debezium", &settings)
     }
 
-    fn busy_worker(&self, _site: &Site<'_>) -> Result<usize, Failure> {
+    fn busy_worker(&self, _fixture: &Site<'_>) -> Result<usize, Failure> {
         self.workers.of_task("debezium")
     }
 
-    fn writer(&self, site: &Site<'_>) -> Result<Run, Failure> {
+    fn writer(&self, fixture: &Site<'_>) -> Result<Run, Failure> {
         let run = self.program.run("Rows").args([self.url()]);
-        Ok(run.args([site.pace_us()]))
+        Ok(run.args([fixture.pace_us()]))
     }
 }

@@ -1,4 +1,5 @@
-//! Faust: two workers of an app copy records from one topic to another, `testing/conformance/python/faust_copy.py`.
+//! Faust: two workers run `testing/conformance/python/faust_copy.py`, which copies one topic to
+//! another.
 
 use super::{Found, INPUT, OUTPUT, Pipeline, Site};
 use crate::Failure;
@@ -14,9 +15,11 @@ pub(super) fn find(_clients: &Clients) -> Result<Found, Missing> {
 }
 
 impl Pipeline for Faust {
-    fn worker(&self, site: &Site<'_>, number: usize) -> Result<Run, Failure> {
-        let folder = site.path(&format!("faust-{number}"));
+    fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure> {
+        let folder = fixture.path(&format!("faust-{number}"));
         let run = self.0.run("faust_copy.py");
-        Ok(run.args([&site.bootstrap(), INPUT, OUTPUT]).args([folder]))
+        Ok(run
+            .args([&fixture.bootstrap(), INPUT, OUTPUT])
+            .args([folder]))
     }
 }

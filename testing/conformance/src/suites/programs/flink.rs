@@ -11,7 +11,8 @@ use crate::{Failure, root};
 
 const FLINK: &str = "2.2.1";
 const CONNECTOR: [&str; 3] = ["org.apache.flink", "flink-connector-kafka", "5.0.0-2.2"];
-/// What Flink's own scripts open to it; and time to start on a busy machine, which Flink's setting of that name does not change.
+/// The `--add-opens` flags from Flink's own scripts, and a longer startup timeout for busy
+/// machines, which Flink's corresponding setting does not control.
 const OPTIONS: &str = "-Dpekko.remote.classic.startup-timeout=60s \
     --add-opens=java.base/java.lang=ALL-UNNAMED --add-opens=java.base/java.net=ALL-UNNAMED \
     --add-opens=java.base/java.io=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED \
@@ -21,9 +22,9 @@ const OPTIONS: &str = "-Dpekko.remote.classic.startup-timeout=60s \
 
 struct Flink {
     program: JavaProgram,
-    /// Flink's name for what it promises.
+    /// Flink's name for the delivery guarantee.
     guarantee: &'static str,
-    /// Where the job manager listens.
+    /// The job manager's RPC port.
     manager: Cell<u16>,
 }
 
@@ -31,7 +32,7 @@ pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
     find_with("AT_LEAST_ONCE")
 }
 
-/// With a transaction for each checkpoint.
+/// Uses exactly-once delivery, with one transaction per checkpoint.
 pub(super) fn find_exact(_: &Clients) -> Result<Found, Missing> {
     find_with("EXACTLY_ONCE")
 }
@@ -57,10 +58,10 @@ fn find_with(guarantee: &'static str) -> Result<Found, Missing> {
 }
 
 impl Flink {
-    /// One of Flink's processes, with the settings that all of them share.
-    fn run(&self, site: &Site<'_>, class: &str) -> Run {
+    /// Returns the command for a Flink process with the shared settings.
+    fn run(&self, fixture: &Site<'_>, class: &str) -> Run {
         let settings = root().join("testing/conformance/java/flink");
-        let folder = site.path("flink").display().to_string();
+        let folder = fixture.path("flink").display().to_string();
         let run = self.program.run(class).env("JDK_JAVA_OPTIONS", OPTIONS);
         run.args(["--configDir".into(), settings]).args([
             format!("-Djobmanager.rpc.port={}", self.manager.get()),
@@ -71,19 +72,24 @@ impl Flink {
 }
 
 impl Pipeline for Flink {
-    fn before_workers(&self, site: &mut Site<'_>) -> Result<(), Failure> {
-        let folder = site.path("flink");
+    fn before_workers(&self, fixture: &mut Site<'_>) -> Result<(), Failure> {
+        let folder = fixture.path("flink");
         std::fs::create_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
         self.manager.set(free_address()?.port());
         let class = "org.apache.flink.container.entrypoint.StandaloneApplicationClusterEntryPoint";
-        let run = self.run(site, class);
-        let run = run.args(["--job-classname", "Copy", &site.bootstrap(), self.guarantee]);
-        site.start_beside("job-manager", run)
+        let run = self.run(fixture, class);
+        let run = run.args([
+            "--job-classname",
+            "Copy",
+            &fixture.bootstrap(),
+            self.guarantee,
+        ]);
+        fixture.start_beside("job-manager", run)
     }
 
-    fn worker(&self, site: &Site<'_>, _number: usize) -> Result<Run, Failure> {
+    fn worker(&self, fixture: &Site<'_>, _number: usize) -> Result<Run, Failure> {
         let class = "org.apache.flink.runtime.taskexecutor.TaskManagerRunner";
-        Ok(self.run(site, class))
+        Ok(self.run(fixture, class))
     }
 
     fn is_exact(&self) -> bool {

@@ -1,4 +1,4 @@
-//! Requests to what programs offer over HTTP.
+//! A minimal HTTP client for REST and metrics endpoints.
 
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
@@ -6,13 +6,11 @@ use std::time::Duration;
 
 use crate::Failure;
 
-/// Longest wait for more of an answer.
+// RENAME READ_LIMIT READ_TIMEOUT
 const READ_LIMIT: Duration = Duration::from_secs(30);
 
-/// Sends JSON, or nothing where it is empty: the body of the answer.
-///
-/// # Errors
-/// Nobody answers, or the status is not one of success.
+/// Sends a request with a JSON body, which may be empty, and returns the response body. Fails
+/// unless the status is 2xx.
 pub(crate) fn send(
     method: &str,
     address: SocketAddr,
@@ -26,9 +24,9 @@ pub(crate) fn send(
         format!("{method} {path} HTTP/1.0\r\nHost: {address}\r\nContent-Type: application/json");
     let request = format!("{head}\r\nContent-Length: {}\r\n\r\n{json}", json.len());
     stream.write_all(request.as_bytes()).map_err(failed)?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).map_err(failed)?;
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or((&answer, ""));
+    let mut response = String::new();
+    stream.read_to_string(&mut response).map_err(failed)?;
+    let (head, body) = response.split_once("\r\n\r\n").unwrap_or((&response, ""));
     let status = head.split(' ').nth(1).unwrap_or("no status");
     if status.starts_with('2') {
         Ok(body.to_owned())

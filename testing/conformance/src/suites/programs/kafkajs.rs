@@ -14,17 +14,17 @@ pub(super) fn find(_clients: &Clients) -> Result<Found, Missing> {
 }
 
 impl Pipeline for Kafkajs {
-    fn writer(&self, site: &Site<'_>) -> Result<Run, Failure> {
-        let words = ["write", &site.bootstrap(), INPUT, site.pace_us()];
+    fn writer(&self, fixture: &Site<'_>) -> Result<Run, Failure> {
+        let words = ["write", &fixture.bootstrap(), INPUT, fixture.pace_us()];
         Ok(self.0.run("program.js").args(words))
     }
 
-    fn worker(&self, site: &Site<'_>, _number: usize) -> Result<Run, Failure> {
-        let words = ["read", &site.bootstrap(), INPUT];
+    fn worker(&self, fixture: &Site<'_>, _number: usize) -> Result<Run, Failure> {
+        let words = ["read", &fixture.bootstrap(), INPUT];
         Ok(self.0.run("program.js").args(words))
     }
 
-    fn arrived(&self, site: &Site<'_>) -> Result<Vec<u64>, Failure> {
-        Ok(site.printed())
+    fn arrived(&self, fixture: &Site<'_>) -> Result<Vec<u64>, Failure> {
+        Ok(fixture.printed())
     }
 }

@@ -1,19 +1,20 @@
-//! Programs that people run beside Kafka, each at work on three brokers while a worker and a broker are killed.
+//! Runs Kafka ecosystem programs on a three-broker cluster while a worker and a broker are killed.
 //!
-//! Each program is a file here and an entry in [`PROGRAMS`]. Most are a [`Pipeline`]: workers that take records from one place to
-//! another. What arrived is counted, and stands in one table beside what the same program does with Kafka.
+//! Each program has a module here and an entry in [`PROGRAMS`]. Most implement [`Pipeline`], whose
+//! workers copy records from a source to a sink. The report shows the delivered records next to the
+//! same program's result on Kafka.
 
 mod connect;
 mod count;
 mod debezium;
 mod faust;
+mod fixture;
 mod flink;
 pub(crate) mod http;
 mod kafkajs;
 mod pipeline;
 mod prometheus;
 mod sarama;
-mod site;
 mod spring;
 mod streams;
 mod table;
@@ -28,22 +29,22 @@ use crate::report::Outcome;
 use crate::tools::Missing;
 
 pub use count::Count;
+pub use fixture::{INPUT, OUTPUT, Site};
 pub use pipeline::Pipeline;
-pub use site::{INPUT, OUTPUT, Site};
 pub use table::document;
 
-/// One program of the selection.
+/// An ecosystem program under test.
 #[derive(Clone, Copy, Debug)]
 pub struct Program {
-    /// What `cargo xtask conformance programs` calls it.
+    /// Name on the command line of `cargo xtask conformance programs`.
     pub name: &'static str,
-    /// What it does in this test, for the table.
+    /// Description of the workload, for the report.
+    // RENAME work workload
     pub work: &'static str,
-    /// Finds or fetches it.
+    /// Locates or downloads the program.
     find: fn(&Clients) -> Result<Found, Missing>,
 }
 
-/// The selection.
 pub const PROGRAMS: &[Program] = &[
     Program {
         name: "sarama",
@@ -107,25 +108,28 @@ pub const PROGRAMS: &[Program] = &[
     },
 ];
 
-/// A program that is there.
+/// A program that is installed and ready to run.
+// RENAME Found InstalledProgram
 pub struct Found {
-    /// Its name and version, and those of what runs it.
+    /// Names and versions of the program and its runtime.
     pub version: String,
     run: Box<RunAgainst>,
 }
 
-/// Lets the program work with a cluster of this kind: what was counted.
+/// Runs the program against a cluster of the given kind and returns a summary of the result.
 type RunAgainst = dyn Fn(&Kind, &Clients) -> Result<String, Failure>;
 
 impl Found {
-    /// A program that takes records from one place to another.
+    /// Wraps a [`Pipeline`].
     pub fn pipeline(version: impl Into<String>, program: impl Pipeline + 'static) -> Self {
         Self::other(version, move |kind, clients| {
             pipeline::run(kind, clients, &program).map(|count| count.to_string())
         })
     }
 
-    /// A program that does something else. `run` starts its cluster, kills a worker and a broker, and says what it counted.
+    /// Wraps any other test. `run` must start a cluster, kill a worker and a broker, and return a
+    /// summary.
+    // RENAME other custom
     pub fn other(
         version: impl Into<String>,
         run: impl Fn(&Kind, &Clients) -> Result<String, Failure> + 'static,
@@ -143,29 +147,27 @@ impl fmt::Debug for Found {
     }
 }
 
-/// What became of a program's work with one kind of broker.
+/// A program's result against one product.
 #[derive(Clone, Debug)]
+// RENAME Worked ProgramResult
 pub struct Worked {
-    /// Whether everything arrived.
+    /// Whether all records were delivered.
     pub outcome: Outcome,
-    /// What was counted.
+    /// Summary of the delivered records.
+    // RENAME counted summary
     pub counted: String,
 }
 
-/// A row of the table.
+/// A program's results against both products. A result is `None` if that product was not tested.
 #[derive(Clone, Debug)]
 pub struct Row {
-    /// The program.
     pub program: Program,
-    /// Its version.
     pub version: String,
-    /// With Highwater.
     pub ours: Option<Worked>,
-    /// With Kafka.
     pub kafka: Option<Worked>,
 }
 
-/// Lets a program work with each kind of broker that is given.
+/// Runs a program against each of the given products.
 #[must_use]
 pub fn run(program: Program, clients: &Clients, ours: Option<&Kind>, kafka: Option<&Kind>) -> Row {
     let found = (program.find)(clients);

@@ -1,9 +1,9 @@
-//! Workers that take records from one place to another, while one of them and a broker are killed.
+//! Runs workers that copy records from a source to a sink, while a worker and a broker are killed.
 
 use std::time::Duration;
 
 use super::count::{Count, missing};
-use super::site::{OUTPUT, Site};
+use super::fixture::{OUTPUT, Site};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::clients::producer::PacedProducer;
@@ -11,110 +11,99 @@ use crate::harness::brokers::Kind;
 use crate::harness::cluster::until;
 use crate::harness::process::{Run, Running};
 
-/// How many workers run at a time.
+/// Number of concurrent workers.
 const WORKERS: usize = 2;
-/// Records that are written before and after each kill.
+/// Number of records to write before and after each kill.
+// RENAME BETWEEN RECORDS_PER_PHASE
 const BETWEEN: usize = 400;
-/// Longest wait until what was acknowledged has arrived: some programs wait for a dead member's session to end.
+/// Timeout for acknowledged records to arrive. Some programs wait for a dead member's session to
+/// expire.
+// RENAME ARRIVE_LIMIT DELIVERY_TIMEOUT
 const ARRIVE_LIMIT: Duration = Duration::from_secs(600);
-/// Reading all records without a pause would take the processors from the program.
+/// Pause between reads of the output, so that polling does not starve the program of CPU.
+// RENAME READ_EVERY POLL_INTERVAL
 const READ_EVERY: Duration = Duration::from_millis(500);
 
-/// A program that takes records from one place to another.
+/// A program that copies records from a source to a sink.
 pub trait Pipeline {
-    /// One more worker. All of them print to one file; `number` is different for each.
-    ///
-    /// # Errors
-    /// Something that it needs is missing.
-    fn worker(&self, site: &Site<'_>, number: usize) -> Result<Run, Failure>;
+    /// Returns the command for a new worker with the unique `number`. All workers share one log
+    /// file.
+    fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure>;
 
-    /// Starts what the workers need to be there before them, such as a database.
-    ///
-    /// # Errors
-    /// It does not start.
-    fn before_workers(&self, _site: &mut Site<'_>) -> Result<(), Failure> {
+    /// Starts services that the workers depend on, such as a database.
+    fn before_workers(&self, _fixture: &mut Site<'_>) -> Result<(), Failure> {
         Ok(())
     }
 
-    /// Tells the first workers what to do, where they need that: submits a job, or creates a connector.
-    ///
-    /// # Errors
-    /// They refuse it.
-    fn after_workers(&self, _site: &mut Site<'_>) -> Result<(), Failure> {
+    /// Submits a job or creates a connector once the initial workers have started.
+    fn after_workers(&self, _fixture: &mut Site<'_>) -> Result<(), Failure> {
         Ok(())
     }
 
-    /// Which of the first workers has work to lose, and is killed.
-    ///
-    /// # Errors
-    /// They do not say.
-    fn busy_worker(&self, _site: &Site<'_>) -> Result<usize, Failure> {
+    /// Returns the index of a worker that has work in progress. The test kills that worker.
+    fn busy_worker(&self, _fixture: &Site<'_>) -> Result<usize, Failure> {
         Ok(0)
     }
 
-    /// Who writes: prints `A NUMBER` for each acknowledged record, with the numbers from 0 on in the order of writing, and `DONE
-    /// COUNT` after its input has ended. Without one of the program's own, a Go client writes to the topic `input`.
-    ///
-    /// # Errors
-    /// Something that it needs is missing.
-    fn writer(&self, site: &Site<'_>) -> Result<Run, Failure> {
-        site.writer()
+    /// Returns the producer command. It must number its records from 0, print `A NUMBER` for each
+    /// acknowledgement, and print `DONE COUNT` when its input is closed. The default is a Go client
+    /// that writes to the topic `input`.
+    fn writer(&self, fixture: &Site<'_>) -> Result<Run, Failure> {
+        fixture.writer()
     }
 
-    /// The records that have arrived, in the order of their arrival. Those of the topic `output`, unless the program has another
-    /// place.
-    ///
-    /// # Errors
-    /// They cannot be read.
-    fn arrived(&self, site: &Site<'_>) -> Result<Vec<u64>, Failure> {
-        site.read(OUTPUT)
+    /// Returns the delivered records in arrival order. The default reads the topic `output`.
+    fn arrived(&self, fixture: &Site<'_>) -> Result<Vec<u64>, Failure> {
+        fixture.read(OUTPUT)
     }
 
-    /// Whether the program promises that records of a key arrive in their order.
+    /// Returns whether the program guarantees per-key order.
     fn keeps_order(&self) -> bool {
         true
     }
 
-    /// Whether it promises that no record arrives twice.
+    /// Returns whether the program guarantees exactly-once delivery.
+    // RENAME is_exact is_exactly_once
     fn is_exact(&self) -> bool {
         false
     }
 }
 
-/// Lets the program work on a cluster of its own, kills a worker and a broker under way, and counts what arrived.
+/// Runs the program on a new cluster, kills a worker and a broker, and verifies the delivered
+/// records.
 pub(super) fn run(
     kind: &Kind,
     clients: &Clients,
     program: &dyn Pipeline,
 ) -> Result<Count, Failure> {
-    let mut site = Site::new(kind, clients)?;
-    program.before_workers(&mut site)?;
+    let mut fixture = Site::new(kind, clients)?;
+    program.before_workers(&mut fixture)?;
     let mut workers = Vec::new();
     for number in 0..WORKERS {
-        workers.push(start(program, &site, number)?);
+        workers.push(start(program, &fixture, number)?);
     }
-    program.after_workers(&mut site)?;
-    let mut writer = PacedProducer::start(program.writer(&site)?, &site.path("writer.log"))?;
-    let mut written_arrives = |site: &Site<'_>, workers: &mut [Running], after: &str| {
+    program.after_workers(&mut fixture)?;
+    let mut writer = PacedProducer::start(program.writer(&fixture)?, &fixture.path("writer.log"))?;
+    let mut written_arrives = |fixture: &Site<'_>, workers: &mut [Running], after: &str| {
         writer.wait_for_acks(BETWEEN)?;
-        all_arrive(program, site, workers, &acknowledged(&writer))
+        all_arrive(program, fixture, workers, &acknowledged(&writer))
             .map_err(|why| format!("after {after}: {why}"))
     };
-    written_arrives(&site, &mut workers, "the start")?;
+    written_arrives(&fixture, &mut workers, "the start")?;
 
-    let busy = program.busy_worker(&site)?;
+    let busy = program.busy_worker(&fixture)?;
     if let Some(worker) = workers.get_mut(busy) {
         worker.kill();
-        *worker = start(program, &site, WORKERS)?;
+        *worker = start(program, &fixture, WORKERS)?;
     }
-    written_arrives(&site, &mut workers, "a worker was killed")?;
+    written_arrives(&fixture, &mut workers, "a worker was killed")?;
 
-    let leader = site.leader()?;
-    site.cluster.node(leader)?.kill();
-    written_arrives(&site, &mut workers, "a broker was killed")?;
-    site.cluster.node(leader)?.up()?;
-    site.cluster.wait_until_formed()?;
-    written_arrives(&site, &mut workers, "the broker was started again")?;
+    let leader = fixture.leader()?;
+    fixture.cluster.node(leader)?.kill();
+    written_arrives(&fixture, &mut workers, "a broker was killed")?;
+    fixture.cluster.node(leader)?.up()?;
+    fixture.cluster.wait_until_formed()?;
+    written_arrives(&fixture, &mut workers, "the broker was started again")?;
 
     let written: Vec<u64> = writer
         .finish()?
@@ -122,8 +111,8 @@ pub(super) fn run(
         .iter()
         .map(|ack| ack.sequence)
         .collect();
-    all_arrive(program, &site, &mut workers, &written)?;
-    let count = Count::of(&written, &program.arrived(&site)?, program.keeps_order())?;
+    all_arrive(program, &fixture, &mut workers, &written)?;
+    let count = Count::of(&written, &program.arrived(&fixture)?, program.keeps_order())?;
     match count.repeated {
         repeated if repeated > 0 && program.is_exact() => {
             Err(format!("{repeated} records arrived twice"))
@@ -132,8 +121,10 @@ pub(super) fn run(
     }
 }
 
-fn start(program: &dyn Pipeline, site: &Site<'_>, number: usize) -> Result<Running, Failure> {
-    program.worker(site, number)?.start(&site.workers_log())
+fn start(program: &dyn Pipeline, fixture: &Site<'_>, number: usize) -> Result<Running, Failure> {
+    program
+        .worker(fixture, number)?
+        .start(&fixture.workers_log())
 }
 
 fn acknowledged(writer: &PacedProducer) -> Vec<u64> {
@@ -141,16 +132,17 @@ fn acknowledged(writer: &PacedProducer) -> Vec<u64> {
     acks.iter().map(|ack| ack.sequence).collect()
 }
 
+// RENAME all_arrive wait_for_delivery
 fn all_arrive(
     program: &dyn Pipeline,
-    site: &Site<'_>,
+    fixture: &Site<'_>,
     workers: &mut [Running],
     written: &[u64],
 ) -> Result<(), Failure> {
     let what = "all acknowledged records arrive";
     until(ARRIVE_LIMIT, what, || {
         std::thread::sleep(READ_EVERY);
-        let missing = missing(written, &program.arrived(site)?);
+        let missing = missing(written, &program.arrived(fixture)?);
         match missing.first() {
             None => Ok(Some(())),
             Some(first) => Err(format!(
@@ -167,7 +159,7 @@ fn all_arrive(
         None => Ok(()),
         Some(log) => {
             let last: Vec<&str> = log.lines().rev().take(3).collect();
-            Err(format!("a worker has ended: {}", last.join(" | ")))
+            Err(format!("a worker exited: {}", last.join(" | ")))
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Prometheus: reads the metrics of three brokers, and answers what public dashboards for Kafka ask.
+//! Prometheus: scrapes three brokers and evaluates the queries of public Kafka dashboards.
 
 mod alerts;
 
@@ -16,12 +16,14 @@ use crate::harness::process::{Run, Running};
 use crate::tools::{self, Missing, Prometheus};
 use crate::{Failure, root};
 
-/// What the dashboards ask for.
+/// The dashboards' queries.
+// RENAME QUESTIONS DASHBOARD_QUERIES
 const QUESTIONS: &str = include_str!("../../../dashboards.txt");
-/// Which of them asks with the names that a broker has; the other needs `metric_relabel_configs`.
+/// This dashboard uses the brokers' metric names unchanged. The other needs
+/// `metric_relabel_configs`.
 const PLAIN: &str = "strimzi";
 const RENAMED: &str = "confluent";
-/// How the exporter names the metrics of a Kafka, as its users do.
+/// Typical JMX exporter rules for naming Kafka's metrics.
 const EXPORTER_RULES: &str = r#"lowercaseOutputName: true
 lowercaseOutputLabelNames: true
 rules:
@@ -59,14 +61,18 @@ rules:
     name: kafka_server_$1_$4
     labels: {listener: "$2", processor: "$3"}
 "#;
-/// Records that are written before the first count.
+/// Number of records to write before the first count.
+// RENAME COUNTED INITIAL_RECORDS
 const COUNTED: usize = 400;
-/// How often Prometheus reads the metrics, in seconds. A Kafka that shares a machine with two others takes up to 15 for an answer.
+/// Scrape intervals in seconds. Kafka can take 15 seconds to respond when three brokers share a
+/// machine.
 const READ_HIGHWATER_SECONDS: u64 = 1;
 const READ_KAFKA_SECONDS: u64 = 20;
-/// What a Kafka has only after a first failure begins like this.
+/// Prefix of the metrics that Kafka registers only after the first failure.
+// RENAME AFTER_A_FAILURE FAILURE_METRIC_PREFIX
 const AFTER_A_FAILURE: &str = "kafka_server_brokertopicmetrics_failed";
-/// Longest wait until Prometheus has seen something.
+/// Timeout for a change to appear in Prometheus.
+// RENAME SEEN_LIMIT OBSERVATION_TIMEOUT
 const SEEN_LIMIT: Duration = Duration::from_secs(300);
 
 pub(super) fn find(_clients: &Clients) -> Result<Found, Missing> {
@@ -82,7 +88,7 @@ pub(super) fn find(_clients: &Clients) -> Result<Found, Missing> {
     }))
 }
 
-/// Where Prometheus serves, and what it is started with.
+/// The address and files of a Prometheus server.
 struct Server<'a> {
     kind: &'a Kind,
     tool: &'a Prometheus,
@@ -100,7 +106,7 @@ impl Server<'_> {
         run.start(&self.folder.join("prometheus.log"))
     }
 
-    /// The number that a question has for an answer.
+    /// Evaluates a query and returns its result as an integer.
     fn number(&self, question: &str, time: Option<f64>) -> Result<Option<u64>, Failure> {
         let answer = self.tool.ask(&self.address, question, time)?;
         let value = answer.lines().find_map(|line| line.split("=> ").nth(1));
@@ -119,13 +125,15 @@ impl Server<'_> {
         )
     }
 
-    /// The places of the questions that have an answer now.
+    /// Returns the indexes of the queries that currently have data.
+    // RENAME answered queries_with_data
     fn answered(&self) -> Result<BTreeSet<usize>, Failure> {
         let answered = self.tool.ask(&self.address, "answered", None)?;
         Ok(answered.lines().filter_map(place).collect())
     }
 
-    /// Waits until every question of the dashboards has an answer, but for those that Highwater has no metric for.
+    /// Waits until every dashboard query has data, except those whose metric Highwater lacks.
+    // RENAME until_answered until_queries_have_data
     fn until_answered(&self, when: &str) -> Result<BTreeSet<usize>, Failure> {
         until(SEEN_LIMIT, "every panel has data", || {
             let answered = self.answered()?;
@@ -142,22 +150,26 @@ impl Server<'_> {
     }
 }
 
-/// The place of the question that a line of an answer belongs to.
+/// Parses the query index from a line of results.
+// RENAME place query_index
 fn place(line: &str) -> Option<usize> {
     let rest = line.split_once("place=\"")?.1;
     rest.split('"').next()?.parse().ok()
 }
 
-/// What a panel asks for.
+/// The query behind a dashboard panel.
 #[derive(Clone, Copy, Debug)]
+// RENAME Question PanelQuery
 struct Question {
     dashboard: &'static str,
     is_rate: bool,
     metric: &'static str,
-    /// Why Highwater has no such metric.
+    /// The reason why Highwater lacks this metric, or `None` if it has it.
+    // RENAME none unsupported_reason
     none: Option<&'static str>,
 }
 
+// RENAME asked panel_queries
 fn asked() -> impl Iterator<Item = Question> {
     let lines = QUESTIONS.lines().filter(|line| !line.starts_with('#'));
     lines.filter_map(|line| {
@@ -176,13 +188,13 @@ fn asked() -> impl Iterator<Item = Question> {
 }
 
 impl Question {
-    /// Whether brokers of this kind must have an answer.
+    /// Returns whether the query must have data on brokers of this kind.
     fn is_expected(&self, kind: &Kind) -> bool {
         let is_there = kind.is_ours() || !self.metric.starts_with(AFTER_A_FAILURE);
         self.none.is_none() && is_there
     }
 
-    /// In Prometheus's language, of what was read for this dashboard.
+    /// Returns the query in PromQL, restricted to the dashboard's scrape job.
     fn expression(&self) -> String {
         let (name, labels) = self.metric.split_once('{').unwrap_or((self.metric, "}"));
         let metric = format!("{name}{{job=\"{}\",{labels}", self.dashboard);
@@ -193,7 +205,7 @@ impl Question {
     }
 }
 
-/// The rules that ask all questions each second, and those that the manual gives to operators.
+/// Returns the manual's alert rules, followed by a recording rule for each dashboard query.
 fn rules() -> Result<String, Failure> {
     let manual = block("groups:")?;
     let mut text = format!("{manual}  - name: dashboards\n    rules:\n");
@@ -207,7 +219,7 @@ fn rules() -> Result<String, Failure> {
     Ok(text)
 }
 
-/// A block of the manual's page for operators, by its first line.
+/// Returns the YAML block in `docs/monitor.md` that starts with the line `first`.
 fn block(first: &str) -> Result<String, Failure> {
     let page = root().join("docs/monitor.md");
     let text = std::fs::read_to_string(&page).map_err(|error| error.to_string())?;
@@ -241,7 +253,7 @@ fn settings(kind: &Kind, addresses: &[String]) -> Result<String, Failure> {
     ))
 }
 
-/// Three brokers that show their metrics, and where.
+/// Starts three brokers that export metrics, and returns their metrics addresses too.
 fn cluster(kind: &Kind) -> Result<(Cluster, Vec<String>), Failure> {
     let mut cluster = Cluster::prepare(kind, &Layout::combined(3))?;
     let rules = cluster.folder().join("exporter.yml");
@@ -265,8 +277,8 @@ fn cluster(kind: &Kind) -> Result<(Cluster, Vec<String>), Failure> {
 
 fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Failure> {
     let (cluster, addresses) = cluster(kind)?;
-    let mut site = Site::of(cluster, clients)?;
-    let folder = site.path("");
+    let mut fixture = Site::of(cluster, clients)?;
+    let folder = fixture.path("");
     let write = |name: &str, text: String| {
         std::fs::write(folder.join(name), text).map_err(|error| error.to_string())
     };
@@ -280,7 +292,7 @@ fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Fail
     };
     let mut running = server.start()?;
 
-    let mut writer = PacedProducer::start(site.writer()?, &site.path("first-writer.log"))?;
+    let mut writer = PacedProducer::start(fixture.writer()?, &fixture.path("first-writer.log"))?;
     writer.wait_for_acks(COUNTED)?;
     let written = writer.finish()?.acks.len() as u64;
     let counted = format!("kafka_server_brokertopicmetrics_messagesin_total{{topic=\"{INPUT}\"}}");
@@ -288,25 +300,25 @@ fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Fail
     server.until_number(&count, written)?;
     let counted_at = SystemTime::now().duration_since(UNIX_EPOCH);
     let counted_at = counted_at.map_err(|error| error.to_string())?.as_secs_f64();
-    // What a broker answers has the time of the question, and may come much later.
+    // A sample is stamped with the start of its scrape, but may arrive much later.
     let unread = format!("count({counted}) - count(timestamp({counted}) > {counted_at})");
     server.until_number(&unread, 0)?;
 
-    site.start_beside("reader", site.reader()?)?;
-    let _load = PacedProducer::start(site.writer()?, &site.path("writer.log"))?;
+    fixture.start_beside("reader", fixture.reader()?)?;
+    let _load = PacedProducer::start(fixture.writer()?, &fixture.path("writer.log"))?;
     server.until_answered("under load")?;
 
     running.kill();
     running = server.start()?;
     server.until_answered("after Prometheus was killed")?;
     if server.number(&count, Some(counted_at))? != Some(written) {
-        return Err("after Prometheus was killed, the count of before is another one".to_owned());
+        return Err("after Prometheus was killed, the earlier count has changed".to_owned());
     }
-    let leader = site.leader()?;
-    site.cluster.node(leader)?.kill();
+    let leader = fixture.leader()?;
+    fixture.cluster.node(leader)?.kill();
     server.until_number(&format!("count(up{{job=\"{PLAIN}\"}} == 1)"), 2)?;
     server.until_answered("after a broker was killed")?;
-    site.cluster.node(leader)?.up()?;
+    fixture.cluster.node(leader)?.up()?;
     server.until_number(&format!("count(up{{job=\"{PLAIN}\"}} == 1)"), 3)?;
     let answered = server.until_answered("after the broker was started again")?;
     drop(running);
@@ -320,16 +332,21 @@ fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Fail
     ))
 }
 
-/// An error for a metric that Highwater has, though the list says that it has none.
+/// Fails if a metric has data although `dashboards.txt` lists it as unsupported.
+// RENAME none_but_listed check_unsupported_list
 fn none_but_listed(answered: &BTreeSet<usize>) -> Result<(), Failure> {
     let mut listed = asked().enumerate().filter(|(_, it)| it.none.is_some());
     match listed.find(|(place, _)| answered.contains(place)) {
         None => Ok(()),
-        Some((_, it)) => Err(format!("{} has data, against dashboards.txt", it.metric)),
+        Some((_, it)) => Err(format!(
+            "{} has data, but dashboards.txt lists it as unsupported",
+            it.metric
+        )),
     }
 }
 
-/// How many queries of a dashboard have data.
+/// Formats how many of a dashboard's queries have data.
+// RENAME share coverage
 fn share(dashboard: &str, answered: &BTreeSet<usize>) -> String {
     let asked = asked()
         .enumerate()
@@ -347,7 +364,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn questions_are_asked_of_one_dashboards_metrics() {
+    fn query_is_restricted_to_its_dashboard_job() {
         let question = |is_rate, metric| Question {
             dashboard: "d",
             is_rate,

@@ -14,17 +14,22 @@ pub(super) fn find(clients: &Clients) -> Result<Found, Missing> {
 }
 
 impl Pipeline for Sarama {
-    fn writer(&self, site: &Site<'_>) -> Result<Run, Failure> {
-        let words = ["write-sarama", &site.bootstrap(), INPUT, site.pace_us()];
+    fn writer(&self, fixture: &Site<'_>) -> Result<Run, Failure> {
+        let words = [
+            "write-sarama",
+            &fixture.bootstrap(),
+            INPUT,
+            fixture.pace_us(),
+        ];
         Ok(self.0.run().args(words))
     }
 
-    fn worker(&self, site: &Site<'_>, _number: usize) -> Result<Run, Failure> {
-        let words = ["read-sarama", &site.bootstrap(), INPUT];
+    fn worker(&self, fixture: &Site<'_>, _number: usize) -> Result<Run, Failure> {
+        let words = ["read-sarama", &fixture.bootstrap(), INPUT];
         Ok(self.0.run().args(words))
     }
 
-    fn arrived(&self, site: &Site<'_>) -> Result<Vec<u64>, Failure> {
-        Ok(site.printed())
+    fn arrived(&self, fixture: &Site<'_>) -> Result<Vec<u64>, Failure> {
+        Ok(fixture.printed())
     }
 }

@@ -1,4 +1,5 @@
-//! spring-kafka: two applications like `testing/conformance/java/spring` forward records, and fail some at first.
+//! spring-kafka: two instances of `testing/conformance/java/spring` forward records, failing some
+//! on the first attempt.
 
 use super::{Found, Pipeline, Site};
 use crate::Failure;
@@ -17,7 +18,7 @@ pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
 }
 
 impl Pipeline for Spring {
-    fn worker(&self, site: &Site<'_>, _number: usize) -> Result<Run, Failure> {
-        Ok(self.0.run("Forward").args([site.bootstrap()]))
+    fn worker(&self, fixture: &Site<'_>, _number: usize) -> Result<Run, Failure> {
+        Ok(self.0.run("Forward").args([fixture.bootstrap()]))
     }
 }

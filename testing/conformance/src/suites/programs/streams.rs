@@ -1,4 +1,5 @@
-//! Kafka Streams: two instances of `testing/conformance/java/streams` keep the latest value of each key in stores that topics back up.
+//! Kafka Streams: two instances of `testing/conformance/java/streams` keep each key's latest value
+//! in state stores with changelog topics.
 
 use super::{Found, Pipeline, Site};
 use crate::Failure;
@@ -18,9 +19,9 @@ pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
 }
 
 impl Pipeline for Streams {
-    fn worker(&self, site: &Site<'_>, number: usize) -> Result<Run, Failure> {
-        let state = site.path(&format!("state-{number}"));
-        let run = self.0.run("Streams").args([site.bootstrap()]);
+    fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure> {
+        let state = fixture.path(&format!("state-{number}"));
+        let run = self.0.run("Streams").args([fixture.bootstrap()]);
         Ok(run.args([state]))
     }
 }

@@ -1,17 +1,16 @@
-//! The table of all programs, with Highwater beside Kafka.
+//! Renders the report that compares each program on Highwater and Kafka.
 
 use std::fmt::Write as _;
 
 use super::{Row, Worked};
 use crate::report::Ending;
 
-/// The report. `made` says when and with what it was made.
+/// Returns the Markdown report. `made` is a sentence that says when it was generated.
 #[must_use]
 pub fn document(made: &str, rows: &[Row]) -> String {
     let mut text = format!(
-        "# Programs\n\nWritten by `cargo xtask conformance programs`. Each program works on a cluster of three brokers. Under way a worker \
-         is killed (`kill -9`) and replaced, and so is a broker. Every acknowledged record has to arrive at least once, and those of a \
-         key in their order where the program promises it.\n\n{made}\n\n\
+        "# Programs\n\nWritten by `cargo xtask conformance programs`. Each program runs on a cluster of three brokers. During the run a worker \
+         is killed (`kill -9`) and replaced, and so is a broker. Every acknowledged record must arrive at least once, and in order per key if the program guarantees that.\n\n{made}\n\n\
          | program | version | work | Highwater | Kafka |\n|---|---|---|---|---|\n"
     );
     for row in rows {

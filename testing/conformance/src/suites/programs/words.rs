@@ -1,6 +1,5 @@
-//! Kafka Streams with `exactly_once_v2`: two instances of `testing/conformance/java/streams` count the words of a text,
-//! while one of them and
-//! a broker are killed. The counts have to be those of a plain count.
+//! Kafka Streams with `exactly_once_v2`: two instances of `testing/conformance/java/streams` count
+//! the words of a text while one instance and a broker are killed. The counts must be exact.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,14 +14,16 @@ use crate::harness::process::{Output, Running};
 use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
 use crate::{Failure, root};
 
-/// Lines that are written before and after each kill.
+/// Number of lines to write before and after each kill.
+// RENAME BETWEEN LINES_PER_PHASE
 const BETWEEN: usize = 300;
-/// Longest wait until all words are counted: a transaction of a dead instance ends by its time-out.
+/// Timeout for all words to be counted. A dead instance's transaction must time out first.
+// RENAME COUNT_LIMIT COUNT_TIMEOUT
 const COUNT_LIMIT: Duration = Duration::from_secs(600);
-/// The text: the licence of this software.
+/// The input text.
 const TEXT: &str = "LICENSE";
 
-/// How often each word was counted.
+/// Occurrences of each word.
 type Counts = BTreeMap<String, u64>;
 
 pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
@@ -35,38 +36,38 @@ pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
 }
 
 fn run(kind: &Kind, clients: &Clients, program: &JavaProgram) -> Result<String, Failure> {
-    let mut site = Site::new(kind, clients)?;
+    let mut fixture = Site::new(kind, clients)?;
     let text = root().join(TEXT);
     let mut instances = Vec::new();
     for number in 0..2 {
-        instances.push(start(program, &site, number)?);
+        instances.push(start(program, &fixture, number)?);
     }
-    let writer = program.run("Lines").args([site.bootstrap()]);
-    let writer = writer.args([text.clone()]).args([site.pace_us()]);
-    let mut writer = PacedProducer::start(writer, &site.path("writer.log"))?;
+    let writer = program.run("Lines").args([fixture.bootstrap()]);
+    let writer = writer.args([text.clone()]).args([fixture.pace_us()]);
+    let mut writer = PacedProducer::start(writer, &fixture.path("writer.log"))?;
     writer.wait_for_acks(BETWEEN)?;
     if let Some(instance) = instances.first_mut() {
         instance.kill();
-        *instance = start(program, &site, 2)?;
+        *instance = start(program, &fixture, 2)?;
     }
     writer.wait_for_acks(BETWEEN)?;
-    let leader = site.leader()?;
-    site.cluster.node(leader)?.kill();
+    let leader = fixture.leader()?;
+    fixture.cluster.node(leader)?.kill();
     writer.wait_for_acks(BETWEEN)?;
-    site.cluster.node(leader)?.up()?;
-    site.cluster.wait_until_formed()?;
+    fixture.cluster.node(leader)?.up()?;
+    fixture.cluster.wait_until_formed()?;
     let sent = writer.finish()?.sent.unwrap_or_default();
 
     let expected = plain_count(&text, usize::try_from(sent).unwrap_or(usize::MAX))?;
     let counts = until(COUNT_LIMIT, "the words of all lines are counted", || {
-        let counts = counted(&site, clients)?;
+        let counts = counted(&fixture, clients)?;
         let behind = expected
             .iter()
             .find(|(word, count)| counts.get(*word) < Some(count));
         match behind {
             None => Ok(Some(counts)),
             Some((word, count)) => Err(format!(
-                "{word:?} is there {count} times, and counted {:?}",
+                "{word:?} occurs {count} times, but its count is {:?}",
                 counts.get(word)
             )),
         }
@@ -87,17 +88,21 @@ fn run(kind: &Kind, clients: &Clients, program: &JavaProgram) -> Result<String, 
     }
 }
 
-fn start(program: &JavaProgram, site: &Site<'_>, number: usize) -> Result<Running, Failure> {
-    let state = site.path(&format!("state-{number}"));
-    let run = program.run("Words").args([site.bootstrap()]).args([state]);
-    run.start(&site.path(&format!("words-{number}.log")))
+fn start(program: &JavaProgram, fixture: &Site<'_>, number: usize) -> Result<Running, Failure> {
+    let state = fixture.path(&format!("state-{number}"));
+    let run = program
+        .run("Words")
+        .args([fixture.bootstrap()])
+        .args([state]);
+    run.start(&fixture.path(&format!("words-{number}.log")))
 }
 
-/// The newest count of each word in the topic `output`.
-fn counted(site: &Site<'_>, clients: &Clients) -> Result<Counts, Failure> {
+/// Returns each word's latest count in the topic `output`.
+// RENAME counted read_counts
+fn counted(fixture: &Site<'_>, clients: &Clients) -> Result<Counts, Failure> {
     let kcat = clients.kcat.as_ref().map_err(ToString::to_string)?;
     let run = kcat
-        .run(&site.bootstrap())
+        .run(&fixture.bootstrap())
         .args(["-X", "fetch.wait.max.ms=1"]);
     let run = run.args(["-X", "isolation.level=read_committed"]);
     let run = run.args([
@@ -117,7 +122,8 @@ fn counted(site: &Site<'_>, clients: &Clients) -> Result<Counts, Failure> {
     Ok(counts.collect())
 }
 
-/// Counts the words of so many lines of a text that begins again at its end.
+/// Counts the words in the first `lines` lines of the endlessly repeated text.
+// RENAME plain_count expected_counts
 fn plain_count(text: &Path, lines: usize) -> Result<Counts, Failure> {
     let text = std::fs::read_to_string(text);
     let text = text

@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::data::{cli, create_topic};
 use super::transactions::{begin_with_key, end};
 use crate::Failure;
+use crate::clients::transactor::TransactionResult;
 use crate::harness::cluster::{Cluster, until};
 
 pub(super) const TOPIC: &str = "compacted";
@@ -34,7 +35,7 @@ pub(super) fn fill(cluster: &Cluster) -> Result<(), Failure> {
     create_topic(cluster, TOPIC, &settings)?;
     write_round(cluster, 0, &[])?;
     begin_with_key(cluster, COMMITTED.0, TOPIC, COMMITTED.1)?;
-    end(cluster, COMMITTED.0, true)?;
+    end(cluster, COMMITTED.0, TransactionResult::Commit)?;
     write_aborted(cluster, "compacted-aborted", "key 2")?;
     for round in 1..ROUNDS {
         write_round(cluster, round, &[COMMITTED])?;
@@ -45,13 +46,13 @@ pub(super) fn fill(cluster: &Cluster) -> Result<(), Failure> {
 
 /// Commits the open transaction, and checks that new updates are compacted with the old segments.
 pub(super) fn resume(cluster: &Cluster) -> Result<(), Failure> {
-    end(cluster, OPEN.0, true)?;
+    end(cluster, OPEN.0, TransactionResult::Commit)?;
     write_round(cluster, ROUNDS, &[COMMITTED, OPEN])
 }
 
 fn write_aborted(cluster: &Cluster, id: &str, key: &str) -> Result<(), Failure> {
     begin_with_key(cluster, id, TOPIC, key)?;
-    end(cluster, id, false)
+    end(cluster, id, TransactionResult::Abort)
 }
 
 /// Returns the keys and values of one round. An empty value is a tombstone.

@@ -1,4 +1,5 @@
-//! Directories that a release left behind: every record, committed offset and setting has to be there when they are opened.
+//! Records a release's data directories, and checks that all records, committed offsets and configs
+//! survive when the current binary opens them.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -14,16 +15,16 @@ use crate::harness::process::{Output, Run};
 use crate::report::Outcome;
 use crate::tools::zookeeper;
 
-/// How a node was left, and where its cluster's metadata were.
+/// A recorded variant: the metadata store, and whether the node was stopped or killed.
 #[derive(Debug)]
 pub struct State {
-    /// The name of its archive.
+    /// Base name of the archive.
     pub name: &'static str,
     in_zookeeper: bool,
     killed: bool,
 }
 
-/// All that are recorded.
+/// All recorded variants.
 pub const STATES: [State; 4] = [
     State {
         name: "quorum-stopped",
@@ -48,18 +49,20 @@ pub const STATES: [State; 4] = [
 ];
 
 const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
-/// Records of each codec's topic.
+/// Number of records in each codec's topic.
 const RECORDS: usize = 500;
-/// How many of them the group has read.
+/// Number of records per topic that the group has consumed.
 const COMMITTED: usize = 200;
 const GROUP: &str = "readers";
-/// A topic of several segments, with settings of its own.
+/// A topic with several segments and custom configs.
 const LONG: &str = "long";
 const LONG_RECORDS: usize = 12_000;
-/// Offsets that were committed long ago are kept.
+/// Keeps the recorded offsets from expiring.
 const KEEP_OFFSETS: &str = "offsets.retention.minutes=2147483647";
 
-/// Questions whose answers in JSON stay: every field, and every value but those of fields that differ from start to start.
+/// Commands whose JSON output must keep every field, and every value except those of
+/// [`VOLATILE_FIELDS`].
+// RENAME QUESTIONS QUERIES
 const QUESTIONS: [&[&str]; 10] = [
     &["group", "describe", GROUP],
     &["group", "list"],
@@ -72,6 +75,7 @@ const QUESTIONS: [&[&str]; 10] = [
     &["explain", "long-0"],
     &["consume", LONG, "--offset", "100", "-n", "1"],
 ];
+// RENAME MAY_DIFFER VOLATILE_FIELDS
 const MAY_DIFFER: [&str; 11] = [
     "address",
     "connect",
@@ -102,7 +106,7 @@ pub(super) fn program(cluster: &Cluster) -> Result<&Path, Failure> {
     }
 }
 
-/// Runs a command of the cluster's own binary against it.
+/// Runs a CLI command against the cluster, using the cluster's own binary.
 pub(super) fn cli(cluster: &Cluster, arguments: &[&str], stdin: String) -> Result<Output, Failure> {
     let program = program(cluster)?;
     let bootstrap = cluster.bootstrap();
@@ -122,7 +126,7 @@ pub(super) fn create_topic(
     cli(cluster, &create, String::new()).map(drop)
 }
 
-/// Fills a cluster of the release, ends it, and keeps its directories and what it answered.
+/// Fills a cluster of the release, stops or kills it, and saves its directories and command output.
 pub(super) fn record(kind: &Kind, state: &State, folder: &Path) -> Result<(), Failure> {
     let mut cluster = Cluster::prepare(kind, &layout(state))?;
     let features = Features::enable(&mut cluster, state.in_zookeeper)?;
@@ -186,7 +190,7 @@ fn fill(cluster: &Cluster) -> Result<(), Failure> {
     cli(cluster, &set, String::new()).map(drop)
 }
 
-/// A topic with records that are compressed by one codec, and a group that has read some of them.
+/// Creates a topic whose records are compressed with `codec`, and consumes some of them in a group.
 fn fill_codec(cluster: &Cluster, codec: &str) -> Result<(), Failure> {
     let create = [
         "topic",
@@ -201,7 +205,7 @@ fn fill_codec(cluster: &Cluster, codec: &str) -> Result<(), Failure> {
     cli(cluster, &create, String::new())?;
     let mut lines = String::new();
     for number in 0..RECORDS {
-        // Every tenth record is a deletion marker.
+        // Every tenth record is a tombstone.
         let value = match number % 10 {
             9 => String::new(),
             _ => format!("value {number} of {codec}"),
@@ -227,7 +231,8 @@ fn fill_codec(cluster: &Cluster, codec: &str) -> Result<(), Failure> {
     cli(cluster, &consume, String::new()).map(drop)
 }
 
-/// All records, and what the commands say.
+/// Returns a summary of all records and the output of [`QUERIES`].
+// RENAME answers snapshot
 fn answers(cluster: &Cluster) -> Result<String, Failure> {
     let mut text = String::new();
     for topic in CODECS.iter().chain([&LONG]) {
@@ -268,6 +273,7 @@ pub(super) fn query(cluster: &Cluster, arguments: &[&str]) -> Result<String, Fai
     Ok(format!("{}: {output}\n", arguments.join(" ")))
 }
 
+// RENAME clear_what_may_differ clear_volatile_fields
 fn clear_what_may_differ(answer: &mut Value) {
     match answer {
         Value::Object(fields) => {
@@ -283,7 +289,9 @@ fn clear_what_may_differ(answer: &mut Value) {
     }
 }
 
-/// Whether an answer still has everything that an earlier one had; where it has not, the path to what is missing.
+/// Checks that `now` has every field and value of `before`. The error names the path of the first
+/// difference.
+// RENAME covers check_superset
 fn covers(before: &Value, now: &Value, path: &str) -> Result<(), Failure> {
     match (before, now) {
         (Value::Object(before), Value::Object(now)) => {
@@ -303,11 +311,12 @@ fn covers(before: &Value, now: &Value, path: &str) -> Result<(), Failure> {
     }
 }
 
+// RENAME same_answer check_compatible_output
 fn same_answer(before: &str, now: &str) -> Result<(), Failure> {
     let (Some((question, before_json)), Some((_, now_json))) =
         (before.split_once(": "), now.split_once(": "))
     else {
-        return Err(format!("no answer: {before}"));
+        return Err(format!("malformed line: {before}"));
     };
     let parse = |text: &str| serde_json::from_str::<Value>(text);
     match (parse(before_json), parse(now_json)) {
@@ -317,7 +326,7 @@ fn same_answer(before: &str, now: &str) -> Result<(), Failure> {
     }
 }
 
-/// Opens what a release left, and compares it with what the release itself answered.
+/// Opens a release's data and compares the command output with the recorded output.
 pub(super) fn check(kind: &Kind, state: &State, release: &Path, name: &str) -> Outcome {
     if state.in_zookeeper
         && let Err(missing) = zookeeper()
@@ -327,6 +336,7 @@ pub(super) fn check(kind: &Kind, state: &State, release: &Path, name: &str) -> O
     Outcome::of(name, opens_whole(kind, state, release))
 }
 
+// RENAME opens_whole reopen_and_compare
 fn opens_whole(kind: &Kind, state: &State, release: &Path) -> Result<(), Failure> {
     let expected = read(&release.join(format!("{}.txt", state.name)))?;
     let mut cluster = Cluster::prepare(kind, &layout(state))?;
@@ -350,7 +360,7 @@ fn opens_whole(kind: &Kind, state: &State, release: &Path) -> Result<(), Failure
         found += &features.snapshot(&cluster)?;
     }
     if expected.lines().count() != found.lines().count() {
-        return Err("the recorded answers are those to other questions".to_owned());
+        return Err("the recording has a different number of queries".to_owned());
     }
     let mut answers = expected.lines().zip(found.lines());
     answers.try_for_each(|(before, now)| same_answer(before, now))?;
@@ -367,7 +377,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_may_gain_fields_and_lose_none() {
+    fn output_may_gain_fields_but_not_lose_or_change_them() {
         let before = r#"group: {"lag": 3, "epoch": 1, "offsets": [{"committed": 5}]}"#;
         let more =
             r#"group: {"lag": 3, "epoch": 1, "more": 1, "offsets": [{"committed": 5, "end": 8}]}"#;

@@ -52,7 +52,7 @@ impl Features {
         Ok(text)
     }
 
-    /// Continues the work of the release: commits its open transaction and compacts its log again.
+    /// Commits the transaction that the release left open, and compacts its log again.
     pub(super) fn resume(cluster: &Cluster) -> Result<(), Failure> {
         transactions::resume(cluster)?;
         compaction::resume(cluster)

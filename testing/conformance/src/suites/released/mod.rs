@@ -1,6 +1,8 @@
-//! What earlier releases stored and offered, and whether today's binary still opens and offers all of it.
+//! Checks that the current binary opens the data of earlier releases and still supports their
+//! interfaces.
 //!
-//! `testing/conformance/released/COMMIT` is written once, by the binary of that commit; it is never written again.
+//! `testing/conformance/released/COMMIT` is recorded once with the binary of that commit, and never
+//! changes.
 
 mod compaction;
 mod data;
@@ -20,27 +22,25 @@ use crate::{Failure, root};
 pub use data::STATES;
 pub(crate) use transactions::CommittedView;
 
-/// The commits of all releases, oldest first. Each has a [`folder`].
+/// The commits of all releases, oldest first. Each has a [`release_dir`].
 pub const RELEASES: [&str; 2] = ["fa2b89d", "edbad26"];
 
 /// A lifetime for recorded data that must not expire, in milliseconds.
 const CENTURY_MS: &str = "3155760000000";
 
-/// The folder of a release.
+/// Returns the directory with a release's recording.
 #[must_use]
+// RENAME folder release_dir
 pub fn folder(commit: &str) -> PathBuf {
     root().join("testing/conformance/released").join(commit)
 }
 
-/// Records what the binary of a release stores and offers.
-///
-/// # Errors
-/// The folder exists already, or the binary does not run.
+/// Records a release's data and interfaces. Fails if the recording already exists.
 pub fn record(kind: &Kind, commit: &str) -> Result<(), Failure> {
     let folder = folder(commit);
     if folder.exists() {
         return Err(format!(
-            "{} exists: what a release stored is recorded once",
+            "{} already exists; a release is recorded only once",
             folder.display()
         ));
     }
@@ -52,7 +52,7 @@ pub fn record(kind: &Kind, commit: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Opens the data of every release with this binary, and compares what both offer.
+/// Opens every release's data with the current binary, and checks that no interface was removed.
 #[must_use]
 pub fn check(kind: &Kind) -> Vec<Outcome> {
     let mut outcomes = Vec::new();

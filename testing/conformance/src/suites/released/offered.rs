@@ -1,4 +1,4 @@
-//! The commands, flags, settings, metrics and requests that a release offered.
+//! The public interfaces of a release: commands, flags, settings, metrics and API versions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -14,7 +14,8 @@ use crate::harness::process::Run;
 
 type Source = fn(&Kind) -> Result<BTreeSet<String>, Failure>;
 
-/// A file with one entry a line: how the entries of a release are found, and how those of today, which may be more.
+/// Each list's file name, the function that records its entries, and the function that finds the
+/// current entries, which may be a superset.
 const LISTS: [(&str, Source, Source); 4] = [
     ("commands.txt", commands, commands),
     ("settings.txt", settings, named_settings),
@@ -33,7 +34,7 @@ pub(super) fn record(kind: &Kind, folder: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Everything that the release offered is still there.
+/// Checks that every interface of the release still exists.
 pub(super) fn check(kind: &Kind, release: &Path) -> Result<(), Failure> {
     let mut missing = Vec::new();
     for (file, _, source) in LISTS {
@@ -52,6 +53,7 @@ pub(super) fn check(kind: &Kind, release: &Path) -> Result<(), Failure> {
     }
 }
 
+// RENAME printed cli_output
 fn printed(kind: &Kind, arguments: &[&str]) -> Result<String, Failure> {
     let Kind::Highwater(program) = kind else {
         return Err("only Highwater's own releases are recorded".to_owned());
@@ -63,7 +65,7 @@ fn printed(kind: &Kind, arguments: &[&str]) -> Result<String, Failure> {
         .text())
 }
 
-/// Every command with each of its flags, as the help names them.
+/// Returns every command and flag in the help output.
 fn commands(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     let mut found = BTreeSet::new();
     let mut left: Vec<Vec<String>> = vec![Vec::new()];
@@ -93,7 +95,7 @@ fn commands(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     Ok(found)
 }
 
-/// The keys of `docs config`: the first column of its tables, and the keys in its lists.
+/// Returns the setting names in the tables and lists of `docs config`.
 fn settings(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     let page = printed(kind, &["docs", "config"])?;
     let items = page.lines().filter(|line| line.starts_with("- "));
@@ -116,7 +118,8 @@ fn named_settings(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     Ok(quoted(&printed(kind, &["docs", "config"])?))
 }
 
-/// Metrics with their labels, and without: a metric may also get series with a label, beside the one without.
+/// Returns metric names both with and without their labels, because a metric may gain labelled
+/// series in addition to the unlabelled one.
 fn named_metrics(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     let mut names = quoted(&printed(kind, &["docs", "metrics"])?);
     let bare: Vec<String> = names
@@ -128,7 +131,7 @@ fn named_metrics(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     Ok(names)
 }
 
-/// Everything between back quotes, wherever a page has it.
+/// Returns all backquoted strings on a page.
 fn quoted(page: &str) -> BTreeSet<String> {
     let lines = page
         .lines()
@@ -136,19 +139,19 @@ fn quoted(page: &str) -> BTreeSet<String> {
     lines.map(str::to_owned).collect()
 }
 
-/// Every version of every request that a broker answers.
+/// Returns every API version that a broker supports.
 fn requests(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     let broker = Broker::start(kind.clone(), &[])?;
     let mut connection = Connection::open(&broker.bootstrap())?;
-    let answer = connection.call(2, &ApiVersionsRequest::default())?;
-    if answer.api_keys.is_empty() {
+    let response = connection.call(2, &ApiVersionsRequest::default())?;
+    if response.api_keys.is_empty() {
         return Err(format!(
             "no requests are listed: error {}",
-            answer.error_code
+            response.error_code
         ));
     }
     let mut found = BTreeMap::new();
-    for api in &answer.api_keys {
+    for api in &response.api_keys {
         found.insert(api.api_key, api.min_version..=api.max_version);
     }
     let versions = found.into_iter().flat_map(|(key, versions)| {

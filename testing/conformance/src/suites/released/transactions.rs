@@ -15,7 +15,7 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use super::data::create_topic;
 use crate::Failure;
-use crate::clients::transactor::Transactor;
+use crate::clients::transactor::{TransactionResult, Transactor};
 use crate::clients::wire::Connection;
 use crate::harness::cluster::{Cluster, until};
 
@@ -81,9 +81,9 @@ pub(super) fn fill(cluster: &Cluster) -> Result<(), Failure> {
         producer.write(TOPIC, &format!("{id} 2"))
     };
     begin(COMMITTED)?;
-    end(cluster, COMMITTED, true)?;
+    end(cluster, COMMITTED, TransactionResult::Commit)?;
     begin(ABORTED)?;
-    end(cluster, ABORTED, false)?;
+    end(cluster, ABORTED, TransactionResult::Abort)?;
     begin(OPEN)
 }
 
@@ -139,19 +139,19 @@ pub(super) fn begin_with_key(
 }
 
 /// Commits or aborts an open transaction, and waits until its markers are written.
-pub(super) fn end(cluster: &Cluster, id: &str, committed: bool) -> Result<(), Failure> {
+pub(super) fn end(cluster: &Cluster, id: &str, result: TransactionResult) -> Result<(), Failure> {
     let state = describe(cluster, id)?;
     let request = EndTxnRequest {
         transactional_id: id.into(),
         producer_id: state.producer_id,
         producer_epoch: state.producer_epoch,
-        committed,
+        committed: result == TransactionResult::Commit,
     };
     let response = Connection::open(&cluster.bootstrap())?.call(3, &request)?;
     super::check_error("EndTxn", response.error_code)?;
-    let expected = match committed {
-        true => "CompleteCommit",
-        false => "CompleteAbort",
+    let expected = match result {
+        TransactionResult::Commit => "CompleteCommit",
+        TransactionResult::Abort => "CompleteAbort",
     };
     until(TIMEOUT, &format!("transaction {id} is {expected}"), || {
         Ok((&*describe(cluster, id)?.transaction_state == expected).then_some(()))
@@ -189,7 +189,7 @@ pub(super) fn snapshot(cluster: &Cluster) -> Result<Value, Failure> {
 pub(super) fn resume(cluster: &Cluster) -> Result<(), Failure> {
     let address = cluster.bootstrap();
     let before = CommittedView::fetch(&address, TOPIC)?;
-    end(cluster, OPEN, true)?;
+    end(cluster, OPEN, TransactionResult::Commit)?;
     let after = CommittedView::fetch(&address, TOPIC)?;
     match after.last_stable_offset == before.high_watermark + 1 && after.aborted == before.aborted {
         true => Ok(()),

@@ -1,4 +1,5 @@
-//! The administrative workloads: reassignments, and a topic that is deleted and created again.
+//! The administrative workloads: reassignments, and a topic that is repeatedly deleted and
+//! recreated.
 
 use std::time::Duration;
 

@@ -6,7 +6,7 @@ use super::NODES;
 use crate::Failure;
 use crate::harness::cluster::Cluster;
 
-/// The name of the audit log in the folder of each node.
+/// File name of the audit log in each node's directory.
 pub(super) const FILE: &str = "audit.log";
 
 /// Events and actions that every run causes. A kill can lose single lines, so they are not counted.
@@ -17,7 +17,7 @@ const EXPECTED: [(&str, &str); 4] = [
     ("action", "reassign_partition"),
 ];
 
-/// Returns what is wrong with the audit logs of all nodes. The nodes may still be writing.
+/// Returns the problems in all nodes' audit logs. The nodes may still be writing.
 pub(super) fn violations(cluster: &mut Cluster) -> Result<Vec<Failure>, Failure> {
     let mut lines = Vec::new();
     for id in NODES {

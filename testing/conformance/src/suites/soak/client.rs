@@ -97,9 +97,10 @@ pub(super) struct Client<'a> {
     routes: BTreeMap<Route, i32>,
     leader_epochs: LeaderEpochs,
     lookups: usize,
-    /// How long a request is retried.
+    /// Maximum time to keep retrying a request.
+    // RENAME retry_limit retry_timeout
     pub(super) retry_limit: Duration,
-    /// How many requests got no response. A broker may still process these at any later time.
+    /// Number of requests without a response. A broker may still process them at any later time.
     pub(super) lost_responses: usize,
 }
 
@@ -262,7 +263,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn metadata_with_an_older_leader_epoch_is_ignored() {
+    fn metadata_with_older_leader_epoch_is_ignored() {
         let partitions: Vec<_> = TABLE.partitions(Uuid::default()).collect();
         let mut epochs = LeaderEpochs::default();
         assert!(epochs.accept(partitions[0], 14));

@@ -92,9 +92,9 @@ pub(super) fn check_alive(cluster: &mut Cluster) -> Result<(), Failure> {
         .try_for_each(|id| cluster.node(id)?.complain_if_ended())
 }
 
-/// Returns the first lines of each node's log that report a panic or damaged data.
+/// Returns the first lines of each node's log that report a panic or corruption.
 ///
-/// The test damages no files, so a repair would only hide a bug from the other checks.
+/// The test corrupts no files, so a repair would only hide a bug from the other checks.
 pub(super) fn logged_failures(cluster: &mut Cluster) -> Result<Vec<String>, Failure> {
     let is_failure = |line: &&str| {
         ["panicked", "corrupt", "cannot compact"]

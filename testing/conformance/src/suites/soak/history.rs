@@ -1,4 +1,4 @@
-//! What the clients of the soak test wrote, and which outcomes the brokers reported.
+//! The operations of the soak test's clients, and the outcomes that the brokers reported.
 
 use std::collections::BTreeMap;
 

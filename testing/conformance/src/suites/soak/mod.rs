@@ -35,7 +35,8 @@ use setup::Deployment;
 use topics::{EVENTS, LEDGER, TABLE, WINDOW, select};
 
 const NODES: [i32; 3] = [0, 1, 2];
-/// The longest wait for any condition. It is generous, so that an overloaded machine passes.
+/// Timeout for every condition. It is generous so that the test passes on an overloaded machine.
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(240);
 /// Counters that must not be zero: a run without these operations has not tested them.
 const REQUIRED: [&str; 6] = [

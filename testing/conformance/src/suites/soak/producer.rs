@@ -22,10 +22,11 @@ use super::history::Write;
 use super::security::PRODUCER;
 use super::topics::{LEDGER, Partition, RETENTION_MS};
 use super::{Context, now_ms};
+use crate::clients::transactor::TransactionResult;
 
 /// Longer than the long transactions, and shorter than the wait for open transactions at the end.
 const TRANSACTION_TIMEOUT_MS: i32 = 120_000;
-/// The first version of `Produce` that identifies topics by id.
+/// The first version of `Produce` that identifies topics by ID.
 pub(super) const PRODUCE_BY_ID: i16 = 13;
 /// The last version of `Produce` that does not add its partition to the transaction.
 const PRODUCE_V1: i16 = 11;
@@ -45,7 +46,7 @@ pub(super) struct Producer<'a> {
     context: &'a Context,
     pub(super) client: Client<'a>,
     mode: Mode,
-    /// The transactional id, and the group whose offsets the transactions commit.
+    /// The transactional ID, which is also the group whose offsets the transactions commit.
     name: String,
     id: i64,
     epoch: i16,
@@ -73,7 +74,7 @@ impl<'a> Producer<'a> {
         Route::Transaction(self.name.clone())
     }
 
-    /// Obtains a new producer id or epoch, which aborts an open transaction.
+    /// Obtains a new producer ID or epoch, which aborts any open transaction.
     pub(super) fn init(&mut self) -> Result<(), Error> {
         let request = InitProducerIdRequest {
             transactional_id: self.transactional_id(),
@@ -215,12 +216,12 @@ impl<'a> Producer<'a> {
     }
 
     /// Commits or aborts the transaction.
-    pub(super) fn end(&mut self, committed: bool) -> Result<(), Error> {
+    pub(super) fn end(&mut self, result: TransactionResult) -> Result<(), Error> {
         let request = EndTxnRequest {
             transactional_id: Text::from(&*self.name),
             producer_id: self.id,
             producer_epoch: self.epoch,
-            committed,
+            committed: result == TransactionResult::Commit,
         };
         let next = self.client.call(
             &self.coordinator(),

@@ -36,7 +36,7 @@ pub(super) struct Record {
 #[derive(Clone, Debug)]
 pub(super) struct Log {
     pub(super) partition: Partition,
-    /// Describes the reader in messages.
+    /// Name of the reader in failure messages.
     pub(super) source: String,
     /// The highest log start offset that a broker reported.
     pub(super) start: i64,
@@ -44,7 +44,7 @@ pub(super) struct Log {
     pub(super) position: i64,
     /// The high watermark in the last response.
     pub(super) high_watermark: i64,
-    /// When the last response arrived.
+    /// Unix time of the last response.
     pub(super) read_at_ms: i64,
     pub(super) records: Vec<Record>,
 }

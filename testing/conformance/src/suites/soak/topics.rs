@@ -27,7 +27,7 @@ pub(super) const LONG: Topic = Topic::new("soak-long", 3);
 pub(super) const TABLE: Topic = Topic::new("soak-table", 6).compacted();
 pub(super) const EVENTS: Topic = Topic::new("soak-events", 2).with_retention();
 pub(super) const WINDOW: Topic = Topic::new("soak-window", 2).compacted().with_retention();
-/// Is deleted and created again throughout the run.
+/// Repeatedly deleted and recreated during the run.
 pub(super) const CHURN: Topic = Topic::new("soak-churn", 1).compacted();
 pub(super) const OFFSETS: Topic = Topic::new("__consumer_offsets", 2).compacted();
 pub(super) const TRANSACTIONS: Topic = Topic::new("__transaction_state", 2).compacted();

@@ -10,6 +10,7 @@ use super::history::Outcome;
 use super::producer::{Mode, Producer};
 use super::topics::{EVENTS, LEDGER, LONG, Partition, TABLE, WINDOW, select};
 use super::{Context, Random};
+use crate::clients::transactor::TransactionResult;
 
 /// The pauses between two operations, which limit the load.
 const BATCH_INTERVAL: Duration = Duration::from_millis(120);
@@ -133,7 +134,7 @@ fn run_transactions(
         let operation = context.history().begin(Outcome::Aborted);
         is_initialized = match body(&mut producer, operation) {
             Ok(Ending::Commit) => {
-                let is_committed = producer.end(true).is_ok();
+                let is_committed = producer.end(TransactionResult::Commit).is_ok();
                 let (outcome, label) = match is_committed {
                     true => (Outcome::Committed, "committed"),
                     false => (Outcome::Unknown, "with unknown outcome"),
@@ -144,7 +145,7 @@ fn run_transactions(
             }
             ending => {
                 context.count(&format!("{name} transactions aborted"));
-                ending == Ok(Ending::Abort) && producer.end(false).is_ok()
+                ending == Ok(Ending::Abort) && producer.end(TransactionResult::Abort).is_ok()
             }
         };
         // With version 1 a delayed EndTxn would end the next transaction (KAFKA-17754). A new epoch

@@ -1,5 +1,6 @@
-//! ACLs, users and quotas of a Kafka 3.9 that is taken over: they hold afterwards, and so does what Kafka's tools write into ZooKeeper
-//! meanwhile. A Kafka 3.9 that starts on the same znodes again obeys what Highwater has written.
+//! Takeover of a Kafka 3.9 cluster with ACLs, SCRAM users and quotas. They must still apply
+//! afterwards, as must changes that Kafka's tools write directly to ZooKeeper. Kafka 3.9, restarted
+//! on the same znodes, must honour Highwater's changes.
 
 use std::path::PathBuf;
 
@@ -15,7 +16,7 @@ const BROKER: i32 = 0;
 const MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 const ACLS: &str = "kafka.admin.AclCommand";
 const CONFIGS: &str = "kafka.admin.ConfigCommand";
-/// The harness and the broker itself use a listener without logins.
+/// The harness and the broker itself use the unauthenticated listener.
 const SETTINGS: [&str; 5] = [
     "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CLIENTS:SASL_PLAINTEXT",
     "inter.broker.listener.name=PLAINTEXT",
@@ -28,38 +29,38 @@ type Step = (&'static str, fn(&mut Scene<'_>) -> Result<(), Failure>);
 
 const STEPS: [Step; 4] = [
     (
-        "after the import users of SCRAM log in with their passwords, and ACLs and quotas are those of Kafka",
+        "after the import SCRAM users can authenticate, and ACLs and quotas match Kafka's",
         taken_over,
     ),
     (
-        "ACLs and users that Kafka's tools write into ZooKeeper hold without a restart",
+        "ACLs and users that Kafka's tools write to ZooKeeper apply without a restart",
         written_beside,
     ),
     (
-        "Kafka's tools change ACLs, users and quotas through Highwater, which refuses names that ZooKeeper cannot store",
+        "Kafka's tools change ACLs, users and quotas through Highwater, which rejects names that ZooKeeper cannot store",
         changed,
     ),
     (
-        "a Kafka 3.9 that starts on the same znodes again obeys what Highwater has written",
+        "Kafka 3.9, restarted on the same znodes, honours Highwater's changes",
         obeyed_by_kafka,
     ),
 ];
 
-/// A cluster of one broker with two listeners.
+/// A single-broker cluster with a plaintext and a SASL listener.
+// RENAME Scene Fixture
 struct Scene<'a> {
     ours: &'a Kind,
     kafka: &'a Java,
     cluster: Cluster,
-    /// Where clients have to log in.
+    /// Address of the SASL listener.
+    // RENAME clients sasl_address
     clients: String,
-    /// What Kafka said of its ACLs and quotas.
+    /// The ACLs and quotas that Kafka reported before the takeover.
+    // RENAME said kafka_description
     said: [String; 2],
 }
 
-/// Fills a Kafka, ends it in order, and takes it over.
-///
-/// # Errors
-/// The cluster of Kafka does not come up, or cannot be filled.
+/// Fills a Kafka cluster, shuts it down gracefully and takes it over.
 pub(super) fn run(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
     let theirs = Kind::Kafka(kafka.clone());
     let mut cluster = Cluster::prepare(&theirs, &Layout::in_zookeeper(1, 1))?;
@@ -76,22 +77,22 @@ pub(super) fn run(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
         node.set(line)?;
     }
     cluster.launch()?;
-    let mut scene = Scene {
+    let mut fixture = Scene {
         ours,
         kafka,
         cluster,
         clients,
         said: Default::default(),
     };
-    scene.fill()?;
-    scene.cluster.node(BROKER)?.stop()?;
+    fixture.fill()?;
+    fixture.cluster.node(BROKER)?.stop()?;
     let mut outcomes = Vec::new();
     for (name, step) in STEPS {
-        let result = step(&mut scene);
+        let result = step(&mut fixture);
         let goes_on = result.is_ok();
         outcomes.push(Outcome::of(name, result));
         if !goes_on {
-            eprintln!("the cluster is kept at {}", scene.cluster.keep());
+            eprintln!("the cluster is kept at {}", fixture.cluster.keep());
             break;
         }
     }
@@ -99,7 +100,7 @@ pub(super) fn run(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
 }
 
 impl Scene<'_> {
-    /// One of Kafka's tools, as somebody who may do everything.
+    /// Returns a command that runs a Kafka tool as a super user.
     fn tool(&self, class: &str) -> Run {
         let bootstrap = self.cluster.bootstrap();
         let run = self.kafka.run(class).limit_seconds(90);
@@ -120,6 +121,7 @@ impl Scene<'_> {
         Ok(())
     }
 
+    // RENAME make_user create_user
     fn make_user(&self, user: &str) -> Result<(), Failure> {
         let credentials = format!("SCRAM-SHA-256=[iterations=4096,password={user}-secret]");
         let words = ["--alter", "--entity-type", "users", "--entity-name", user];
@@ -139,7 +141,8 @@ impl Scene<'_> {
         run.output()?.success().map(drop)
     }
 
-    /// All ACLs, and the quotas of alice, in the words of Kafka's tools.
+    /// Returns all ACLs and alice's quotas, as Kafka's tools print them.
+    // RENAME say describe_acls_and_quotas
     fn say(&self) -> Result<[String; 2], Failure> {
         let acls = self.tool(ACLS).args(["--list"]).output()?.success()?;
         let words = ["--describe", "--entity-type", "users"];
@@ -154,7 +157,7 @@ impl Scene<'_> {
         Ok([sorted(acls), sorted(quotas)])
     }
 
-    /// The topics that a user sees, or why it is not let in.
+    /// Lists the topics that a user can see. Fails if authentication fails.
     fn topics_of(&mut self, user: &str, password: &str) -> Result<String, Failure> {
         let text = format!(
             "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n\
@@ -170,7 +173,8 @@ impl Scene<'_> {
         Ok(text.split_whitespace().collect::<Vec<_>>().join(" "))
     }
 
-    /// Waits until a user sees these topics.
+    /// Waits until `user` sees exactly `topics`.
+    // RENAME until_seen until_visible
     fn until_seen(&mut self, user: &str, topics: &str) -> Result<(), Failure> {
         let password = format!("{user}-secret");
         let mut last = String::new();
@@ -182,7 +186,7 @@ impl Scene<'_> {
     }
 }
 
-/// The words that add or remove an ACL.
+/// Returns the `kafka-acls` arguments that add or remove an ACL.
 fn acl(change: &str, user: &str, topic: &str, pattern: &str) -> Vec<String> {
     let principal = format!("User:{user}");
     let words = [
@@ -200,11 +204,12 @@ fn acl(change: &str, user: &str, topic: &str, pattern: &str) -> Vec<String> {
     words.map(str::to_owned).to_vec()
 }
 
-fn taken_over(scene: &mut Scene<'_>) -> Result<(), Failure> {
-    let Kind::Highwater(program) = scene.ours else {
+// RENAME taken_over import_preserves_security
+fn taken_over(fixture: &mut Scene<'_>) -> Result<(), Failure> {
+    let Kind::Highwater(program) = fixture.ours else {
         return Err("only Highwater takes a cluster over".to_owned());
     };
-    let file = scene.cluster.node(BROKER)?.folder();
+    let file = fixture.cluster.node(BROKER)?.folder();
     let file = file.join("server.properties");
     let run = Run::new(program).args(["cluster", "import-zookeeper"]);
     let said = run.args([file]).output()?.success()?.text();
@@ -213,58 +218,62 @@ fn taken_over(scene: &mut Scene<'_>) -> Result<(), Failure> {
             return Err(format!("the import does not name {part}: {said}"));
         }
     }
-    scene.cluster.become_kind(scene.ours);
-    scene.cluster.launch()?;
-    scene.until_seen("alice", "orders")?;
-    scene.until_seen("bob", "payments")?;
-    let refused = scene.topics_of("alice", "wrong");
+    fixture.cluster.become_kind(fixture.ours);
+    fixture.cluster.launch()?;
+    fixture.until_seen("alice", "orders")?;
+    fixture.until_seen("bob", "payments")?;
+    let refused = fixture.topics_of("alice", "wrong");
     if !matches!(&refused, Err(why) if why.contains("uthentication failed")) {
-        return Err(format!("a wrong password ends with {refused:?}"));
+        return Err(format!(
+            "unexpected result for a wrong password: {refused:?}"
+        ));
     }
-    let said = scene.say()?;
-    match said == scene.said {
+    let said = fixture.say()?;
+    match said == fixture.said {
         true => Ok(()),
         false => Err(format!(
-            "Kafka said {:?}, Highwater says {said:?}",
-            scene.said
+            "Kafka reported {:?}, Highwater reports {said:?}",
+            fixture.said
         )),
     }
 }
 
-fn written_beside(scene: &mut Scene<'_>) -> Result<(), Failure> {
-    let connect = scene.cluster.ensemble()?.connect();
+// RENAME written_beside direct_zookeeper_changes_apply
+fn written_beside(fixture: &mut Scene<'_>) -> Result<(), Failure> {
+    let connect = fixture.cluster.ensemble()?.connect();
     for (change, seen) in [("--add", "orders payments"), ("--remove", "orders")] {
-        let run = scene.kafka.run(ACLS).args(["--authorizer-properties"]);
+        let run = fixture.kafka.run(ACLS).args(["--authorizer-properties"]);
         let run = run.args([format!("zookeeper.connect={connect}")]);
         let run = run.args(acl(change, "alice", "payments", "literal"));
         run.limit_seconds(90).output()?.success()?;
-        scene.until_seen("alice", seen)?;
+        fixture.until_seen("alice", seen)?;
     }
-    let run = scene.kafka.run(CONFIGS).args(["--zookeeper", &connect]);
+    let run = fixture.kafka.run(CONFIGS).args(["--zookeeper", &connect]);
     let run = run.args(["--alter", "--entity-type", "users", "--entity-name", "bob"]);
     let credentials = "SCRAM-SHA-256=[iterations=4096,password=another]";
     let run = run.args(["--add-config", credentials]).limit_seconds(90);
     run.output()?.success()?;
-    let seen = until(LIMIT, "the new password holds", || {
-        Ok(scene.topics_of("bob", "another").ok())
+    let seen = until(LIMIT, "the new password is accepted", || {
+        Ok(fixture.topics_of("bob", "another").ok())
     })?;
-    match (seen.as_str(), scene.topics_of("bob", "bob-secret")) {
+    match (seen.as_str(), fixture.topics_of("bob", "bob-secret")) {
         ("payments", Err(_)) => Ok(()),
         other => Err(format!("with another password bob sees {other:?}")),
     }
 }
 
-fn changed(scene: &mut Scene<'_>) -> Result<(), Failure> {
-    scene.make_user("carol")?;
-    scene.allow("carol", "ord", "prefixed")?;
-    scene.until_seen("carol", "orders")?;
+// RENAME changed changes_through_highwater_apply
+fn changed(fixture: &mut Scene<'_>) -> Result<(), Failure> {
+    fixture.make_user("carol")?;
+    fixture.allow("carol", "ord", "prefixed")?;
+    fixture.until_seen("carol", "orders")?;
     let removal = acl("--remove", "alice", "orders", "literal");
-    scene.tool(ACLS).args(removal).output()?.success()?;
-    scene.until_seen("alice", "")?;
-    scene.allow("alice", "payments", "literal")?;
-    scene.set_quota("carol", "consumer_byte_rate=2097152")?;
+    fixture.tool(ACLS).args(removal).output()?.success()?;
+    fixture.until_seen("alice", "")?;
+    fixture.allow("alice", "payments", "literal")?;
+    fixture.set_quota("carol", "consumer_byte_rate=2097152")?;
     let words = ["--add", "--allow-principal", "User:carol", "--operation"];
-    let run = scene.tool(ACLS).args(words);
+    let run = fixture.tool(ACLS).args(words);
     let refused = run.args(["Read", "--group", "a/b"]).output()?;
     match refused.all().contains("ZooKeeper cannot store an ACL") {
         true => Ok(()),
@@ -272,19 +281,24 @@ fn changed(scene: &mut Scene<'_>) -> Result<(), Failure> {
     }
 }
 
-fn obeyed_by_kafka(scene: &mut Scene<'_>) -> Result<(), Failure> {
-    let said = scene.say()?;
-    let folder = scene.cluster.folder().join("kafka-again");
-    let node = scene.cluster.node(BROKER)?;
+// RENAME obeyed_by_kafka kafka_honours_changes
+fn obeyed_by_kafka(fixture: &mut Scene<'_>) -> Result<(), Failure> {
+    let said = fixture.say()?;
+    let folder = fixture.cluster.folder().join("kafka-again");
+    let node = fixture.cluster.node(BROKER)?;
     node.stop()?;
     node.set(&format!("log.dirs={}", folder.display()))?;
-    scene.cluster.become_kind(&Kind::Kafka(scene.kafka.clone()));
-    scene.cluster.launch()?;
-    scene.until_seen("alice", "payments")?;
-    scene.until_seen("carol", "orders")?;
-    let again = scene.say()?;
+    fixture
+        .cluster
+        .become_kind(&Kind::Kafka(fixture.kafka.clone()));
+    fixture.cluster.launch()?;
+    fixture.until_seen("alice", "payments")?;
+    fixture.until_seen("carol", "orders")?;
+    let again = fixture.say()?;
     match again == said {
         true => Ok(()),
-        false => Err(format!("Highwater said {said:?}, Kafka says {again:?}")),
+        false => Err(format!(
+            "Highwater reported {said:?}, Kafka reports {again:?}"
+        )),
     }
 }

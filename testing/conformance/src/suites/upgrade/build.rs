@@ -1,4 +1,4 @@
-//! The binary of an earlier commit, built from the repository.
+//! Builds the binary of an earlier commit.
 
 use std::path::Path;
 use std::process::Command;
@@ -7,10 +7,8 @@ use crate::harness::brokers::Kind;
 use crate::harness::process::{Output, Run};
 use crate::{Failure, root, target};
 
-/// The binary of an earlier release: a file, or a commit that is built unless it was built before.
-///
-/// # Errors
-/// The repository does not have the commit, or it does not build.
+/// Returns the binary for `commit`, building it unless it is cached. `commit` may also be the path
+/// of a binary.
 pub fn binary_of(commit: &str) -> Result<Kind, Failure> {
     if Path::new(commit).is_file() {
         return Ok(Kind::Highwater(commit.into()));
@@ -57,7 +55,8 @@ fn unpack(commit: &str, source: &Path) -> Result<(), Failure> {
     std::fs::remove_file(archive).map_err(|error| error.to_string())
 }
 
-/// Builds into a folder of its own: in that of this workspace, Cargo would take today's crates for those of the commit.
+/// Uses a separate target directory. In the workspace's own, Cargo would mistake the current crates
+/// for those of the commit.
 fn build(commit: &str, source: &Path) -> Result<(), Failure> {
     let built = Command::new(env!("CARGO"))
         .current_dir(source)

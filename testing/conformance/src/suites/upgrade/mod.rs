@@ -1,4 +1,5 @@
-//! A running cluster of an earlier release that is upgraded node by node, and goes back, while clients write and read.
+//! Rolling upgrade from an earlier release and rolling downgrade back to it, while clients produce
+//! and consume.
 
 mod build;
 mod open_transactions;
@@ -17,27 +18,27 @@ use crate::report::{Outcome, Tally};
 
 pub use build::binary_of;
 
-/// Longest wait until all replicas are in sync again.
+/// Timeout for all replicas to rejoin the ISR.
+// RENAME WHOLE_LIMIT IN_SYNC_TIMEOUT
 const WHOLE_LIMIT: Duration = Duration::from_secs(90);
-/// From the start of the clients to the first restart, and from the last one to their end.
+/// How long the clients run before the first restart and after the last one.
+// RENAME QUIET SETTLE_TIME
 const QUIET: Duration = Duration::from_secs(5);
-/// Records per second of all clients together.
+/// Total records per second across all clients.
 const RATE: u64 = 600;
-/// A gap may be so much longer than that of a restart without a change of release: machines are noisy.
+/// Slack added to the allowed acknowledgement gap, for noisy machines.
 const NOISE_MS: u64 = 500;
 
-/// Every node of the cluster, one after the other, becomes one of a kind.
+/// One rolling restart of all nodes.
 struct Round {
+    // RENAME says description
     says: &'static str,
-    /// From the first stop to the last start, by the clock of the histories.
+    /// Start and end of the round on the history clock, in nanoseconds.
     from: u64,
     to: u64,
 }
 
-/// Upgrades a cluster from one binary to the other and back. Its nodes are as in the layout.
-///
-/// # Errors
-/// The cluster of the earlier release does not come up, or a client is missing.
+/// Upgrades a cluster from the binary `from` to `to`, downgrades it, and upgrades it again.
 pub fn run(
     from: &Kind,
     to: &Kind,
@@ -73,9 +74,12 @@ pub fn run(
         });
     }
     std::thread::sleep(QUIET);
-    outcomes.push(Outcome::of("every client ends well", load.finish()));
+    outcomes.push(Outcome::of(
+        "every client exits successfully",
+        load.finish(),
+    ));
     let read = whole(&cluster, TOPIC).and_then(|()| load.read_to_end());
-    outcomes.push(Outcome::of("all of it is read at the end", read));
+    outcomes.push(Outcome::of("the final read succeeds", read));
     let entries = load.history()?;
     outcomes.push(Outcome::of("nothing acknowledged is lost", kept(&entries)));
     outcomes.push(Outcome::of(
@@ -89,7 +93,8 @@ pub fn run(
     Ok(outcomes)
 }
 
-/// Has every node start again as one of this kind, the active controller last, while the replicas of a topic stay in sync.
+/// Restarts every node as `kind`, the active controller last. Waits for `topic` to be in sync after
+/// each restart.
 fn restart_all(cluster: &mut Cluster, kind: &Kind, topic: &str) -> Result<(), Failure> {
     let mut ids = cluster.controllers();
     ids.extend(cluster.brokers());
@@ -108,10 +113,12 @@ fn restart_all(cluster: &mut Cluster, kind: &Kind, topic: &str) -> Result<(), Fa
     Ok(())
 }
 
+// RENAME whole wait_until_in_sync
 fn whole(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
     cluster.admin().until_in_sync(topic, WHOLE_LIMIT)
 }
 
+// RENAME kept check_history
 fn kept(entries: &[Entry]) -> Result<(), Failure> {
     let report = history::check(entries, &Promises::default());
     println!(
@@ -128,7 +135,9 @@ fn kept(entries: &[Entry]) -> Result<(), Failure> {
     }
 }
 
-/// Compares the longest time without any acknowledgement in each round with that of the first, in which no release changed.
+/// Compares each round's longest gap between acknowledgements with that of the first round, which
+/// does not change the release.
+// RENAME no_longer_gaps check_gaps
 fn no_longer_gaps(entries: &[Entry], rounds: &[Round]) -> Result<(), Failure> {
     let longest = |round: &Round| {
         let times = entries.iter().filter(|entry| is_acknowledged(entry));
@@ -148,7 +157,7 @@ fn no_longer_gaps(entries: &[Entry], rounds: &[Round]) -> Result<(), Failure> {
         println!("{says}: longest gap {gap} ms");
     }
     let Some((_, allowed)) = gaps.first() else {
-        return Err("no round was made".to_owned());
+        return Err("no round completed".to_owned());
     };
     let allowed = allowed * 2 + NOISE_MS;
     match gaps.iter().find(|(_, gap)| *gap > allowed) {

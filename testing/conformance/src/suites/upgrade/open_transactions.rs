@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::restart_all;
 use crate::Failure;
-use crate::clients::transactor::Transactor;
+use crate::clients::transactor::{TransactionResult, Transactor};
 use crate::harness::brokers::Kind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::report::Outcome;
@@ -50,8 +50,8 @@ fn run_round(cluster: &mut Cluster, kind: &Kind, round: i64) -> Result<(), Failu
             producer.write(TOPIC, "after").map(Some)
         })?;
     }
-    aborted.end(false)?;
-    committed.end(true)?;
+    aborted.end(TransactionResult::Abort)?;
+    committed.end(TransactionResult::Commit)?;
     wait_until_stable(cluster, start + OFFSETS_PER_ROUND)
 }
 

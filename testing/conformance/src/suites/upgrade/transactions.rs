@@ -1,27 +1,33 @@
-//! Transactions while a cluster is upgraded from a release that has none, and while it goes back.
+//! Transactions during an upgrade from a release that does not support them, and during a downgrade
+//! to it.
 
 use std::time::Duration;
 
 use super::{open_transactions, restart_all};
 use crate::Failure;
-use crate::clients::transactor::{Transactor, coordinator};
+use crate::clients::transactor::{TransactionResult, Transactor, coordinator};
 use crate::harness::brokers::Kind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::harness::process::Run;
 use crate::report::Outcome;
 
 const LEDGER: &str = "ledger";
-/// The first replica leads: a broker that is upgraded first, and goes back last.
+/// Replica assignment. The preferred leader is upgraded first and downgraded last.
+// RENAME PLACED REPLICAS
 const PLACED: [i32; 3] = [1, 2, 0];
-/// The broker that is upgraded last, and goes back first.
+/// The broker that is upgraded last and downgraded first.
 const LAST: i32 = 0;
-/// Longest wait until a broker has heard of a change.
+/// Timeout for a change to reach a broker.
+// RENAME LIMIT PROPAGATION_TIMEOUT
 const LIMIT: Duration = Duration::from_secs(60);
-/// No transaction of these checks ends by itself.
+/// Long enough that no transaction times out during the test.
+// RENAME TIMEOUT_MS TRANSACTION_TIMEOUT_MS
 const TIMEOUT_MS: i32 = 600_000;
-/// What brokers say while one of them has no transactions.
+/// Part of the error message while some broker does not support transactions.
+// RENAME OFF DISABLED_MESSAGE
 const OFF: &str = "runs a release without them";
 
+// RENAME Stage Fixture
 struct Stage<'a> {
     cluster: Cluster,
     earlier: &'a Kind,
@@ -29,33 +35,36 @@ struct Stage<'a> {
     open: Option<Transactor>,
 }
 
-/// One step; those after one that failed are not made.
+/// A named step. A failure skips the remaining steps.
 type Step = (&'static str, fn(&mut Stage<'_>) -> Result<(), Failure>);
 
 const STEPS: [Step; 6] = [
     (
-        "transactions are refused while one broker has none",
+        "transactions are rejected while a broker does not support them",
         refused_before,
     ),
-    ("they are there as soon as every broker has them", offered),
     (
-        "a broker that goes back while one is open is named in the log",
+        "transactions are available once every broker supports them",
+        offered,
+    ),
+    (
+        "a downgrade during an open transaction is logged",
         goes_back_too_early,
     ),
     (
         "the transaction ends when that broker is upgraded again",
         ends,
     ),
-    ("the cluster goes back when all have ended", goes_back),
-    ("and is upgraded again", offered_again),
+    (
+        "the cluster is downgraded after all transactions have ended",
+        goes_back,
+    ),
+    ("the cluster is upgraded again", offered_again),
 ];
 
-/// Upgrades a cluster of the earlier release, and goes back.
+/// Upgrades a cluster of the earlier release and downgrades it again.
 ///
 /// If the earlier release supports transactions too, they stay open during the restarts instead.
-///
-/// # Errors
-/// The cluster of the earlier release does not come up.
 pub fn run(earlier: &Kind, today: &Kind) -> Result<Vec<Outcome>, Failure> {
     if supports_transactions(earlier)? {
         return open_transactions::run(earlier, today);
@@ -64,7 +73,7 @@ pub fn run(earlier: &Kind, today: &Kind) -> Result<Vec<Outcome>, Failure> {
     cluster
         .admin()
         .create(&NewTopic::placed(LEDGER, &[&PLACED]))?;
-    let mut stage = Stage {
+    let mut fixture = Stage {
         cluster,
         earlier,
         today,
@@ -72,7 +81,7 @@ pub fn run(earlier: &Kind, today: &Kind) -> Result<Vec<Outcome>, Failure> {
     };
     let mut outcomes = Vec::new();
     for (name, step) in STEPS {
-        let made = step(&mut stage);
+        let made = step(&mut fixture);
         let has_failed = made.is_err();
         outcomes.push(Outcome::of(format!("upgrade: {name}"), made));
         if has_failed {
@@ -92,7 +101,8 @@ fn supports_transactions(release: &Kind) -> Result<bool, Failure> {
 }
 
 impl Stage<'_> {
-    /// Has a broker start again as one of this release.
+    /// Restarts a broker with the given release.
+    // RENAME become_kind restart_as
     fn become_kind(&mut self, id: i32, kind: &Kind) -> Result<(), Failure> {
         let node = self.cluster.node(id)?;
         node.stop()?;
@@ -101,10 +111,12 @@ impl Stage<'_> {
         self.cluster.wait_until_formed()
     }
 
-    /// Waits until a broker of today's release refuses transactions for the sake of another.
+    /// Waits until an upgraded broker rejects transactions because another broker does not support
+    /// them.
+    // RENAME wait_until_refused wait_until_rejected
     fn wait_until_refused(&mut self) -> Result<(), Failure> {
         let address = self.cluster.node(PLACED[0])?.bootstrap();
-        until(LIMIT, "transactions are refused", || {
+        until(LIMIT, "transactions are rejected", || {
             match coordinator(&address, "refused")? {
                 Err((_, said)) if said.contains(OFF) => Ok(Some(())),
                 other => Err(format!("{other:?}")),
@@ -112,53 +124,60 @@ impl Stage<'_> {
         })
     }
 
+    // RENAME transfer commit_one_record
     fn transfer(&mut self, id: &str) -> Result<(), Failure> {
         let address = self.cluster.node(PLACED[0])?.bootstrap();
         let mut transactor = Transactor::begin(&address, id, TIMEOUT_MS)?;
         transactor.write(LEDGER, id)?;
-        transactor.end(true)
+        transactor.end(TransactionResult::Commit)
     }
 }
 
-fn refused_before(stage: &mut Stage<'_>) -> Result<(), Failure> {
+// RENAME refused_before rejected_during_upgrade
+fn refused_before(fixture: &mut Stage<'_>) -> Result<(), Failure> {
     for id in PLACED.into_iter().filter(|id| *id != LAST) {
-        stage.become_kind(id, stage.today)?;
-        stage.wait_until_refused()?;
+        fixture.become_kind(id, fixture.today)?;
+        fixture.wait_until_refused()?;
     }
     Ok(())
 }
 
-fn offered(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    stage.become_kind(LAST, stage.today)?;
-    stage.transfer("first")
+// RENAME offered available_after_upgrade
+fn offered(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    fixture.become_kind(LAST, fixture.today)?;
+    fixture.transfer("first")
 }
 
-fn goes_back_too_early(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    stage.cluster.admin().elect_preferred(LEDGER, &[0])?;
-    let address = stage.cluster.node(PLACED[0])?.bootstrap();
+// RENAME goes_back_too_early early_downgrade_is_logged
+fn goes_back_too_early(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    fixture.cluster.admin().elect_preferred(LEDGER, &[0])?;
+    let address = fixture.cluster.node(PLACED[0])?.bootstrap();
     let mut open = Transactor::begin(&address, "open", TIMEOUT_MS)?;
     open.write(LEDGER, "open")?;
-    stage.open = Some(open);
-    stage.become_kind(LAST, stage.earlier)?;
-    stage.wait_until_refused()?;
-    let node = stage.cluster.node(PLACED[0])?;
+    fixture.open = Some(open);
+    fixture.become_kind(LAST, fixture.earlier)?;
+    fixture.wait_until_refused()?;
+    let node = fixture.cluster.node(PLACED[0])?;
     until(LIMIT, "the log names the open transaction", || {
         let is_logged = node.log_text().contains("transactions are open while");
         Ok(is_logged.then_some(()))
     })
 }
 
-fn ends(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    stage.become_kind(LAST, stage.today)?;
-    let open = stage.open.take().ok_or("no transaction is open")?;
-    open.end(true)
+// RENAME ends open_transaction_commits
+fn ends(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    fixture.become_kind(LAST, fixture.today)?;
+    let open = fixture.open.take().ok_or("no transaction is open")?;
+    open.end(TransactionResult::Commit)
 }
 
-fn goes_back(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    restart_all(&mut stage.cluster, stage.earlier, LEDGER)
+// RENAME goes_back downgrade_succeeds
+fn goes_back(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    restart_all(&mut fixture.cluster, fixture.earlier, LEDGER)
 }
 
-fn offered_again(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    restart_all(&mut stage.cluster, stage.today, LEDGER)?;
-    stage.transfer("last")
+// RENAME offered_again available_after_second_upgrade
+fn offered_again(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+    restart_all(&mut fixture.cluster, fixture.today, LEDGER)?;
+    fixture.transfer("last")
 }

@@ -1,5 +1,5 @@
-//! An ensemble whose servers ask who is there: a broker of Highwater proves its name by SASL, and what it makes has the ACLs that a
-//! Kafka 3.9 gives it.
+//! ZooKeeper with SASL authentication: Highwater authenticates, and its znodes get the same ACLs as
+//! those of Kafka 3.9.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -13,18 +13,22 @@ use crate::tools::{Java, ServerOptions};
 use crate::{Failure, target};
 
 const BROKER: i32 = 0;
-/// Without it the servers accept every client, and treat nobody as the creator of a znode.
+/// Without this provider the servers accept every client, and no client is recognized as a znode's
+/// creator.
 const PROVIDER: &str =
     "authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
 const USER: &str = "kafka";
 const PASSWORD: &str = "of=a, b";
 
-/// The files of logins, in a folder that goes with this.
+/// JAAS files in a directory that is deleted on drop.
+// RENAME Logins JaasFiles
 struct Logins {
+    // RENAME folder dir
     folder: PathBuf,
 }
 
 impl Logins {
+    // RENAME make create
     fn make() -> Result<Self, Failure> {
         let folder = target()
             .join("brokers")
@@ -47,7 +51,8 @@ impl Logins {
         self.folder.join(format!("{who}.jaas"))
     }
 
-    /// The argument of a Java virtual machine that logs in as one of the two.
+    /// Returns the JVM option that selects the `server` or `client` JAAS file.
+    // RENAME machine jvm_option
     fn machine(&self, who: &str) -> String {
         let path = self.path(who);
         format!("-Djava.security.auth.login.config={}", path.display())
@@ -60,9 +65,11 @@ impl Drop for Logins {
     }
 }
 
-/// A cluster of one broker, whose ensemble asks who is there.
+/// A single-broker cluster whose ZooKeeper requires SASL.
+// RENAME Scene Fixture
 struct Scene<'a> {
     shell: &'a Java,
+    // RENAME logins jaas_files
     logins: &'a Logins,
     cluster: Cluster,
 }
@@ -98,15 +105,16 @@ impl<'a> Scene<'a> {
         })
     }
 
+    // RENAME ask run_shell
     fn ask(&mut self, commands: &str, machine: &str) -> Result<String, Failure> {
         let connect = self.cluster.ensemble()?.connect();
-        // The shell ends as its last command does.
+        // The shell exits with the status of its last command, so end with one that succeeds.
         let commands = format!("{commands}ls /\n");
         let output = self.shell.ask_shell_with(&connect, &commands, machine)?;
         Ok(output.all())
     }
 
-    /// Every znode's ACL, as somebody sees it who may see all.
+    /// Returns every znode's ACL, read as the authenticated user.
     fn acls(&mut self) -> Result<BTreeMap<String, String>, Failure> {
         let machine = self.logins.machine("client");
         let listed = self.ask("ls -R /\n", &machine)?;
@@ -121,7 +129,7 @@ impl<'a> Scene<'a> {
             let _ = writeln!(commands, "getAcl -s {path}");
         }
         let shown = self.ask(&commands, &machine)?;
-        // An answer does not say of what it is; each ends with the number of children.
+        // The output does not name the znodes, but each entry ends with its number of children.
         let (mut acls, mut entries) = (BTreeMap::new(), Vec::new());
         let mut left = paths.iter();
         for line in shown.lines() {
@@ -130,40 +138,36 @@ impl<'a> Scene<'a> {
             } else if line.starts_with("numChildren = ") {
                 let path = left
                     .next()
-                    .ok_or("the shell tells of more than was asked")?;
+                    .ok_or("the shell returned more ACLs than requested")?;
                 acls.insert((*path).to_owned(), std::mem::take(&mut entries).join(" "));
             }
         }
         if left.next().is_some() || acls.values().any(String::is_empty) {
-            return Err(format!("the shell does not tell of all: {shown}"));
+            return Err(format!("the shell did not return every ACL: {shown}"));
         }
         Ok(acls)
     }
 }
 
-/// Makes the same in both, and compares; then has ours lose its connection, and be taken for somebody else.
-///
-/// # Errors
-/// A broker does not come up, or the shell does not answer.
+/// Compares the ACLs of both products, then tests reconnection and failed authentication.
 pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     let logins = Logins::make()?;
     let theirs = Scene::begin(&Kind::Kafka(shell.clone()), shell, &logins)?.acls()?;
-    let mut scene = Scene::begin(ours, shell, &logins)?;
-    let compared = scene.compare(&theirs);
+    let mut fixture = Scene::begin(ours, shell, &logins)?;
+    let compared = fixture.compare(&theirs);
     let name = format!(
-        "zookeeper.set.acl with a name (SASL): {} znodes have the ACL that Kafka gives them, ours beside them too, and \
-         others may not change them",
+        "zookeeper.set.acl with SASL: {} znodes have the same ACLs as in Kafka, Highwater's own are protected too, and other clients cannot change them",
         theirs.len()
     );
     Ok(vec![
         Outcome::of(name, compared),
         Outcome::of(
-            "after a connection that was lost the broker proves its name again, and changes what it made",
-            scene.reconnect(),
+            "after a lost connection the broker reauthenticates and can change its znodes",
+            fixture.reconnect(),
         ),
         Outcome::of(
-            "a broker with a wrong password, or whose servers know no names, stops with the reason, the settings and the remedy",
-            scene.refuse(),
+            "a broker with a wrong password, or whose servers lack SASL, exits with the reason, the settings and the remedy",
+            fixture.refuse(),
         ),
     ])
 }
@@ -195,7 +199,10 @@ impl Scene<'_> {
         }
         let said = self.ask("set /brokers/topics/orders {}\n", "")?;
         if !said.contains("Insufficient permission") {
-            let _ = write!(differ, "\n    somebody changes a topic: {said}");
+            let _ = write!(
+                differ,
+                "\n    an unauthenticated client can change a topic: {said}"
+            );
         }
         match differ.is_empty() {
             true => Ok(()),
@@ -210,6 +217,7 @@ impl Scene<'_> {
         make_topic(&self.cluster, "later")
     }
 
+    // RENAME refuse check_authentication_failures
     fn refuse(&mut self) -> Result<(), Failure> {
         self.cluster.node(BROKER)?.stop()?;
         let wrong = "highwater.zookeeper.sasl.password=another";

@@ -1,4 +1,4 @@
-//! Two trees side by side: what a Kafka 3.9 wrote and what we did.
+//! Compares the znode tree of Kafka 3.9 with Highwater's.
 
 use std::collections::BTreeSet;
 
@@ -6,38 +6,42 @@ use serde_json::{Map, Value};
 
 use crate::tools::{Shown, Tree};
 
-/// Fields that differ from run to run: times, and where somebody listens.
+/// Timestamps and addresses, which vary between runs.
+// RENAME OF_THE_RUN VOLATILE_FIELDS
 const OF_THE_RUN: [&str; 5] = ["timestamp", "host", "port", "endpoints", "jmx_port"];
-/// Names that are made by chance.
+/// Randomly generated IDs.
+// RENAME BY_CHANCE RANDOM_ID_FIELDS
 const BY_CHANCE: [&str; 2] = ["topic_id", "id"];
-/// What a path begins with that is not Kafka's or not of the cluster.
+/// Subtrees that belong to ZooKeeper itself or only to Highwater.
+// RENAME APART IGNORED_PREFIXES
 const APART: [&str; 2] = ["/zookeeper", "/highwater"];
 
-/// What is different on purpose.
+/// A rule that allows an intentional difference.
 #[derive(Clone, Copy, Debug)]
+// RENAME Meant IntendedDifference
 pub struct Meant {
-    /// After which act alone; empty for any.
+    /// The step after which the rule applies, or empty for every step.
+    // RENAME act step
     pub act: &'static str,
-    /// Where; a star is any name.
+    /// Path pattern, in which `*` matches any one component.
     pub path: &'static str,
-    /// The field; empty for the znode itself.
+    /// JSON field, or empty for the whole znode.
     pub field: &'static str,
-    /// Whether Kafka's and ours may differ so; null is what is not there.
+    /// Returns whether Kafka's value and Highwater's may differ in this way. A missing value is
+    /// null.
+    // RENAME so allows
     pub so: fn(&Value, &Value) -> bool,
-    /// Why.
+    // RENAME why reason
     pub why: &'static str,
 }
 
-/// One thing that is not the same. What is not there is null.
+/// A znode or field that differs between the trees. A missing value is null.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Difference {
-    /// Where.
     pub path: String,
-    /// The field; empty for the znode itself.
+    /// JSON field, or empty for the whole znode.
     pub field: String,
-    /// What Kafka has.
     pub kafka: Value,
-    /// What we have.
     pub ours: Value,
 }
 
@@ -53,8 +57,9 @@ impl std::fmt::Display for Difference {
 }
 
 impl Difference {
-    /// Whether it is one that is meant.
+    /// Returns whether the rule allows this difference.
     #[must_use]
+    // RENAME is is_allowed_by
     pub fn is(&self, meant: &Meant) -> bool {
         let (path, pattern) = (self.path.split('/'), meant.path.split('/'));
         let same_length = path.clone().count() == pattern.clone().count();
@@ -64,7 +69,7 @@ impl Difference {
     }
 }
 
-/// Everything in which our tree differs from Kafka's.
+/// Returns all differences between Kafka's tree and Highwater's.
 #[must_use]
 pub fn differences(kafka: &Tree, ours: &Tree) -> Vec<Difference> {
     let counts = |path: &&String| !APART.iter().any(|apart| path.starts_with(apart));
@@ -77,7 +82,8 @@ pub fn differences(kafka: &Tree, ours: &Tree) -> Vec<Difference> {
     found
 }
 
-/// A znode as a value: null when it is not there.
+/// Converts a znode to JSON, or to null if it does not exist.
+// RENAME seen to_json
 fn seen(shown: Option<&Shown>) -> Value {
     let Some(shown) = shown else {
         return Value::Null;
@@ -87,7 +93,7 @@ fn seen(shown: Option<&Shown>) -> Value {
     match (content, shown.is_ephemeral) {
         (content, false) => content,
         (Value::Object(mut fields), true) => {
-            // No field of Kafka's has such a name.
+            // This name cannot collide with one of Kafka's fields.
             fields.insert("(ends with a session)".to_owned(), Value::Bool(true));
             Value::Object(fields)
         }
@@ -95,6 +101,7 @@ fn seen(shown: Option<&Shown>) -> Value {
     }
 }
 
+// RENAME fields compare_fields
 fn fields(path: &str, name: &str, kafka: &Value, ours: &Value, found: &mut Vec<Difference>) {
     if let (Value::Object(kafka), Value::Object(ours)) = (kafka, ours) {
         let names: BTreeSet<&String> = kafka.keys().chain(ours.keys()).collect();
@@ -116,7 +123,8 @@ fn fields(path: &str, name: &str, kafka: &Value, ours: &Value, found: &mut Vec<D
     }
 }
 
-/// Whether two values of a field are the same, as far as they can be.
+/// Compares two values of a field. Volatile and random values only need the same shape.
+// RENAME same values_match
 fn same(name: &str, kafka: &Value, ours: &Value) -> bool {
     let kind = |value: &Value| match value {
         Value::String(text) if BY_CHANCE.contains(&name) => text.len(),
@@ -138,7 +146,7 @@ fn same(name: &str, kafka: &Value, ours: &Value) -> bool {
     if OF_THE_RUN.contains(&name) || BY_CHANCE.contains(&name) {
         kind(kafka) == kind(ours)
     } else if name == "isr" {
-        // A set: who leads is looked for in the order of the replicas.
+        // The ISR is a set, because leader election follows the replica order.
         kind(kafka) == kind(ours) && sorted(kafka) == sorted(ours)
     } else {
         kafka == ours
@@ -167,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_planted_difference_is_seen_and_one_of_the_run_is_not() {
+    fn real_differences_are_reported_and_volatile_values_ignored() {
         let kafka = tree(&[
             ("/controller", r#"{"brokerid":0,"timestamp":"1"}"#),
             ("/cluster/id", r#"{"id":"hQgOW922Qku8vVDq8NDs5w"}"#),
@@ -201,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_meant_is_distinguished() {
+    fn intended_difference_must_match_field_and_values() {
         let meant = Meant {
             act: "",
             path: "/brokers/topics/*/partitions/*/state",

@@ -1,4 +1,5 @@
-//! Corrupt znodes: the broker names the znode and the remedy, changes nothing, and continues when the znode is repaired.
+//! Corrupt znodes: the broker reports the znode and the remedy, changes nothing, and resumes once
+//! the znode is repaired.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -9,19 +10,22 @@ use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::report::Outcome;
 use crate::tools::{Java, Tree};
 
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(60);
 const BROKER: i32 = 0;
 const TOPIC: &str = "/brokers/topics/orders";
 const STATE: &str = "/brokers/topics/orders/partitions/0/state";
 const EPOCH: &str = "/controller_epoch";
 const CLUSTER_ID: &str = "/cluster/id";
-/// What every election changes.
+/// Znodes that every election changes.
+// RENAME OF_ELECTIONS ELECTION_ZNODES
 const OF_ELECTIONS: [&str; 3] = ["/controller", EPOCH, "/highwater/commit"];
 
-/// What a znode is made to hold, nothing for one that is removed; and what is said of it then.
+/// The corrupt data for a znode (`None` deletes it), and the expected log message.
 struct Corruption {
     path: &'static str,
     data: Option<&'static str>,
+    // RENAME says expected_message
     says: &'static str,
 }
 
@@ -122,25 +126,23 @@ const VERSIONS: [Corruption; 5] = [
     ),
 ];
 
-/// A broker of Highwater, and a shell that corrupts its znodes.
+/// A Highwater broker, and a shell that corrupts its znodes.
+// RENAME Scene Fixture
 struct Scene<'a> {
     shell: &'a Java,
     cluster: Cluster,
-    /// What an epoch is repaired with: always more than there was.
+    /// Controller epoch for the next repair. It is always higher than any earlier epoch.
     next_epoch: i32,
 }
 
-/// Corrupts it, kind by kind.
-///
-/// # Errors
-/// The broker does not come up, or the shell does not answer.
+/// Tests each kind of corruption.
 pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     let cluster = Cluster::start(ours, &Layout::in_zookeeper(1, 1))?;
     cluster
         .admin()
         .create(&NewTopic::spread("orders", 1, 1).with("retention.ms", "-1"))?;
     cluster.admin().producer_id()?;
-    let mut scene = Scene {
+    let mut fixture = Scene {
         shell,
         cluster,
         next_epoch: 1_000,
@@ -148,31 +150,32 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     let kinds: [(&str, &[Corruption]); 3] = [
         ("malformed and foreign content", &FOREIGN),
         ("removed znodes", &REMOVED),
-        ("unknown versions and epochs to come", &VERSIONS),
+        ("unknown versions and future epochs", &VERSIONS),
     ];
     let mut outcomes = Vec::new();
     for (name, all) in kinds {
         let count = all.len();
         let name = format!(
-            "{name}, {count} of them: nobody leads, the znode and the remedy are named, nothing is changed, and repaired it goes on"
+            "{name}, {count} cases: no controller is elected, the log names the znode and the remedy, nothing changes, and the broker resumes after a repair"
         );
-        outcomes.push(Outcome::of(name, scene.corrupt(all)));
+        outcomes.push(Outcome::of(name, fixture.corrupt(all)));
     }
     outcomes.push(Outcome::of(
-        "/latest_producer_id_block is removed: no producer id is given out twice",
-        scene.producer_ids_go_on(),
+        "/latest_producer_id_block is removed: no producer ID is allocated twice",
+        fixture.producer_ids_go_on(),
     ));
     outcomes.push(Outcome::of(
-        "the tree of another cluster, or one that does not say which: the broker stops with the reason, and leaves no trace",
-        scene.another_cluster(),
+        "a wrong or missing cluster ID: the broker exits with the reason and changes nothing",
+        fixture.another_cluster(),
     ));
     Ok(outcomes)
 }
 
 impl Scene<'_> {
+    // RENAME tell run_shell
     fn tell(&mut self, commands: &str) -> Result<(), Failure> {
         let connect = self.cluster.ensemble()?.connect();
-        // The shell ends as its last command does, and there may be no controller to be removed.
+        // The shell exits with the status of its last command, and deleting `/controller` may fail.
         let commands = format!("{commands}ls /\n");
         self.shell.ask_shell(&connect, &commands).map(drop)
     }
@@ -188,7 +191,7 @@ impl Scene<'_> {
         Ok(self.cluster.node(BROKER)?.log_text())
     }
 
-    /// Waits until a line is logged after so much that has all of this in it.
+    /// Waits for a log line after byte offset `after` that contains every string in `parts`.
     fn until_logged(&mut self, after: usize, parts: &[&str]) -> Result<(), Failure> {
         let what = format!("the log says {parts:?}");
         until(LIMIT, &what, || {
@@ -203,7 +206,7 @@ impl Scene<'_> {
         })
     }
 
-    /// The commands for the shell that undo it.
+    /// Returns the shell command that undoes a corruption.
     fn repair(&mut self, corrupt: &Corruption, before: &Tree) -> String {
         let known = before
             .get(corrupt.path)
@@ -245,10 +248,11 @@ impl Scene<'_> {
         }
     }
 
+    // RENAME producer_ids_go_on check_producer_ids_stay_unique
     fn producer_ids_go_on(&mut self) -> Result<(), Failure> {
         let before = self.cluster.admin().producer_id()?;
         self.tell("delete /latest_producer_id_block\n")?;
-        // The next block is asked for by a broker that has none.
+        // Restart the broker, so that it has to request a new block.
         let node = self.cluster.node(BROKER)?;
         node.stop()?;
         node.up()?;
@@ -256,10 +260,11 @@ impl Scene<'_> {
         let after = self.cluster.admin().producer_id()?;
         match after > before {
             true => Ok(()),
-            false => Err(format!("{before} was given out, and {after} after it")),
+            false => Err(format!("producer ID {after} was allocated after {before}")),
         }
     }
 
+    // RENAME another_cluster check_wrong_cluster_id
     fn another_cluster(&mut self) -> Result<(), Failure> {
         self.cluster.node(BROKER)?.stop()?;
         let known = self.tree()?;
@@ -294,7 +299,7 @@ impl Scene<'_> {
     }
 }
 
-/// What a tree holds but for what every election changes.
+/// Returns a tree's data without the znodes that every election changes.
 fn contents(tree: &Tree) -> Vec<(&String, &Option<String>)> {
     let others = tree
         .iter()

@@ -1,5 +1,6 @@
-//! The same topics and events in a Kafka 3.9 and in our own brokers, both kept in ZooKeeper, and the trees that they leave, as
-//! ZooKeeper's shell shows them, side by side; and what ours do where a tree is corrupt, and where the servers ask who they are.
+//! Runs the same operations on Kafka 3.9 and on Highwater in ZooKeeper mode, and compares the
+//! resulting znodes as ZooKeeper's shell shows them. The submodules test corrupt znodes, ZooKeeper
+//! ACLs and TLS.
 
 mod acls;
 mod compare;
@@ -16,33 +17,35 @@ use crate::harness::cluster::{Admin, Cluster, Layout, NewTopic, until};
 use crate::report::Outcome;
 use crate::tools::{Java, Tree};
 
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(60);
-/// The broker that goes and comes back. It is not the controller, which is the one that was started first.
+/// The broker that is killed and restarted. It is not the controller, because broker 0 starts
+/// first.
 const VICTIM: i32 = 2;
 
-/// What is different on purpose.
+/// Intentional differences from Kafka's znodes.
+// RENAME MEANT INTENDED_DIFFERENCES
 pub const MEANT: [Meant; 5] = [
     Meant {
         act: "",
         path: "/config/changes/*",
         field: "",
         so: |_, ours| ours.is_null(),
-        why: "Kafka's brokers leave each other notices of changed settings, which they remove after a quarter of an hour; ours read \
-              the settings themselves",
+        why: "Kafka writes config change notifications and removes them after 15 minutes; Highwater reads the configs directly",
     },
     Meant {
         act: "",
         path: "/config/brokers/<default>",
         field: "config.min.insync.replicas",
         so: |kafka, ours| kafka.is_null() && ours == "1",
-        why: "with eligible leaders (KIP-966) the setting has to be the same for all, and is recorded when the cluster begins",
+        why: "with eligible leaders (KIP-966) the setting must be cluster-wide, and is recorded when the cluster is created",
     },
     Meant {
         act: "",
         path: "/brokers/topics/*/partitions/*/state",
         field: "leader_epoch",
         so: |kafka, ours| (0..kafka.as_i64().unwrap_or(0)).contains(&ours.as_i64().unwrap_or(-1)),
-        why: "a follower that leaves or moves begins no new leadership, as in Kafka 4; in Kafka 3.9 with ZooKeeper it does",
+        why: "removing or moving a follower does not bump the leader epoch, as in Kafka 4; Kafka 3.9 on ZooKeeper bumps it",
     },
     Meant {
         act: LAST_ACT,
@@ -52,32 +55,36 @@ pub const MEANT: [Meant; 5] = [
             let count = |value: &serde_json::Value| value.as_array().map(Vec::len);
             count(kafka) == Some(1) && count(ours) == Some(0)
         },
-        why: "the last one that leaves in order stays eligible (KIP-966), which is kept below /highwater",
+        why: "the last replica to shut down cleanly moves to the ELR (KIP-966), which is stored under /highwater",
     },
     Meant {
         act: LAST_ACT,
         path: "/brokers/topics/*/partitions/*/state",
         field: "leader",
         so: |kafka, ours| kafka.as_i64() >= Some(0) && *ours == -1,
-        why: "as for the ISR: a replica that left in order leads nothing",
+        why: "as for the ISR: a replica that has shut down is not a leader",
     },
 ];
 
-/// A cluster of one of the two, and the trees after each act.
+/// A cluster, and the ZooKeeper shell that reads its znodes.
+// RENAME Play Fixture
 struct Play<'a> {
     shell: &'a Java,
     cluster: Cluster,
 }
 
-const LAST_ACT: &str = "all stop in order";
+// RENAME LAST_ACT LAST_STEP
+const LAST_ACT: &str = "all brokers shut down cleanly";
 
+// RENAME Act Step
 type Act = (&'static str, fn(&mut Play<'_>) -> Result<(), Failure>);
 
+// RENAME ACTS STEPS
 const ACTS: [Act; 6] = [
-    ("topics are made, set and deleted", topics),
-    ("a block of producer ids is given out", producer_ids),
+    ("topics are created, configured and deleted", topics),
+    ("a producer ID block is allocated", producer_ids),
     ("a broker dies", dies),
-    ("it comes back", returns),
+    ("the broker restarts", returns),
     ("a replica moves", moves),
     (LAST_ACT, stops),
 ];
@@ -103,7 +110,8 @@ impl<'a> Play<'a> {
         })
     }
 
-    /// Waits until a znode holds what is wanted.
+    /// Waits until a znode's data contains every string in `wanted`.
+    // RENAME until_shown until_znode_contains
     fn until_shown(&mut self, path: &str, wanted: &[&str]) -> Result<(), Failure> {
         let connect = self.cluster.ensemble()?.connect();
         let mut last = String::new();
@@ -116,8 +124,9 @@ impl<'a> Play<'a> {
     }
 }
 
-fn topics(play: &mut Play<'_>) -> Result<(), Failure> {
-    let admin = play.cluster.admin();
+// RENAME topics change_topics
+fn topics(fixture: &mut Play<'_>) -> Result<(), Failure> {
+    let admin = fixture.cluster.admin();
     let orders = NewTopic::placed("orders", &[&[0, 1, 2], &[1, 2, 0], &[2, 0, 1]])
         .with("min.insync.replicas", "2")
         .with("retention.ms", "-1");
@@ -128,11 +137,11 @@ fn topics(play: &mut Play<'_>) -> Result<(), Failure> {
     admin.set_cluster("message.max.bytes", "2000000")?;
     admin.set_broker(1, "log.cleaner.threads", "2")?;
     admin.delete("gone")?;
-    play.until_gone("/brokers/topics", "gone")
+    fixture.until_gone("/brokers/topics", "gone")
 }
 
 impl Play<'_> {
-    /// Waits until a znode has no such child.
+    /// Waits until `child` is no longer listed under `path`.
     fn until_gone(&mut self, path: &str, child: &str) -> Result<(), Failure> {
         let connect = self.cluster.ensemble()?.connect();
         until(LIMIT, "a znode is gone", || {
@@ -142,27 +151,30 @@ impl Play<'_> {
     }
 }
 
-fn producer_ids(play: &mut Play<'_>) -> Result<(), Failure> {
-    let asked = play.cluster.node(1)?.bootstrap();
+// RENAME producer_ids allocate_producer_id
+fn producer_ids(fixture: &mut Play<'_>) -> Result<(), Failure> {
+    let asked = fixture.cluster.node(1)?.bootstrap();
     Admin::of(vec![asked]).producer_id().map(drop)
 }
 
-fn dies(play: &mut Play<'_>) -> Result<(), Failure> {
-    play.cluster.node(VICTIM)?.kill();
+// RENAME dies kill_broker
+fn dies(fixture: &mut Play<'_>) -> Result<(), Failure> {
+    fixture.cluster.node(VICTIM)?.kill();
     let state = "/brokers/topics/orders/partitions/2/state";
-    play.until_shown(state, &["\"leader\":0"])?;
-    play.until_shown(
+    fixture.until_shown(state, &["\"leader\":0"])?;
+    fixture.until_shown(
         "/brokers/topics/with.dots_1/partitions/1/state",
         &["\"isr\":[1]"],
     )?;
-    // We have fenced it at once; its session ends later.
-    play.until_gone("/brokers/ids", &format!(", {VICTIM}]"))
+    // Highwater fences the broker immediately, but its ZooKeeper session expires later.
+    fixture.until_gone("/brokers/ids", &format!(", {VICTIM}]"))
 }
 
-fn returns(play: &mut Play<'_>) -> Result<(), Failure> {
-    play.cluster.node(VICTIM)?.up()?;
-    play.cluster.wait_until_formed()?;
-    let admin = play.cluster.admin();
+// RENAME returns restart_broker
+fn returns(fixture: &mut Play<'_>) -> Result<(), Failure> {
+    fixture.cluster.node(VICTIM)?.up()?;
+    fixture.cluster.wait_until_formed()?;
+    let admin = fixture.cluster.admin();
     for topic in ["orders", "with.dots_1"] {
         until(LIMIT, "all replicas are in sync", || {
             let view = admin.topic(topic)?;
@@ -175,50 +187,50 @@ fn returns(play: &mut Play<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-fn moves(play: &mut Play<'_>) -> Result<(), Failure> {
-    let admin = play.cluster.admin();
+// RENAME moves move_replica
+fn moves(fixture: &mut Play<'_>) -> Result<(), Failure> {
+    let admin = fixture.cluster.admin();
     admin.reassign("with.dots_1", &[(0, &[1, 0])])?;
     until(LIMIT, "the replica has moved", || {
         Ok((admin.moving()? == 0).then_some(()))
     })
 }
 
-fn stops(play: &mut Play<'_>) -> Result<(), Failure> {
+// RENAME stops stop_all_brokers
+fn stops(fixture: &mut Play<'_>) -> Result<(), Failure> {
     for id in [2, 1, 0] {
-        play.cluster.node(id)?.stop()?;
+        fixture.cluster.node(id)?.stop()?;
     }
     Ok(())
 }
 
-/// What became of each act in a cluster of one kind.
+/// Runs all steps on a cluster of `kind` and returns the znode tree after each.
+// RENAME play record_trees
 fn play(kind: &Kind, shell: &Java) -> Result<Vec<(&'static str, Tree)>, Failure> {
-    let mut play = Play::begin(kind, shell)?;
+    let mut fixture = Play::begin(kind, shell)?;
     let mut trees = Vec::new();
     for (name, act) in ACTS {
-        act(&mut play).map_err(|why| format!("{}: {name}: {why}", kind.name()))?;
-        trees.push((name, play.tree()?));
+        act(&mut fixture).map_err(|why| format!("{}: {name}: {why}", kind.name()))?;
+        trees.push((name, fixture.tree()?));
     }
     Ok(trees)
 }
 
-/// What is looked at.
+/// A part of the ZooKeeper suite.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
 pub enum Part {
-    /// Both trees after every act.
+    /// Compare the znodes with Kafka's after every step.
     Trees,
-    /// What ours do where a tree is corrupt.
+    /// Test corrupt znodes.
     #[value(name = "corrupt")]
     Corruption,
-    /// What ours do where the servers ask who is there.
+    /// Test SASL authentication and ZooKeeper ACLs.
     Acls,
-    /// What ours do where the servers want TLS.
+    /// Test TLS connections to ZooKeeper.
     Tls,
 }
 
-/// Looks at one part.
-///
-/// # Errors
-/// A cluster does not come up, or an act does not come to its end.
+/// Runs one part of the suite.
 pub fn run(part: Part, ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
     match part {
         Part::Trees => compare_trees(ours, kafka),
@@ -228,17 +240,20 @@ pub fn run(part: Part, ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failur
     }
 }
 
-/// Makes a topic, as soon as that can be done: an answer may be lost, so it may be there before it is asked for again.
+/// Creates a topic, retrying until it exists. An attempt whose response was lost may already have
+/// created it.
+// RENAME make_topic create_topic
 fn make_topic(cluster: &Cluster, name: &str) -> Result<(), Failure> {
     let admin = cluster.admin();
-    until(LIMIT, "a topic is made", || {
+    until(LIMIT, "a topic is created", || {
         let made = admin.create(&NewTopic::spread(name, 1, 1));
         made.or_else(|why| admin.topic(name).map(drop).map_err(|_| why))
             .map(Some)
     })
 }
 
-/// Starts the first broker, which has to stop by itself and to say all of this.
+/// Starts broker 0 and checks that it exits and logs every string in `parts`.
+// RENAME stops_saying expect_startup_failure
 fn stops_saying(cluster: &mut Cluster, parts: &[&str]) -> Result<(), Failure> {
     let node = cluster.node(0)?;
     let after = node.log_text().len();
@@ -250,11 +265,11 @@ fn stops_saying(cluster: &mut Cluster, parts: &[&str]) -> Result<(), Failure> {
     let said = log.get(after..).unwrap_or_default();
     match parts.iter().all(|part| said.contains(part)) {
         true => Ok(()),
-        false => Err(format!("it said {said}, and not {parts:?}")),
+        false => Err(format!("expected {parts:?} in the log: {said}")),
     }
 }
 
-/// Plays it in both, and compares after every act.
+/// Runs the steps on both products and compares the znodes after each.
 fn compare_trees(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
     let theirs = play(&Kind::Kafka(kafka.clone()), kafka)?;
     let ours = play(ours, kafka)?;
@@ -273,7 +288,7 @@ fn compare_trees(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
             false => Err(reported.join("\n    ")),
         };
         let name = format!(
-            "after the act \"{name}\" {} znodes are as Kafka's, {} fields differ on purpose",
+            "after the step \"{name}\" {} znodes match Kafka's, {} fields differ on purpose",
             kafka.len(),
             meant.len()
         );

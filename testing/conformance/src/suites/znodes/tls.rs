@@ -1,5 +1,5 @@
-//! An ensemble that serves brokers by TLS alone and asks for their certificates: a Highwater broker works there, is known by its
-//! certificate, and stops where it cannot trust.
+//! ZooKeeper with mutual TLS: Highwater connects, is identified by its certificate, and exits if it
+//! cannot trust the servers.
 
 use std::path::{Path, PathBuf};
 
@@ -15,12 +15,14 @@ const BROKER: i32 = 0;
 const TRUST: &str = "zookeeper.ssl.truststore.location";
 const HOSTS: &str = "zookeeper.ssl.endpoint.identification.algorithm";
 
-/// Certificates, made by `openssl` in a folder that goes with this.
+/// Certificates created with `openssl`, in a directory that is deleted on drop.
 struct Certificates {
+    // RENAME folder dir
     folder: PathBuf,
 }
 
 impl Certificates {
+    // RENAME make create
     fn make() -> Result<Self, Failure> {
         let folder = target()
             .join("brokers")
@@ -50,6 +52,7 @@ impl Certificates {
             .map(drop)
     }
 
+    // RENAME authority create_ca
     fn authority(&self, name: &str) -> Result<(), Failure> {
         self.openssl(&format!(
             "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj /CN={name} -keyout {name}.key \
@@ -57,7 +60,8 @@ impl Certificates {
         ))
     }
 
-    /// A certificate of the authority with its key, both in one file.
+    /// Creates a certificate signed by the CA, and writes it with its key to one PEM file.
+    // RENAME signed create_signed
     fn signed(&self, name: &str, extension: &str) -> Result<(), Failure> {
         let write = |name: &str, text: &[u8]| {
             std::fs::write(self.path(name), text).map_err(|error| error.to_string())
@@ -88,16 +92,14 @@ fn line(key: &str, path: &Path) -> String {
     format!("{key}={}", path.display())
 }
 
+// RENAME Scene Fixture
 struct Scene<'a> {
     shell: &'a Java,
     certificates: &'a Certificates,
     cluster: Cluster,
 }
 
-/// Starts a broker there; then has it lose its connection, and meet servers that it cannot trust.
-///
-/// # Errors
-/// The broker does not come up, or there is no `openssl`.
+/// Starts a broker, then tests reconnection and untrusted servers. Requires `openssl`.
 pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     let certificates = Certificates::make()?;
     let authority = certificates.path("authority.pem");
@@ -120,32 +122,33 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
         machine: Vec::new(),
         tls: true,
     };
-    let mut scene = Scene {
+    let mut fixture = Scene {
         shell,
         certificates: &certificates,
         cluster: Cluster::start(ours, &layout)?,
     };
     Ok(vec![
         Outcome::of(
-            "servers that speak TLS alone and ask for a certificate: a broker works there, and its znodes are its certificate's",
-            scene.works(),
+            "with mutual TLS a broker works, and its znode ACLs name its certificate",
+            fixture.works(),
         ),
         Outcome::of(
-            "after an encrypted connection that was lost there is another one",
-            scene.reconnect(),
+            "the broker reconnects after losing its TLS connection",
+            fixture.reconnect(),
         ),
         Outcome::of(
-            "certificates of another authority, of another host, and none: the broker stops with the reason, the setting and the remedy",
-            scene.refuse(),
+            "an unknown CA, a wrong host name or a missing truststore: the broker exits with the reason, the setting and the remedy",
+            fixture.refuse(),
         ),
         Outcome::of(
-            "without an endpoint.identification.algorithm a certificate of another host will do",
-            scene.any_host(),
+            "without an endpoint.identification.algorithm a certificate for another host is accepted",
+            fixture.any_host(),
         ),
     ])
 }
 
 impl Scene<'_> {
+    // RENAME works check_certificate_acl
     fn works(&mut self) -> Result<(), Failure> {
         make_topic(&self.cluster, "orders")?;
         let connect = self.cluster.ensemble()?.connect();
@@ -173,6 +176,7 @@ impl Scene<'_> {
         self.cluster.node(BROKER)?.set(&setting)
     }
 
+    // RENAME refuse check_untrusted_servers
     fn refuse(&mut self) -> Result<(), Failure> {
         self.cluster.node(BROKER)?.stop()?;
         self.trust("another.pem")?;
@@ -191,6 +195,7 @@ impl Scene<'_> {
         stops_saying(&mut self.cluster, &["elsewhere.example", HOSTS])
     }
 
+    // RENAME any_host check_without_hostname_verification
     fn any_host(&mut self) -> Result<(), Failure> {
         let node = self.cluster.node(BROKER)?;
         node.set(&format!("{HOSTS}="))?;

@@ -1,5 +1,5 @@
-//! Tests the manual's alert rules: all of them on given series with `promtool`, and those whose
-//! faults are easy to cause on a real cluster.
+//! Tests the manual's alert rules. All rules are tested on synthetic series with `promtool`. Rules
+//! whose faults are easy to inject are also tested on a real cluster.
 
 use std::collections::BTreeSet;
 use std::path::Path;

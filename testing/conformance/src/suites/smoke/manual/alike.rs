@@ -1,9 +1,10 @@
-//! Whether a command printed what a page shows. What differs from run to run is compared as a pattern.
+//! Compares a command's output with the manual, ignoring values that vary between runs.
 
-/// A line of a page that stands for any lines.
+/// A line that matches any number of output lines.
+// RENAME REST ELLIPSIS
 pub(super) const REST: &str = "…";
 
-/// The first line that differs: the page's and the printed one.
+/// Returns the first pair of expected and actual lines that differ.
 pub(super) fn difference(shown: &str, printed: &str) -> Option<(String, String)> {
     let (shown, printed) = (lines(shown), lines(printed));
     let rest = shown.iter().position(|line| line.trim() == REST);
@@ -15,7 +16,7 @@ pub(super) fn difference(shown: &str, printed: &str) -> Option<(String, String)>
     first_difference(head, begin).or_else(|| first_difference(tail, end))
 }
 
-/// Printed text for a page that leaves out as much of it as before.
+/// Abbreviates `printed` with an ellipsis in the same position as in `shown`.
 pub(super) fn shortened(shown: &str, printed: &str) -> String {
     let (shown, printed) = (lines(shown), lines(printed));
     let rest = shown.iter().position(|line| line.trim() == REST);
@@ -26,7 +27,7 @@ pub(super) fn shortened(shown: &str, printed: &str) -> String {
     [begin, &[REST.to_owned()], end].concat().join("\n")
 }
 
-/// Columns without the space that longer names needed: two spaces are between them.
+/// Shrinks the gap between table columns to two spaces.
 pub(super) fn narrowed(text: &str) -> String {
     let lines: Vec<Vec<char>> = text.lines().map(|line| line.chars().collect()).collect();
     let mut narrowed = String::new();
@@ -51,7 +52,8 @@ fn lines(text: &str) -> Vec<String> {
     lines.map(|line| line.trim_end().to_owned()).collect()
 }
 
-/// So many lines of the begin, and of the end.
+/// Returns the first `first` and the last `last` lines.
+// RENAME around head_and_tail
 fn around(lines: &[String], first: usize, last: usize) -> (&[String], &[String]) {
     let (begin, others) = lines.split_at(first.min(lines.len()));
     let (_, end) = others.split_at(others.len().saturating_sub(last));
@@ -67,10 +69,11 @@ fn first_difference(shown: &[String], printed: &[String]) -> Option<(String, Str
     })
 }
 
-/// Words before a number that the cluster chooses.
+/// Words that precede a number that varies between runs.
+// RENAME CHOSEN VARIABLE_NUMBER_LABELS
 const CHOSEN: [&str; 3] = ["process", "node", "coordinator"];
 
-/// A line without what differs from run to run: ids, times, chosen numbers and the widths of columns.
+/// Normalizes the IDs, timestamps, variable numbers and column widths in a line.
 fn pattern(line: &str) -> String {
     let mut words = Vec::new();
     let mut before = "";
@@ -92,7 +95,7 @@ fn is_number(word: &str) -> bool {
     !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Sixteen bytes in base64, as Kafka writes the ids of clusters and topics.
+/// Returns whether `word` is a base64-encoded UUID, such as a cluster or topic ID.
 fn is_id(word: &str) -> bool {
     let is_letter = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
     word.len() == 22
@@ -100,7 +103,7 @@ fn is_id(word: &str) -> bool {
         && word.bytes().any(|byte| byte.is_ascii_uppercase())
 }
 
-/// As in `2026-11-23T10:20:30.123Z`.
+/// Returns whether `word` looks like `2026-11-23T10:20:30.123Z`.
 fn is_time(word: &str) -> bool {
     let is_part = |byte: u8| byte.is_ascii_digit() || matches!(byte, b'-' | b':' | b'.' | b'T');
     let digits = word.strip_suffix('Z').unwrap_or_default();
@@ -114,14 +117,14 @@ mod tests {
     const SHOWN: &str = "cluster lpTzuLcCRCXc2Jj9pUTZEQ: 1 topic\n\nBROKER  SINCE\n1       2026-11-23T10:20:30.123Z\n";
 
     #[test]
-    fn another_run_is_alike() {
+    fn ids_times_and_column_widths_are_ignored() {
         let printed = "cluster aaTzuLcCRCXc2Jj9pUTZE-: 1 topic\n\nBROKER     SINCE\n1          2027-01-02T00:00:00.001Z  \n\n";
         assert_eq!(difference(SHOWN, printed), None);
         assert_eq!(difference("as process 17", "as process 4711"), None);
     }
 
     #[test]
-    fn a_page_may_leave_out_the_middle() {
+    fn ellipsis_matches_any_number_of_lines() {
         let shown = "a\n…\ny\nz\n";
         assert_eq!(difference(shown, "a\nb\nc\ny\nz"), None);
         assert_eq!(difference(shown, "a\ny\nz"), None);
@@ -132,14 +135,14 @@ mod tests {
     }
 
     #[test]
-    fn columns_are_as_wide_as_they_need_to_be() {
+    fn column_gaps_shrink_to_two_spaces() {
         let printed = "HOST      ID\na:1       1\n          20\n\nin words\n  more\n";
         let narrowed = "HOST  ID\na:1   1\n      20\n\nin words\n  more\n";
         assert_eq!(super::narrowed(printed), narrowed);
     }
 
     #[test]
-    fn other_words_numbers_and_lines_are_found() {
+    fn changed_extra_and_missing_lines_are_detected() {
         let found = |printed: &str| difference(SHOWN, printed).map(|(_, printed)| printed);
         let changed = SHOWN.replace("1 topic", "2 topics");
         assert_eq!(

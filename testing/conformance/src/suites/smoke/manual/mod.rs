@@ -1,8 +1,9 @@
-//! The manual's examples, run as they stand. `docs/development.md` says how a page writes them.
+//! Runs the manual's examples exactly as written. `docs/development.md` describes their syntax.
 
+// RENAME alike compare
 mod alike;
+mod fixture;
 mod page;
-mod stage;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -12,15 +13,18 @@ use crate::harness::cluster::until;
 use crate::report::Outcome;
 use crate::suites::procedures;
 use crate::{Failure, root};
+use fixture::Stage;
 use page::{Shown, Step, What};
-use stage::Stage;
 
-/// Longest wait until a cluster is in the state that a page shows.
+/// Timeout for the cluster to reach the state that a page shows.
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(20);
-/// The same, when what differs is written into the page.
+/// Shorter timeout for updating the pages, when differences are expected.
+// RENAME UPDATE_LIMIT UPDATE_TIMEOUT
 const UPDATE_LIMIT: Duration = Duration::from_secs(5);
 
-/// Commands that change nothing: they are repeated until the cluster is as the page shows it.
+/// Read-only commands, which are retried until their output matches the page.
+// RENAME READING READ_ONLY_COMMANDS
 const READING: [&str; 9] = [
     "cluster describe",
     "cluster health",
@@ -33,19 +37,21 @@ const READING: [&str; 9] = [
     "--list",
 ];
 
-/// What to run.
+/// Selects the examples to run.
 #[derive(Clone, Default, Debug)]
+// RENAME Choice Options
 pub struct Choice {
-    /// Also what needs Kafka.
+    /// Also runs the examples that need Kafka.
+    // RENAME all with_kafka
     pub all: bool,
-    /// Have the pages show what was printed.
+    /// Rewrites the pages with the actual output.
     pub update: bool,
-    /// Pages whose names contain one of these words; without any, all.
+    /// Runs only pages whose names contain one of these words, or all pages if empty.
     pub pages: Vec<String>,
 }
 
 impl Choice {
-    /// What the variables of the environment ask for.
+    /// Reads `MANUAL_WITH_KAFKA` and `UPDATE_GOLDEN`.
     #[must_use]
     pub fn from_environment() -> Self {
         let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
@@ -57,10 +63,7 @@ impl Choice {
     }
 }
 
-/// Runs the examples of the manual.
-///
-/// # Errors
-/// There is no manual.
+/// Runs the examples and returns one outcome per page.
 pub fn check(kind: &Kind, choice: &Choice) -> Result<Vec<Outcome>, Failure> {
     let mut outcomes = vec![Outcome::of(
         "manual: a wrong example is found",
@@ -78,14 +81,15 @@ pub fn check(kind: &Kind, choice: &Choice) -> Result<Vec<Outcome>, Failure> {
         let result = ran.and_then(|ran| settle(&path, &name, &text, ran.mistakes, choice));
         let what = match left {
             0 => format!("manual: {name}"),
-            left => format!("manual: {name}, but for {left} examples with Kafka"),
+            left => format!("manual: {name}, except {left} examples that need Kafka"),
         };
         outcomes.push(Outcome::of(what, result));
     }
     Ok(outcomes)
 }
 
-/// Writes into the page what was printed, if that is wanted, and complains about the other mistakes.
+/// Writes the actual output into the page if requested, and fails on the remaining mistakes.
+// RENAME settle update_or_report
 fn settle(
     path: &Path,
     name: &str,
@@ -108,13 +112,13 @@ fn settle(
     }
 }
 
-/// README, changes, and every page of the manual.
+/// Returns the README, the changelog and the pages of the manual.
 fn pages() -> Result<Vec<PathBuf>, Failure> {
     let docs = root().join("docs");
     let found = std::fs::read_dir(&docs).map_err(|error| format!("{}: {error}", docs.display()))?;
     let mut pages: Vec<PathBuf> = found.flatten().map(|entry| entry.path()).collect();
     pages.retain(|path| path.extension().is_some_and(|extension| extension == "md"));
-    // That page needs clusters of its own, which `procedures` starts.
+    // The `procedures` suite tests that page on dedicated clusters.
     pages.retain(|path| !path.ends_with(procedures::PAGE));
     pages.sort();
     pages.insert(0, root().join("CHANGELOG.md"));
@@ -122,12 +126,14 @@ fn pages() -> Result<Vec<PathBuf>, Failure> {
     Ok(pages)
 }
 
-/// What is wrong with an example.
+/// An error in an example.
 #[derive(Debug)]
 struct Mistake {
     line: usize,
+    // RENAME why reason
     why: String,
-    /// What the page shows, and what was printed instead.
+    /// The expected and the actual output, if they differ.
+    // RENAME is mismatch
     is: Option<(Shown, String)>,
 }
 
@@ -141,19 +147,21 @@ impl Mistake {
     }
 }
 
-/// What the run of a page showed.
+/// The result of running a page.
 #[derive(Debug)]
+// RENAME Ran PageResult
 struct Ran {
     mistakes: Vec<Mistake>,
-    /// Examples that only run with Java.
+    /// Number of examples that were skipped because they need Java.
+    // RENAME left skipped
     left: usize,
 }
 
-/// Runs a page, and goes on after mistakes.
+/// Runs all examples of a page, continuing after mistakes.
 fn run(kind: &Kind, name: &str, text: &str, choice: &Choice) -> Result<Ran, Failure> {
-    let mut stage = Stage::new(kind, &name.replace(['/', '.'], "-"))?;
+    let mut fixture = Stage::new(kind, &name.replace(['/', '.'], "-"))?;
     if choice.all {
-        stage.add_scripts()?;
+        fixture.add_scripts()?;
     }
     let mut ran = Ran {
         mistakes: unknown_metrics(text)?,
@@ -163,7 +171,7 @@ fn run(kind: &Kind, name: &str, text: &str, choice: &Choice) -> Result<Ran, Fail
     for Step { line, what } in page::steps(text) {
         let failed = |why| Mistake::new(line, why);
         let result = match what {
-            What::Cluster(which) if choice.all => stage.start_kafka(&which).map_err(failed),
+            What::Cluster(which) if choice.all => fixture.start_kafka(&which).map_err(failed),
             What::Cluster(_) => {
                 is_without_cluster = true;
                 Ok(())
@@ -175,19 +183,19 @@ fn run(kind: &Kind, name: &str, text: &str, choice: &Choice) -> Result<Ran, Fail
             {
                 ran.left += 1;
                 let mut ours = commands.iter().filter_map(|command| page::ours(command));
-                ours.try_for_each(|command| stage.exists(command).map_err(failed))
+                ours.try_for_each(|command| fixture.exists(command).map_err(failed))
             }
             What::Run {
                 commands,
                 code,
                 shown,
-            } => example(&mut stage, &commands, code, shown, choice.update),
+            } => example(&mut fixture, &commands, code, shown, choice.update),
             What::Prepare(commands) => commands
                 .iter()
-                .try_for_each(|command| ends_with(&mut stage, command, 0))
+                .try_for_each(|command| ends_with(&mut fixture, command, 0))
                 .map_err(failed),
-            What::Exists(command) => stage.exists(&command).map_err(failed),
-            What::File { name, text } => stage.write(&name, &text).map_err(failed),
+            What::Exists(command) => fixture.exists(&command).map_err(failed),
+            What::File { name, text } => fixture.write(&name, &text).map_err(failed),
             What::Mistake(why) => Err(failed(why)),
         };
         let mistake = result.err().map(|mistake| Mistake { line, ..mistake });
@@ -196,7 +204,7 @@ fn run(kind: &Kind, name: &str, text: &str, choice: &Choice) -> Result<Ran, Fail
     Ok(ran)
 }
 
-/// Names of metrics, or the beginnings of such, that the reference does not have.
+/// Returns a mistake for each metric name or prefix that is not in `docs/METRICS.md`.
 fn unknown_metrics(page: &str) -> Result<Vec<Mistake>, Failure> {
     let reference = root().join("docs/METRICS.md");
     let known = std::fs::read_to_string(&reference)
@@ -207,9 +215,10 @@ fn unknown_metrics(page: &str) -> Result<Vec<Mistake>, Failure> {
     Ok(unknown.map(mistake).collect())
 }
 
-/// Runs a block, and compares what its last command prints.
+/// Runs a code block and compares the output of its last command.
+// RENAME example run_example
 fn example(
-    stage: &mut Stage,
+    fixture: &mut Stage,
     commands: &[String],
     code: i32,
     shown: Option<Shown>,
@@ -220,20 +229,20 @@ fn example(
         return Ok(());
     };
     for command in before {
-        ends_with(stage, command, 0).map_err(failed)?;
+        ends_with(fixture, command, 0).map_err(failed)?;
     }
     let Some(shown) = shown else {
-        return ends_with(stage, last, code).map(drop).map_err(failed);
+        return ends_with(fixture, last, code).map(drop).map_err(failed);
     };
     let mut printed = None;
     let limit = if update { UPDATE_LIMIT } else { LIMIT };
     let mut look = || {
         printed = None;
-        let output = stage.run(last)?;
+        let output = fixture.run(last)?;
         if output.code != Some(code) {
-            return Err(format!("it ends with {}", output.complaint()));
+            return Err(format!("unexpected result: {}", output.complaint()));
         }
-        let text = stage.as_in_page(&output.all());
+        let text = fixture.as_in_page(&output.all());
         let difference = alike::difference(&shown.text, &text);
         printed = Some(text);
         match difference {
@@ -251,29 +260,32 @@ fn example(
     })
 }
 
+// RENAME is_reading is_read_only
 fn is_reading(command: &str) -> bool {
     READING.iter().any(|words| command.contains(words))
 }
 
-/// Runs a command that has to end with `code`; one that only reads may be early.
-fn ends_with(stage: &mut Stage, command: &str, code: i32) -> Result<(), Failure> {
+/// Runs a command that must exit with `code`. Read-only commands are retried.
+// RENAME ends_with expect_exit_code
+fn ends_with(fixture: &mut Stage, command: &str, code: i32) -> Result<(), Failure> {
     let mut run = || {
-        let output = stage.run(command)?;
+        let output = fixture.run(command)?;
         match output.code == Some(code) {
             true => Ok(Some(())),
             false => Err(output.complaint()),
         }
     };
     match is_reading(command) {
-        true => until(LIMIT, &format!("`{command}` ends with {code}"), run),
+        true => until(LIMIT, &format!("`{command}` exits with {code}"), run),
         false => run().map(drop).map_err(|why| format!("`{command}`: {why}")),
     }
 }
 
-/// A page that shows what was printed.
+/// Returns the page with its expected output replaced by the actual output.
+// RENAME with_printed with_actual_output
 fn with_printed(page: &str, mistakes: &[Mistake]) -> String {
     let mut lines: Vec<String> = page.lines().map(str::to_owned).collect();
-    // From the end, so that the numbers of the lines above hold.
+    // Replace from the bottom up, so that earlier line numbers stay valid.
     let mut blocks: Vec<&(Shown, String)> =
         mistakes.iter().filter_map(|it| it.is.as_ref()).collect();
     blocks.sort_by_key(|(shown, _)| std::cmp::Reverse(shown.lines.start));
@@ -288,7 +300,7 @@ fn with_printed(page: &str, mistakes: &[Mistake]) -> String {
     lines.join("\n") + "\n"
 }
 
-/// A page whose mistakes are known, at the lines 2, 9 and 13.
+/// A page with known mistakes on lines 2, 9 and 13.
 const WRONG: &str = "```sh\n\
     highwater topic create orders --partitions 2\n\
     seq 3 | highwater produce orders\n\
@@ -299,13 +311,13 @@ const WRONG: &str = "```sh\n\
     <!-- exit code: 3 -->\n\
     ```sh\nhighwater topic delete orders\n```\n";
 
-/// Shows that a wrong output, a wrong option and a wrong exit code are found.
+/// Checks that the runner detects wrong output, an unknown option and a wrong exit code.
 fn finds_mistakes(kind: &Kind) -> Result<(), Failure> {
     let mistakes = run(kind, "wrong", WRONG, &Choice::default())?.mistakes;
     let lines: Vec<usize> = mistakes.iter().map(|mistake| mistake.line).collect();
     match lines[..] {
         [2, 13, 9] => Ok(()),
-        _ => Err(format!("found are {mistakes:?}")),
+        _ => Err(format!("unexpected mistakes: {mistakes:?}")),
     }
 }
 
@@ -314,7 +326,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_takes_what_was_printed_and_keeps_the_rest() {
+    fn update_replaces_only_expected_output() {
         let page = "a\n```sh\nhighwater x\n```\n  ```text\n  old\n  ```\nb\n";
         let steps = page::steps(page);
         let What::Run { shown, .. } = &steps[0].what else {

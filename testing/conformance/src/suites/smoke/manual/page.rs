@@ -1,62 +1,67 @@
-//! A page of the manual as its examples: what to run, what it prints, and which commands only have to exist.
+//! Parses a manual page into commands to run, their expected output, and commands that only need to
+//! exist.
 
 use std::ops::Range;
 
-/// One thing that a page asks for.
+/// An action and its position in the page.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct Step {
-    /// The line of the page, beginning with 1.
+    /// One-based line number.
     pub line: usize,
+    // RENAME what action
     pub what: What,
 }
 
 #[derive(PartialEq, Eq, Debug)]
+// RENAME What Action
 pub(super) enum What {
-    /// Commands, one after the other. The last one ends with `code`, the others with 0.
+    /// Commands to run in order. The last must exit with `code`, and the others with 0.
     Run {
         commands: Vec<String>,
         code: i32,
         shown: Option<Shown>,
     },
-    /// Commands of a comment, which readers do not see.
+    /// Setup commands from an HTML comment, which readers do not see.
     Prepare(Vec<String>),
-    /// A command that is not run: it and its options have to exist.
+    /// A command that is not run, but that must exist with all its options.
     Exists(String),
-    /// A file for the commands below.
+    /// A file that later commands use.
     File { name: String, text: String },
-    /// The cluster for everything below it is another one, which needs Java.
+    /// Switches to a Kafka cluster for the rest of the page. Requires Java.
     Cluster(String),
-    /// Something that this runner does not understand.
+    /// Syntax that the runner does not understand.
     Mistake(String),
 }
 
-/// What the page says that a command prints.
+/// A command's output as shown in the page.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Shown ExpectedOutput
 pub(super) struct Shown {
-    /// Its lines in the page, beginning with 0.
+    /// Zero-based line range.
     pub lines: Range<usize>,
-    /// The spaces before each of them.
+    /// Number of leading spaces on each line.
     pub indent: usize,
     pub text: String,
 }
 
-/// A block of code.
+/// A fenced code block.
 struct Block<'a> {
-    /// The first line in it, beginning with 0.
+    /// Zero-based number of the first line inside the fence.
     first: usize,
     indent: usize,
     language: &'a str,
     lines: Vec<&'a str>,
 }
 
-/// What the comments before a block ask for.
+/// Directives from the comments before a block.
 #[derive(Default)]
+// RENAME Wishes Directives
 struct Wishes {
     code: i32,
     is_not_run: bool,
 }
 
-/// Reads a page.
+/// Parses a page into steps.
 pub(super) fn steps(page: &str) -> Vec<Step> {
     let lines: Vec<&str> = page.lines().collect();
     let mut steps = Vec::new();
@@ -151,7 +156,7 @@ fn add_comment(steps: &mut Vec<Step>, line: usize, comment: &str, wishes: &mut W
         "run" => add(What::Prepare(commands(&rest.lines().collect::<Vec<_>>()))),
         "exit code" => match rest.trim().parse() {
             Ok(code) => wishes.code = code,
-            Err(_) => add(What::Mistake(format!("{rest} is no exit code"))),
+            Err(_) => add(What::Mistake(format!("{rest} is not an exit code"))),
         },
         "cluster" => add(What::Cluster(rest.trim().to_owned())),
         "not run" if !rest.trim().is_empty() => wishes.is_not_run = true,
@@ -161,7 +166,7 @@ fn add_comment(steps: &mut Vec<Step>, line: usize, comment: &str, wishes: &mut W
     }
 }
 
-/// The commands of some lines, without comments; one that ends in a backslash goes on in the next line.
+/// Splits lines into commands, dropping comments and joining backslash continuations.
 fn commands(lines: &[&str]) -> Vec<String> {
     let mut commands = Vec::new();
     let mut begun = String::new();
@@ -179,18 +184,19 @@ fn commands(lines: &[&str]) -> Vec<String> {
     commands
 }
 
-/// Whether it changes more than the folder that it runs in.
+/// Returns whether a command changes anything outside its working directory.
 fn changes_machine(command: &str) -> bool {
     let mut words = command.split_whitespace();
     words.any(|word| word == "sudo") || command.contains("> /")
 }
 
-/// Whether it is one of Kafka's own scripts.
+/// Returns whether a command is one of Kafka's scripts.
 pub(super) fn needs_java(command: &str) -> bool {
     command.starts_with("kafka-")
 }
 
-/// The part of a shell command that runs Highwater, without the file that it writes to.
+/// Returns the `highwater` invocation in a shell command, without any output redirection.
+// RENAME ours highwater_invocation
 pub(super) fn ours(command: &str) -> Option<&str> {
     let parts = command.split_inclusive(['|', ';', '&']);
     let mut parts = parts.map(|part| part.trim_matches(['|', ';', '&', ' ']));
@@ -203,7 +209,7 @@ pub(super) fn ours(command: &str) -> Option<&str> {
     Some(part.trim_end())
 }
 
-/// The names of metrics in a page, with their lines.
+/// Returns the metric names in a page with their line numbers.
 pub(super) fn metrics(page: &str) -> Vec<(usize, &str)> {
     let is_letter = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '_' | '.');
     let is_metric = |word: &&str| word.starts_with("kafka_") || word.starts_with("highwater_");
@@ -216,12 +222,13 @@ pub(super) fn metrics(page: &str) -> Vec<(usize, &str)> {
     found
 }
 
-/// Commands in backquotes, which may begin in one line and end in the next.
+/// Returns the inline commands in backquotes, which may span lines.
+// RENAME within_sentences inline_commands
 fn within_sentences(prose: &[(usize, &str)]) -> Vec<Step> {
     let mut steps = Vec::new();
     let mut inside: Option<(usize, String)> = None;
     for (line, text) in prose {
-        // No code goes on behind an empty line, or from one row of a table to the next.
+        // Inline code does not continue across a blank line or table rows.
         if text.trim().is_empty() || text.starts_with('|') {
             inside = None;
         }
@@ -262,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_is_read_as_its_examples() {
+    fn page_is_parsed_into_steps() {
         let page = "Look at `highwater cluster health`, or `highwater\nexplain`.\n\n\
                     <!-- run:\nhighwater topic create a\n-->\n<!-- exit code: 1 -->\n\
                     1. Try\n\n   ```sh\n   # all of it\n   seq 3 | highwater produce a\n   highwater consume a \\\n     -e\n   ```\n\n\
@@ -296,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_that_nothing_would_run_are_mistakes() {
+    fn unrunnable_blocks_and_bad_directives_are_mistakes() {
         let count = |page: &str| {
             let is_mistake = |step: &&Step| matches!(step.what, What::Mistake(_));
             steps(page).iter().filter(is_mistake).count()
@@ -309,13 +316,13 @@ mod tests {
     }
 
     #[test]
-    fn metrics_are_found_in_rules_and_sentences() {
+    fn metric_names_are_found_in_prose_and_code() {
         let page = "See kafka_a_total. And `.kafka_b`.\n```yaml\nexpr: sum(highwater_b{c=\"kafka\"}) > 0\n```\n";
         assert_eq!(metrics(page), [(1, "kafka_a_total"), (3, "highwater_b")]);
     }
 
     #[test]
-    fn what_is_not_run_has_to_exist() {
+    fn skipped_commands_are_checked_for_existence() {
         let page =
             "<!-- not run: it needs two machines -->\n```sh\nsudo highwater server a # now\n```\n";
         assert_eq!(

@@ -72,7 +72,7 @@ fn compaction_may_remove_only_overwritten_and_deleted_records() {
 }
 
 #[test]
-fn an_aborted_record_is_invisible_and_deletes_nothing() {
+fn aborted_record_is_invisible_and_deletes_nothing() {
     let history = history(
         TABLE,
         &[Committed, Aborted],
@@ -84,7 +84,7 @@ fn an_aborted_record_is_invisible_and_deletes_nothing() {
 }
 
 #[test]
-fn an_unknown_transaction_is_atomic_and_the_same_on_all_replicas() {
+fn unknown_transaction_is_atomic_and_identical_on_all_replicas() {
     let history = history(LEDGER, &[Unknown], &[(0, "a", true), (0, "b", true)]);
     let (all, none) = (log(&history, &[0, 1]), log(&history, &[]));
     assert_eq!(report(&history, &[all.clone(), all.clone()]), "");
@@ -114,7 +114,7 @@ fn retention_may_remove_only_expired_records() {
 }
 
 #[test]
-fn a_committed_offset_is_the_last_acknowledged_one_or_unknown() {
+fn committed_offset_is_last_acknowledged_or_unknown() {
     let mut history = history(
         LEDGER,
         &[Committed, Committed, Unknown, Aborted, Unknown],

@@ -1,4 +1,5 @@
-//! Where the commands of a page run: a folder, three brokers, and the names that the page has for them.
+//! The environment in which a page's commands run: a directory, three brokers, and a mapping from
+//! the page's host names to local addresses.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -10,38 +11,42 @@ use crate::harness::process::{Output, Run, Running, signal};
 use crate::tools::{java, kafka_3};
 use crate::{Failure, target};
 
-/// Longest wait for a server that a page starts.
+/// Timeout for a server that the page starts.
+// RENAME START_LIMIT START_TIMEOUT
 const START_LIMIT: Duration = Duration::from_secs(30);
+// RENAME STOP_LIMIT STOP_TIMEOUT
 const STOP_LIMIT: Duration = Duration::from_secs(20);
 
-/// `highwater` on the path of all commands: without `-b` it asks the page's cluster.
+/// A `highwater` wrapper on the `PATH` that connects to the page's cluster unless `-b` is given.
 const HIGHWATER: &str = "#!/bin/sh\n\
     case \" $* \" in\n\
     *\" -b \"*) exec \"$MANUAL_PROGRAM\" \"$@\" ;;\n\
     *) exec \"$MANUAL_PROGRAM\" -b \"$MANUAL_BROKERS\" \"$@\" ;;\n\
     esac\n";
 
-/// Kafka's scripts that pages name, with the class that each runs.
+/// The Kafka scripts that pages use, with their main classes.
 const SCRIPTS: [(&str, &str); 3] = [
     ("kafka-cluster.sh", "org.apache.kafka.tools.ClusterTool"),
     ("kafka-features.sh", "org.apache.kafka.tools.FeatureCommand"),
     ("kafka-topics.sh", "org.apache.kafka.tools.TopicCommand"),
 ];
 
-/// The place of one page.
+/// The environment of one page.
+// RENAME Stage Fixture
 pub(super) struct Stage {
     kind: Kind,
+    // RENAME folder dir
     folder: PathBuf,
     cluster: Option<Cluster>,
-    /// What the page's own commands started, by the ids of the nodes.
+    /// Servers started by the page's own commands, with their node IDs.
     servers: Vec<(String, Running)>,
-    /// Addresses and folders: in the page, and here.
+    /// Pairs of an address or path in the page and its local equivalent.
     names: Vec<(String, String)>,
     brokers: String,
 }
 
 impl Stage {
-    /// An empty folder, and nothing that runs.
+    /// Creates the working directory without starting any broker.
     pub(super) fn new(kind: &Kind, name: &str) -> Result<Self, Failure> {
         let folder = target().join(format!("manual/{name}-{}", std::process::id()));
         add_tool(&folder, "highwater", HIGHWATER)?;
@@ -61,7 +66,8 @@ impl Stage {
         })
     }
 
-    /// Starts three brokers, unless the page has started some.
+    /// Starts three brokers unless the page already has some.
+    // RENAME be_ready ensure_cluster
     fn be_ready(&mut self) -> Result<(), Failure> {
         if !self.brokers.is_empty() {
             return Ok(());
@@ -69,7 +75,7 @@ impl Stage {
         self.start(&self.kind.clone(), Layout::combined(3))
     }
 
-    /// Starts a cluster in the place of the one before.
+    /// Replaces the current cluster with a new one.
     fn start(&mut self, kind: &Kind, mut layout: Layout) -> Result<(), Failure> {
         layout.first_id = 1;
         self.cluster = None;
@@ -93,7 +99,7 @@ impl Stage {
         Ok(())
     }
 
-    /// Gives the page Kafka's scripts.
+    /// Puts Kafka's scripts on the `PATH`.
     pub(super) fn add_scripts(&self) -> Result<(), Failure> {
         let java = java().map_err(|missing| missing.to_string())?;
         SCRIPTS
@@ -101,7 +107,7 @@ impl Stage {
             .try_for_each(|(name, class)| add_tool(&self.folder, name, &java.script(class)))
     }
 
-    /// Starts the cluster of Kafka that a page names.
+    /// Starts the Kafka cluster that a `cluster:` directive names.
     pub(super) fn start_kafka(&mut self, which: &str) -> Result<(), Failure> {
         let (java, layout) = match which {
             "Kafka" => (java(), Layout::combined(3)),
@@ -131,7 +137,7 @@ impl Stage {
         }
     }
 
-    /// Whether there is such a command with such options. It does not run.
+    /// Checks that a command and its options exist, without running it.
     pub(super) fn exists(&self, command: &str) -> Result<(), Failure> {
         let asked = self.shell(&format!("{command} --help")).output()?;
         let found = match asked.all().contains("a value is required for") {
@@ -156,7 +162,8 @@ impl Stage {
             .env("MANUAL_BROKERS", &self.brokers)
     }
 
-    /// Text of the page with the names of this place.
+    /// Replaces the page's addresses and paths with local ones.
+    // RENAME here localize
     fn here(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for (name, here) in &self.names {
@@ -166,7 +173,8 @@ impl Stage {
         text.replace("localhost:9092", first)
     }
 
-    /// Printed text with the names of the page. Columns stay columns.
+    /// Replaces local addresses and paths with those of the page, keeping columns aligned.
+    // RENAME as_in_page delocalize
     pub(super) fn as_in_page(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for (name, here) in &self.names {
@@ -177,7 +185,7 @@ impl Stage {
         narrowed(&text)
     }
 
-    /// Writes a file of the page, for a node that runs beside others on one machine.
+    /// Writes a file from the page, adapted so that several nodes can share one machine.
     pub(super) fn write(&self, name: &str, text: &str) -> Result<(), Failure> {
         let id = node_id(text);
         let text = text.replace("://:", &format!("://host{id}:"));
@@ -215,7 +223,7 @@ impl Stage {
         let address = address.and_then(|address| address.split_once("://"));
         let (_, address) = address.ok_or("the file advertises no listener")?;
         let mut running = self.shell(&format!("exec {command}")).start(&log)?;
-        until(START_LIMIT, "the server answers", || {
+        until(START_LIMIT, "the server responds", || {
             let asked = self
                 .shell(&format!("highwater -b {address} topic list"))
                 .output()?;
@@ -231,16 +239,18 @@ impl Stage {
         Ok(printed(""))
     }
 
-    /// `nodes highwater`: all stop, and start as brokers of the other kind on the same files.
+    /// Handles `nodes highwater` and `nodes kafka`, which restart all nodes as that product on the
+    /// same data.
     fn nodes(&mut self, what: &str) -> Result<Output, Failure> {
         let kind = match what {
             "highwater" => self.kind.clone(),
             "kafka" => Kind::Kafka(java().map_err(|missing| missing.to_string())?),
-            _ => return Err(format!("nodes {what}: there are highwater and kafka")),
+            _ => return Err(format!("nodes {what}: expected highwater or kafka")),
         };
         let cluster = self.cluster.as_mut().ok_or("there is no cluster")?;
         let running = cluster.running_brokers();
-        // All at once: the last controllers of Kafka wait long for the others.
+        // Signal all nodes at once, because Kafka's last controllers would wait a long time for the
+        // others.
         for process in running.iter().filter_map(|id| cluster.process_id(*id)) {
             signal(process, "TERM")?;
         }
@@ -252,14 +262,14 @@ impl Stage {
         Ok(printed(""))
     }
 
-    /// `place orders 1,2,3 2,3,1`: a topic whose partitions have these replicas.
+    /// Handles `place orders 1,2,3 2,3,1`, which creates a topic with this replica assignment.
     fn place(&mut self, topic: &str, partitions: &[&str]) -> Result<Output, Failure> {
         self.be_ready()?;
         let mut placed = Vec::new();
         for partition in partitions {
             let ids = partition.split(',').map(str::parse);
             let ids = ids.collect::<Result<Vec<i32>, _>>();
-            placed.push(ids.map_err(|_| format!("{partition} is no list of brokers"))?);
+            placed.push(ids.map_err(|_| format!("{partition} is not a list of brokers"))?);
         }
         let placed: Vec<&[i32]> = placed.iter().map(Vec::as_slice).collect();
         let admin = match &self.cluster {
@@ -270,8 +280,8 @@ impl Stage {
         Ok(printed(""))
     }
 
-    /// `node stop 3` and the like, for the steps that an operator takes on another machine. `node become 3` starts a node of Kafka
-    /// as one of Highwater.
+    /// Handles commands such as `node stop 3`, which stand for an operator's actions on another
+    /// machine. `node become 3` restarts a Kafka node as Highwater.
     fn node(&mut self, what: &str, id: &str) -> Result<Output, Failure> {
         let own = self.servers.iter().position(|(server, _)| server == id);
         if let Some(own) = own.filter(|_| what == "stop") {
@@ -286,7 +296,7 @@ impl Stage {
             .cluster
             .as_mut()
             .ok_or("the page has its own brokers")?;
-        let id = id.parse().map_err(|_| format!("{id} is no node"))?;
+        let id = id.parse().map_err(|_| format!("{id} is not a node ID"))?;
         let node = cluster.node(id)?;
         match what {
             "start" => node.up()?,
@@ -302,7 +312,7 @@ impl Stage {
             }
             _ => {
                 return Err(format!(
-                    "node {what}: there are start, stop, kill, empty and become"
+                    "node {what}: expected start, stop, kill, empty or become"
                 ));
             }
         }
@@ -310,7 +320,7 @@ impl Stage {
     }
 }
 
-/// Which node a file is for.
+/// Returns the `node.id` in a properties file, or 1 by default.
 fn node_id(properties: &str) -> &str {
     let mut lines = properties.lines();
     let id = lines.find_map(|line| line.strip_prefix("node.id="));
@@ -328,7 +338,8 @@ fn add_tool(folder: &Path, name: &str, script: &str) -> Result<(), Failure> {
     made.success().map(drop)
 }
 
-/// What a command of the runner's own prints.
+/// Returns a successful [`Output`] for one of the runner's built-in commands.
+// RENAME printed success_output
 fn printed(text: &str) -> Output {
     Output {
         code: Some(0),
@@ -342,7 +353,7 @@ impl Drop for Stage {
         for (_, server) in &mut self.servers {
             server.terminate(STOP_LIMIT);
         }
-        // A folder that cannot be removed is only litter in the target folder.
+        // A leftover directory under the target directory is harmless.
         drop(std::fs::remove_dir_all(Path::new(&self.folder)));
     }
 }

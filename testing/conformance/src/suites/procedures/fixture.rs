@@ -1,4 +1,4 @@
-//! Three local nodes and a working directory that stand in for the machines of the page.
+//! Three local nodes and a working directory that simulate the machines in the manual.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -12,19 +12,21 @@ use crate::harness::cluster::{Cluster, Layout, Store, until};
 use crate::harness::process::{Output, Run};
 
 const NODES: [i32; 3] = [1, 2, 3];
-/// What a node logs when it starts to serve clients.
+/// Logged when a node starts serving clients.
 const UNFENCED: &str = "the controller unfenced this broker";
-/// What a node logs after it has loaded changed keys or certificates for the listener of clients.
+/// Logged when a node has reloaded the keys or certificates of its client listener.
 const RELOADED: &str = "listener BROKER uses its new certificates";
-/// Copies a file to `HOST:/etc/highwater/NAME`, which is the folder of that node.
+/// A fake `scp` that maps `HOST:/etc/highwater/NAME` to that node's directory.
 const SCP: &str = "#!/bin/sh\nexec cp \"$1\" \"machines/${2%%:*}/${2##*/}\"\n";
 
-/// A cluster and the machine of its administrator.
+/// A cluster and its administrator's machine.
+// RENAME Site Fixture
 pub(super) struct Site {
     pub(super) cluster: Cluster,
     /// The administrator's working directory.
+    // RENAME folder dir
     pub(super) folder: PathBuf,
-    /// The loopback address of each node id and port of the page.
+    /// Maps each node ID and port in the manual to a loopback address.
     addresses: BTreeMap<(i32, u16), String>,
 }
 
