@@ -38,13 +38,12 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let is_option =
         |argument: &String| argument.starts_with("--") || argument.parse::<u64>().is_ok();
     if arguments.iter().all(is_option) {
-        write_down(arguments, &lines)?;
+        write_fuzz_report(arguments, &lines)?;
     }
     Ok(())
 }
 
-// RENAME write_down write_fuzz_report
-fn write_down(arguments: &[String], lines: &[String]) -> Result<(), String> {
+fn write_fuzz_report(arguments: &[String], lines: &[String]) -> Result<(), String> {
     let mut command = vec!["cargo xtask fuzz".to_owned()];
     command.extend_from_slice(arguments);
     let mut text = format!(

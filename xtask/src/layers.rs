@@ -48,8 +48,7 @@ const LAYERS: [&[&str]; 12] = [
 
 /// Each environment implementation (clock, disk and network), with the crates that may depend on
 /// it.
-// RENAME WIRING ENVIRONMENT_USERS
-const WIRING: [(&str, &[&str]); 2] = [
+const ENVIRONMENT_USERS: [(&str, &[&str]); 2] = [
     ("environment-os", &["highwater", "benches"]),
     ("environment-sim", &["simulator", "fuzz"]),
 ];
@@ -58,7 +57,7 @@ const WIRING: [(&str, &[&str]); 2] = [
 pub(crate) fn check() -> Result<(), String> {
     let text = cargo(&["metadata", "--format-version", "1", "--no-deps", "--locked"])?;
     let metadata: Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
-    let problems = problems(&metadata);
+    let problems = find_violations(&metadata);
     if problems.is_empty() {
         Ok(())
     } else {
@@ -66,19 +65,17 @@ pub(crate) fn check() -> Result<(), String> {
     }
 }
 
-// RENAME short short_name
-fn short(package: &str) -> &str {
+fn short_name(package: &str) -> &str {
     package.strip_prefix("highwater-").unwrap_or(package)
 }
 
-// RENAME problems find_violations
-fn problems(metadata: &Value) -> Vec<String> {
+fn find_violations(metadata: &Value) -> Vec<String> {
     let layers: BTreeMap<&str, usize> = (0..)
         .zip(LAYERS)
         .flat_map(|(layer, crates)| crates.iter().map(move |name| (*name, layer)))
         .collect();
     let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
-    let text = |value: &Value| short(value.as_str().unwrap_or_default()).to_owned();
+    let text = |value: &Value| short_name(value.as_str().unwrap_or_default()).to_owned();
     let packages = list(&metadata["packages"]);
     let names: Vec<String> = packages
         .iter()
@@ -103,7 +100,7 @@ fn problems(metadata: &Value) -> Vec<String> {
                     "{from} imports {to}, which is not in a lower layer"
                 ));
             }
-            let wired = WIRING.iter().find(|(name, _)| *name == to);
+            let wired = ENVIRONMENT_USERS.iter().find(|(name, _)| *name == to);
             if wired.is_some_and(|(_, allowed)| !allowed.contains(&from.as_str())) {
                 problems.push(format!(
                     "{from} imports {to}: only the crates that set up an environment may"
@@ -146,7 +143,7 @@ mod tests {
             package("highwater-environment-os", &[]),
             package("highwater-attic", &[]),
         ];
-        let found = problems(&serde_json::json!({ "packages": packages }));
+        let found = find_violations(&serde_json::json!({ "packages": packages }));
         let words = [
             "broker imports controller",
             "controller imports environment-os",

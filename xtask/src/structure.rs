@@ -22,8 +22,8 @@ const DIRECT_TOPIC_LOOKUPS: [&str; 6] = [
 /// Checks every source file of the workspace.
 pub(crate) fn check() -> Result<(), String> {
     let mut sources = Vec::new();
-    read(&root().join("crates"), &mut sources)?;
-    let problems = problems(&sources);
+    read_sources(&root().join("crates"), &mut sources)?;
+    let problems = find_violations(&sources);
     if problems.is_empty() {
         Ok(())
     } else {
@@ -32,13 +32,11 @@ pub(crate) fn check() -> Result<(), String> {
 }
 
 /// Recursively collects the path and text of every Rust file in `directory`.
-// RENAME read read_sources
-// RENAME folder directory
-fn read(folder: &Path, sources: &mut Vec<(String, String)>) -> Result<(), String> {
-    let entries = fs::read_dir(folder).map_err(|error| error.to_string())?;
+fn read_sources(directory: &Path, sources: &mut Vec<(String, String)>) -> Result<(), String> {
+    let entries = fs::read_dir(directory).map_err(|error| error.to_string())?;
     for path in entries.flatten().map(|entry| entry.path()) {
         if path.is_dir() {
-            read(&path, sources)?;
+            read_sources(&path, sources)?;
         } else if path.extension().is_some_and(|extension| extension == "rs") {
             let text = fs::read_to_string(&path).map_err(|error| error.to_string())?;
             sources.push((path.display().to_string(), text));
@@ -47,8 +45,7 @@ fn read(folder: &Path, sources: &mut Vec<(String, String)>) -> Result<(), String
     Ok(())
 }
 
-// RENAME problems find_violations
-fn problems(sources: &[(String, String)]) -> Vec<String> {
+fn find_violations(sources: &[(String, String)]) -> Vec<String> {
     let mut problems = Vec::new();
     let mut unused_exemptions = DIRECT_TOPIC_LOOKUPS.to_vec();
     for (path, text) in sources {
@@ -93,32 +90,31 @@ mod tests {
     const LOOKUP: &str = "let topic = image\n    .topic(name);\n";
 
     /// Checks a tree that consists of the exempt files and one other file.
-    // RENAME problems_with violations_with
-    fn problems_with(path: &str, text: &str) -> Vec<String> {
+    fn violations_with(path: &str, text: &str) -> Vec<String> {
         let mut sources = DIRECT_TOPIC_LOOKUPS
             .map(|file| (format!("/w/{BROKER_SOURCES}{file}"), LOOKUP.to_owned()))
             .to_vec();
         sources.push((format!("/w/{path}"), text.to_owned()));
-        problems(&sources)
+        find_violations(&sources)
     }
 
     #[test]
     fn direct_topic_lookup_is_rejected_only_in_broker() {
         let handler = "crates/broker/broker/src/new_feature/handler.rs";
-        assert_eq!(problems_with(handler, LOOKUP).len(), 1);
-        assert!(problems_with(handler, "").is_empty());
-        assert!(problems_with("crates/node/src/a.rs", LOOKUP).is_empty());
+        assert_eq!(violations_with(handler, LOOKUP).len(), 1);
+        assert!(violations_with(handler, "").is_empty());
+        assert!(violations_with("crates/node/src/a.rs", LOOKUP).is_empty());
     }
 
     #[test]
     fn check_fails_if_broker_sources_have_moved() {
         let moved = [("/w/crates/moved/src/a.rs".to_owned(), LOOKUP.to_owned())];
-        assert_eq!(problems(&moved).len(), DIRECT_TOPIC_LOOKUPS.len());
+        assert_eq!(find_violations(&moved).len(), DIRECT_TOPIC_LOOKUPS.len());
     }
 
     #[test]
     fn exemption_from_argument_limit_is_rejected() {
         let exemption = "#[allow(clippy::too_many_arguments)]\n";
-        assert_eq!(problems_with("crates/node/src/a.rs", exemption).len(), 1);
+        assert_eq!(violations_with("crates/node/src/a.rs", exemption).len(), 1);
     }
 }

@@ -15,17 +15,14 @@ const FUNCTION_LINES_MAX: usize = 70;
 const LINE_CHARACTERS_MAX: usize = 100;
 
 /// Exemptions from the rules, as (path, rule, reason). Do not add to this list.
-// RENAME ALLOWED EXEMPTIONS
-const ALLOWED: [(&str, &str, &str); 0] = [];
+const EXEMPTIONS: [(&str, &str, &str); 0] = [];
 
-// RENAME BANNED_ENDINGS BANNED_SUFFIXES
-const BANNED_ENDINGS: [&str; 7] = [
+const BANNED_SUFFIXES: [&str; 7] = [
     "Manager", "Util", "Utils", "Helper", "Common", "Impl", "Base",
 ];
 
 /// Crates that must be deterministic and free of I/O.
-// RENAME PURE PURE_CRATES
-const PURE: [&str; 15] = [
+const PURE_CRATES: [&str; 15] = [
     "types",
     "codec",
     "records",
@@ -45,8 +42,7 @@ const PURE: [&str; 15] = [
 
 /// Names that pure crates must not use: clocks, threads, files, sockets, the process environment,
 /// and collections whose iteration order varies between runs.
-// RENAME IMPURE IMPURE_NAMES
-const IMPURE: [&str; 10] = [
+const IMPURE_NAMES: [&str; 10] = [
     "std::fs",
     "std::net",
     "std::thread",
@@ -60,8 +56,7 @@ const IMPURE: [&str; 10] = [
 ];
 
 /// Markers of unfinished work. Each is split in two so that this file passes the check.
-// RENAME LEFTOVERS UNFINISHED_MARKERS
-const LEFTOVERS: [&str; 6] = [
+const UNFINISHED_MARKERS: [&str; 6] = [
     concat!("FIX", "ME"),
     concat!("TO", "DO"),
     concat!("XX", "X"),
@@ -72,12 +67,10 @@ const LEFTOVERS: [&str; 6] = [
 ];
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Problem Violation
-struct Problem {
+struct Violation {
     path: String,
     rule: &'static str,
-    // RENAME what message
-    what: String,
+    message: String,
 }
 
 /// Checks all files that git does not ignore.
@@ -89,7 +82,7 @@ pub(crate) fn check() -> Result<(), String> {
         let Ok(text) = String::from_utf8(text) else {
             continue;
         };
-        problems.extend(in_text(path, &text));
+        problems.extend(check_file(path, &text));
         if Path::new(path)
             .extension()
             .is_some_and(|extension| extension == "md")
@@ -97,10 +90,10 @@ pub(crate) fn check() -> Result<(), String> {
             problems.extend(broken_links(path, &text));
         }
     }
-    problems.extend(shared_numbers(listed.lines()));
+    problems.extend(duplicate_decision_numbers(listed.lines()));
     problems.extend(undocumented_dependencies()?);
     problems.retain(|problem| {
-        !ALLOWED
+        !EXEMPTIONS
             .iter()
             .any(|(path, rule, _)| *path == problem.path && *rule == problem.rule)
     });
@@ -109,14 +102,14 @@ pub(crate) fn check() -> Result<(), String> {
     }
     let lines: Vec<String> = problems
         .iter()
-        .map(|p| format!("{}: {} ({})", p.path, p.what, p.rule))
+        .map(|p| format!("{}: {} ({})", p.path, p.message, p.rule))
         .collect();
     Err(lines.join("\n"))
 }
 
 /// Returns whether `cargo xtask codegen` generates the file.
 fn is_generated(path: &str) -> bool {
-    codegen::FOLDERS
+    codegen::GENERATED_DIRECTORIES
         .iter()
         .any(|folder| path.starts_with(folder))
 }
@@ -128,16 +121,15 @@ fn is_pure(path: &str) -> bool {
         .and_then(|rest| rest.split_once("/src/"));
     rest.is_some_and(|(directory, file)| {
         let package = directory.rsplit('/').next().unwrap_or(directory);
-        PURE.contains(&package) && !file.contains("tests/") && !file.ends_with("tests.rs")
+        PURE_CRATES.contains(&package) && !file.contains("tests/") && !file.ends_with("tests.rs")
     })
 }
 
-// RENAME in_text check_file
-fn in_text(path: &str, text: &str) -> Vec<Problem> {
-    let problem = |rule, what: String| Problem {
+fn check_file(path: &str, text: &str) -> Vec<Violation> {
+    let problem = |rule, what: String| Violation {
         path: path.to_owned(),
         rule,
-        what,
+        message: what,
     };
     let mut problems = Vec::new();
     if path.ends_with("Cargo.toml")
@@ -156,7 +148,7 @@ fn in_text(path: &str, text: &str) -> Vec<Problem> {
         problems.push(problem("first line", "does not open with `//!`".into()));
     }
     for (number, line) in (1..).zip(text.lines()) {
-        if let Some(word) = LEFTOVERS.iter().find(|word| line.contains(*word)) {
+        if let Some(word) = UNFINISHED_MARKERS.iter().find(|word| line.contains(*word)) {
             problems.push(problem("leftover", format!("line {number} has {word}")));
         }
         if let Some(name) = banned_name(line) {
@@ -178,7 +170,7 @@ fn in_text(path: &str, text: &str) -> Vec<Problem> {
             .zip(code)
             .filter(|(_, line)| !line.trim_start().starts_with("//"))
         {
-            if let Some(word) = IMPURE.iter().find(|word| line.contains(*word)) {
+            if let Some(word) = IMPURE_NAMES.iter().find(|word| line.contains(*word)) {
                 problems.push(problem("purity", format!("line {number} has {word}")));
             }
         }
@@ -196,7 +188,7 @@ fn in_text(path: &str, text: &str) -> Vec<Problem> {
             format!("{} lines, the limit is {FILE_LINES_MAX}", code.len()),
         ));
     }
-    for (name, lines) in functions(&code) {
+    for (name, lines) in function_lengths(&code) {
         if lines > FUNCTION_LINES_MAX {
             let what = format!("{name} has {lines} lines, the limit is {FUNCTION_LINES_MAX}");
             problems.push(problem("function size", what));
@@ -241,7 +233,7 @@ fn banned_name(line: &str) -> Option<&str> {
     let name = rest
         .split(|c: char| !c.is_alphanumeric() && c != '_')
         .next()?;
-    BANNED_ENDINGS
+    BANNED_SUFFIXES
         .iter()
         .any(|ending| name.ends_with(ending))
         .then_some(name)
@@ -249,8 +241,7 @@ fn banned_name(line: &str) -> Option<&str> {
 
 /// Returns the name and line count of each function. Relies on rustfmt: a body ends at the first
 /// closing brace with the same indentation as the signature.
-// RENAME functions function_lengths
-fn functions<'a>(code: &[&'a str]) -> Vec<(&'a str, usize)> {
+fn function_lengths<'a>(code: &[&'a str]) -> Vec<(&'a str, usize)> {
     let mut found = Vec::new();
     for (at, line) in code.iter().enumerate() {
         let indent = line.len() - line.trim_start().len();
@@ -288,7 +279,7 @@ fn functions<'a>(code: &[&'a str]) -> Vec<(&'a str, usize)> {
 }
 
 /// Finds Markdown links to files that do not exist.
-fn broken_links(path: &str, text: &str) -> Vec<Problem> {
+fn broken_links(path: &str, text: &str) -> Vec<Violation> {
     let folder = Path::new(path).parent().unwrap_or(Path::new(""));
     let mut problems = Vec::new();
     for part in text.split("](").skip(1) {
@@ -299,10 +290,10 @@ fn broken_links(path: &str, text: &str) -> Vec<Problem> {
         let outside = file.is_empty() || file.contains("://") || file.starts_with("mailto:");
         if !outside && !root().join(folder).join(file).exists() {
             let what = format!("links to {link}, which does not exist");
-            problems.push(Problem {
+            problems.push(Violation {
                 path: path.to_owned(),
                 rule: "links",
-                what,
+                message: what,
             });
         }
     }
@@ -310,8 +301,7 @@ fn broken_links(path: &str, text: &str) -> Vec<Problem> {
 }
 
 /// Finds decision records that share a number, which happens when they are written concurrently.
-// RENAME shared_numbers duplicate_decision_numbers
-fn shared_numbers<'a>(paths: impl Iterator<Item = &'a str>) -> Vec<Problem> {
+fn duplicate_decision_numbers<'a>(paths: impl Iterator<Item = &'a str>) -> Vec<Violation> {
     let records = paths.filter_map(|path| path.strip_prefix("docs/decisions/"));
     let mut numbered: Vec<(&str, &str)> = records.filter_map(|name| name.split_once('-')).collect();
     numbered.sort_unstable();
@@ -320,16 +310,16 @@ fn shared_numbers<'a>(paths: impl Iterator<Item = &'a str>) -> Vec<Problem> {
         _ => None,
     });
     pairs
-        .map(|(number, name)| Problem {
+        .map(|(number, name)| Violation {
             path: format!("docs/decisions/{number}-{name}"),
             rule: "decision numbers",
-            what: format!("another decision record also has number {number}"),
+            message: format!("another decision record also has number {number}"),
         })
         .collect()
 }
 
 /// Finds third-party dependencies that no decision record mentions.
-fn undocumented_dependencies() -> Result<Vec<Problem>, String> {
+fn undocumented_dependencies() -> Result<Vec<Violation>, String> {
     let manifest =
         fs::read_to_string(root().join("Cargo.toml")).map_err(|error| error.to_string())?;
     let folder = root().join("docs/decisions");
@@ -352,10 +342,10 @@ fn undocumented_dependencies() -> Result<Vec<Problem>, String> {
         .map(|(name, _)| name.trim().to_owned())
         .filter(|name| !records.contains(&format!("`{name}`")));
     Ok(undocumented
-        .map(|name| Problem {
+        .map(|name| Violation {
             path: "Cargo.toml".into(),
             rule: "dependencies",
-            what: format!("`{name}` is not mentioned in docs/decisions"),
+            message: format!("`{name}` is not mentioned in docs/decisions"),
         })
         .collect())
 }
@@ -364,9 +354,8 @@ fn undocumented_dependencies() -> Result<Vec<Problem>, String> {
 mod tests {
     use super::*;
 
-    // RENAME rules violated_rules
-    fn rules(text: &str) -> Vec<&'static str> {
-        in_text("crates/x/src/a.rs", text)
+    fn violated_rules(text: &str) -> Vec<&'static str> {
+        check_file("crates/x/src/a.rs", text)
             .iter()
             .map(|problem| problem.rule)
             .collect()
@@ -375,37 +364,41 @@ mod tests {
     #[test]
     fn each_rule_reports_its_violation() {
         let nothing: [&str; 0] = [];
-        assert_eq!(rules("//! A file.\nfn a() {}\n"), nothing);
-        assert_eq!(rules("fn a() {}\n"), ["first line"]);
+        assert_eq!(violated_rules("//! A file.\nfn a() {}\n"), nothing);
+        assert_eq!(violated_rules("fn a() {}\n"), ["first line"]);
         assert_eq!(
-            rules(&format!("//! A.\n// {} later\n", LEFTOVERS[0])),
+            violated_rules(&format!("//! A.\n// {} later\n", UNFINISHED_MARKERS[0])),
             ["leftover"]
         );
-        assert_eq!(rules("//! A.\npub struct ReplicaManager;\n"), ["names"]);
         assert_eq!(
-            rules(&format!(
+            violated_rules("//! A.\npub struct ReplicaManager;\n"),
+            ["names"]
+        );
+        assert_eq!(
+            violated_rules(&format!(
                 "//! A.\n{}\n",
                 "x".repeat(LINE_CHARACTERS_MAX + 1)
             )),
             ["line length"]
         );
         assert_eq!(
-            rules(&format!("//! A.\n{}", "x\n".repeat(600))),
+            violated_rules(&format!("//! A.\n{}", "x\n".repeat(600))),
             ["file size"]
         );
         let long = format!("//! A.\nfn long() {{\n{}}}\n", "    x();\n".repeat(70));
-        assert_eq!(rules(&long), ["function size"]);
+        assert_eq!(violated_rules(&long), ["function size"]);
         let test = format!(
             "//! A.\n#[cfg(test)]\nmod tests {{\n{}}}\n",
             "    x();\n".repeat(700)
         );
-        assert_eq!(rules(&test), nothing);
+        assert_eq!(violated_rules(&test), nothing);
     }
 
     #[test]
     fn only_unbreakable_lines_may_exceed_length_limit() {
         let word = "x".repeat(LINE_CHARACTERS_MAX);
-        let is_rejected = |line: String| rules(&format!("//! A.\n{line}\n")) == ["line length"];
+        let is_rejected =
+            |line: String| violated_rules(&format!("//! A.\n{line}\n")) == ["line length"];
         assert!(!is_rejected(word.clone()));
         assert!(!is_rejected(format!(r#"f(a, "{word}");"#)));
         assert!(!is_rejected(format!(r##"r#"["{word}"]"#,"##)));
@@ -419,7 +412,7 @@ mod tests {
 
     #[test]
     fn duplicate_decision_numbers_are_reported() {
-        let found = |paths: &[&str]| shared_numbers(paths.iter().copied()).len();
+        let found = |paths: &[&str]| duplicate_decision_numbers(paths.iter().copied()).len();
         let (one, other) = ("docs/decisions/0001-a.md", "docs/decisions/0001-b.md");
         assert_eq!(found(&[one, "docs/decisions/0002-b.md", "0001-c.md"]), 0);
         assert_eq!(found(&[one, other]), 1);
@@ -430,7 +423,7 @@ mod tests {
         let text =
             "//! A.\n// No HashMap here.\nuse std::time::Instant;\n#[cfg(test)]\nuse std::fs;\n";
         let rules = |path| {
-            in_text(path, text)
+            check_file(path, text)
                 .iter()
                 .map(|p| p.rule)
                 .collect::<Vec<_>>()
@@ -452,6 +445,6 @@ mod tests {
             "    fn d() {}",
             "}",
         ];
-        assert_eq!(functions(&code), [("b", 4)]);
+        assert_eq!(function_lengths(&code), [("b", 4)]);
     }
 }

@@ -14,8 +14,7 @@ use crate::{CONFORMANCE, cargo_tests, codegen, layers, mutants, structure, tidy}
 type Step = fn() -> Result<(), String>;
 
 /// Number of corrupted inputs per message type and version.
-// RENAME MUTANTS DECODER_MUTANTS
-const MUTANTS: &str = "10000";
+const DECODER_MUTANTS: &str = "10000";
 
 /// Cargo arguments for the tests that run the broker under many thread interleavings.
 const SCHEDULES: [&str; 10] = [
@@ -85,7 +84,7 @@ fn soak() -> Result<(), String> {
 /// be rebuilt.
 fn decode_mutants() -> Result<(), String> {
     let arguments = ["test", "--workspace", "--locked", "--test", "hostile"];
-    cargo_with(&arguments, &[("HIGHWATER_MUTANTS", MUTANTS)]).map(drop)
+    cargo_with(&arguments, &[("HIGHWATER_MUTANTS", DECODER_MUTANTS)]).map(drop)
 }
 
 /// Runs the steps whose names contain a word of `only`, or all if it is empty, except those whose
@@ -131,7 +130,7 @@ pub(crate) fn run(only: &[String], skip: &[String]) -> Result<(), String> {
         steps.step("decoder mutants", decode_mutants);
     }
     if wanted("schedules") {
-        try_orders(&mut steps);
+        run_schedule_tests(&mut steps);
     }
     if wanted("simulation") {
         steps.step("simulation", simulate);
@@ -204,19 +203,17 @@ fn metrics_are_fresh() -> Result<(), String> {
 }
 
 /// Runs the thread interleaving tests and prints how many interleavings they explored.
-// RENAME try_orders run_schedule_tests
-fn try_orders(steps: &mut Steps) {
+fn run_schedule_tests(steps: &mut Steps) {
     let mut orders = String::new();
     steps.step("schedules", || {
-        orders = orders_tried(&cargo(&SCHEDULES)?);
+        orders = summarize_schedules(&cargo(&SCHEDULES)?);
         Ok(())
     });
     println!("    {orders}");
 }
 
 /// Sums the `800 orders: …` lines, one per scenario.
-// RENAME orders_tried summarize_schedules
-fn orders_tried(printed: &str) -> String {
+fn summarize_schedules(printed: &str) -> String {
     let orders = printed.lines().filter_map(|line| {
         let (before, _) = line.split_once(" orders: ")?;
         before.rsplit(' ').next()?.parse::<usize>().ok()
@@ -237,7 +234,7 @@ mod tests {
     fn schedule_counts_are_summed_over_scenarios() {
         let printed = "test a ... 800 orders: a reader\nok\n20 orders: a topic\n";
         assert_eq!(
-            orders_tried(printed),
+            summarize_schedules(printed),
             "820 thread interleavings in 2 scenarios"
         );
     }

@@ -6,7 +6,7 @@ use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
 use protocol::messages::describe_acls::DescribeAclsRequest;
 
-use crate::admin::{check, empty};
+use crate::admin::{check_error_code, empty_response};
 use crate::{ClientError, Cluster};
 
 /// The `ANY` wildcard in ACL filters.
@@ -24,9 +24,9 @@ impl Cluster {
             operation: ANY,
             permission_type: ANY,
         };
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         let message = response.error_message.as_deref();
-        check("listing ACLs".to_owned(), response.error_code, message)?;
+        check_error_code("listing ACLs".to_owned(), response.error_code, message)?;
         let mut entries = Vec::new();
         for resource in &response.resources {
             entries.extend(resource.acls.iter().map(|acl| AccessControlEntryRecord {
@@ -57,10 +57,10 @@ impl Cluster {
         let request = CreateAclsRequest {
             creations: creations.collect(),
         };
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         for result in &response.results {
             let message = result.error_message.as_deref();
-            check("adding an ACL".to_owned(), result.error_code, message)?;
+            check_error_code("adding an ACL".to_owned(), result.error_code, message)?;
         }
         Ok(())
     }
@@ -83,14 +83,14 @@ impl Cluster {
         let request = DeleteAclsRequest {
             filters: filters.collect(),
         };
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         if response.filter_results.len() != entries.len() {
-            return Err(empty("DeleteAcls"));
+            return Err(empty_response("DeleteAcls"));
         }
         let mut deleted = 0;
         for result in &response.filter_results {
             let message = result.error_message.as_deref();
-            check("removing an ACL".to_owned(), result.error_code, message)?;
+            check_error_code("removing an ACL".to_owned(), result.error_code, message)?;
             deleted += result.matching_acls.len();
         }
         Ok(deleted)

@@ -89,14 +89,14 @@ impl Cluster {
     /// Returns the metadata of the named topics, or of all topics. Fails if a named topic does not
     /// exist.
     pub fn topics(&mut self, names: Option<&[String]>) -> Result<Vec<TopicState>, ClientError> {
-        let response = self.retrying(|cluster| {
+        let response = self.with_retries(|cluster| {
             let response = cluster.metadata(names, AutoCreate::No)?;
             match response.topics.iter().find(|topic| topic.error_code != 0) {
                 Some(topic) => {
                     let context = format!("topic {}", topic.name.as_deref().unwrap_or_default());
                     let code = topic.error_code;
                     let unknown = code == ErrorCode::UnknownTopicOrPartition.code();
-                    let refused = ClientError::refused(context, code, None);
+                    let refused = ClientError::rejected(context, code, None);
                     match unknown {
                         true => Ok(Err(refused)),
                         false => Err(refused),
@@ -126,12 +126,12 @@ impl Cluster {
             timeout_ms: self.timeout_ms(),
             validate_only: topic.validate_only,
         };
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         let result = response
             .topics
             .first()
-            .ok_or_else(|| empty("CreateTopics"))?;
-        check(
+            .ok_or_else(|| empty_response("CreateTopics"))?;
+        check_error_code(
             format!("creating topic {}", topic.name),
             result.error_code,
             result.error_message.as_deref(),
@@ -151,12 +151,12 @@ impl Cluster {
             timeout_ms: self.timeout_ms(),
             ..Default::default()
         };
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         let result = response
             .responses
             .first()
-            .ok_or_else(|| empty("DeleteTopics"))?;
-        check(
+            .ok_or_else(|| empty_response("DeleteTopics"))?;
+        check_error_code(
             format!("deleting topic {name}"),
             result.error_code,
             result.error_message.as_deref(),
@@ -183,13 +183,13 @@ impl Cluster {
             timeout_ms: self.timeout_ms(),
             validate_only: mode == ChangeMode::ValidateOnly,
         };
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         let result = response
             .results
             .first()
-            .ok_or_else(|| empty("CreatePartitions"))?;
+            .ok_or_else(|| empty_response("CreatePartitions"))?;
         let context = format!("adding partitions to topic {name}");
-        check(context, result.error_code, result.error_message.as_deref())
+        check_error_code(context, result.error_code, result.error_message.as_deref())
     }
 
     /// Resolves `spec` to an offset for each of the given partitions, using the cached leaders.
@@ -233,7 +233,7 @@ impl Cluster {
         partitions: &[i32],
         timestamp: i64,
     ) -> Result<BTreeMap<i32, i64>, ClientError> {
-        self.retrying(|cluster| {
+        self.with_retries(|cluster| {
             let mut by_leader: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
             for &partition in partitions {
                 by_leader
@@ -246,7 +246,7 @@ impl Cluster {
                 if leader < 0 {
                     cluster.refresh(topic)?;
                     let code = ErrorCode::LeaderNotAvailable.code();
-                    return Err(ClientError::refused(format!("topic {topic}"), code, None));
+                    return Err(ClientError::rejected(format!("topic {topic}"), code, None));
                 }
                 let request = offsets_request(topic, &partitions, timestamp);
                 let response = cluster.call(leader, &request, i16::MAX)?;
@@ -254,7 +254,7 @@ impl Cluster {
                     if result.error_code != 0 {
                         cluster.refresh(topic)?;
                         let context = format!("offsets of {topic}-{}", result.partition_index);
-                        return Err(ClientError::refused(context, result.error_code, None));
+                        return Err(ClientError::rejected(context, result.error_code, None));
                     }
                     found.insert(result.partition_index, result.offset);
                 }
@@ -313,17 +313,19 @@ fn topic_state(topic: &MetadataResponseTopic) -> TopicState {
 }
 
 /// Converts a nonzero error code to an error.
-// RENAME check check_error_code
-pub(crate) fn check(context: String, code: i16, message: Option<&str>) -> Result<(), ClientError> {
+pub(crate) fn check_error_code(
+    context: String,
+    code: i16,
+    message: Option<&str>,
+) -> Result<(), ClientError> {
     match code {
         0 => Ok(()),
-        code => Err(ClientError::refused(context, code, message)),
+        code => Err(ClientError::rejected(context, code, message)),
     }
 }
 
 /// Returns the error for a response that lacks the expected result.
-// RENAME empty empty_response
-pub(crate) fn empty(context: &str) -> ClientError {
+pub(crate) fn empty_response(context: &str) -> ClientError {
     ClientError::Protocol {
         context: context.to_owned(),
         reason: "the answer is empty".to_owned(),

@@ -116,7 +116,7 @@ impl Cluster {
         let limit = self.options.timeout / share;
         let mut reason = "no bootstrap address specified".to_owned();
         for address in named {
-            let Some((host, port)) = split(address) else {
+            let Some((host, port)) = split_address(address) else {
                 reason = format!("{address} is not HOST:PORT");
                 continue;
             };
@@ -128,11 +128,11 @@ impl Cluster {
                 .and_then(|mut connection| connection.call(&request, i16::MAX));
             match response {
                 Ok(response) => {
-                    self.learn(&response);
+                    self.update_metadata(&response);
                     return Ok(());
                 }
                 // The other brokers would reject the same credentials.
-                Err(error @ ClientError::LoginRefused { .. }) => return Err(error),
+                Err(error @ ClientError::AuthenticationFailed { .. }) => return Err(error),
                 Err(ClientError::Disconnected { reason: why, .. }) => reason = why,
                 Err(error) => reason = error.to_string(),
             }
@@ -140,8 +140,7 @@ impl Cluster {
         Err(ClientError::Unreachable { addresses, reason })
     }
 
-    // RENAME learn update_metadata
-    fn learn(&mut self, response: &MetadataResponse) {
+    fn update_metadata(&mut self, response: &MetadataResponse) {
         if !response.brokers.is_empty() {
             self.brokers.clear();
         }
@@ -185,7 +184,7 @@ impl Cluster {
     pub(crate) fn connection(&mut self, node: i32) -> Result<&mut Connection, ClientError> {
         if !self.connections.contains_key(&node) {
             let Some(broker) = self.brokers.get(&node) else {
-                return Err(ClientError::refused(
+                return Err(ClientError::rejected(
                     format!("broker {node}"),
                     ErrorCode::BrokerNotAvailable.code(),
                     Some("the cluster has no running broker with this id"),
@@ -212,12 +211,11 @@ impl Cluster {
         &mut self,
         node: i32,
         request: &R,
-        // RENAME highest max_version
-        highest: i16,
+        max_version: i16,
     ) -> Result<R::Response, ClientError> {
         let response = self
             .connection(node)
-            .and_then(|connection| connection.call(request, highest));
+            .and_then(|connection| connection.call(request, max_version));
         if response.is_err() {
             self.drop_connection(node);
         }
@@ -228,19 +226,18 @@ impl Cluster {
     pub(crate) fn call_any<R: Request>(
         &mut self,
         request: &R,
-        // RENAME highest max_version
-        highest: i16,
+        max_version: i16,
     ) -> Result<R::Response, ClientError> {
         let open = self.connections.keys().copied();
         let nodes: Vec<i32> = open.chain(self.brokers.keys().copied()).collect();
         let mut failure = None;
         for node in nodes {
-            match self.call(node, request, highest) {
+            match self.call(node, request, max_version) {
                 Err(error @ ClientError::Disconnected { .. }) => failure = Some(error),
                 response => return response,
             }
         }
-        let context = super::connection::name_of::<R>();
+        let context = super::connection::api_name::<R>();
         let reason = || "the cluster reports no running broker".to_owned();
         Err(failure.unwrap_or_else(|| ClientError::Protocol {
             context: context.to_owned(),
@@ -249,8 +246,7 @@ impl Cluster {
     }
 
     /// Retries `action` on retriable errors, with exponential backoff, until the request timeout.
-    // RENAME retrying with_retries
-    pub(crate) fn retrying<T>(
+    pub(crate) fn with_retries<T>(
         &mut self,
         mut action: impl FnMut(&mut Self) -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
@@ -288,7 +284,7 @@ impl Cluster {
             ..Default::default()
         };
         let response = self.call_any(&request, i16::MAX)?;
-        self.learn(&response);
+        self.update_metadata(&response);
         Ok(response)
     }
 
@@ -306,7 +302,7 @@ impl Cluster {
     fn await_topic(&mut self, topic: &str, create: AutoCreate) -> Result<usize, ClientError> {
         let names = [topic.to_owned()];
         let context = || format!("topic {topic}");
-        let found = self.retrying(|cluster| {
+        let found = self.with_retries(|cluster| {
             let response = cluster.metadata(Some(&names), create)?;
             let result = response.topics.first();
             let unknown = ErrorCode::UnknownTopicOrPartition.code();
@@ -315,11 +311,11 @@ impl Cluster {
             }) {
                 (0, partitions) => Ok(Some(partitions)),
                 (code, _) if code == unknown && create == AutoCreate::No => Ok(None),
-                (code, _) => Err(ClientError::refused(context(), code, None)),
+                (code, _) => Err(ClientError::rejected(context(), code, None)),
             }
         })?;
         let unknown = ErrorCode::UnknownTopicOrPartition.code();
-        found.ok_or_else(|| ClientError::refused(context(), unknown, None))
+        found.ok_or_else(|| ClientError::rejected(context(), unknown, None))
     }
 
     /// Refreshes the partition leaders of a topic. Falls back to the bootstrap addresses if no
@@ -359,7 +355,7 @@ impl Cluster {
             coordinator_keys: vec![key.into()],
             ..Default::default()
         };
-        self.retrying(|cluster| {
+        self.with_retries(|cluster| {
             let response = cluster.call_any(&request, i16::MAX)?;
             let Some(found) = response.coordinators.first() else {
                 return Err(ClientError::Protocol {
@@ -373,7 +369,7 @@ impl Cluster {
                     0 => format!("group {key}"),
                     _ => format!("transactional id {key}"),
                 };
-                return Err(ClientError::refused(context, found.error_code, message));
+                return Err(ClientError::rejected(context, found.error_code, message));
             }
             if !cluster.brokers.contains_key(&found.node_id) {
                 cluster.metadata(Some(&[]), AutoCreate::No)?;
@@ -383,8 +379,7 @@ impl Cluster {
     }
 }
 
-// RENAME split split_address
-fn split(address: &str) -> Option<(&str, u16)> {
+fn split_address(address: &str) -> Option<(&str, u16)> {
     let (host, port) = address.rsplit_once(':')?;
     let bare = host
         .strip_prefix('[')

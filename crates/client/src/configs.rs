@@ -9,7 +9,7 @@ use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 
-use crate::admin::{check, empty};
+use crate::admin::{check_error_code, empty_response};
 use crate::{ChangeMode, ClientError, Cluster};
 
 /// The resource that a config belongs to.
@@ -44,8 +44,7 @@ pub struct ConfigEntry {
 }
 
 impl Resource {
-    // RENAME kind resource_type
-    fn kind(&self) -> i8 {
+    fn resource_type(&self) -> i8 {
         match self {
             Self::Topic(_) => 2,
             Self::Broker(_) | Self::AllBrokers => 4,
@@ -60,8 +59,7 @@ impl Resource {
         }
     }
 
-    // RENAME reported label
-    fn reported(&self) -> String {
+    fn label(&self) -> String {
         match self {
             Self::Topic(name) => format!("topic {name}"),
             Self::Broker(id) => format!("broker {id}"),
@@ -79,14 +77,14 @@ impl Cluster {
     ) -> Result<Vec<ConfigEntry>, ClientError> {
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
-                resource_type: resource.kind(),
+                resource_type: resource.resource_type(),
                 resource_name: resource.name().into(),
                 configuration_keys: None,
             }],
             include_synonyms: false,
             include_documentation: true,
         };
-        let response = self.retrying(|cluster| match resource {
+        let response = self.with_retries(|cluster| match resource {
             Resource::Broker(id) => cluster.call(*id, &request, i16::MAX),
             Resource::Topic(_) | Resource::AllBrokers => cluster.call_any(&request, i16::MAX),
         })?;
@@ -94,14 +92,15 @@ impl Cluster {
             .results
             .into_iter()
             .next()
-            .ok_or_else(|| empty("DescribeConfigs"))?;
-        let context = format!("settings of {}", resource.reported());
-        check(
+            .ok_or_else(|| empty_response("DescribeConfigs"))?;
+        let context = format!("settings of {}", resource.label());
+        check_error_code(
             context,
             reported.error_code,
             reported.error_message.as_deref(),
         )?;
-        let mut entries: Vec<ConfigEntry> = reported.configs.into_iter().map(entry).collect();
+        let mut entries: Vec<ConfigEntry> =
+            reported.configs.into_iter().map(config_entry).collect();
         entries.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(entries)
     }
@@ -124,11 +123,11 @@ impl Cluster {
         if topics.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         let mut values = BTreeMap::new();
         for reported in response.results {
             let context = format!("settings of topic {}", reported.resource_name);
-            check(
+            check_error_code(
                 context,
                 reported.error_code,
                 reported.error_message.as_deref(),
@@ -172,22 +171,22 @@ impl Cluster {
         };
         let request = IncrementalAlterConfigsRequest {
             resources: vec![AlterConfigsResource {
-                resource_type: resource.kind(),
+                resource_type: resource.resource_type(),
                 resource_name: resource.name().into(),
                 configs: changes.iter().map(config).collect(),
             }],
             validate_only: mode == ChangeMode::ValidateOnly,
         };
-        let response = self.retrying(|cluster| match resource {
+        let response = self.with_retries(|cluster| match resource {
             Resource::Broker(id) => cluster.call(*id, &request, i16::MAX),
             Resource::Topic(_) | Resource::AllBrokers => cluster.call_any(&request, i16::MAX),
         })?;
         let reported = response
             .responses
             .first()
-            .ok_or_else(|| empty("IncrementalAlterConfigs"))?;
-        let context = format!("changing settings of {}", resource.reported());
-        check(
+            .ok_or_else(|| empty_response("IncrementalAlterConfigs"))?;
+        let context = format!("changing settings of {}", resource.label());
+        check_error_code(
             context,
             reported.error_code,
             reported.error_message.as_deref(),
@@ -195,8 +194,7 @@ impl Cluster {
     }
 }
 
-// RENAME entry config_entry
-fn entry(reported: DescribeConfigsResourceResult) -> ConfigEntry {
+fn config_entry(reported: DescribeConfigsResourceResult) -> ConfigEntry {
     ConfigEntry {
         name: reported.name.to_string(),
         value: reported.value.as_ref().map(ToString::to_string),

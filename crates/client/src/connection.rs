@@ -6,7 +6,7 @@ use std::net::{TcpStream, ToSocketAddrs};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use authentication::{Attempt, Credentials};
+use authentication::{Credentials, SaslClient};
 use bytes::Bytes;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
@@ -17,8 +17,7 @@ use crate::stream::Stream;
 use crate::{ClientError, Options};
 
 /// Maximum response size in bytes.
-// RENAME ANSWER_BYTES_MAX RESPONSE_BYTES_MAX
-const ANSWER_BYTES_MAX: usize = 512 << 20;
+const RESPONSE_BYTES_MAX: usize = 512 << 20;
 
 /// An open connection that has negotiated its API versions.
 #[derive(Debug)]
@@ -29,14 +28,12 @@ pub(crate) struct Connection {
     timeout: Duration,
     versions: BTreeMap<i16, RangeInclusive<i16>>,
     correlation_id: i32,
-    // RENAME waiting in_flight
-    waiting: VecDeque<Waiting>,
+    in_flight: VecDeque<InFlightRequest>,
 }
 
 /// A request that is awaiting its response.
 #[derive(Debug)]
-// RENAME Waiting InFlightRequest
-struct Waiting {
+struct InFlightRequest {
     api: ApiKey,
     version: i16,
     correlation_id: i32,
@@ -53,7 +50,7 @@ impl Connection {
         let address = format!("{host}:{port}");
         let fail = |error: io::Error| ClientError::Disconnected {
             address: address.clone(),
-            reason: reported(&error),
+            reason: describe_io_error(&error),
         };
         let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
         let mut stream = None;
@@ -80,9 +77,9 @@ impl Connection {
             timeout,
             versions: BTreeMap::new(),
             correlation_id: 0,
-            waiting: VecDeque::new(),
+            in_flight: VecDeque::new(),
         };
-        let agreed = connection.agree();
+        let agreed = connection.negotiate_versions();
         agreed.map_err(|error| match error {
             // A TLS listener closes a plaintext connection without sending an error.
             ClientError::Disconnected { address, reason } if options.encryption.is_none() => {
@@ -95,15 +92,14 @@ impl Connection {
             error => error,
         })?;
         if let Some(credentials) = &options.login {
-            connection.log_in(credentials)?;
+            connection.authenticate(credentials)?;
         }
         Ok(connection)
     }
 
-    // RENAME log_in authenticate
-    fn log_in(&mut self, credentials: &Credentials) -> Result<(), ClientError> {
+    fn authenticate(&mut self, credentials: &Credentials) -> Result<(), ClientError> {
         let address = self.address.clone();
-        let refused = |reason: String| ClientError::LoginRefused {
+        let refused = |reason: String| ClientError::AuthenticationFailed {
             address: address.clone(),
             user: credentials.user.clone(),
             reason,
@@ -111,7 +107,7 @@ impl Connection {
         let mut random = [0; 18];
         getrandom::fill(&mut random)
             .map_err(|error| refused(format!("cannot generate a nonce: {error}")))?;
-        let mut attempt = Attempt::new(credentials, authentication::nonce(&random));
+        let mut attempt = SaslClient::new(credentials, authentication::nonce(&random));
         let handshake = SaslHandshakeRequest {
             mechanism: credentials.mechanism.name().into(),
         };
@@ -130,7 +126,7 @@ impl Connection {
                 ),
             }));
         }
-        let mut message = attempt.first();
+        let mut message = attempt.initial_response();
         loop {
             let request = SaslAuthenticateRequest {
                 auth_bytes: message.into(),
@@ -140,7 +136,7 @@ impl Connection {
                 let reported = response.error_message.unwrap_or_default();
                 return Err(refused(reported.as_str().to_owned()));
             }
-            match attempt.next(&response.auth_bytes) {
+            match attempt.evaluate_challenge(&response.auth_bytes) {
                 Ok(Some(next)) => message = next,
                 Ok(None) => return Ok(()),
                 Err(failed) => return Err(refused(failed.0)),
@@ -154,20 +150,18 @@ impl Connection {
     }
 
     /// Returns the expiry of the broker's certificate in Unix seconds, or `None` without TLS.
-    // RENAME expires_at certificate_expiry
-    pub(crate) fn expires_at(&self) -> Option<u64> {
-        self.stream.expires_at()
+    pub(crate) fn certificate_expiry(&self) -> Option<u64> {
+        self.stream.certificate_expiry()
     }
 
-    // RENAME agree negotiate_versions
-    fn agree(&mut self) -> Result<(), ClientError> {
+    fn negotiate_versions(&mut self) -> Result<(), ClientError> {
         let request = ApiVersionsRequest {
             client_software_name: "highwater".into(),
             client_software_version: env!("CARGO_PKG_VERSION").into(),
             ..ApiVersionsRequest::default()
         };
         let timeout = self.timeout;
-        self.post_as(&request, 3)?;
+        self.send_with_version(&request, 3)?;
         let mut response = self.receive_within::<ApiVersionsRequest>(timeout);
         let unsupported = ErrorCode::UnsupportedVersion.code();
         let needs_version_zero = match &response {
@@ -176,12 +170,12 @@ impl Connection {
             Err(error) => !matches!(error, ClientError::TimedOut { .. }),
         };
         if needs_version_zero {
-            self.post_as(&ApiVersionsRequest::default(), 0)?;
+            self.send_with_version(&ApiVersionsRequest::default(), 0)?;
             response = self.receive_within::<ApiVersionsRequest>(timeout);
         }
         let response = response?;
         if response.error_code != 0 {
-            return Err(ClientError::refused(
+            return Err(ClientError::rejected(
                 "ApiVersions",
                 response.error_code,
                 None,
@@ -196,34 +190,30 @@ impl Connection {
 
     /// Sends a request without waiting for the response. Uses the highest version that both sides
     /// support, up to `max_version`.
-    // RENAME post send
-    pub(crate) fn post<R: Request>(
+    pub(crate) fn send<R: Request>(
         &mut self,
         request: &R,
-        // RENAME highest max_version
-        highest: i16,
+        max_version: i16,
     ) -> Result<(), ClientError> {
         let ours = R::KEY.versions();
         let Some(theirs) = self.versions.get(&R::KEY.code()) else {
             return Err(self.unsupported(R::KEY));
         };
-        let version = ours.highest.min(*theirs.end()).min(highest);
+        let version = ours.highest.min(*theirs.end()).min(max_version);
         if version < *theirs.start() || version < ours.lowest {
             return Err(self.unsupported(R::KEY));
         }
-        self.post_as(request, version)
+        self.send_with_version(request, version)
     }
 
     /// Sends a request that gets no response, such as Produce with acks=0.
-    // RENAME post_unanswered send_without_response
-    pub(crate) fn post_unanswered<R: Request>(
+    pub(crate) fn send_without_response<R: Request>(
         &mut self,
         request: &R,
-        // RENAME highest max_version
-        highest: i16,
+        max_version: i16,
     ) -> Result<(), ClientError> {
-        self.post(request, highest)?;
-        self.waiting.pop_back();
+        self.send(request, max_version)?;
+        self.in_flight.pop_back();
         Ok(())
     }
 
@@ -234,8 +224,11 @@ impl Connection {
         }
     }
 
-    // RENAME post_as send_with_version
-    fn post_as<R: Request>(&mut self, request: &R, version: i16) -> Result<(), ClientError> {
+    fn send_with_version<R: Request>(
+        &mut self,
+        request: &R,
+        version: i16,
+    ) -> Result<(), ClientError> {
         self.correlation_id = self.correlation_id.wrapping_add(1);
         let correlation_id = self.correlation_id;
         let frame = encode_request(version, correlation_id, Some(&self.client_id), request)
@@ -243,15 +236,17 @@ impl Connection {
                 context: R::KEY.name().to_owned(),
                 reason: error.to_string(),
             })?;
-        let body = frame.into_bytes().map_err(|error| self.ended(&error))?;
+        let body = frame
+            .into_bytes()
+            .map_err(|error| self.disconnected(&error))?;
         let mut message = Vec::with_capacity(body.len() + 4);
         let length = u32::try_from(body.len()).unwrap_or(u32::MAX);
         message.extend_from_slice(&length.to_be_bytes());
         message.extend_from_slice(&body);
         self.stream
             .write_all(&message)
-            .map_err(|error| self.ended(&error))?;
-        self.waiting.push_back(Waiting {
+            .map_err(|error| self.disconnected(&error))?;
+        self.in_flight.push_back(InFlightRequest {
             api: R::KEY,
             version,
             correlation_id,
@@ -265,7 +260,7 @@ impl Connection {
     }
 
     fn receive_within<R: Request>(&mut self, limit: Duration) -> Result<R::Response, ClientError> {
-        let Some(waiting) = self.waiting.pop_front() else {
+        let Some(waiting) = self.in_flight.pop_front() else {
             panic!("no request is in flight");
         };
         assert_eq!(
@@ -276,19 +271,19 @@ impl Connection {
         let context = waiting.api.name();
         self.stream
             .set_read_timeout(limit)
-            .map_err(|error| self.ended(&error))?;
+            .map_err(|error| self.disconnected(&error))?;
         let frame = self.read_frame().map_err(|error| match error.kind() {
             io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => ClientError::TimedOut {
                 context: format!("{context} at {}", self.address),
                 limit,
             },
-            _ => self.ended(&error),
+            _ => self.disconnected(&error),
         })?;
         let wrong = |reason: String| ClientError::Protocol {
             context: context.to_owned(),
             reason,
         };
-        let version = match answered_in_version_zero(waiting.api, &frame) {
+        let version = match is_version_zero_response(waiting.api, &frame) {
             true => 0,
             false => waiting.version,
         };
@@ -307,10 +302,9 @@ impl Connection {
     pub(crate) fn call<R: Request>(
         &mut self,
         request: &R,
-        // RENAME highest max_version
-        highest: i16,
+        max_version: i16,
     ) -> Result<R::Response, ClientError> {
-        self.post(request, highest)?;
+        self.send(request, max_version)?;
         self.receive::<R>()
     }
 
@@ -318,11 +312,10 @@ impl Connection {
     pub(crate) fn call_within<R: Request>(
         &mut self,
         request: &R,
-        // RENAME highest max_version
-        highest: i16,
+        max_version: i16,
         limit: Duration,
     ) -> Result<R::Response, ClientError> {
-        self.post(request, highest)?;
+        self.send(request, max_version)?;
         self.receive_within::<R>(limit)
     }
 
@@ -330,7 +323,7 @@ impl Connection {
         let mut length = [0; 4];
         self.stream.read_exact(&mut length)?;
         let length = usize::try_from(u32::from_be_bytes(length)).unwrap_or(usize::MAX);
-        if length > ANSWER_BYTES_MAX {
+        if length > RESPONSE_BYTES_MAX {
             return Err(io::Error::other(format!(
                 "an answer of {length} bytes is announced"
             )));
@@ -345,19 +338,17 @@ impl Connection {
         Ok(frame.into())
     }
 
-    // RENAME ended disconnected
-    fn ended(&self, error: &io::Error) -> ClientError {
+    fn disconnected(&self, error: &io::Error) -> ClientError {
         ClientError::Disconnected {
             address: self.address.clone(),
-            reason: reported(error),
+            reason: describe_io_error(error),
         }
     }
 }
 
 /// Returns whether `frame` is the version 0 UNSUPPORTED_VERSION response that a broker sends for an
 /// unknown ApiVersions version (KIP-511).
-// RENAME answered_in_version_zero is_version_zero_response
-fn answered_in_version_zero(api: ApiKey, frame: &Bytes) -> bool {
+fn is_version_zero_response(api: ApiKey, frame: &Bytes) -> bool {
     let code = frame
         .get(4..6)
         .and_then(|code| code.try_into().ok())
@@ -365,8 +356,7 @@ fn answered_in_version_zero(api: ApiKey, frame: &Bytes) -> bool {
     api == ApiKey::ApiVersions && code == Some(ErrorCode::UnsupportedVersion.code())
 }
 
-// RENAME reported describe_io_error
-fn reported(error: &io::Error) -> String {
+fn describe_io_error(error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::UnexpectedEof => "the other side closed it".to_owned(),
         io::ErrorKind::ConnectionRefused => "nobody listens there".to_owned(),
@@ -376,8 +366,7 @@ fn reported(error: &io::Error) -> String {
 }
 
 /// Returns the API name of a request type, for error messages.
-// RENAME name_of api_name
-pub(crate) fn name_of<R: Request>() -> &'static str {
+pub(crate) fn api_name<R: Request>() -> &'static str {
     <R as Message>::NAME.trim_end_matches("Request")
 }
 

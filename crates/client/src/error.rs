@@ -18,8 +18,7 @@ pub enum ClientError {
     TimedOut { context: String, limit: Duration },
     /// The broker responded with an error code.
     #[error("{context}: {}", describe(*.code, .message.as_deref()))]
-    // RENAME Refused Rejected
-    Refused {
+    Rejected {
         context: String,
         code: ErrorCode,
         message: Option<String>,
@@ -32,8 +31,7 @@ pub enum ClientError {
     Protocol { context: String, reason: String },
     /// SASL authentication failed.
     #[error("cannot log in at {address} as {user}: {reason}")]
-    // RENAME LoginRefused AuthenticationFailed
-    LoginRefused {
+    AuthenticationFailed {
         address: String,
         user: String,
         reason: String,
@@ -41,8 +39,7 @@ pub enum ClientError {
 }
 
 impl ClientError {
-    // RENAME refused rejected
-    pub fn refused(context: impl Into<String>, code: i16, message: Option<&str>) -> Self {
+    pub fn rejected(context: impl Into<String>, code: i16, message: Option<&str>) -> Self {
         let code = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
         let message = match code {
             // Kafka's message mentions "this server", which wrongly suggests that another one has
@@ -50,7 +47,7 @@ impl ClientError {
             _ if is_unknown_topic(code) => Some("there is no such topic"),
             _ => message.filter(|text| !text.is_empty()),
         };
-        Self::Refused {
+        Self::Rejected {
             context: context.into(),
             code,
             message: message.map(str::to_owned),
@@ -60,7 +57,7 @@ impl ClientError {
     /// Returns the error code if the broker responded with one.
     pub fn code(&self) -> Option<ErrorCode> {
         match self {
-            Self::Refused { code, .. } => Some(*code),
+            Self::Rejected { code, .. } => Some(*code),
             _ => None,
         }
     }
@@ -81,21 +78,20 @@ impl ClientError {
     /// Returns whether the request may succeed if it is retried.
     pub fn is_retriable(&self) -> bool {
         match self {
-            Self::Refused { code, .. } => code.is_retriable(),
+            Self::Rejected { code, .. } => code.is_retriable(),
             Self::Disconnected { .. } => true,
             Self::Unreachable { .. }
             | Self::TimedOut { .. }
             | Self::Unsupported { .. }
             | Self::Protocol { .. }
-            | Self::LoginRefused { .. } => false,
+            | Self::AuthenticationFailed { .. } => false,
         }
     }
 
     /// Returns whether the cluster definitively rejected the request. This includes an unknown
     /// topic, although that error is retriable.
-    // RENAME is_refusal is_rejection
-    pub fn is_refusal(&self) -> bool {
-        matches!(self, Self::Refused { code, .. } if is_unknown_topic(*code)
+    pub fn is_rejection(&self) -> bool {
+        matches!(self, Self::Rejected { code, .. } if is_unknown_topic(*code)
             || !code.is_retriable() && *code != ErrorCode::UnknownServerError)
     }
 
@@ -122,12 +118,12 @@ impl ClientError {
             Self::Protocol { .. } => {
                 return Some("Check that the address is a Kafka listener without TLS.");
             }
-            Self::LoginRefused { .. } => {
+            Self::AuthenticationFailed { .. } => {
                 return Some(
                     "Check sasl.mechanism and sasl.jaas.config in the --command-config file.",
                 );
             }
-            Self::Refused { code, .. } => *code,
+            Self::Rejected { code, .. } => *code,
         };
         Some(match code {
             ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId => {
@@ -190,14 +186,14 @@ mod tests {
         let kafkas = "This server does not host this topic-partition.";
         for message in [None, Some(kafkas)] {
             let code = ErrorCode::UnknownTopicOrPartition;
-            let error = ClientError::refused("deleting topic a", code.code(), message);
-            assert!(error.is_refusal());
+            let error = ClientError::rejected("deleting topic a", code.code(), message);
+            assert!(error.is_rejection());
             assert_eq!(
                 error.to_string(),
                 format!("deleting topic a: there is no such topic ({})", code.name())
             );
         }
         let moving = ErrorCode::NotLeaderOrFollower.code();
-        assert!(!ClientError::refused("reading a-0", moving, None).is_refusal());
+        assert!(!ClientError::rejected("reading a-0", moving, None).is_rejection());
     }
 }

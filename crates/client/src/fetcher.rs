@@ -14,13 +14,11 @@ const FETCH_VERSION: i16 = 12;
 const FETCH_BYTES_MAX: i32 = 16 << 20;
 const PARTITION_BYTES_MAX: i32 = 1 << 20;
 /// Maximum decompressed size of one batch.
-// RENAME INFLATED_BYTES_MAX DECOMPRESSED_BYTES_MAX
-const INFLATED_BYTES_MAX: u64 = 1 << 30;
+const DECOMPRESSED_BYTES_MAX: u64 = 1 << 30;
 
 /// A record and the partition that it was fetched from.
 #[derive(Clone, Debug)]
-// RENAME Fetched FetchedRecord
-pub struct Fetched {
+pub struct FetchedRecord {
     pub partition: i32,
     pub record: Record,
 }
@@ -69,8 +67,7 @@ impl Fetcher {
     }
 
     /// Sets the fetch position of a partition.
-    // RENAME advance seek
-    pub(crate) fn advance(&mut self, partition: i32, next: i64) {
+    pub(crate) fn seek(&mut self, partition: i32, next: i64) {
         if let Some(position) = self.positions.get_mut(&partition) {
             position.next = next;
         }
@@ -88,13 +85,13 @@ impl Fetcher {
         &mut self,
         cluster: &mut Cluster,
         wait: Duration,
-    ) -> Result<Vec<Fetched>, ClientError> {
-        let by_leader = self.by_leader(cluster)?;
+    ) -> Result<Vec<FetchedRecord>, ClientError> {
+        let by_leader = self.partitions_by_leader(cluster)?;
         for (&leader, partitions) in &by_leader {
             let request = self.request(partitions, wait);
             let posted = cluster
                 .connection(leader)
-                .and_then(|open| open.post(&request, FETCH_VERSION));
+                .and_then(|open| open.send(&request, FETCH_VERSION));
             if let Err(error) = posted {
                 for &leader in by_leader.keys() {
                     cluster.drop_connection(leader);
@@ -110,14 +107,16 @@ impl Fetcher {
                 .and_then(|open| open.receive::<FetchRequest>());
             let outcome = response.and_then(|response| {
                 if response.error_code != 0 {
-                    return Err(ClientError::refused("Fetch", response.error_code, None));
+                    return Err(ClientError::rejected("Fetch", response.error_code, None));
                 }
                 let partitions = response
                     .responses
                     .into_iter()
                     .flat_map(|topic| topic.partitions);
                 for result in partitions {
-                    if let Err(error) = self.take(cluster, result, &mut fetched) {
+                    if let Err(error) =
+                        self.handle_partition_response(cluster, result, &mut fetched)
+                    {
                         failure = Some(error);
                     }
                 }
@@ -135,8 +134,10 @@ impl Fetcher {
         }
     }
 
-    // RENAME by_leader partitions_by_leader
-    fn by_leader(&self, cluster: &mut Cluster) -> Result<BTreeMap<i32, Vec<i32>>, ClientError> {
+    fn partitions_by_leader(
+        &self,
+        cluster: &mut Cluster,
+    ) -> Result<BTreeMap<i32, Vec<i32>>, ClientError> {
         let mut by_leader: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
         for &partition in self.positions.keys() {
             by_leader
@@ -153,7 +154,7 @@ impl Fetcher {
                     leaderless.first().unwrap_or(&0)
                 );
                 cluster.refresh(&self.topic)?;
-                Err(ClientError::refused(
+                Err(ClientError::rejected(
                     context,
                     ErrorCode::LeaderNotAvailable.code(),
                     None,
@@ -185,12 +186,11 @@ impl Fetcher {
         }
     }
 
-    // RENAME take handle_partition_response
-    fn take(
+    fn handle_partition_response(
         &mut self,
         cluster: &mut Cluster,
         result: PartitionData,
-        fetched: &mut Vec<Fetched>,
+        fetched: &mut Vec<FetchedRecord>,
     ) -> Result<(), ClientError> {
         let partition = result.partition_index;
         let context = || format!("reading {}-{partition}", self.topic);
@@ -199,13 +199,13 @@ impl Fetcher {
             Some(ErrorCode::OffsetOutOfRange) => {
                 let next = cluster.offsets(&self.topic, &[partition], self.reset)?;
                 if let Some(&next) = next.get(&partition) {
-                    self.advance(partition, next);
+                    self.seek(partition, next);
                 }
                 return Ok(());
             }
             _ => {
                 cluster.refresh(&self.topic)?;
-                return Err(ClientError::refused(context(), result.error_code, None));
+                return Err(ClientError::rejected(context(), result.error_code, None));
             }
         }
         let broken = |reason: String| ClientError::Protocol {
@@ -229,11 +229,11 @@ impl Fetcher {
                 .verify_crc()
                 .map_err(|error| broken(error.to_string()))?;
             if !batch.header().is_control() {
-                let records = batch.records(INFLATED_BYTES_MAX);
+                let records = batch.records(DECOMPRESSED_BYTES_MAX);
                 for record in records.map_err(|error| broken(error.to_string()))? {
                     let record = record.map_err(|error| broken(error.to_string()))?;
                     if record.offset.0 >= position.next {
-                        fetched.push(Fetched { partition, record });
+                        fetched.push(FetchedRecord { partition, record });
                     }
                 }
             }

@@ -67,7 +67,7 @@ impl Membership {
         let deadline = Instant::now() + cluster.timeout() + REBALANCE_TIMEOUT;
         loop {
             match self.try_join(cluster) {
-                Err(error) if self.may_pass(&error) && Instant::now() < deadline => {
+                Err(error) if self.can_rejoin_after(&error) && Instant::now() < deadline => {
                     if !error.code().is_some_and(is_rebalance) {
                         std::thread::sleep(Duration::from_millis(100));
                     }
@@ -79,8 +79,7 @@ impl Membership {
 
     /// Returns whether rejoining can resolve the error. Clears the member ID if the coordinator
     /// does not know it.
-    // RENAME may_pass can_rejoin_after
-    fn may_pass(&mut self, error: &ClientError) -> bool {
+    fn can_rejoin_after(&mut self, error: &ClientError) -> bool {
         match error.code() {
             Some(ErrorCode::UnknownMemberId) => {
                 self.member_id.clear();
@@ -98,7 +97,7 @@ impl Membership {
             self.member_id = joined.member_id.to_string();
             joined = self.send_join(cluster)?;
         }
-        self.checked("joining", joined.error_code)?;
+        self.check_error("joining", joined.error_code)?;
         self.member_id = joined.member_id.to_string();
         self.generation = joined.generation_id;
         let leads = joined.leader == joined.member_id.as_str();
@@ -115,8 +114,8 @@ impl Membership {
             assignments,
             ..Default::default()
         };
-        let synced = self.call_long(cluster, &request)?;
-        self.checked("joining", synced.error_code)?;
+        let synced = self.call_with_rebalance_timeout(cluster, &request)?;
+        self.check_error("joining", synced.error_code)?;
         self.assigned = self.own_partitions(synced.assignment)?;
         self.next_heartbeat = Instant::now() + HEARTBEAT_INTERVAL;
         Ok(())
@@ -136,15 +135,14 @@ impl Membership {
             protocol_type: "consumer".into(),
             protocols: vec![JoinGroupRequestProtocol {
                 name: PROTOCOL.into(),
-                metadata: encode_value(&subscription, 1).map_err(|error| broken(&error))?,
+                metadata: encode_value(&subscription, 1).map_err(|error| protocol_error(&error))?,
             }],
             ..Default::default()
         };
-        self.call_long(cluster, &request)
+        self.call_with_rebalance_timeout(cluster, &request)
     }
 
-    // RENAME call_long call_with_rebalance_timeout
-    fn call_long<R: Request>(
+    fn call_with_rebalance_timeout<R: Request>(
         &self,
         cluster: &mut Cluster,
         request: &R,
@@ -168,17 +166,15 @@ impl Membership {
     ) -> Result<Vec<SyncGroupRequestAssignment>, ClientError> {
         let mut by_topic: BTreeMap<String, Vec<&str>> = BTreeMap::new();
         for member in &joined.members {
-            // RENAME asked subscription
-            let asked: ConsumerProtocolSubscription = decode(member.metadata.clone())?;
-            for topic in &asked.topics {
+            let subscription: ConsumerProtocolSubscription = decode(member.metadata.clone())?;
+            for topic in &subscription.topics {
                 by_topic
                     .entry(topic.to_string())
                     .or_default()
                     .push(member.member_id.as_str());
             }
         }
-        // RENAME dealt assignments
-        let mut dealt: BTreeMap<&str, Vec<TopicPartition>> = joined
+        let mut assignments: BTreeMap<&str, Vec<TopicPartition>> = joined
             .members
             .iter()
             .map(|member| (member.member_id.as_str(), Vec::new()))
@@ -195,7 +191,7 @@ impl Membership {
                     .collect();
                 let topic = topic.as_str().into();
                 let part = TopicPartition { topic, partitions };
-                dealt.entry(member).or_default().push(part);
+                assignments.entry(member).or_default().push(part);
             }
         }
         let assignment = |(member, assigned_partitions): (&str, Vec<TopicPartition>)| {
@@ -205,10 +201,10 @@ impl Membership {
             };
             Ok(SyncGroupRequestAssignment {
                 member_id: member.into(),
-                assignment: encode_value(&assignment, 1).map_err(|error| broken(&error))?,
+                assignment: encode_value(&assignment, 1).map_err(|error| protocol_error(&error))?,
             })
         };
-        dealt.into_iter().map(assignment).collect()
+        assignments.into_iter().map(assignment).collect()
     }
 
     fn own_partitions(&self, assignment: Bytes) -> Result<Vec<i32>, ClientError> {
@@ -271,9 +267,9 @@ impl Membership {
         code: Result<i16, ClientError>,
         context: &str,
     ) -> Result<bool, ClientError> {
-        match code.and_then(|code| self.checked(context, code)) {
+        match code.and_then(|code| self.check_error(context, code)) {
             Ok(()) => Ok(true),
-            Err(error) if self.may_pass(&error) => Ok(false),
+            Err(error) if self.can_rejoin_after(&error) => Ok(false),
             Err(error) => Err(error),
         }
     }
@@ -289,12 +285,11 @@ impl Membership {
             ..Default::default()
         };
         let response = cluster.call(self.coordinator, &request, i16::MAX)?;
-        self.checked("leaving", response.error_code)
+        self.check_error("leaving", response.error_code)
     }
 
-    // RENAME checked check_error
-    fn checked(&self, context: &str, code: i16) -> Result<(), ClientError> {
-        super::admin::check(format!("{context}, group {}", self.group), code, None)
+    fn check_error(&self, context: &str, code: i16) -> Result<(), ClientError> {
+        super::admin::check_error_code(format!("{context}, group {}", self.group), code, None)
     }
 }
 
@@ -343,12 +338,13 @@ pub(crate) fn commit_request(
 /// are decoded as the highest known version.
 pub(crate) fn decode<M: Message>(bytes: Bytes) -> Result<M, ClientError> {
     let mut reader = Reader::trusting(bytes);
-    let version = reader.i16(M::NAME).map_err(|error| broken(&error))?;
-    M::decode(&mut reader, version.min(M::HIGHEST_VERSION)).map_err(|error| broken(&error))
+    let version = reader
+        .i16(M::NAME)
+        .map_err(|error| protocol_error(&error))?;
+    M::decode(&mut reader, version.min(M::HIGHEST_VERSION)).map_err(|error| protocol_error(&error))
 }
 
-// RENAME broken protocol_error
-fn broken(error: &dyn std::fmt::Display) -> ClientError {
+fn protocol_error(error: &dyn std::fmt::Display) -> ClientError {
     ClientError::Protocol {
         context: "consumer protocol".to_owned(),
         reason: error.to_string(),

@@ -9,7 +9,7 @@ use protocol::messages::list_groups::ListGroupsRequest;
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use protocol::records::consumer::ConsumerProtocolAssignment;
 
-use crate::admin::{check, empty};
+use crate::admin::{check_error_code, empty_response};
 use crate::group::{COMMIT_VERSION, commit_request, decode};
 use crate::{ClientError, Cluster, OffsetSpec};
 
@@ -60,9 +60,9 @@ impl Cluster {
         let nodes: Vec<i32> = self.brokers().map(|broker| broker.id).collect();
         let mut groups = Vec::new();
         for node in nodes {
-            let response = self.retrying(|cluster| {
+            let response = self.with_retries(|cluster| {
                 let response = cluster.call(node, &ListGroupsRequest::default(), i16::MAX)?;
-                check(
+                check_error_code(
                     format!("groups of broker {node}"),
                     response.error_code,
                     None,
@@ -86,15 +86,15 @@ impl Cluster {
             groups: vec![group.into()],
             ..Default::default()
         };
-        let (coordinator, result) = self.retrying(|cluster| {
+        let (coordinator, result) = self.with_retries(|cluster| {
             let node = cluster.coordinator(group)?;
             let response = cluster.call(node, &request, i16::MAX)?;
             let result = response
                 .groups
                 .into_iter()
                 .next()
-                .ok_or_else(|| empty("DescribeGroups"))?;
-            check(
+                .ok_or_else(|| empty_response("DescribeGroups"))?;
+            check_error_code(
                 format!("group {group}"),
                 result.error_code,
                 result.error_message.as_deref(),
@@ -104,7 +104,7 @@ impl Cluster {
         if result.group_state == "Dead" {
             let code = ErrorCode::GroupIdNotFound.code();
             let message = Some("there is no such group");
-            return Err(ClientError::refused(
+            return Err(ClientError::rejected(
                 format!("group {group}"),
                 code,
                 message,
@@ -114,7 +114,7 @@ impl Cluster {
             id: member.member_id.to_string(),
             client_id: member.client_id.to_string(),
             host: member.client_host.to_string(),
-            assigned: assigned(member.member_assignment),
+            assigned: decode_assignment(member.member_assignment),
         });
         Ok(GroupState {
             state: result.group_state.to_string(),
@@ -126,7 +126,7 @@ impl Cluster {
 
     /// Returns a group's committed offsets with the high watermarks of their partitions.
     pub fn group_offsets(&mut self, group: &str) -> Result<Vec<GroupOffset>, ClientError> {
-        let committed = self.committed(group)?;
+        let committed = self.committed_offsets(group)?;
         let mut offsets = Vec::new();
         for (topic, partitions) in committed {
             let indexes: Vec<i32> = partitions.keys().copied().collect();
@@ -149,8 +149,7 @@ impl Cluster {
     }
 
     /// Returns the committed offsets of a group, by topic and partition.
-    // RENAME committed committed_offsets
-    pub fn committed(
+    pub fn committed_offsets(
         &mut self,
         group: &str,
     ) -> Result<BTreeMap<String, BTreeMap<i32, i64>>, ClientError> {
@@ -162,15 +161,15 @@ impl Cluster {
             }],
             ..Default::default()
         };
-        let result = self.retrying(|cluster| {
+        let result = self.with_retries(|cluster| {
             let node = cluster.coordinator(group)?;
             let response = cluster.call(node, &request, FETCH_VERSION)?;
             let result = response
                 .groups
                 .into_iter()
                 .next()
-                .ok_or_else(|| empty("OffsetFetch"))?;
-            check(format!("offsets of group {group}"), result.error_code, None)?;
+                .ok_or_else(|| empty_response("OffsetFetch"))?;
+            check_error_code(format!("offsets of group {group}"), result.error_code, None)?;
             Ok(result)
         })?;
         let mut committed: BTreeMap<String, BTreeMap<i32, i64>> = BTreeMap::new();
@@ -193,7 +192,7 @@ impl Cluster {
         offsets: &BTreeMap<i32, i64>,
     ) -> Result<(), ClientError> {
         let request = commit_request(group, topic, offsets);
-        self.retrying(|cluster| {
+        self.with_retries(|cluster| {
             let node = cluster.coordinator(group)?;
             let response = cluster.call(node, &request, COMMIT_VERSION)?;
             for result in response.topics.iter().flat_map(|topic| &topic.partitions) {
@@ -201,7 +200,7 @@ impl Cluster {
                     "resetting offsets of group {group} for {topic}-{}",
                     result.partition_index
                 );
-                check(context, result.error_code, None)?;
+                check_error_code(context, result.error_code, None)?;
             }
             Ok(())
         })
@@ -212,20 +211,19 @@ impl Cluster {
         let request = DeleteGroupsRequest {
             groups_names: vec![group.into()],
         };
-        self.retrying(|cluster| {
+        self.with_retries(|cluster| {
             let node = cluster.coordinator(group)?;
             let response = cluster.call(node, &request, i16::MAX)?;
             let result = response
                 .results
                 .first()
-                .ok_or_else(|| empty("DeleteGroups"))?;
-            check(format!("deleting group {group}"), result.error_code, None)
+                .ok_or_else(|| empty_response("DeleteGroups"))?;
+            check_error_code(format!("deleting group {group}"), result.error_code, None)
         })
     }
 }
 
-// RENAME assigned decode_assignment
-fn assigned(assignment: bytes::Bytes) -> Vec<(String, Vec<i32>)> {
+fn decode_assignment(assignment: bytes::Bytes) -> Vec<(String, Vec<i32>)> {
     // Groups of other protocol types use other formats. Show them as unassigned.
     let assignment: ConsumerProtocolAssignment = decode(assignment).unwrap_or_default();
     let topics = assignment.assigned_partitions.into_iter();

@@ -13,8 +13,7 @@ pub struct PartitionHealth<'a> {
 
 /// The number of consecutive broker failures that a partition tolerates.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Survives FailureTolerance
-pub struct Survives {
+pub struct FailureTolerance {
     /// Failures after which acks=all writes still succeed. `None` if they are already rejected.
     pub writes: Option<usize>,
     /// Failures after which a replica with all committed records can still lead. `None` if there is
@@ -38,23 +37,21 @@ impl PartitionHealth<'_> {
 
     /// Returns whether the ISR is too small for acks=all writes.
     pub fn is_under_min_in_sync(self) -> bool {
-        self.partition.in_sync.len() < self.needed()
+        self.partition.in_sync.len() < self.effective_min_in_sync()
     }
 
     /// Returns whether acks=all writes would fail if one more replica left the ISR.
     pub fn is_at_min_in_sync(self) -> bool {
-        self.partition.in_sync.len() == self.needed()
+        self.partition.in_sync.len() == self.effective_min_in_sync()
     }
 
     /// Returns `min.insync.replicas`, capped at the replication factor.
-    // RENAME needed effective_min_in_sync
-    pub fn needed(self) -> usize {
+    pub fn effective_min_in_sync(self) -> usize {
         self.min_in_sync.min(self.partition.replicas.len()).max(1)
     }
 
     /// Returns a label for the most severe condition.
-    // RENAME reported label
-    pub fn reported(self) -> &'static str {
+    pub fn label(self) -> &'static str {
         if self.is_offline() {
             "offline"
         } else if self.is_under_min_in_sync() {
@@ -66,8 +63,7 @@ impl PartitionHealth<'_> {
         }
     }
 
-    // RENAME survives failure_tolerance
-    pub fn survives(self) -> Survives {
+    pub fn failure_tolerance(self) -> FailureTolerance {
         let in_sync = self.partition.in_sync.len();
         let is_up = |id: &&i32| !self.partition.offline.contains(id);
         let complete: BTreeSet<&i32> = self
@@ -77,8 +73,10 @@ impl PartitionHealth<'_> {
             .chain(&self.partition.eligible)
             .collect();
         let leads = !self.is_offline();
-        Survives {
-            writes: in_sync.checked_sub(self.needed()).filter(|_| leads),
+        FailureTolerance {
+            writes: in_sync
+                .checked_sub(self.effective_min_in_sync())
+                .filter(|_| leads),
             reads: complete
                 .iter()
                 .copied()
@@ -91,10 +89,9 @@ impl PartitionHealth<'_> {
     }
 }
 
-impl Survives {
+impl FailureTolerance {
     /// Returns the minimum over all partitions, or `None` if there are none.
-    // RENAME of_all minimum
-    pub fn of_all(each: impl IntoIterator<Item = Self>) -> Option<Self> {
+    pub fn minimum(each: impl IntoIterator<Item = Self>) -> Option<Self> {
         // `None` orders before every `Some`, so it is the minimum.
         each.into_iter().reduce(|a, b| Self {
             writes: a.writes.min(b.writes),
@@ -104,8 +101,7 @@ impl Survives {
     }
 
     /// Formats the numbers as one line.
-    // RENAME reported summary
-    pub fn reported(self) -> String {
+    pub fn summary(self) -> String {
         let of = |count: Option<usize>| match count {
             None => "unavailable".to_owned(),
             Some(count) => count.to_string(),
@@ -147,7 +143,7 @@ mod tests {
             partition,
             min_in_sync: 2,
         };
-        let survives = health.survives();
+        let survives = health.failure_tolerance();
         (survives.writes, survives.reads, survives.acknowledged)
     }
 
@@ -170,7 +166,7 @@ mod tests {
                 partition,
                 min_in_sync: 2,
             }
-            .reported()
+            .label()
         };
         assert_eq!(reported(&partition(1, &[1, 2, 3], &[])), "good");
         assert_eq!(reported(&partition(1, &[1, 2], &[])), "under-replicated");
@@ -186,17 +182,20 @@ mod tests {
             partition,
             min_in_sync: 2,
         };
-        let all = Survives::of_all([of(&strong).survives(), of(&weak).survives()]);
+        let all = FailureTolerance::minimum([
+            of(&strong).failure_tolerance(),
+            of(&weak).failure_tolerance(),
+        ]);
         let all = all.expect("two partitions");
         assert_eq!(
             (all.writes, all.reads, all.acknowledged),
             (None, Some(0), 0)
         );
         assert_eq!(
-            all.reported(),
+            all.summary(),
             "Broker failures tolerated: writes unavailable, reads 0, data 0"
         );
-        assert_eq!(Survives::of_all([]), None);
+        assert_eq!(FailureTolerance::minimum([]), None);
     }
 
     #[test]
@@ -208,6 +207,6 @@ mod tests {
             min_in_sync: 2,
         };
         assert!(!health.is_under_min_in_sync() && health.is_at_min_in_sync());
-        assert_eq!(health.survives().writes, Some(0));
+        assert_eq!(health.failure_tolerance().writes, Some(0));
     }
 }

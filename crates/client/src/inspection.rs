@@ -61,7 +61,7 @@ impl Cluster {
         broker: &Broker,
         topic: &str,
     ) -> Result<Option<Vec<ReplicaProblem>>, ClientError> {
-        self.lasting_problems(&mut self.open_for_inspection(broker)?, &[topic])
+        self.persistent_problems(&mut self.open_for_inspection(broker)?, &[topic])
     }
 
     fn inspect_broker(
@@ -70,14 +70,14 @@ impl Cluster {
         topics: &[&str],
     ) -> Result<BrokerReport, ClientError> {
         let mut connection = self.open_for_inspection(broker)?;
-        let problems = unless_broken(self.lasting_problems(&mut connection, topics))?;
-        let listener_problems = unless_broken(connection.listener_problems(broker.id))?;
-        let directories = unless_broken(connection.log_directories(broker.id))?;
+        let problems = lift_connection_error(self.persistent_problems(&mut connection, topics))?;
+        let listener_problems = lift_connection_error(connection.listener_problems(broker.id))?;
+        let directories = lift_connection_error(connection.log_directories(broker.id))?;
         let fenced = connection.fenced_brokers()?;
         // Sent last, because a broker without a controller holds it and blocks the connection.
         let quorum = self.retry_while(
             || connection.describe_quorum(),
-            |result| matches!(result, Err(ClientError::Refused { code, .. }) if code.is_retriable()),
+            |result| matches!(result, Err(ClientError::Rejected { code, .. }) if code.is_retriable()),
         );
         Ok(BrokerReport {
             problems,
@@ -85,7 +85,7 @@ impl Cluster {
             directories,
             fenced,
             quorum,
-            certificate_expiry: connection.expires_at(),
+            certificate_expiry: connection.certificate_expiry(),
         })
     }
 
@@ -94,8 +94,7 @@ impl Cluster {
         Connection::open(&broker.host, broker.port, self.options(), timeout)
     }
 
-    // RENAME lasting_problems persistent_problems
-    fn lasting_problems(
+    fn persistent_problems(
         &self,
         connection: &mut Connection,
         topics: &[&str],
@@ -127,7 +126,7 @@ impl Connection {
         let brokers = match self.call(&request, i16::MAX) {
             // The field cannot be encoded in a version before 2.
             Err(ClientError::Protocol { .. }) => Vec::new(),
-            response => unless_broken(response)?.map_or(Vec::new(), |it| it.brokers),
+            response => lift_connection_error(response)?.map_or(Vec::new(), |it| it.brokers),
         };
         let fenced = brokers.iter().filter(|broker| broker.is_fenced);
         Ok(fenced.map(|broker| broker.broker_id).collect())
@@ -135,8 +134,9 @@ impl Connection {
 }
 
 /// Moves an error that leaves the connection unusable to the outer result.
-// RENAME unless_broken lift_connection_error
-fn unless_broken<T>(result: Result<T, ClientError>) -> Result<Result<T, ClientError>, ClientError> {
+fn lift_connection_error<T>(
+    result: Result<T, ClientError>,
+) -> Result<Result<T, ClientError>, ClientError> {
     match result {
         Err(error) if error.code().is_none() && !error.is_unsupported() => Err(error),
         result => Ok(result),

@@ -6,14 +6,13 @@ use protocol::messages::describe_log_dirs::{
 };
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 
-use crate::admin::check;
+use crate::admin::check_error_code;
 use crate::connection::Connection;
 use crate::{Broker, ClientError, Cluster, PartitionName};
 
 /// A registered broker, which may be fenced (KIP-1073).
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Member RegisteredBroker
-pub struct Member {
+pub struct RegisteredBroker {
     pub broker: Broker,
     pub fenced: bool,
 }
@@ -38,26 +37,25 @@ pub struct LogDirectoryState {
 impl Cluster {
     /// Returns all registered brokers, ordered by ID. A cluster that does not report fenced brokers
     /// returns only the live ones.
-    // RENAME members registered_brokers
-    pub fn members(&mut self) -> Result<Vec<Member>, ClientError> {
+    pub fn registered_brokers(&mut self) -> Result<Vec<RegisteredBroker>, ClientError> {
         let request = DescribeClusterRequest {
             include_fenced_brokers: true,
             ..Default::default()
         };
         let without = DescribeClusterRequest::default();
-        let response = self.retrying(|cluster| match cluster.call_any(&request, i16::MAX) {
+        let response = self.with_retries(|cluster| match cluster.call_any(&request, i16::MAX) {
             // Versions before 2 cannot encode `include_fenced_brokers`.
             Err(ClientError::Protocol { .. }) => cluster.call_any(&without, i16::MAX),
             response => response,
         })?;
         let message = response.error_message.as_deref();
-        check(
+        check_error_code(
             "describing the cluster".to_owned(),
             response.error_code,
             message,
         )?;
-        let member =
-            |result: &protocol::messages::describe_cluster::DescribeClusterBroker| Member {
+        let member = |result: &protocol::messages::describe_cluster::DescribeClusterBroker| {
+            RegisteredBroker {
                 broker: Broker {
                     id: result.broker_id,
                     host: result.host.to_string(),
@@ -65,8 +63,9 @@ impl Cluster {
                     rack: result.rack.as_ref().map(ToString::to_string),
                 },
                 fenced: result.is_fenced,
-            };
-        let mut members: Vec<Member> = response.brokers.iter().map(member).collect();
+            }
+        };
+        let mut members: Vec<RegisteredBroker> = response.brokers.iter().map(member).collect();
         members.sort_by_key(|member| member.broker.id);
         Ok(members)
     }
@@ -74,7 +73,7 @@ impl Cluster {
     /// Removes the registration of a broker.
     pub fn unregister(&mut self, broker_id: i32) -> Result<(), ClientError> {
         let response = self.call_any(&UnregisterBrokerRequest { broker_id }, i16::MAX)?;
-        check(
+        check_error_code(
             format!("unregistering broker {broker_id}"),
             response.error_code,
             response.error_message.as_deref(),
@@ -95,7 +94,7 @@ impl Cluster {
             }]),
         };
         let response = self.call(broker, &request, i16::MAX)?;
-        stored(broker, &response)
+        find_stored_replica(broker, &response)
     }
 }
 
@@ -111,7 +110,7 @@ impl Connection {
         };
         let response = self.call(&request, i16::MAX)?;
         let context = "describing log directories".to_owned();
-        check(context, response.error_code, None)?;
+        check_error_code(context, response.error_code, None)?;
         let directory = |result: &DescribeLogDirsResult| LogDirectoryState {
             broker,
             path: result.log_dir.to_string(),
@@ -123,12 +122,11 @@ impl Connection {
 }
 
 /// Extracts the requested replica from a DescribeLogDirs response.
-// RENAME stored find_stored_replica
-pub(crate) fn stored(
+pub(crate) fn find_stored_replica(
     broker: i32,
     response: &DescribeLogDirsResponse,
 ) -> Result<Option<StoredReplica>, ClientError> {
-    check(
+    check_error_code(
         format!("log directories of broker {broker}"),
         response.error_code,
         None,
@@ -145,7 +143,7 @@ pub(crate) fn stored(
         }
         if directory.error_code != 0 {
             let context = format!("log directory {} of broker {broker}", directory.log_dir);
-            failed = Some(ClientError::refused(context, directory.error_code, None));
+            failed = Some(ClientError::rejected(context, directory.error_code, None));
         }
     }
     match failed {

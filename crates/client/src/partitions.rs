@@ -15,7 +15,7 @@ use protocol::messages::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsTopics,
 };
 
-use crate::admin::check;
+use crate::admin::check_error_code;
 use crate::{ClientError, Cluster, PartitionState, TopicState};
 
 /// Maximum number of partitions per DescribeTopicPartitions response.
@@ -54,8 +54,7 @@ pub struct Reassignment {
 }
 
 /// The result of an operation for each partition.
-// RENAME Answers PartitionResults
-pub type Answers = BTreeMap<PartitionName, Result<(), ClientError>>;
+pub type PartitionResults = BTreeMap<PartitionName, Result<(), ClientError>>;
 
 impl Cluster {
     /// Describes the named topics, or all topics, including the ELR if the cluster supports it
@@ -64,7 +63,7 @@ impl Cluster {
         &mut self,
         names: Option<&[String]>,
     ) -> Result<Vec<TopicState>, ClientError> {
-        let described = self.retrying(|cluster| match cluster.describe_pages(names) {
+        let described = self.with_retries(|cluster| match cluster.describe_pages(names) {
             // An unknown topic is a retriable error, but should fail immediately here.
             Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {
                 Ok(Err(error))
@@ -101,7 +100,7 @@ impl Cluster {
                     Some(ErrorCode::UnknownTopicOrPartition) => Some("there is no such topic"),
                     _ => None,
                 };
-                check(format!("topic {name}"), result.error_code, message)?;
+                check_error_code(format!("topic {name}"), result.error_code, message)?;
                 match topics.get_mut(&name) {
                     Some(known) => known
                         .partitions
@@ -127,7 +126,7 @@ impl Cluster {
         &mut self,
         election: Election,
         partitions: Option<&BTreeSet<PartitionName>>,
-    ) -> Result<Answers, ClientError> {
+    ) -> Result<PartitionResults, ClientError> {
         let request = ElectLeadersRequest {
             election_type: match election {
                 Election::Preferred => 0,
@@ -143,8 +142,8 @@ impl Cluster {
             }),
             timeout_ms: self.timeout_ms(),
         };
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        let mut results = Answers::new();
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let mut results = PartitionResults::new();
         for topic in &response.replica_election_results {
             for result in &topic.partition_result {
                 let partition = PartitionName {
@@ -152,12 +151,13 @@ impl Cluster {
                     index: result.partition_id,
                 };
                 let context = partition.to_string();
-                let outcome = check(context, result.error_code, result.error_message.as_deref());
+                let outcome =
+                    check_error_code(context, result.error_code, result.error_message.as_deref());
                 results.insert(partition, outcome);
             }
         }
         if results.is_empty() {
-            check("electing leaders".to_owned(), response.error_code, None)?;
+            check_error_code("electing leaders".to_owned(), response.error_code, None)?;
         }
         Ok(results)
     }
@@ -165,11 +165,10 @@ impl Cluster {
     /// Starts reassignments. A target of `None` cancels the partition's ongoing reassignment.
     pub fn reassign(
         &mut self,
-        // RENAME wanted targets
-        wanted: &BTreeMap<PartitionName, Option<Vec<i32>>>,
-    ) -> Result<Answers, ClientError> {
+        targets: &BTreeMap<PartitionName, Option<Vec<i32>>>,
+    ) -> Result<PartitionResults, ClientError> {
         let mut topics: BTreeMap<&str, Vec<ReassignablePartition>> = BTreeMap::new();
-        for (partition, replicas) in wanted {
+        for (partition, replicas) in targets {
             let target = ReassignablePartition {
                 partition_index: partition.index,
                 replicas: replicas.clone(),
@@ -187,10 +186,10 @@ impl Cluster {
                 .collect(),
             ..Default::default()
         };
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         let message = response.error_message.as_deref();
-        check("reassigning".to_owned(), response.error_code, message)?;
-        let mut results = Answers::new();
+        check_error_code("reassigning".to_owned(), response.error_code, message)?;
+        let mut results = PartitionResults::new();
         for topic in &response.responses {
             for result in &topic.partitions {
                 let partition = PartitionName {
@@ -198,7 +197,8 @@ impl Cluster {
                     index: result.partition_index,
                 };
                 let context = partition.to_string();
-                let outcome = check(context, result.error_code, result.error_message.as_deref());
+                let outcome =
+                    check_error_code(context, result.error_code, result.error_message.as_deref());
                 results.insert(partition, outcome);
             }
         }
@@ -222,9 +222,9 @@ impl Cluster {
                 by_topic(partitions).into_iter().map(topic).collect()
             }),
         };
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         let message = response.error_message.as_deref();
-        check(
+        check_error_code(
             "listing reassignments".to_owned(),
             response.error_code,
             message,

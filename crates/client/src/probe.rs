@@ -15,10 +15,10 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsTopic,
 };
 
-use crate::admin::{check, empty};
+use crate::admin::{check_error_code, empty_response};
 use crate::connection::Connection;
 use crate::losses::Loss;
-use crate::nodes::{StoredReplica, stored};
+use crate::nodes::{StoredReplica, find_stored_replica};
 use crate::{Broker, ClientError, Cluster, PartitionName};
 
 /// The config resource type for topics.
@@ -49,8 +49,7 @@ pub struct ReplicaLog {
     /// Newest first. Empty if the broker does not report epochs.
     pub epochs: Vec<EpochEnd>,
     /// The largest record timestamp in Unix milliseconds, or `None` if the log is empty.
-    // RENAME time_max max_timestamp
-    pub time_max: Option<i64>,
+    pub max_timestamp: Option<i64>,
     pub size_bytes: Option<u64>,
     pub directory: Option<String>,
     /// The most recent truncations that discarded records, oldest first.
@@ -72,10 +71,9 @@ impl Cluster {
         broker: &Broker,
         partition: &PartitionName,
         epoch_max: i32,
-        // RENAME patience timeout
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Option<ReplicaLog>, ClientError> {
-        let connection = Connection::open(&broker.host, broker.port, self.options(), patience)?;
+        let connection = Connection::open(&broker.host, broker.port, self.options(), timeout)?;
         let mut probe = Probe {
             connection,
             broker: broker.id,
@@ -100,7 +98,7 @@ impl Cluster {
             end,
             high_watermark,
             epochs,
-            time_max: Some(newest.timestamp).filter(|time| *time >= 0),
+            max_timestamp: Some(newest.timestamp).filter(|time| *time >= 0),
             size_bytes: stored
                 .as_ref()
                 .and_then(|stored| u64::try_from(stored.size_bytes).ok()),
@@ -138,7 +136,7 @@ impl Probe<'_> {
             }]),
         };
         let response = self.connection.call(&request, i16::MAX)?;
-        stored(self.broker, &response)
+        find_stored_replica(self.broker, &response)
     }
 
     fn losses(&mut self) -> Result<Vec<Loss>, ClientError> {
@@ -176,8 +174,8 @@ impl Probe<'_> {
         };
         let mut response = self.connection.call(&request, i16::MAX)?;
         let result = response.topics.pop().and_then(|mut it| it.partitions.pop());
-        let result = result.ok_or_else(|| empty("ListOffsets"))?;
-        check(self.context(), result.error_code, None)?;
+        let result = result.ok_or_else(|| empty_response("ListOffsets"))?;
+        check_error_code(self.context(), result.error_code, None)?;
         Ok(result)
     }
 
@@ -189,7 +187,7 @@ impl Probe<'_> {
         // offset for an epoch above its newest one.
         let (mut lowest, mut highest) = (0, epoch_max);
         while lowest <= highest && epochs.is_empty() {
-            let (result, end) = self.end_of(highest)?;
+            let (result, end) = self.fetch_epoch_end(highest)?;
             high_watermark = Some(result.high_watermark).filter(|offset| *offset >= 0);
             if let Some(end) = end {
                 epochs.push(end);
@@ -200,7 +198,7 @@ impl Probe<'_> {
             if lowest > highest {
                 break;
             }
-            match self.end_of(middle)? {
+            match self.fetch_epoch_end(middle)? {
                 (_, Some(_)) => lowest = middle,
                 (_, None) => highest = middle - 1,
             }
@@ -209,7 +207,7 @@ impl Probe<'_> {
             && last.epoch > 0
             && epochs.len() < EPOCHS_MAX
         {
-            match self.end_of(last.epoch - 1)? {
+            match self.fetch_epoch_end(last.epoch - 1)? {
                 (_, Some(end)) if end.epoch < last.epoch => epochs.push(end),
                 _ => break,
             }
@@ -222,8 +220,10 @@ impl Probe<'_> {
 
     /// Fetches the end of the largest epoch at or below `epoch`. The end is `None` if `epoch` is
     /// outside the log's range of epochs.
-    // RENAME end_of fetch_epoch_end
-    fn end_of(&mut self, epoch: i32) -> Result<(PartitionData, Option<EpochEnd>), ClientError> {
+    fn fetch_epoch_end(
+        &mut self,
+        epoch: i32,
+    ) -> Result<(PartitionData, Option<EpochEnd>), ClientError> {
         let request = FetchRequest {
             max_wait_ms: 0,
             min_bytes: 0,
@@ -242,19 +242,19 @@ impl Probe<'_> {
             ..Default::default()
         };
         let mut response = self.connection.call(&request, FETCH_VERSION)?;
-        check(self.context(), response.error_code, None)?;
+        check_error_code(self.context(), response.error_code, None)?;
         let result = response
             .responses
             .pop()
             .and_then(|mut it| it.partitions.pop());
-        let result = result.ok_or_else(|| empty("Fetch"))?;
+        let result = result.ok_or_else(|| empty_response("Fetch"))?;
         let diverging = &result.diverging_epoch;
         let end = (diverging.epoch >= 0).then_some(EpochEnd {
             epoch: diverging.epoch,
             end: diverging.end_offset,
         });
         if ErrorCode::from_code(result.error_code) != Some(ErrorCode::OffsetOutOfRange) {
-            check(self.context(), result.error_code, None)?;
+            check_error_code(self.context(), result.error_code, None)?;
         }
         Ok((result, end))
     }

@@ -6,7 +6,7 @@
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 
-use crate::admin::check;
+use crate::admin::check_error_code;
 use crate::connection::Connection;
 use crate::probe::TOPIC;
 use crate::{ClientError, PartitionName};
@@ -59,7 +59,7 @@ impl Connection {
         let mut problems = Vec::new();
         for result in self.call(&request, i16::MAX)?.results {
             let message = result.error_message.as_deref();
-            check(format!("broker {broker}"), result.error_code, message)?;
+            check_error_code(format!("broker {broker}"), result.error_code, message)?;
             let entries = result.configs.iter();
             let entries = entries.filter(|it| it.name.as_str() == LISTENER_KEY);
             problems.extend(entries.filter_map(|it| it.value.as_deref().map(str::to_owned)));
@@ -93,7 +93,7 @@ impl Connection {
             }
             let topic = result.resource_name.as_str();
             let message = result.error_message.as_deref();
-            check(format!("topic {topic}"), result.error_code, message)?;
+            check_error_code(format!("topic {topic}"), result.error_code, message)?;
             if !result.configs.iter().any(|it| it.name.as_str() == KEY) {
                 return Ok(None);
             }

@@ -38,22 +38,19 @@ pub struct ProducerOptions {
 
 /// Totals of the acknowledged batches.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-// RENAME Delivered DeliveryStats
-pub struct Delivered {
+pub struct DeliveryStats {
     pub records: u64,
     pub bytes: u64,
 }
 
 /// A closed batch that has not been acknowledged.
 #[derive(Clone, Debug)]
-// RENAME Sent PendingBatch
-struct Sent {
+struct PendingBatch {
     partition: i32,
     batch: Bytes,
     records: i32,
     base_sequence: i32,
-    // RENAME since created_at
-    since: Instant,
+    created_at: Instant,
 }
 
 /// Sends records to one topic.
@@ -65,10 +62,9 @@ pub struct Producer<'c> {
     identity: Option<(ProducerId, ProducerEpoch)>,
     open: Vec<BatchBuilder>,
     next_sequence: Vec<i32>,
-    // RENAME keyless sticky_partition
-    keyless: usize,
-    in_flight: BTreeMap<i32, VecDeque<Sent>>,
-    delivered: Delivered,
+    sticky_partition: usize,
+    in_flight: BTreeMap<i32, VecDeque<PendingBatch>>,
+    delivered: DeliveryStats,
 }
 
 impl<'c> Producer<'c> {
@@ -81,7 +77,7 @@ impl<'c> Producer<'c> {
     ) -> Result<Self, ClientError> {
         let partitions = cluster.find_or_create_topic(topic)?;
         let identity = match options.acks {
-            -1 => Some(new_identity(cluster)?),
+            -1 => Some(init_producer_id(cluster)?),
             _ => None,
         };
         Ok(Self {
@@ -92,15 +88,15 @@ impl<'c> Producer<'c> {
                 .map(|_| BatchBuilder::new(Offset(0)))
                 .collect(),
             next_sequence: vec![0; partitions],
-            keyless: usize::try_from(now().0).unwrap_or(0) % partitions.max(1),
+            sticky_partition: usize::try_from(now().0).unwrap_or(0) % partitions.max(1),
             in_flight: BTreeMap::new(),
-            delivered: Delivered::default(),
+            delivered: DeliveryStats::default(),
             options,
         })
     }
 
     /// Returns the totals acknowledged so far.
-    pub fn delivered(&self) -> Delivered {
+    pub fn delivered(&self) -> DeliveryStats {
         self.delivered
     }
 
@@ -119,8 +115,8 @@ impl<'c> Producer<'c> {
     ) -> Result<(), ClientError> {
         let place = match (partition, key) {
             (Some(partition), _) => partition,
-            (None, Some(key)) => partitioner::of_key(key, self.open.len()),
-            (None, None) => self.keyless,
+            (None, Some(key)) => partitioner::partition_for_key(key, self.open.len()),
+            (None, None) => self.sticky_partition,
         };
         let size = key.map_or(0, <[u8]>::len) + value.map_or(0, <[u8]>::len) + 32;
         let full =
@@ -130,7 +126,7 @@ impl<'c> Producer<'c> {
             .get(place)
             .is_some_and(|batch| !batch.is_empty() && full(batch, size))
         {
-            self.close(place)?;
+            self.send_open_batch(place)?;
         }
         let Some(batch) = self.open.get_mut(place) else {
             panic!("partition {place} of {}", self.next_sequence.len());
@@ -143,7 +139,7 @@ impl<'c> Producer<'c> {
     pub fn flush(&mut self) -> Result<(), ClientError> {
         for place in 0..self.open.len() {
             if self.open.get(place).is_some_and(|batch| !batch.is_empty()) {
-                self.close(place)?;
+                self.send_open_batch(place)?;
             }
         }
         while let Some(node) = self.busy_node() {
@@ -159,8 +155,7 @@ impl<'c> Producer<'c> {
             .map(|(&node, _)| node)
     }
 
-    // RENAME close send_open_batch
-    fn close(&mut self, place: usize) -> Result<(), ClientError> {
+    fn send_open_batch(&mut self, place: usize) -> Result<(), ClientError> {
         let (Some(open), Some(sequence)) =
             (self.open.get_mut(place), self.next_sequence.get_mut(place))
         else {
@@ -173,21 +168,21 @@ impl<'c> Producer<'c> {
             batch = batch.producer(id, epoch, base_sequence);
             *sequence = records::increment_sequence(base_sequence, records);
         }
-        let sent = Sent {
+        let sent = PendingBatch {
             partition: i32::try_from(place).unwrap_or(i32::MAX),
             batch: batch.compression(self.options.compression).build(),
             records,
             base_sequence,
-            since: Instant::now(),
+            created_at: Instant::now(),
         };
-        if place == self.keyless {
-            self.keyless = (self.keyless + 1) % self.open.len();
+        if place == self.sticky_partition {
+            self.sticky_partition = (self.sticky_partition + 1) % self.open.len();
         }
         self.dispatch(sent)
     }
 
     /// Sends a batch, after waiting for room in the leader's in-flight queue.
-    fn dispatch(&mut self, sent: Sent) -> Result<(), ClientError> {
+    fn dispatch(&mut self, sent: PendingBatch) -> Result<(), ClientError> {
         let node = self.cluster.leader(&self.topic, sent.partition);
         while self
             .in_flight
@@ -201,17 +196,18 @@ impl<'c> Producer<'c> {
         let request = self.request(&sent);
         let posted = match self.cluster.connection(node) {
             Ok(connection) if self.options.acks == 0 => {
-                connection.post_unanswered(&request, PRODUCE_VERSION)
+                connection.send_without_response(&request, PRODUCE_VERSION)
             }
-            Ok(connection) => connection.post(&request, PRODUCE_VERSION),
+            Ok(connection) => connection.send(&request, PRODUCE_VERSION),
             Err(error) => Err(error),
         };
         match posted {
-            Ok(()) if self.options.acks == 0 => self.count(&sent),
+            Ok(()) if self.options.acks == 0 => self.count_delivered(&sent),
             Ok(()) => self.in_flight.entry(node).or_default().push_back(sent),
             Err(error) => {
                 self.cluster.drop_connection(node);
-                let mut failed: Vec<Sent> = self.in_flight.remove(&node).unwrap_or_default().into();
+                let mut failed: Vec<PendingBatch> =
+                    self.in_flight.remove(&node).unwrap_or_default().into();
                 failed.push(sent);
                 return self.recover(failed, error);
             }
@@ -219,13 +215,12 @@ impl<'c> Producer<'c> {
         Ok(())
     }
 
-    // RENAME count count_delivered
-    fn count(&mut self, sent: &Sent) {
+    fn count_delivered(&mut self, sent: &PendingBatch) {
         self.delivered.records += u64::try_from(sent.records).unwrap_or(0);
         self.delivered.bytes += sent.batch.len() as u64;
     }
 
-    fn request(&self, sent: &Sent) -> ProduceRequest {
+    fn request(&self, sent: &PendingBatch) -> ProduceRequest {
         let timeout = self.cluster.timeout().as_millis();
         ProduceRequest {
             acks: self.options.acks,
@@ -244,15 +239,14 @@ impl<'c> Producer<'c> {
 
     /// Reads a broker's next response, and retries the affected batches on failure.
     fn receive(&mut self, node: i32) -> Result<(), ClientError> {
-        match self.take_answer(node) {
+        match self.read_response(node) {
             Ok(()) => Ok(()),
             Err((failed, error)) => self.recover(failed, error),
         }
     }
 
     /// Reads a broker's next response. On failure, returns the batches that were not acknowledged.
-    // RENAME take_answer read_response
-    fn take_answer(&mut self, node: i32) -> Result<(), (Vec<Sent>, ClientError)> {
+    fn read_response(&mut self, node: i32) -> Result<(), (Vec<PendingBatch>, ClientError)> {
         let response = self
             .cluster
             .connection(node)
@@ -263,9 +257,9 @@ impl<'c> Producer<'c> {
                 let Some(sent) = waiting.pop_front() else {
                     panic!("received a response without an in-flight batch");
                 };
-                match verdict(&self.topic, &response) {
+                match check_response(&self.topic, &response) {
                     Ok(()) => {
-                        self.count(&sent);
+                        self.count_delivered(&sent);
                         Ok(())
                     }
                     Err(error) => Err((vec![sent], error)),
@@ -280,23 +274,29 @@ impl<'c> Producer<'c> {
     }
 
     /// Drains all in-flight requests, then resends the failed batches in order.
-    fn recover(&mut self, mut failed: Vec<Sent>, error: ClientError) -> Result<(), ClientError> {
-        if !may_pass(&error) {
+    fn recover(
+        &mut self,
+        mut failed: Vec<PendingBatch>,
+        error: ClientError,
+    ) -> Result<(), ClientError> {
+        if !is_retriable(&error) {
             return Err(error);
         }
         let mut last = error;
         while let Some(node) = self.busy_node() {
-            if let Err((more, error)) = self.take_answer(node) {
+            if let Err((more, error)) = self.read_response(node) {
                 // The broker rejects batches that follow a failed one as out of order. They are
                 // resent after it.
-                if !may_pass(&error) && error.code() != Some(ErrorCode::OutOfOrderSequenceNumber) {
+                if !is_retriable(&error)
+                    && error.code() != Some(ErrorCode::OutOfOrderSequenceNumber)
+                {
                     return Err(error);
                 }
                 failed.extend(more);
                 last = error;
             }
         }
-        failed.sort_by_key(|sent| (sent.partition, sent.since, sent.base_sequence));
+        failed.sort_by_key(|sent| (sent.partition, sent.created_at, sent.base_sequence));
         for sent in failed {
             self.send_until_acknowledged(&sent, &last)?;
         }
@@ -305,7 +305,7 @@ impl<'c> Producer<'c> {
 
     fn send_until_acknowledged(
         &mut self,
-        sent: &Sent,
+        sent: &PendingBatch,
         before: &ClientError,
     ) -> Result<(), ClientError> {
         let deadline = Instant::now() + self.options.delivery_timeout;
@@ -314,10 +314,10 @@ impl<'c> Producer<'c> {
         while Instant::now() < deadline {
             match self.send_once(sent) {
                 Ok(()) => {
-                    self.count(sent);
+                    self.count_delivered(sent);
                     return Ok(());
                 }
-                Err(error) if !may_pass(&error) => return Err(error),
+                Err(error) if !is_retriable(&error) => return Err(error),
                 Err(error) => last = error,
             }
             thread::sleep(pause);
@@ -326,12 +326,12 @@ impl<'c> Producer<'c> {
         Err(last)
     }
 
-    fn send_once(&mut self, sent: &Sent) -> Result<(), ClientError> {
+    fn send_once(&mut self, sent: &PendingBatch) -> Result<(), ClientError> {
         self.cluster.refresh(&self.topic)?;
         let node = self.cluster.leader(&self.topic, sent.partition);
         if node < 0 {
             let context = format!("partition {}-{}", self.topic, sent.partition);
-            return Err(ClientError::refused(
+            return Err(ClientError::rejected(
                 context,
                 ErrorCode::LeaderNotAvailable.code(),
                 None,
@@ -342,9 +342,9 @@ impl<'c> Producer<'c> {
             return self
                 .cluster
                 .connection(node)?
-                .post_unanswered(&request, PRODUCE_VERSION);
+                .send_without_response(&request, PRODUCE_VERSION);
         }
-        verdict(
+        check_response(
             &self.topic,
             &self.cluster.call(node, &request, PRODUCE_VERSION)?,
         )
@@ -352,22 +352,20 @@ impl<'c> Producer<'c> {
 }
 
 /// Returns whether resending the batch may succeed.
-// RENAME may_pass is_retriable
-fn may_pass(error: &ClientError) -> bool {
+fn is_retriable(error: &ClientError) -> bool {
     error.is_retriable()
         || matches!(
             error,
             ClientError::TimedOut { .. }
                 | ClientError::Unreachable { .. }
-                | ClientError::Refused {
+                | ClientError::Rejected {
                     code: ErrorCode::BrokerNotAvailable,
                     ..
                 }
         )
 }
 
-// RENAME verdict check_response
-fn verdict(topic: &str, response: &ProduceResponse) -> Result<(), ClientError> {
+fn check_response(topic: &str, response: &ProduceResponse) -> Result<(), ClientError> {
     let result = response
         .responses
         .first()
@@ -386,15 +384,14 @@ fn verdict(topic: &str, response: &ProduceResponse) -> Result<(), ClientError> {
         return Ok(());
     }
     let context = format!("writing to {topic}-{}", result.index);
-    Err(ClientError::refused(
+    Err(ClientError::rejected(
         context,
         result.error_code,
         result.error_message.as_deref(),
     ))
 }
 
-// RENAME new_identity init_producer_id
-fn new_identity(cluster: &mut Cluster) -> Result<(ProducerId, ProducerEpoch), ClientError> {
+fn init_producer_id(cluster: &mut Cluster) -> Result<(ProducerId, ProducerEpoch), ClientError> {
     let request = InitProducerIdRequest {
         transactional_id: None,
         transaction_timeout_ms: i32::MAX,
@@ -402,14 +399,14 @@ fn new_identity(cluster: &mut Cluster) -> Result<(ProducerId, ProducerEpoch), Cl
         producer_epoch: -1,
         ..Default::default()
     };
-    cluster.retrying(|cluster| {
+    cluster.with_retries(|cluster| {
         let response = cluster.call_any(&request, i16::MAX)?;
         match response.error_code {
             0 => Ok((
                 ProducerId(response.producer_id),
                 ProducerEpoch(response.producer_epoch),
             )),
-            code => Err(ClientError::refused("getting a producer ID", code, None)),
+            code => Err(ClientError::rejected("getting a producer ID", code, None)),
         }
     })
 }

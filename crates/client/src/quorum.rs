@@ -6,7 +6,7 @@ use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::messages::describe_quorum::{DescribeQuorumRequest, ReplicaState, request};
 
 use crate::ClientError;
-use crate::admin::{check, empty};
+use crate::admin::{check_error_code, empty_response};
 use crate::connection::Connection;
 
 /// The state of the quorum according to its leader.
@@ -46,12 +46,12 @@ impl Connection {
         let context = || "describing the controller quorum".to_owned();
         let response = self.call(&request, i16::MAX)?;
         let message = response.error_message.as_deref();
-        check(context(), response.error_code, message)?;
+        check_error_code(context(), response.error_code, message)?;
         let topic = response.topics.first();
         let partition = topic.and_then(|topic| topic.partitions.first());
-        let partition = partition.ok_or_else(|| empty("DescribeQuorum"))?;
+        let partition = partition.ok_or_else(|| empty_response("DescribeQuorum"))?;
         let message = partition.error_message.as_deref();
-        check(context(), partition.error_code, message)?;
+        check_error_code(context(), partition.error_code, message)?;
         let replica = |state: &ReplicaState| QuorumReplica {
             id: state.replica_id,
             log_end_offset: state.log_end_offset,

@@ -4,7 +4,7 @@ use protocol::messages::alter_client_quotas::request::{EntityData, EntryData};
 use protocol::messages::alter_client_quotas::{AlterClientQuotasRequest, OpData};
 use protocol::messages::describe_client_quotas::DescribeClientQuotasRequest;
 
-use crate::admin::check;
+use crate::admin::check_error_code;
 use crate::{ClientError, Cluster};
 
 /// One component of a quota entity: a user, a client ID or an IP address.
@@ -32,9 +32,9 @@ impl Cluster {
     /// Returns all quotas, in the order of the broker's response.
     pub fn quotas(&mut self) -> Result<Vec<Quota>, ClientError> {
         let request = DescribeClientQuotasRequest::default();
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         let message = response.error_message.as_deref();
-        check("listing quotas".to_owned(), response.error_code, message)?;
+        check_error_code("listing quotas".to_owned(), response.error_code, message)?;
         let mut quotas = Vec::new();
         for entry in response.entries.iter().flatten() {
             let entity = entry.entity.iter().map(|part| EntityPart {
@@ -73,10 +73,10 @@ impl Cluster {
             }],
             validate_only: false,
         };
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         for entry in &response.entries {
             let message = entry.error_message.as_deref();
-            check("changing quotas".to_owned(), entry.error_code, message)?;
+            check_error_code("changing quotas".to_owned(), entry.error_code, message)?;
         }
         Ok(())
     }

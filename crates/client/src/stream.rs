@@ -29,14 +29,13 @@ impl Stream {
             ClientConnection::new(Arc::clone(config), name).map_err(io::Error::other)?;
         while session.is_handshaking() {
             let done = session.complete_io(&mut stream);
-            done.map_err(|error| io::Error::other(tls::why_server_failed(&error)))?;
+            done.map_err(|error| io::Error::other(tls::explain_server_failure(&error)))?;
         }
         Ok(Self::Encrypted(Box::new(StreamOwned::new(session, stream))))
     }
 
     /// Returns the expiry of the server's certificate in Unix seconds, or `None` without TLS.
-    // RENAME expires_at certificate_expiry
-    pub(crate) fn expires_at(&self) -> Option<u64> {
+    pub(crate) fn certificate_expiry(&self) -> Option<u64> {
         match self {
             Self::Plain(_) => None,
             Self::Encrypted(stream) => {

@@ -8,7 +8,7 @@ use protocol::messages::list_offsets::{
 };
 use protocol::messages::list_transactions::ListTransactionsRequest;
 
-use crate::admin::{check, empty};
+use crate::admin::{check_error_code, empty_response};
 use crate::{ClientError, Cluster, OffsetSpec, PartitionName};
 
 /// The state of a transactional ID with an open transaction.
@@ -35,8 +35,7 @@ pub struct TransactionState {
 
 /// The offsets up to which consumers can read a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME StableEnd ReadableOffsets
-pub struct StableEnd {
+pub struct ReadableOffsets {
     /// The last stable offset, where `read_committed` consumers stop.
     pub stable: i64,
     /// The high watermark, where other consumers stop.
@@ -54,9 +53,9 @@ impl Cluster {
         };
         let mut all = Vec::new();
         for node in nodes {
-            let ids = self.retrying(|cluster| {
+            let ids = self.with_retries(|cluster| {
                 let response = cluster.call(node, &request, i16::MAX)?;
-                check(
+                check_error_code(
                     format!("transactions of broker {node}"),
                     response.error_code,
                     None,
@@ -74,14 +73,14 @@ impl Cluster {
 
     /// Describes one transactional ID. Fails if it does not exist.
     pub fn transaction(&mut self, id: &str) -> Result<TransactionState, ClientError> {
-        let found = self.retrying(|cluster| {
+        let found = self.with_retries(|cluster| {
             let node = cluster.transaction_coordinator(id)?;
             cluster.describe_transactions(node, &[id.to_owned()])
         })?;
         found
             .into_iter()
             .next()
-            .ok_or_else(|| empty("DescribeTransactions"))
+            .ok_or_else(|| empty_response("DescribeTransactions"))
     }
 
     fn describe_transactions(
@@ -98,7 +97,7 @@ impl Cluster {
         let response = self.call(node, &request, i16::MAX)?;
         let states = response.transaction_states.into_iter().map(|state| {
             let id = state.transactional_id.to_string();
-            check(format!("transactional id {id}"), state.error_code, None)?;
+            check_error_code(format!("transactional id {id}"), state.error_code, None)?;
             let topics = state.topics.into_iter();
             let partitions = topics.flat_map(|topic| {
                 let name = topic.topic.to_string();
@@ -133,16 +132,19 @@ impl Cluster {
             transaction_timeout_ms: 1,
             ..Default::default()
         };
-        self.retrying(|cluster| {
+        self.with_retries(|cluster| {
             let node = cluster.transaction_coordinator(id)?;
             let response = cluster.call(node, &request, i16::MAX)?;
-            check(format!("transactional id {id}"), response.error_code, None)
+            check_error_code(format!("transactional id {id}"), response.error_code, None)
         })
     }
 
     /// Returns the last stable offset and the high watermark of a partition.
-    // RENAME stable_end readable_offsets
-    pub fn stable_end(&mut self, topic: &str, partition: i32) -> Result<StableEnd, ClientError> {
+    pub fn readable_offsets(
+        &mut self,
+        topic: &str,
+        partition: i32,
+    ) -> Result<ReadableOffsets, ClientError> {
         self.find_topic(topic)?;
         let end = self.offsets(topic, &[partition], OffsetSpec::Latest)?;
         let request = ListOffsetsRequest {
@@ -158,21 +160,21 @@ impl Cluster {
             }],
             ..Default::default()
         };
-        let stable = self.retrying(|cluster| {
+        let stable = self.with_retries(|cluster| {
             let response = cluster.call(cluster.leader(topic, partition), &request, i16::MAX)?;
             let result = response
                 .topics
                 .first()
                 .and_then(|topic| topic.partitions.first());
-            let result = result.ok_or_else(|| empty("ListOffsets"))?;
-            check(
+            let result = result.ok_or_else(|| empty_response("ListOffsets"))?;
+            check_error_code(
                 format!("offsets of {topic}-{partition}"),
                 result.error_code,
                 None,
             )?;
             Ok(result.offset)
         })?;
-        Ok(StableEnd {
+        Ok(ReadableOffsets {
             stable,
             end: end.get(&partition).copied().unwrap_or(stable),
         })
@@ -192,15 +194,15 @@ impl Cluster {
                 partition_indexes: vec![partition],
             }],
         };
-        self.retrying(|cluster| {
+        self.with_retries(|cluster| {
             let response = cluster.call(cluster.leader(topic, partition), &request, i16::MAX)?;
             let result = response
                 .topics
                 .first()
                 .and_then(|topic| topic.partitions.first());
-            let result = result.ok_or_else(|| empty("DescribeProducers"))?;
+            let result = result.ok_or_else(|| empty_response("DescribeProducers"))?;
             let message = result.error_message.as_deref();
-            check(
+            check_error_code(
                 format!("producers of {topic}-{partition}"),
                 result.error_code,
                 message,

@@ -5,12 +5,11 @@ use protocol::messages::alter_user_scram_credentials::{
 };
 use protocol::messages::describe_user_scram_credentials::DescribeUserScramCredentialsRequest;
 
-use crate::admin::check;
+use crate::admin::check_error_code;
 use crate::{ClientError, Cluster};
 
 /// A user's credential for one SCRAM mechanism.
-// RENAME User UserCredential
-pub struct User {
+pub struct UserCredential {
     pub name: String,
     /// Kafka's numeric code for the mechanism.
     pub mechanism: i8,
@@ -27,16 +26,15 @@ pub struct SaltedPassword {
 
 impl Cluster {
     /// Returns one entry for each user and mechanism.
-    pub fn users(&mut self) -> Result<Vec<User>, ClientError> {
+    pub fn users(&mut self) -> Result<Vec<UserCredential>, ClientError> {
         let request = DescribeUserScramCredentialsRequest { users: None };
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         let message = response.error_message.as_deref();
-        check("listing users".to_owned(), response.error_code, message)?;
+        check_error_code("listing users".to_owned(), response.error_code, message)?;
         let mut users = Vec::new();
         for user in &response.results {
-            // RENAME ways credentials
-            let ways = user.credential_infos.iter();
-            users.extend(ways.map(|way| User {
+            let credentials = user.credential_infos.iter();
+            users.extend(credentials.map(|way| UserCredential {
                 name: user.user.to_string(),
                 mechanism: way.mechanism,
                 iterations: way.iterations,
@@ -80,10 +78,10 @@ impl Cluster {
         &mut self,
         request: AlterUserScramCredentialsRequest,
     ) -> Result<(), ClientError> {
-        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         for result in &response.results {
             let message = result.error_message.as_deref();
-            check(format!("user {}", result.user), result.error_code, message)?;
+            check_error_code(format!("user {}", result.user), result.error_code, message)?;
         }
         Ok(())
     }

@@ -8,8 +8,7 @@ use tls::rustls::pki_types::CertificateDer;
 
 /// Returns the certificates of the system trust store, which takes the place of the JVM's default
 /// trust store.
-// RENAME machine_certificates system_certificates
-pub(crate) fn machine_certificates() -> Result<Vec<CertificateDer<'static>>, String> {
+pub(crate) fn system_certificates() -> Result<Vec<CertificateDer<'static>>, String> {
     let found = rustls_native_certs::load_native_certs();
     match found.certs.is_empty() {
         false => Ok(found.certs),

@@ -6,7 +6,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use nodes::{Ca, Node, assert_refused, ca, free_port, signed, trusting};
+use nodes::{Ca, Node, assert_rejected, ca, free_port, signed, trusting};
 
 const JAAS: &str = "listener.name.clients.plain.sasl.jaas.config";
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
@@ -85,7 +85,7 @@ fn unusable_store_is_rejected_with_reason() {
         ),
     ] {
         let setting = format!("listener.name.clients.{setting}");
-        assert_refused(set(&node, &client, &[&setting]), reason);
+        assert_rejected(set(&node, &client, &[&setting]), reason);
     }
     assert!(!node.path(SAVED).exists());
     assert_eq!(node.list(&client), Ok(()));
@@ -117,7 +117,7 @@ fn connections_wait_for_stored_settings_after_restart() {
     let controller = format!(
         "{quorum}node.id=2\nprocess.roles=controller\nlisteners=CONTROLLER://127.0.0.1:{port}"
     );
-    let mut controller = Node::begin("", &controller);
+    let mut controller = Node::spawn("", &controller);
     let broker = format!(
         "{quorum}process.roles=broker\ninter.broker.listener.name=INSIDE\n\
          listeners=CLIENTS://127.0.0.1:{},INSIDE://127.0.0.1:0\n",
@@ -204,7 +204,7 @@ fn trust_store_cannot_be_deleted_while_clients_are_authenticated() {
             &[&["config", "delete", "broker", "1"], keys].concat(),
         )
     };
-    assert_refused(delete(&[key]), "has no trust store");
+    assert_rejected(delete(&[key]), "has no trust store");
     assert_eq!(delete(&[key, "ssl.client.auth"]), Ok(()));
 }
 
@@ -275,7 +275,7 @@ fn controller_connections_use_stored_settings_after_restart() {
     let controller = format!(
         "{quorum}node.id=2\nprocess.roles=controller\nlisteners=CONTROLLER://127.0.0.1:{port}"
     );
-    let _controller = Node::begin(&node_key(&known), &controller);
+    let _controller = Node::spawn(&node_key(&known), &controller);
     let broker = format!(
         "{quorum}process.roles=broker\ninter.broker.listener.name=CLIENTS\n{}",
         fixed_port()

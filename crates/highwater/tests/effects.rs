@@ -9,19 +9,18 @@ use std::process::{Child, Command, Stdio};
 use serde_json::Value;
 
 /// A child process that is killed on drop.
-// RENAME Running ChildGuard
-struct Running(Child);
+struct ChildGuard(Child);
 
-impl Drop for Running {
+impl Drop for ChildGuard {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
 }
 
-fn start(command: &mut Command) -> Running {
+fn start(command: &mut Command) -> ChildGuard {
     let piped = command.stdin(Stdio::null()).stdout(Stdio::piped());
-    Running(piped.stderr(Stdio::piped()).spawn().expect("a process"))
+    ChildGuard(piped.stderr(Stdio::piped()).spawn().expect("a process"))
 }
 
 fn highwater() -> Command {
@@ -29,7 +28,7 @@ fn highwater() -> Command {
 }
 
 /// Starts a single broker with the given settings, and returns it with its address.
-fn dev(directory: &Path, settings: &[&str]) -> (Running, String) {
+fn dev(directory: &Path, settings: &[&str]) -> (ChildGuard, String) {
     let mut command = highwater();
     command.args(["dev", "--brokers", "1", "--port", "0", "-o", "json"]);
     command.arg("--data").arg(directory);
@@ -47,8 +46,7 @@ fn dev(directory: &Path, settings: &[&str]) -> (Running, String) {
 }
 
 /// Returns whether the broker responds to an ApiVersions request of about 1,500 bytes.
-// RENAME answers responds_to_large_request
-fn answers(address: &str) -> bool {
+fn responds_to_large_request(address: &str) -> bool {
     let mut stream = TcpStream::connect(address).expect("it listens");
     let client = [b'c'; 1500];
     let mut request = vec![0, 18, 0, 0, 0, 0, 0, 1];
@@ -66,7 +64,11 @@ fn request_above_max_bytes_is_rejected() {
     for (settings, is_answered) in [(&[][..], true), (&["socket.request.max.bytes=1000"], false)] {
         let directory = tempfile::tempdir().expect("a directory");
         let (_running, address) = dev(directory.path(), settings);
-        assert_eq!(answers(&address), is_answered, "{settings:?}");
+        assert_eq!(
+            responds_to_large_request(&address),
+            is_answered,
+            "{settings:?}"
+        );
     }
 }
 
@@ -80,8 +82,7 @@ fn idle_connection_is_closed_after_max_idle_time() {
 }
 
 /// The version that the fake ZooKeeper reports for `/brokers/seqid`.
-// RENAME VERSION SEQUENCE_VERSION
-const VERSION: i32 = 5;
+const SEQUENCE_VERSION: i32 = 5;
 
 fn read_frame(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
     let mut length = [0; 4];
@@ -122,7 +123,7 @@ fn serve(mut stream: TcpStream) -> std::io::Result<()> {
         if is_set {
             response.extend([0, 0, 0, 5, 0, 0, 0, 0, 0]);
             response.extend([0; 32]);
-            response.extend(VERSION.to_be_bytes());
+            response.extend(SEQUENCE_VERSION.to_be_bytes());
             response.extend([0; 32]);
             response.extend([255, 255, 255, 255, 1, 255, 255, 255, 255]);
         }
@@ -163,8 +164,7 @@ fn generated_broker_id_is_above_reserved_range() {
 }
 
 /// A CA certificate.
-// RENAME AUTHORITY CA_CERTIFICATE
-const AUTHORITY: &str = "\
+const CA_CERTIFICATE: &str = "\
 -----BEGIN CERTIFICATE-----
 MIIBfzCCASWgAwIBAgIUVV3gKJmfRkVHy1rOK9krN08QEJ0wCgYIKoZIzj0EAwIw
 FDESMBAGA1UEAwwJYXV0aG9yaXR5MCAXDTI2MTIyMjIyMTk1MVoYDzIxMjYxMTI4
@@ -191,7 +191,7 @@ fn zookeeper_client_offers_only_enabled_tls_versions() {
         let address = listener.local_addr().expect("bound");
         let directory = tempfile::tempdir().expect("a directory");
         let trust = directory.path().join("trust.pem");
-        std::fs::write(&trust, AUTHORITY).expect("written");
+        std::fs::write(&trust, CA_CERTIFICATE).expect("written");
         let file = directory.path().join("server.properties");
         let text = format!(
             "broker.id=1\nzookeeper.connect={address}\nzookeeper.ssl.client.enable=true\n\
@@ -202,7 +202,7 @@ fn zookeeper_client_offers_only_enabled_tls_versions() {
         std::fs::write(&file, text).expect("written");
         let mut command = highwater();
         command.arg("server").arg(&file);
-        let _running = Running(command.stdin(Stdio::null()).spawn().expect("a process"));
+        let _running = ChildGuard(command.stdin(Stdio::null()).spawn().expect("a process"));
         let (mut stream, _) = listener.accept().expect("it connects");
         // A TLS record header has a type, a version and a length.
         let mut header = [0; 5];

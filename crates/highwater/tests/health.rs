@@ -13,8 +13,7 @@ use rustix::process::Signal;
 /// Maximum number of times that a command is repeated while the cluster changes.
 const ATTEMPTS: usize = 3000;
 
-// RENAME begin spawn_node
-fn begin(settings: &str, data: &Path) -> Node {
+fn spawn_node(settings: &str, data: &Path) -> Node {
     let dir = tempfile::tempdir().expect("a directory");
     let text = format!("{settings}\nlog.dirs={}\n", data.display());
     fs::write(dir.path().join("server.properties"), text).expect("written");
@@ -30,7 +29,7 @@ fn wait_until_ready(mut node: Node) -> Node {
 
 fn single_node(data: &Path) -> Node {
     let settings = "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0";
-    wait_until_ready(begin(settings, data))
+    wait_until_ready(spawn_node(settings, data))
 }
 
 /// Returns the exit code and all output.
@@ -89,7 +88,7 @@ fn dead_controllers_are_reported() {
              controller.quorum.voters={}",
             voters.join(",")
         );
-        begin(&settings, &data.path().join(id.to_string()))
+        spawn_node(&settings, &data.path().join(id.to_string()))
     };
     let controller =
         |(id, port)| start(id, "controller", &format!("CONTROLLER://127.0.0.1:{port}"));

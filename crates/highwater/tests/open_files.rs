@@ -19,7 +19,7 @@ const OPEN_FILES: u64 = 200;
 const VERSION: i16 = 12;
 
 fn call<R: Request>(node: &Node, request: &R) -> R::Response {
-    read_answer::<R>(send(node, request))
+    read_response::<R>(send(node, request))
 }
 
 /// Sends a request and reads only the length of the response.
@@ -35,8 +35,7 @@ fn send<R: Request>(node: &Node, request: &R) -> (TcpStream, u32) {
     (stream, u32::from_be_bytes(length))
 }
 
-// RENAME read_answer read_response
-fn read_answer<R: Request>((mut stream, length): (TcpStream, u32)) -> R::Response {
+fn read_response<R: Request>((mut stream, length): (TcpStream, u32)) -> R::Response {
     let mut response = vec![0; usize::try_from(length).expect("a length")];
     stream.read_exact(&mut response).expect("a response");
     decode_response::<R>(VERSION, response.into())
@@ -145,7 +144,7 @@ fn stalled_consumers_do_not_exhaust_file_descriptors() {
     let open = node.open_files();
     assert!(open < OPEN_FILES, "{open} files are open");
     for response in stalled {
-        let partitions = read_answer::<FetchRequest>(response)
+        let partitions = read_response::<FetchRequest>(response)
             .responses
             .remove(0)
             .partitions;

@@ -121,18 +121,16 @@ impl Node {
 
     /// Polls the audit log for a line that contains `expected`, since the log is written
     /// asynchronously.
-    // RENAME what expected
-    fn has_line(&self, path: &Path, what: &str) -> bool {
+    fn has_line(&self, path: &Path, expected: &str) -> bool {
         (0..1_000).any(|_| {
             let listed = self.run("admin", "acl list");
             assert!(listed.is_ok(), "{listed:?}");
             let written = fs::read_to_string(path).unwrap_or_default();
-            written.lines().any(|line| line.contains(what))
+            written.lines().any(|line| line.contains(expected))
         })
     }
 
-    // RENAME refuses assert_denied
-    fn refuses(&self, user: &str, command: &str) {
+    fn assert_denied(&self, user: &str, command: &str) {
         let message = self.run(user, command).expect_err(command);
         assert!(
             message.contains("AUTHORIZATION_FAILED"),
@@ -145,8 +143,8 @@ impl Node {
 fn acls_allow_and_deny_client_operations() {
     let node = Node::start("super.users=User:CN=admin");
     let output_of = |user, command| node.run(user, command).expect(command);
-    node.refuses("alice", "topic create orders");
-    node.refuses("alice", "acl add CN=alice all topic:orders");
+    node.assert_denied("alice", "topic create orders");
+    node.assert_denied("alice", "acl add CN=alice all topic:orders");
     let refused = r#","event":"denied","principal":"User:CN=alice","host":"127.0.0.1""#;
     assert!(node.has_line(&node.dir.path().join("audit.log"), refused));
     let explain = "acl explain User:CN=alice create topic:orders";
@@ -158,7 +156,7 @@ fn acls_allow_and_deny_client_operations() {
         "allowed: allow User:CN=alice all topic:orders"
     );
     output_of("alice", "topic create orders");
-    node.refuses("alice", "topic create payments");
+    node.assert_denied("alice", "topic create payments");
     output_of("admin", "topic create payments");
     let listed = output_of("alice", "topic list");
     assert!(
@@ -170,7 +168,7 @@ fn acls_allow_and_deny_client_operations() {
         "admin",
         "acl add User:CN=alice delete topic:ord --prefixed --deny",
     );
-    node.refuses("alice", "topic delete orders");
+    node.assert_denied("alice", "topic delete orders");
     assert_eq!(output_of("admin", "acl list").lines().count(), 3);
     output_of(
         "admin",
@@ -188,7 +186,7 @@ fn allow_everyone_applies_only_to_resources_without_acls() {
     output_of("alice", "topic create orders");
     output_of("admin", "acl add User:CN=bob read topic:orders");
     let read = "consume orders --from-beginning --exit-at-end";
-    node.refuses("alice", read);
+    node.assert_denied("alice", read);
     output_of("bob", read);
 }
 
@@ -231,7 +229,7 @@ fn denials_and_changes_are_logged_and_repeated_denials_are_counted() {
     let mut node = Node::start("super.users=User:CN=admin");
     node.run("admin", "topic create orders").expect("allowed");
     for _ in 0..3 {
-        node.refuses("alice", "topic create payments");
+        node.assert_denied("alice", "topic create payments");
     }
     node.run("admin", "topic delete orders").expect("allowed");
     let expected = [

@@ -14,8 +14,7 @@ use std::time::SystemTime;
 const NOBODY: u32 = 65534;
 
 /// A temporary directory with a properties file and the other files of a test case.
-// RENAME Scene Fixture
-struct Scene {
+struct Fixture {
     dir: tempfile::TempDir,
     /// Locks and sockets that must stay open while the binary runs.
     held: Vec<Box<dyn std::any::Any>>,
@@ -24,14 +23,14 @@ struct Scene {
 /// The content, permissions and modification time of every file below a directory.
 type Tree = BTreeMap<PathBuf, (Vec<u8>, u32, SystemTime)>;
 
-impl Scene {
+impl Fixture {
     fn new() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let fixture = Self {
             dir,
             held: Vec::new(),
         };
-        fixture.allow("", 0o777);
+        fixture.chmod("", 0o777);
         fixture
     }
 
@@ -48,8 +47,7 @@ impl Scene {
         fs::set_permissions(path, Permissions::from_mode(0o666)).expect("set");
     }
 
-    // RENAME allow chmod
-    fn allow(&self, name: &str, mode: u32) {
+    fn chmod(&self, name: &str, mode: u32) {
         fs::set_permissions(self.path(name), Permissions::from_mode(mode)).expect("set");
     }
 
@@ -100,29 +98,26 @@ impl Scene {
 /// A bad input, with the expected exit code and message fragments.
 struct Case {
     name: &'static str,
-    prepare: fn(&mut Scene),
+    prepare: fn(&mut Fixture),
     code: i32,
-    // RENAME says expected
-    says: &'static [&'static str],
+    expected: &'static [&'static str],
     /// Whether `config check` also reports the error. It does not for conflicts with other running
     /// processes.
-    // RENAME is_lasting fails_config_check
-    is_lasting: bool,
+    fails_config_check: bool,
 }
 
 const fn case(
     name: &'static str,
     code: i32,
-    prepare: fn(&mut Scene),
-    // RENAME says expected
-    says: &'static [&'static str],
+    prepare: fn(&mut Fixture),
+    expected: &'static [&'static str],
 ) -> Case {
     Case {
         name,
         prepare,
         code,
-        says,
-        is_lasting: true,
+        expected,
+        fails_config_check: true,
     }
 }
 
@@ -144,7 +139,7 @@ const CASES: &[Case] = &[
         2,
         |fixture| {
             fixture.configure("");
-            fixture.allow("server.properties", 0o200);
+            fixture.chmod("server.properties", 0o200);
         },
         &["permission denied", "read access"],
     ),
@@ -230,7 +225,7 @@ const CASES: &[Case] = &[
         |fixture| {
             fixture.configure("");
             fixture.write("data/orders-0/00000000000000000000.log", "");
-            fixture.allow("data", 0o777);
+            fixture.chmod("data", 0o777);
         },
         &["no meta.properties", "restore the file"],
     ),
@@ -243,7 +238,7 @@ const CASES: &[Case] = &[
                 "data/meta.properties",
                 "version=1\nnode.id=1\ncluster.id=one\n",
             );
-            fixture.allow("data", 0o000);
+            fixture.chmod("data", 0o000);
         },
         &["data", "Permission denied", "read and write access"],
     ),
@@ -256,7 +251,7 @@ const CASES: &[Case] = &[
                 "data/meta.properties",
                 "version=1\nnode.id=1\ncluster.id=one\n",
             );
-            fixture.allow("data", 0o555);
+            fixture.chmod("data", 0o555);
         },
         &["data", "Permission denied", "read and write access"],
     ),
@@ -270,7 +265,7 @@ const CASES: &[Case] = &[
         &["data", "Set log.dirs to a directory"],
     ),
     Case {
-        is_lasting: false,
+        fails_config_check: false,
         ..case(
             "a directory that another process uses",
             1,
@@ -285,7 +280,7 @@ const CASES: &[Case] = &[
         )
     },
     Case {
-        is_lasting: false,
+        fails_config_check: false,
         ..case(
             "a port that another process uses",
             1,
@@ -301,10 +296,13 @@ const CASES: &[Case] = &[
 ];
 
 /// Runs a command, and returns any mismatches in its exit code or output, and any changes on disk.
-fn problems(fixture: &Scene, case: &Case, command: &[&str], code: i32) -> Vec<String> {
+fn problems(fixture: &Fixture, case: &Case, command: &[&str], code: i32) -> Vec<String> {
     let before = fixture.tree();
     let (found, printed) = fixture.run(command);
-    let missing = case.says.iter().filter(|text| !printed.contains(**text));
+    let missing = case
+        .expected
+        .iter()
+        .filter(|text| !printed.contains(**text));
     let mut problems: Vec<String> = missing.map(|text| format!("{text:?} is missing")).collect();
     let noise = ["Some(", "panicked", "Error {"];
     let noise = noise.iter().filter(|text| printed.contains(**text));
@@ -328,16 +326,16 @@ fn problems(fixture: &Scene, case: &Case, command: &[&str], code: i32) -> Vec<St
 fn failed_start_reports_cause_and_changes_nothing() {
     let mut found = Vec::new();
     for case in CASES {
-        let mut fixture = Scene::new();
+        let mut fixture = Fixture::new();
         (case.prepare)(&mut fixture);
         let file = fixture.path("server.properties").display().to_string();
         found.extend(problems(&fixture, case, &["server", &file], case.code));
-        if case.is_lasting {
+        if case.fails_config_check {
             found.extend(problems(&fixture, case, &["config", "check", &file], 2));
         }
         // Restore the permissions so that the directory can be removed.
         if fixture.path("data").is_dir() {
-            fixture.allow("data", 0o755);
+            fixture.chmod("data", 0o755);
         }
     }
     assert!(found.is_empty(), "{}", found.join("\n"));
@@ -351,7 +349,7 @@ const ON_A_FULL_VOLUME: &str = "mount -t tmpfs -o size=64k tmpfs \"$2\" && { dd 
 #[test]
 #[ignore = "needs unprivileged mount namespaces"]
 fn start_on_full_volume_reports_it_and_writes_nothing() {
-    let fixture = Scene::new();
+    let fixture = Fixture::new();
     fixture.configure("");
     fs::create_dir(fixture.path("data")).expect("created");
     let [file, data] =

@@ -7,8 +7,7 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-// RENAME CLEAN CLEAN_SHUTDOWN_FILE
-const CLEAN: &str = "broker-1/data/.kafka_cleanshutdown";
+const CLEAN_SHUTDOWN_FILE: &str = "broker-1/data/.kafka_cleanshutdown";
 
 /// Returns a command for the binary with the default SIGHUP action, even if the tests run under
 /// `nohup`.
@@ -20,17 +19,16 @@ fn highwater() -> Command {
 }
 
 /// A child process that is killed on drop.
-// RENAME Running ChildGuard
-struct Running(Child);
+struct ChildGuard(Child);
 
-impl Drop for Running {
+impl Drop for ChildGuard {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
 }
 
-impl Running {
+impl ChildGuard {
     fn start(command: &mut Command) -> Self {
         Self(command.spawn().expect("a process"))
     }
@@ -71,16 +69,16 @@ impl Cluster {
     }
 
     fn is_clean(&self) -> bool {
-        self.directory.join(CLEAN).exists()
+        self.directory.join(CLEAN_SHUTDOWN_FILE).exists()
     }
 }
 
 /// Starts `highwater dev`, reads its first line of output, and closes the pipe.
-fn dev(directory: &Path, more: &[&str]) -> (Running, Cluster) {
+fn dev(directory: &Path, more: &[&str]) -> (ChildGuard, Cluster) {
     let mut command = highwater();
     command.args(["dev", "--brokers", "1", "--port", "0", "-o", "json"]);
     command.arg("--data").arg(directory).args(more);
-    let mut dev = Running::start(command.stdin(Stdio::null()).stdout(Stdio::piped()));
+    let mut dev = ChildGuard::start(command.stdin(Stdio::null()).stdout(Stdio::piped()));
     let stdout = dev.0.stdout.take().expect("piped");
     let mut line = String::new();
     BufReader::new(stdout).read_line(&mut line).expect("a line");
@@ -108,7 +106,7 @@ fn node_survives_closed_pipes_and_shuts_down_cleanly_on_sighup() {
     command.arg("server");
     command.arg(directory.path().join("broker-1/server.properties"));
     command.env("HIGHWATER_LOG", "debug").stdin(Stdio::null());
-    let mut node = Running::start(command.stdout(Stdio::null()).stderr(Stdio::piped()));
+    let mut node = ChildGuard::start(command.stdout(Stdio::null()).stderr(Stdio::piped()));
     drop(node.0.stderr.take());
     let mut starts = (0..1000).map(|_| cluster.code("topic describe orders"));
     assert!(starts.any(|code| code == Some(0)), "it serves");
@@ -129,7 +127,7 @@ fn normal_start_and_stop_log_each_step_once_without_warnings() {
     std::fs::write(&file, text).expect("written");
     let mut command = highwater();
     command.arg("server").arg(&file).stdin(Stdio::null());
-    let mut node = Running::start(command.stderr(Stdio::piped()));
+    let mut node = ChildGuard::start(command.stderr(Stdio::piped()));
     let mut log = BufReader::new(node.0.stderr.take().expect("piped")).lines();
     let mut next = || log.next().map(|line| line.expect("text"));
     let ready = "broker 7 is ready for clients on PLAINTEXT://";
@@ -200,7 +198,7 @@ fn unknown_topic_exits_with_3_and_consumer_commits_only_printed_records() {
     let mut command = highwater();
     command.args(["-b", &cluster.bootstrap, "consume", "orders"]);
     command.args(["--group", "billing", "--from-beginning"]);
-    let mut consumer = Running::start(command.stdout(Stdio::piped()));
+    let mut consumer = ChildGuard::start(command.stdout(Stdio::piped()));
     let mut stdout = consumer.0.stdout.take().expect("piped");
     stdout.read_exact(&mut [0; 1000]).expect("a hundred lines");
     drop(stdout);

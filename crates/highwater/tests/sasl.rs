@@ -5,7 +5,7 @@ mod nodes;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 
-use nodes::{Node, assert_refused, ca, free_port, named, signed, trusting};
+use nodes::{Node, assert_rejected, ca, free_port, named, signed, trusting};
 use protocol::messages::create_delegation_token::CreateDelegationTokenRequest;
 use protocol::messages::describe_delegation_token::DescribeDelegationTokenRequest;
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
@@ -39,14 +39,14 @@ fn plain_accepts_only_valid_credentials() {
     let trusts = trusting(&node, "known.pem", &known.pem());
     assert_eq!(node.list(&login(&trusts, "PLAIN", "hunter2")), Ok(()));
     let wrong = login(&trusts, "PLAIN", "hunter3");
-    assert_refused(node.list(&wrong), "Invalid username or password");
+    assert_rejected(node.list(&wrong), "Invalid username or password");
     let message = node.wait_for("login failed");
     assert!(
         message.contains("alice") && !message.contains("hunter"),
         "{message}"
     );
     let scram = login(&trusts, "SCRAM-SHA-512", "hunter2");
-    assert_refused(node.list(&scram), "the listener has PLAIN");
+    assert_rejected(node.list(&scram), "the listener has PLAIN");
     assert!(node.list(&trusts).is_err(), "without a login");
     node.wait_for("before it logged in");
     let long = "x".repeat(3000);
@@ -85,7 +85,7 @@ fn nodes_authenticate_to_each_other_with_scram() {
     assert_eq!(first.run(&client, &create), Ok(()));
     assert_eq!(first.run(&client, &["cluster", "health"]), Ok(()));
 
-    let mut stranger = Node::begin(&own, &node(3, "broker", "", "hunter3"));
+    let mut stranger = Node::spawn(&own, &node(3, "broker", "", "hunter3"));
     let message = stranger.wait_for("cannot log in at node");
     assert!(message.contains("invalid credentials"), "{message}");
     assert!(!message.contains("hunter"), "{message}");
@@ -105,7 +105,7 @@ fn principal_mapping_rules_and_config_providers_are_applied() {
         secrets.path().display()
     );
     let own = signed(&known, &["127.0.0.1"], 2100);
-    Node::begin(&own, &settings).wait_for("ssl.truststore.location=none.pem");
+    Node::spawn(&own, &settings).wait_for("ssl.truststore.location=none.pem");
     let path = trust.path().display();
     std::fs::write(secrets.path(), format!("trust={path}\n")).expect("written");
     let mut node = Node::start(&own, &settings);

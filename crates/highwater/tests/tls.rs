@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use nodes::{Ca, Node, assert_refused, ca, free_port, signed, trusting};
+use nodes::{Ca, Node, assert_rejected, ca, free_port, signed, trusting};
 use rcgen::{
     CertificateParams, CertificateRevocationListParams, DnType, ExtendedKeyUsagePurpose,
     KeyIdMethod, KeyPair, RevokedCertParams, date_time_ymd,
@@ -21,9 +21,9 @@ fn client_must_trust_listener_certificate_which_can_be_replaced() {
     assert_eq!(node.list(&trusts), Ok(()));
 
     let distrusts = trusting(&node, "other.pem", &other.pem());
-    assert_refused(node.list(&distrusts), "is not trusted");
+    assert_rejected(node.list(&distrusts), "is not trusted");
     node.wait_for("refused the certificate of this listener");
-    assert_refused(
+    assert_rejected(
         node.list("security.protocol=PLAINTEXT\n"),
         "If the listener has TLS",
     );
@@ -37,7 +37,7 @@ fn client_must_trust_listener_certificate_which_can_be_replaced() {
     fs::write(node.path("node.pem"), signed(&other, &["127.0.0.1"], 2100)).expect("written");
     node.wait_for("uses its new certificates");
     assert_eq!(node.list(&distrusts), Ok(()));
-    assert_refused(node.list(&trusts), "is not trusted");
+    assert_rejected(node.list(&trusts), "is not trusted");
 
     // A certificate from a dynamic setting also applies without a restart.
     let changed = node.path("changed.pem");
@@ -57,7 +57,7 @@ fn tls_client_on_plaintext_listener_is_diagnosed_by_both_sides() {
     let plain = "listener.security.protocol.map=CLIENTS:PLAINTEXT";
     let mut node = Node::start(&signed(&known, &["127.0.0.1"], 2100), plain);
     let trusts = trusting(&node, "known.pem", &known.pem());
-    assert_refused(node.list(&trusts), "may not have TLS");
+    assert_rejected(node.list(&trusts), "may not have TLS");
     node.wait_for("the client speaks TLS, and this listener does not");
     assert_eq!(node.list("security.protocol=PLAINTEXT\n"), Ok(()));
 }
@@ -67,13 +67,13 @@ fn certificate_host_name_and_expiry_are_verified() {
     let ca = ca("Known");
     let elsewhere = Node::start(&signed(&ca, &["elsewhere.example"], 2100), "");
     let trusts = trusting(&elsewhere, "ca.pem", &ca.pem());
-    assert_refused(elsewhere.list(&trusts), "does not name this host");
+    assert_rejected(elsewhere.list(&trusts), "does not name this host");
     let any_name = format!("{trusts}ssl.endpoint.identification.algorithm=\n");
     assert_eq!(elsewhere.list(&any_name), Ok(()));
 
     let expired = Node::start(&signed(&ca, &["127.0.0.1"], 2001), "");
     let trusts = trusting(&expired, "ca.pem", &ca.pem());
-    assert_refused(expired.list(&trusts), "has expired");
+    assert_rejected(expired.list(&trusts), "has expired");
 }
 
 #[test]
@@ -133,11 +133,11 @@ fn nodes_connect_to_each_other_over_tls() {
 
     // The certificate of the controller does not name localhost.
     let by_name = |id| node(id, "broker", "").replace("1@127.0.0.1", "1@localhost");
-    Node::begin(&own(&known), &by_name(3)).wait_for("does not name this host");
+    Node::spawn(&own(&known), &by_name(3)).wait_for("does not name this host");
     let any_name = format!("{}ssl.endpoint.identification.algorithm=\n", by_name(3));
-    Node::begin(&own(&known), &any_name).wait_for("is ready for clients");
+    Node::spawn(&own(&known), &any_name).wait_for("is ready for clients");
 
-    let mut stranger = Node::begin(&own(&other), &node(4, "broker", ""));
+    let mut stranger = Node::spawn(&own(&other), &node(4, "broker", ""));
     stranger.wait_for("cannot connect to node");
 }
 
@@ -204,7 +204,7 @@ fn changed_revocation_list_applies_without_a_restart() {
     node.wait_for("uses its new certificates");
     assert!(node.list(&alice).is_err());
     node.wait_for("highwater.ssl.crl.location revokes it");
-    assert_refused(node.list(&format!("{bob}{crl}")), "revokes it");
+    assert_rejected(node.list(&format!("{bob}{crl}")), "revokes it");
 
     write("ca.crl", "");
     node.wait_for("contains no certificate revocation list");
@@ -305,7 +305,7 @@ impl Cluster {
         let controller = format!(
             "{shared}node.id=2\nprocess.roles=controller\nlisteners=CONTROLLER://127.0.0.1:{port}"
         );
-        let controller = Node::begin(&issue(&ca, |_| ()), &controller);
+        let controller = Node::spawn(&issue(&ca, |_| ()), &controller);
         let broker = format!(
             "{shared}process.roles=broker\ninter.broker.listener.name=INSIDE\n\
              listeners=CLIENTS://127.0.0.1:0,INSIDE://127.0.0.1:0\n{broker_settings}"
@@ -363,7 +363,7 @@ fn dynamic_change_that_breaks_connections_between_nodes_is_rejected() {
                 "would reject the new certificate",
             ),
         ] {
-            assert_refused(cluster.set_files(listener, files), reason);
+            assert_rejected(cluster.set_files(listener, files), reason);
         }
         let protocols = |version| {
             cluster.set(&[format!(
@@ -371,7 +371,7 @@ fn dynamic_change_that_breaks_connections_between_nodes_is_rejected() {
             )])
         };
         assert_eq!(protocols("TLSv1.3"), Ok(()));
-        assert_refused(protocols("TLSv1.2"), "in common");
+        assert_rejected(protocols("TLSv1.2"), "in common");
     }
 
     // A CA is replaced in three steps.
@@ -380,7 +380,7 @@ fn dynamic_change_that_breaks_connections_between_nodes_is_rejected() {
         Ok(())
     );
     let last_steps = [(KEY_STORE, other_key.as_str()), (TRUST_STORE, &other_ca)];
-    assert_refused(
+    assert_rejected(
         cluster.set_files("inside", &last_steps),
         "like the current one",
     );
@@ -404,7 +404,7 @@ fn dynamic_change_of_certificate_names_must_be_allowed() {
         changes.sort_by_key(|(setting, _)| *setting == allowed);
         let set = |key: &str| cluster.set_files("inside", &[(KEY_STORE, key)]);
         assert_eq!(set(&signed(&cluster.ca, &["127.0.0.1"], 2100)), Ok(()));
-        assert_refused(set(&changes[0].1), changes[0].0);
+        assert_rejected(set(&changes[0].1), changes[0].0);
         assert_eq!(set(&changes[1].1), Ok(()));
     }
 }
@@ -425,7 +425,7 @@ fn dynamic_change_can_replace_an_expired_certificate() {
         .wait_for("listener CONTROLLER uses its new certificates");
     let set = |ca| cluster.set_files("controller", &[(KEY_STORE, &issue(ca, |_| ()))]);
     let other = ca("Other");
-    assert_refused(set(&other), "issuer is unknown");
+    assert_rejected(set(&other), "issuer is unknown");
     assert_eq!(set(&cluster.ca), Ok(()));
 }
 

@@ -9,27 +9,25 @@ use partition_log::{LogDirectory, LogError};
 use settings::BrokerConfig;
 use types::Uuid;
 
-use crate::Ports;
-use crate::combined::Combined;
-use crate::directories::{Directories, FoundDirectory};
+use crate::NodeEnvironment;
+use crate::combined::CombinedNode;
+use crate::directories::{Directories, DirectorySummary};
 use crate::parts::{
     ControllerParts, make_broker, make_controller, make_controller_on_zookeeper, voters,
 };
 
 /// The components of a node. The broker must be stopped first, because it needs a controller to
 /// transfer its leaderships.
-// RENAME Assembled NodeComponents
-pub struct Assembled {
+pub struct NodeComponents {
     pub broker: Option<Arc<Broker>>,
     /// The controller and its initial outputs.
     pub controller: Option<ControllerParts>,
     /// The broker and controller as one node, if they share listeners (ZooKeeper mode).
-    pub combined: Option<Arc<Combined>>,
+    pub combined: Option<Arc<CombinedNode>>,
     /// Directories that the broker does not own. Drop them last, because that releases their locks.
-    // RENAME kept held_directories
-    pub kept: Vec<LogDirectory>,
+    pub held_directories: Vec<LogDirectory>,
     /// The state of each log directory at startup.
-    pub log_dirs: Vec<FoundDirectory>,
+    pub log_dirs: Vec<DirectorySummary>,
     /// Problems found on disk that need an operator's attention.
     pub warnings: Vec<String>,
 }
@@ -47,10 +45,13 @@ pub enum AssemblyError {
 }
 
 /// Opens the log directories and creates the components that the node's roles require.
-pub fn assemble(config: BrokerConfig, ports: &Ports) -> Result<Assembled, AssemblyError> {
+pub fn assemble(
+    config: BrokerConfig,
+    ports: &NodeEnvironment,
+) -> Result<NodeComponents, AssemblyError> {
     let directories = Directories::open(&config, ports)?;
     directories.log_recovery();
-    let (found, warnings) = (directories.found(), directories.warnings());
+    let (found, warnings) = (directories.summaries(), directories.warnings());
     let cluster_id = directories.cluster_id.clone();
     let voters = voters(&config);
     let on_zookeeper = config.zookeeper.as_ref();
@@ -62,7 +63,7 @@ pub fn assemble(config: BrokerConfig, ports: &Ports) -> Result<Assembled, Assemb
             let paths = open.map(|directory| directory.path().to_owned()).collect();
             controller
                 .node
-                .keep_sessions(Arc::clone(&directories.disk), paths);
+                .persist_sessions(Arc::clone(&directories.disk), paths);
             Some(controller)
         }
         (None, true) => Some(make_controller(&config, ports, &directories, &voters)?),
@@ -70,7 +71,9 @@ pub fn assemble(config: BrokerConfig, ports: &Ports) -> Result<Assembled, Assemb
     };
     let combines = on_zookeeper.is_some();
     let Directories {
-        log_dirs, apart, ..
+        log_dirs,
+        separate_metadata_dir: apart,
+        ..
     } = directories;
     let mut kept = Vec::from_iter(apart);
     let broker = if config.roles.broker {
@@ -80,17 +83,17 @@ pub fn assemble(config: BrokerConfig, ports: &Ports) -> Result<Assembled, Assemb
         None
     };
     let combined = match (&broker, &controller) {
-        (Some(broker), Some(controller)) if combines => Some(Arc::new(Combined::new(
+        (Some(broker), Some(controller)) if combines => Some(Arc::new(CombinedNode::new(
             Arc::clone(broker),
             Arc::clone(&controller.node),
         ))),
         _ => None,
     };
-    Ok(Assembled {
+    Ok(NodeComponents {
         broker,
         controller,
         combined,
-        kept,
+        held_directories: kept,
         log_dirs: found,
         warnings,
     })
@@ -99,7 +102,7 @@ pub fn assemble(config: BrokerConfig, ports: &Ports) -> Result<Assembled, Assemb
 /// Opens the log directories as [`assemble`] does, and returns the warnings for the operator.
 pub fn open_directories(
     config: &BrokerConfig,
-    ports: &Ports,
+    ports: &NodeEnvironment,
 ) -> Result<Vec<String>, AssemblyError> {
     Ok(Directories::open(config, ports)?.warnings())
 }

@@ -6,7 +6,8 @@ use broker::{Broker, Voter};
 use bytes::Bytes;
 use controller::{Controller, creates_topics, is_for_controller};
 use environment::{
-    CallError, CallId, ConnectionInfo, Event, LoginState, Node, Output, Reply, RequestId, Response,
+    AuthenticationState, CallError, CallId, ConnectionInfo, Event, Node, Output, Reply, RequestId,
+    Response,
 };
 use metadata::Image;
 use types::{BrokerId, ControllerEpoch, Now};
@@ -17,15 +18,14 @@ use types::{BrokerId, ControllerEpoch, Now};
 /// The controller is the first to learn of a new active controller. The change is passed on to the
 /// broker, which may still be waiting for a response from the previous one.
 #[derive(Debug)]
-// RENAME Combined CombinedNode
-pub struct Combined {
+pub struct CombinedNode {
     broker: Arc<Broker>,
     controller: Arc<Controller>,
     /// The active controller last reported to the broker. No other lock is taken under this one.
     reported: Mutex<(ControllerEpoch, Option<BrokerId>)>,
 }
 
-impl Combined {
+impl CombinedNode {
     pub(crate) fn new(broker: Arc<Broker>, controller: Arc<Controller>) -> Self {
         Self {
             broker,
@@ -88,19 +88,18 @@ impl Combined {
     /// switching its inter-broker listener is not registered under the new one yet, but its
     /// ZooKeeper session already names it.
     fn is_for_brokers(&self, from: &ConnectionInfo) -> bool {
-        self.broker.is_for_brokers(from) || self.controller.is_for_brokers(&from.listener)
+        self.broker.is_for_brokers(from) || self.controller.is_inter_broker_listener(&from.listener)
     }
 
-    // RENAME called on_call_completed
-    fn called(
+    fn on_call_completed(
         &self,
         now: Now,
         call: CallId,
         answer: Result<Response, CallError>,
         out: &mut Vec<Output>,
     ) {
-        let event = Event::Called(call, answer);
-        if Controller::made(call) {
+        let event = Event::CallCompleted(call, answer);
+        if Controller::owns_call(call) {
             self.with_controller(now, out, |controller, out| controller.on(now, event, out));
         } else {
             self.with_broker(now, out, |broker, out| broker.on(now, event, out));
@@ -113,8 +112,7 @@ const WARNINGS_MAX: usize = 20;
 
 /// Describes each topic setting that Kafka 3 accepted but is now out of range, with the value that
 /// applies instead.
-// RENAME corrections describe_corrections
-fn corrections(image: &Image) -> Vec<String> {
+fn describe_corrections(image: &Image) -> Vec<String> {
     let mut found = Vec::new();
     for topic in image.topics().iter() {
         let name = topic.name.as_str();
@@ -130,7 +128,7 @@ fn corrections(image: &Image) -> Vec<String> {
 }
 
 fn warn_of_corrections(image: &Image) {
-    let found = corrections(image);
+    let found = describe_corrections(image);
     for correction in found.iter().take(WARNINGS_MAX) {
         tracing::warn!("{correction}");
     }
@@ -142,7 +140,7 @@ fn warn_of_corrections(image: &Image) {
     }
 }
 
-impl Node for Combined {
+impl Node for CombinedNode {
     fn handle(
         &self,
         now: Now,
@@ -152,9 +150,10 @@ impl Node for Combined {
         out: &mut Vec<Output>,
     ) -> Reply {
         // Before authentication, the bytes may be a SASL token that only looks like a request.
-        let has_login = from.login != LoginState::Missing;
+        let has_login = from.login != AuthenticationState::Pending;
         // If the broker forwarded its own request, the controller would authorize it as an anonymous client.
-        let is_own_creation = from.login == LoginState::OwnProcess && creates_topics(&request);
+        let is_own_creation =
+            from.login == AuthenticationState::OwnProcess && creates_topics(&request);
         if has_login
             && (is_own_creation || is_for_controller(&request))
             && self.is_for_brokers(from)
@@ -175,12 +174,12 @@ impl Node for Combined {
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         match event {
-            Event::Called(call, answer) => self.called(now, call, answer, out),
-            Event::Ensemble(_) => {
+            Event::CallCompleted(call, answer) => self.on_call_completed(now, call, answer, out),
+            Event::Zookeeper(_) => {
                 self.with_controller(now, out, |controller, out| controller.on(now, event, out));
             }
             // In ZooKeeper mode the controller runs no disk jobs.
-            Event::Ran(..) | Event::Stop => {
+            Event::JobCompleted(..) | Event::Stop => {
                 self.with_broker(now, out, |broker, out| broker.on(now, event, out));
             }
             Event::Disconnected(connection) => {
@@ -230,7 +229,7 @@ mod tests {
         };
         let image = Image::from_snapshot(position, records).expect("an image");
         assert_eq!(
-            corrections(&image),
+            describe_corrections(&image),
             ["segment.bytes=102400 of topic audit is out of range: 1048576 applies"]
         );
     }

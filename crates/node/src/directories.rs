@@ -10,14 +10,13 @@ use partition_log::{
 use settings::BrokerConfig;
 use types::ControllerEpoch;
 
-use crate::Ports;
+use crate::NodeEnvironment;
 use crate::assembly::random_id;
 use crate::parts::metadata_partition;
 
 /// The state of a log directory at startup.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME FoundDirectory DirectorySummary
-pub struct FoundDirectory {
+pub struct DirectorySummary {
     pub path: PathBuf,
     /// Number of partitions, excluding the metadata log, or the error that took the directory
     /// offline.
@@ -29,10 +28,8 @@ pub(crate) struct Directories {
     /// The directories in `log.dirs`. Some may be offline.
     pub(crate) log_dirs: OpenedDirectories,
     /// `metadata.log.dir`, if it is not in `log.dirs`.
-    // RENAME apart separate_metadata_dir
-    pub(crate) apart: Option<LogDirectory>,
-    // RENAME of_metadata metadata_path
-    of_metadata: PathBuf,
+    pub(crate) separate_metadata_dir: Option<LogDirectory>,
+    metadata_path: PathBuf,
     /// The cluster ID of the directories. `None` if they are new and the node must learn the ID
     /// from other nodes.
     pub(crate) cluster_id: Option<String>,
@@ -41,7 +38,7 @@ pub(crate) struct Directories {
 }
 
 impl Directories {
-    pub(crate) fn open(config: &BrokerConfig, ports: &Ports) -> Result<Self, LogError> {
+    pub(crate) fn open(config: &BrokerConfig, ports: &NodeEnvironment) -> Result<Self, LogError> {
         let open_files = usize::try_from(config.log.open_files_max).unwrap_or(usize::MAX);
         let files = Arc::new(FileCache::new(Arc::clone(&ports.disk), open_files));
         let disk = Arc::clone(files.disk());
@@ -49,7 +46,7 @@ impl Directories {
         let mut paths = config.log_dirs.iter().chain([&config.metadata_log_dir]);
         let known = paths.find_map(|path| LogDirectory::cluster_id_at(&*ports.disk, path));
         let identity = ClusterIdentity {
-            cluster_id: known.or_else(|| founded_alone(config, ports)),
+            cluster_id: known.or_else(|| new_single_voter_cluster_id(config, ports)),
             node_id: config.node_id,
         };
         let entropy = &*ports.entropy;
@@ -60,8 +57,8 @@ impl Directories {
         };
         Ok(Self {
             log_dirs,
-            apart,
-            of_metadata,
+            separate_metadata_dir: apart,
+            metadata_path: of_metadata,
             cluster_id: identity.cluster_id,
             disk,
         })
@@ -79,28 +76,31 @@ impl Directories {
 
     /// Returns the problems found on disk that need an operator's attention.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let all = self.log_dirs.open.iter().chain(&self.apart);
+        let all = self.log_dirs.open.iter().chain(&self.separate_metadata_dir);
         all.flat_map(LogDirectory::warnings).cloned().collect()
     }
 
     /// Returns a summary of each directory, including offline ones.
-    // RENAME found summaries
-    pub(crate) fn found(&self) -> Vec<FoundDirectory> {
+    pub(crate) fn summaries(&self) -> Vec<DirectorySummary> {
         let metadata = metadata_partition();
-        let open = self.log_dirs.open.iter().chain(&self.apart);
+        let open = self.log_dirs.open.iter().chain(&self.separate_metadata_dir);
         let open = open.map(|directory| {
             let listed = directory.listed().iter();
             let partitions = listed
                 .filter(|listed| listed.kind == DirectoryKind::Log && listed.partition != metadata);
-            FoundDirectory {
+            DirectorySummary {
                 path: directory.path().to_owned(),
                 partitions: Ok(partitions.count()),
             }
         });
-        let offline = self.log_dirs.offline.iter().map(|offline| FoundDirectory {
-            path: offline.path.clone(),
-            partitions: Err(offline.why.clone()),
-        });
+        let offline = self
+            .log_dirs
+            .offline
+            .iter()
+            .map(|offline| DirectorySummary {
+                path: offline.path.clone(),
+                partitions: Err(offline.reason.clone()),
+            });
         open.chain(offline).collect()
     }
 
@@ -116,7 +116,7 @@ impl Directories {
     /// Returns the path of any partition on this node other than the metadata log.
     pub(crate) fn any_partition(&self) -> Option<PathBuf> {
         let metadata = metadata_partition();
-        let all = self.log_dirs.open.iter().chain(&self.apart);
+        let all = self.log_dirs.open.iter().chain(&self.separate_metadata_dir);
         let mut partitions = all.flat_map(|directory| {
             let listed = directory.listed().iter();
             let logs = listed.filter(|listed| listed.kind == DirectoryKind::Log);
@@ -127,18 +127,16 @@ impl Directories {
     }
 
     /// Returns the directory that holds the metadata log.
-    // RENAME of_metadata metadata_directory
-    pub(crate) fn of_metadata(&self) -> Result<&LogDirectory, LogError> {
-        match &self.apart {
+    pub(crate) fn metadata_directory(&self) -> Result<&LogDirectory, LogError> {
+        match &self.separate_metadata_dir {
             Some(apart) => Ok(apart),
-            None => self.log_dirs.at(&self.of_metadata),
+            None => self.log_dirs.at(&self.metadata_path),
         }
     }
 }
 
 /// Generates a cluster ID if this node is the only voter and therefore needs no agreement.
-// RENAME founded_alone new_single_voter_cluster_id
-fn founded_alone(config: &BrokerConfig, ports: &Ports) -> Option<String> {
+fn new_single_voter_cluster_id(config: &BrokerConfig, ports: &NodeEnvironment) -> Option<String> {
     let votes_alone = config.roles.controller && config.quorum.voters.len() == 1;
     let alone = votes_alone && config.zookeeper.is_none();
     alone.then(|| random_id(&*ports.entropy).to_string())

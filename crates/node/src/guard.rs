@@ -10,12 +10,12 @@ use authorizer_core::{AUDIT, AuditLine, Client};
 use broker::{Broker, ListenerSecurity};
 use controller::Controller;
 use environment::Node;
-use logins::{Guard, Knows, LoginReport, Readiness};
+use logins::{CredentialSource, LoginReport, Readiness, SaslGuard};
 use metadata::Image;
-use peers::NodeLogins;
+use peers::NodeCredentials;
 use settings::{BrokerConfig, SaslConfig, Secret, SigningKeys};
 
-use crate::{KeyServers, Ports};
+use crate::{KeyServers, NodeEnvironment};
 
 /// Writes an authentication attempt to the audit log.
 fn audit(report: LoginReport<'_>) {
@@ -30,24 +30,23 @@ fn audit(report: LoginReport<'_>) {
     if let Some(id) = &report.token_id {
         more.push(("token_id", id));
     }
-    if let Some(reason) = &report.refused {
+    if let Some(reason) = &report.failure_reason {
         more.push(("reason", reason));
     }
     if report.suppressed > 0 {
         more.push(("suppressed", &report.suppressed));
     }
     let line = AuditLine {
-        event: report.refused.map_or("login", |_| "login_refused"),
+        event: report.failure_reason.map_or("login", |_| "login_refused"),
         client: &client,
-        more: &more,
+        fields: &more,
     };
     tracing::info!(target: AUDIT, "{line}");
 }
 
-// RENAME OfBroker BrokerCredentialSource
-struct OfBroker(Arc<Broker>, Arc<dyn KeyServers>);
+struct BrokerCredentialSource(Arc<Broker>, Arc<dyn KeyServers>);
 
-impl Knows for OfBroker {
+impl CredentialSource for BrokerCredentialSource {
     fn sasl(&self, listener: &str) -> Option<SaslConfig> {
         self.0.listener_security().sasl(listener)
     }
@@ -67,11 +66,11 @@ impl Knows for OfBroker {
     }
 
     fn signing_keys(&self, keys: &SigningKeys) -> Result<Arc<KeySet>, String> {
-        self.1.newest(keys)
+        self.1.cached_keys(keys)
     }
 
     fn on_unknown_key(&self, keys: &SigningKeys) {
-        self.1.fetch_soon(keys);
+        self.1.request_refresh(keys);
     }
 
     fn token_secret(&self) -> Option<Secret> {
@@ -91,10 +90,9 @@ enum ControllerSasl {
     Dynamic(Arc<ListenerSecurity>),
 }
 
-// RENAME OfController ControllerCredentialSource
-struct OfController(Arc<Controller>, ControllerSasl, Arc<dyn KeyServers>);
+struct ControllerCredentialSource(Arc<Controller>, ControllerSasl, Arc<dyn KeyServers>);
 
-impl Knows for OfController {
+impl CredentialSource for ControllerCredentialSource {
     fn sasl(&self, listener: &str) -> Option<SaslConfig> {
         match &self.1 {
             ControllerSasl::Static(listeners) => listeners.get(listener).cloned(),
@@ -115,11 +113,11 @@ impl Knows for OfController {
     }
 
     fn signing_keys(&self, keys: &SigningKeys) -> Result<Arc<KeySet>, String> {
-        self.2.newest(keys)
+        self.2.cached_keys(keys)
     }
 
     fn on_unknown_key(&self, keys: &SigningKeys) {
-        self.2.fetch_soon(keys);
+        self.2.request_refresh(keys);
     }
 
     fn token_secret(&self) -> Option<Secret> {
@@ -134,31 +132,33 @@ impl Knows for OfController {
 /// Returns the credentials with which this node authenticates to other nodes. In ZooKeeper mode the
 /// controller is reached on the inter-broker listener.
 #[must_use]
-// RENAME node_logins node_credentials
-pub fn node_logins(config: &BrokerConfig) -> NodeLogins {
-    let at = |listener: &String| config.sasl.get(listener)?.own.clone();
+pub fn node_credentials(config: &BrokerConfig) -> NodeCredentials {
+    let at = |listener: &String| config.sasl.get(listener)?.client_credentials.clone();
     let brokers = at(&config.inter_broker_listener_name);
     let named = config.controller_listener_names.first();
-    NodeLogins {
+    NodeCredentials {
         controllers: named.map_or_else(|| brokers.clone(), at),
         brokers,
     }
 }
 
-// RENAME has_logins has_sasl_listener
-fn has_logins(listeners: &BTreeMap<String, SaslConfig>) -> bool {
+fn has_sasl_listener(listeners: &BTreeMap<String, SaslConfig>) -> bool {
     listeners.values().any(|sasl| sasl.uses.accepts)
 }
 
 /// Wraps `node` in a SASL guard if any listener needs one. `node` is `broker` itself or the
 /// combined node that contains it.
 #[must_use]
-pub fn guard_broker(node: Arc<dyn Node>, broker: &Arc<Broker>, ports: &Ports) -> Arc<dyn Node> {
-    if !has_logins(&broker.listener_security().config().sasl) {
+pub fn guard_broker(
+    node: Arc<dyn Node>,
+    broker: &Arc<Broker>,
+    ports: &NodeEnvironment,
+) -> Arc<dyn Node> {
+    if !has_sasl_listener(&broker.listener_security().config().sasl) {
         return node;
     }
-    let knows = OfBroker(Arc::clone(broker), Arc::clone(&ports.key_servers));
-    Arc::new(Guard::new(
+    let knows = BrokerCredentialSource(Arc::clone(broker), Arc::clone(&ports.key_servers));
+    Arc::new(SaslGuard::new(
         node,
         Arc::clone(&ports.entropy),
         Readiness::Announced,
@@ -173,21 +173,21 @@ pub fn guard_controller(
     controller: Arc<Controller>,
     listeners: BTreeMap<String, SaslConfig>,
     broker: Option<&Broker>,
-    ports: &Ports,
+    ports: &NodeEnvironment,
 ) -> Arc<dyn Node> {
-    if !has_logins(&listeners) {
+    if !has_sasl_listener(&listeners) {
         return controller;
     }
     let sasl = match broker {
         Some(broker) => ControllerSasl::Dynamic(broker.listener_security()),
         None => ControllerSasl::Static(listeners),
     };
-    let knows = OfController(
+    let knows = ControllerCredentialSource(
         Arc::clone(&controller),
         sasl,
         Arc::clone(&ports.key_servers),
     );
-    Arc::new(Guard::new(
+    Arc::new(SaslGuard::new(
         controller,
         Arc::clone(&ports.entropy),
         Readiness::Immediate,

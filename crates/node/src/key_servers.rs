@@ -8,12 +8,10 @@ use settings::SigningKeys;
 /// Caches the key sets of authorization servers and files, and refreshes them in the background.
 pub trait KeyServers: Send + Sync {
     /// Returns the cached keys, or the reason why there are none. Never waits for a server.
-    // RENAME newest cached_keys
-    fn newest(&self, source: &SigningKeys) -> Result<Arc<KeySet>, String>;
+    fn cached_keys(&self, source: &SigningKeys) -> Result<Arc<KeySet>, String>;
 
     /// Requests an early refresh, because a token names an unknown key.
-    // RENAME fetch_soon request_refresh
-    fn fetch_soon(&self, source: &SigningKeys);
+    fn request_refresh(&self, source: &SigningKeys);
 }
 
 /// A stub for nodes that never verify tokens.
@@ -21,9 +19,9 @@ pub trait KeyServers: Send + Sync {
 pub struct NoKeyServers;
 
 impl KeyServers for NoKeyServers {
-    fn newest(&self, _: &SigningKeys) -> Result<Arc<KeySet>, String> {
+    fn cached_keys(&self, _: &SigningKeys) -> Result<Arc<KeySet>, String> {
         Err("this node does not load keys".to_owned())
     }
 
-    fn fetch_soon(&self, _: &SigningKeys) {}
+    fn request_refresh(&self, _: &SigningKeys) {}
 }

@@ -7,30 +7,28 @@
 mod assembly;
 mod combined;
 mod directories;
-// RENAME ensemble zookeeper
-mod ensemble;
 mod guard;
 mod key_servers;
 mod parts;
+mod zookeeper;
 
 use std::sync::Arc;
 
 use environment::{Clock, Disk, Entropy};
 use types::Now;
 
-pub use assembly::{Assembled, AssemblyError, assemble, open_directories};
-pub use combined::Combined;
-pub use directories::FoundDirectory;
-pub use ensemble::ensemble_settings;
-pub use guard::{guard_broker, guard_controller, node_logins};
+pub use assembly::{AssemblyError, NodeComponents, assemble, open_directories};
+pub use combined::CombinedNode;
+pub use directories::DirectorySummary;
+pub use guard::{guard_broker, guard_controller, node_credentials};
 pub use key_servers::{KeyServers, NoKeyServers};
 pub use parts::{ControllerParts, controller_settings, in_memory_controller};
-pub use peers::NodeLogins;
+pub use peers::NodeCredentials;
+pub use zookeeper::zookeeper_client_settings;
 
 /// The environment that a node runs in.
 #[derive(Clone)]
-// RENAME Ports NodeEnvironment
-pub struct Ports {
+pub struct NodeEnvironment {
     /// The file system that holds the node's directories.
     pub disk: Arc<dyn Disk>,
     /// The source of random IDs, which must differ between runs.

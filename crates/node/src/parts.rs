@@ -14,10 +14,10 @@ use partition_log::{LogConfig, OpenedDirectories};
 use settings::{BrokerConfig, Listener, SecurityProtocol, ZookeeperConfig};
 use types::{BrokerId, PartitionIndex, TopicName, TopicPartition};
 
-use crate::Ports;
+use crate::NodeEnvironment;
 use crate::assembly::{AssemblyError, random_id};
 use crate::directories::Directories;
-use crate::ensemble::ensemble_settings;
+use crate::zookeeper::zookeeper_client_settings;
 
 /// Minimum retry backoff. A refused connection fails immediately, so without a backoff the quorum
 /// would reconnect in a busy loop.
@@ -27,8 +27,7 @@ const RETRY_BACKOFF_MIN: Duration = Duration::from_millis(1);
 pub struct ControllerParts {
     pub node: Arc<Controller>,
     /// Outputs that the driver must execute before anything else.
-    // RENAME first initial_outputs
-    pub first: Vec<Output>,
+    pub initial_outputs: Vec<Output>,
 }
 
 /// Returns the in-memory endpoint at which the broker reaches a controller in the same process, if
@@ -66,12 +65,15 @@ pub(crate) fn metadata_partition() -> TopicPartition {
 
 pub(crate) fn make_controller(
     config: &BrokerConfig,
-    ports: &Ports,
+    ports: &NodeEnvironment,
     directories: &Directories,
     voters: &BTreeMap<BrokerId, Endpoint>,
 ) -> Result<ControllerParts, AssemblyError> {
     let partition = metadata_partition();
-    let (directory, cluster_id) = (directories.of_metadata()?, directories.cluster_id.clone());
+    let (directory, cluster_id) = (
+        directories.metadata_directory()?,
+        directories.cluster_id.clone(),
+    );
     let log_config = LogConfig {
         segment_bytes: u64::from(config.quorum.segment_bytes),
         segment_ms: Duration::from_millis(config.quorum.segment_ms.cast_unsigned()),
@@ -104,13 +106,12 @@ pub(crate) fn make_controller(
     let node = Controller::embedded(settings, disk, entropy, log, ports.now, &mut first)?;
     Ok(ControllerParts {
         node: Arc::new(node),
-        first,
+        initial_outputs: first,
     })
 }
 
 /// Returns the node's advertised listeners.
-// RENAME reported advertised_endpoints
-fn reported(config: &BrokerConfig) -> Vec<metadata::Endpoint> {
+fn advertised_endpoints(config: &BrokerConfig) -> Vec<metadata::Endpoint> {
     let endpoint = |listener: &Listener| metadata::Endpoint {
         name: listener.name.as_str().into(),
         host: listener.host.as_str().into(),
@@ -131,9 +132,8 @@ fn security_protocol(protocol: SecurityProtocol) -> metadata::SecurityProtocol {
 
 /// Returns the endpoints that a broker registers. As in Kafka, the inter-broker listener comes
 /// first so that other brokers can identify it.
-// RENAME registered registration_endpoints
-fn registered(config: &BrokerConfig) -> Vec<metadata::Endpoint> {
-    let mut endpoints = reported(config);
+fn registration_endpoints(config: &BrokerConfig) -> Vec<metadata::Endpoint> {
+    let mut endpoints = advertised_endpoints(config);
     endpoints.sort_by_key(|endpoint| *endpoint.name != *config.inter_broker_listener_name);
     endpoints
 }
@@ -141,7 +141,7 @@ fn registered(config: &BrokerConfig) -> Vec<metadata::Endpoint> {
 pub(crate) fn make_controller_on_zookeeper(
     config: &BrokerConfig,
     zookeeper: &ZookeeperConfig,
-    ports: &Ports,
+    ports: &NodeEnvironment,
     voters: &BTreeMap<BrokerId, Endpoint>,
     directories: &Directories,
 ) -> Result<ControllerParts, AssemblyError> {
@@ -149,15 +149,15 @@ pub(crate) fn make_controller_on_zookeeper(
     let proposed = random_id(&*ports.entropy).to_string();
     let store = ZookeeperSettings {
         node: config.node_id,
-        ensemble: ensemble_settings(zookeeper),
+        connection: zookeeper_client_settings(zookeeper),
         chroot: zookeeper.chroot.clone(),
         address: BrokerAddress {
-            endpoints: registered(config),
+            endpoints: registration_endpoints(config),
             rack: config.rack.clone(),
         },
         cluster_id: cluster_id.clone(),
         proposed_cluster_id: proposed.clone(),
-        epoch_seen: directories.controller_epoch(),
+        highest_seen_epoch: directories.controller_epoch(),
     };
     let defaults = ControllerSettings::new(
         config.node_id,
@@ -176,7 +176,7 @@ pub(crate) fn make_controller_on_zookeeper(
     let node = Controller::on_zookeeper(settings, store, entropy, ports.now, &mut first)?;
     Ok(ControllerParts {
         node: Arc::new(node),
-        first,
+        initial_outputs: first,
     })
 }
 
@@ -187,7 +187,11 @@ pub fn controller_settings(
     defaults: ControllerSettings,
 ) -> ControllerSettings {
     let (quorum, replica) = (&config.quorum, &config.replica);
-    let number = |key: &str| config.set_value(key).and_then(|value| value.parse().ok());
+    let number = |key: &str| {
+        config
+            .static_value(key)
+            .and_then(|value| value.parse().ok())
+    };
     let listener = config.controller_listener_names.first();
     ControllerSettings {
         listener_name: listener.map_or("CONTROLLER", String::as_str).into(),
@@ -210,7 +214,7 @@ pub fn controller_settings(
         default_partition_count: replica.partitions,
         min_in_sync_replicas: number("min.insync.replicas"),
         unclean_leader_election_enabled: config
-            .set_value("unclean.leader.election.enable")
+            .static_value("unclean.leader.election.enable")
             .is_some_and(|value| value.eq_ignore_ascii_case("true")),
         delete_topics: replica.delete_topics,
         node: Some(Arc::new(config.clone())),
@@ -232,7 +236,7 @@ fn protocol_of(config: &BrokerConfig, listener: Option<&String>) -> metadata::Se
 
 pub(crate) fn make_broker(
     config: BrokerConfig,
-    ports: &Ports,
+    ports: &NodeEnvironment,
     cluster_id: Option<String>,
     directories: OpenedDirectories,
     voters: BTreeMap<BrokerId, Endpoint>,
@@ -242,7 +246,7 @@ pub(crate) fn make_broker(
         entropy: Arc::clone(&ports.entropy),
         clock: Arc::clone(&ports.clock),
         security: Arc::clone(&ports.security),
-        endpoints: registered(&config),
+        endpoints: registration_endpoints(&config),
         config: Arc::new(config),
         cluster_id,
         directories: directories.open,

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use conformance::harness::brokers::{Broker, Kind};
-use conformance::harness::process::{Run, Running};
+use conformance::harness::process::{BackgroundProcess, Run};
 use conformance::tools::java;
 use conformance::{Failure, target};
 
-use crate::burst::{self, Answers};
-use crate::measure::processor_seconds;
+use crate::burst::{self, ServerKind};
+use crate::procfs::cpu_seconds;
 use crate::requests::{
-    BATCH_BYTES, PRODUCE_VERSION, batch, delete_topic, framed, make_topic, produce,
+    BATCH_BYTES, PRODUCE_VERSION, batch, create_topic, delete_topic, encode_frame, produce,
 };
 
 /// Applied to both brokers, so that deleted topics free their disk space quickly.
@@ -36,11 +36,10 @@ pub(crate) fn start(kind: Kind) -> Result<Broker, Failure> {
     Broker::start(kind, &SETTINGS)
 }
 
-// RENAME Side Server
-pub(crate) enum Side {
+pub(crate) enum Server {
     Floor {
         bootstrap: String,
-        running: Running,
+        running: BackgroundProcess,
         directory: PathBuf,
     },
     Broker(Box<Broker>),
@@ -53,7 +52,7 @@ pub(crate) struct Cost {
     pub(crate) fetch: f64,
 }
 
-impl Side {
+impl Server {
     pub(crate) fn floor() -> Result<Self, Failure> {
         let directory = target()
             .join("brokers")
@@ -73,8 +72,7 @@ impl Side {
         }
     }
 
-    // RENAME process process_id
-    fn process(&self) -> Result<u32, Failure> {
+    fn process_id(&self) -> Result<u32, Failure> {
         match self {
             Self::Floor { running, .. } => Ok(running.id()),
             Self::Broker(broker) => broker
@@ -91,22 +89,22 @@ impl Side {
         bytes: usize,
         passes: usize,
     ) -> Result<Cost, Failure> {
-        let (bootstrap, process) = (self.bootstrap(), self.process()?);
+        let (bootstrap, process) = (self.bootstrap(), self.process_id()?);
         let server_kind = match self {
-            Self::Floor { .. } => Answers::Floor,
-            Self::Broker(_) => Answers::Broker,
+            Self::Floor { .. } => ServerKind::Floor,
+            Self::Broker(_) => ServerKind::Broker,
         };
-        let frame = framed(PRODUCE_VERSION, &produce(topic, 0, 1, batch))?;
+        let frame = encode_frame(PRODUCE_VERSION, &produce(topic, 0, 1, batch))?;
         match self {
-            Self::Floor { .. } => burst::produce(&bootstrap, &[create_file()], 1, server_kind)?,
-            Self::Broker(_) => make_topic(&bootstrap, topic, 1, batch)?,
+            Self::Floor { .. } => burst::produce(&bootstrap, &[new_log_request()], 1, server_kind)?,
+            Self::Broker(_) => create_topic(&bootstrap, topic, 1, batch)?,
         }
         let frames = [frame];
-        let before = processor_seconds(process)?;
+        let before = cpu_seconds(process)?;
         burst::produce(&bootstrap, &frames, bytes / BATCH_BYTES, server_kind)?;
-        let between = processor_seconds(process)?;
+        let between = cpu_seconds(process)?;
         burst::consume(&bootstrap, topic, bytes, passes, server_kind)?;
-        let after = processor_seconds(process)?;
+        let after = cpu_seconds(process)?;
         if matches!(self, Self::Broker(_)) {
             delete_topic(&bootstrap, topic)?;
         }
@@ -122,7 +120,7 @@ impl Side {
 pub(crate) fn start_floor(
     directory: &Path,
     followers: usize,
-) -> Result<(Running, String), Failure> {
+) -> Result<(BackgroundProcess, String), Failure> {
     let port = TcpListener::bind("127.0.0.1:0")
         .and_then(|listener| listener.local_addr())
         .map_err(|error| error.to_string())?
@@ -143,7 +141,7 @@ pub(crate) fn start_floor(
 }
 
 /// Runs this executable in a child process that writes its output to a file in `directory`.
-pub(crate) fn run_self(directory: &Path, arguments: &[&str]) -> Result<Running, Failure> {
+pub(crate) fn run_self(directory: &Path, arguments: &[&str]) -> Result<BackgroundProcess, Failure> {
     std::fs::create_dir_all(directory).map_err(|error| error.to_string())?;
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
     Run::new(program)
@@ -152,24 +150,22 @@ pub(crate) fn run_self(directory: &Path, arguments: &[&str]) -> Result<Running, 
 }
 
 /// Produces and fetches 1 GiB on a broker that is already running.
-// RENAME only_burst burst_running_broker
-pub(crate) fn only_burst(bootstrap: &str) -> Result<(), Failure> {
+pub(crate) fn burst_running_broker(bootstrap: &str) -> Result<(), Failure> {
     const BYTES: usize = 1 << 30;
     let (batch, topic) = (batch(), format!("burst-{}", std::process::id()));
-    make_topic(bootstrap, &topic, 1, &batch)?;
-    let frame = framed(PRODUCE_VERSION, &produce(&topic, 0, 1, &batch))?;
-    burst::produce(bootstrap, &[frame], BYTES / BATCH_BYTES, Answers::Broker)?;
-    burst::consume(bootstrap, &topic, BYTES, 1, Answers::Broker)?;
+    create_topic(bootstrap, &topic, 1, &batch)?;
+    let frame = encode_frame(PRODUCE_VERSION, &produce(&topic, 0, 1, &batch))?;
+    burst::produce(bootstrap, &[frame], BYTES / BATCH_BYTES, ServerKind::Broker)?;
+    burst::consume(bootstrap, &topic, BYTES, 1, ServerKind::Broker)?;
     delete_topic(bootstrap, &topic)
 }
 
 /// Returns a request that makes the floor server start a new log file.
-// RENAME create_file new_log_request
-pub(crate) fn create_file() -> Vec<u8> {
+pub(crate) fn new_log_request() -> Vec<u8> {
     [0, 0, 0, 4, 0, 19, 0, 0].to_vec()
 }
 
-impl Drop for Side {
+impl Drop for Server {
     fn drop(&mut self) {
         if let Self::Floor {
             running, directory, ..

@@ -11,19 +11,16 @@ use protocol::messages::fetch::FetchRequest;
 use protocol::messages::produce::ProduceRequest;
 
 use crate::requests::{
-    BATCH_BYTES, BATCH_RECORDS, FETCH_BYTES, FETCH_VERSION, PRODUCE_VERSION, fetch, framed,
+    BATCH_BYTES, BATCH_RECORDS, FETCH_BYTES, FETCH_VERSION, PRODUCE_VERSION, encode_frame, fetch,
 };
 
 /// Maximum number of Produce requests in flight.
-// RENAME DEPTH MAX_IN_FLIGHT
-pub(crate) const DEPTH: usize = 5;
-// RENAME ANSWER_LIMIT RESPONSE_TIMEOUT
-const ANSWER_LIMIT: Duration = Duration::from_secs(60);
+pub(crate) const MAX_IN_FLIGHT: usize = 5;
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The kind of server that a client talks to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Answers ServerKind
-pub(crate) enum Answers {
+pub(crate) enum ServerKind {
     /// A broker, whose responses are decoded and checked.
     Broker,
     /// The floor server, whose responses have a realistic size but no content.
@@ -41,7 +38,7 @@ impl Client {
         let open = || -> std::io::Result<Self> {
             let stream = TcpStream::connect(bootstrap)?;
             stream.set_nodelay(true)?;
-            stream.set_read_timeout(Some(ANSWER_LIMIT))?;
+            stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
             let reader = BufReader::with_capacity(256 << 10, stream.try_clone()?);
             Ok(Self { stream, reader })
         };
@@ -73,15 +70,15 @@ pub(crate) fn produce(
     bootstrap: &str,
     frames: &[Vec<u8>],
     count: usize,
-    server_kind: Answers,
+    server_kind: ServerKind,
 ) -> Result<(), Failure> {
     let mut client = Client::open(bootstrap)?;
     let mut buffer = Vec::new();
     let mut in_flight = 0;
     for frame in frames.iter().cycle().take(count) {
-        if in_flight == DEPTH {
+        if in_flight == MAX_IN_FLIGHT {
             client.receive(&mut buffer)?;
-            check_produced(&buffer, server_kind)?;
+            check_produce_response(&buffer, server_kind)?;
             in_flight -= 1;
         }
         client.send(frame)?;
@@ -89,14 +86,16 @@ pub(crate) fn produce(
     }
     for _ in 0..in_flight {
         client.receive(&mut buffer)?;
-        check_produced(&buffer, server_kind)?;
+        check_produce_response(&buffer, server_kind)?;
     }
     Ok(())
 }
 
-// RENAME check_produced check_produce_response
-pub(crate) fn check_produced(buffer: &[u8], server_kind: Answers) -> Result<(), Failure> {
-    if server_kind == Answers::Floor {
+pub(crate) fn check_produce_response(
+    buffer: &[u8],
+    server_kind: ServerKind,
+) -> Result<(), Failure> {
+    if server_kind == ServerKind::Floor {
         return Ok(());
     }
     let buffer = Bytes::copy_from_slice(buffer);
@@ -119,7 +118,7 @@ pub(crate) fn consume(
     topic: &str,
     available: usize,
     passes: usize,
-    server_kind: Answers,
+    server_kind: ServerKind,
 ) -> Result<(), Failure> {
     let mut client = Client::open(bootstrap)?;
     let mut buffer = Vec::new();
@@ -127,7 +126,7 @@ pub(crate) fn consume(
     for pass in 0..passes {
         for block in 0..available / FETCH_BYTES {
             let offset = i64::try_from(block).unwrap_or(0) * batches * BATCH_RECORDS;
-            client.send(&framed(FETCH_VERSION, &fetch(topic, offset))?)?;
+            client.send(&encode_frame(FETCH_VERSION, &fetch(topic, offset))?)?;
             client.receive(&mut buffer)?;
             if buffer.len() < FETCH_BYTES {
                 return Err(format!(
@@ -135,16 +134,15 @@ pub(crate) fn consume(
                     buffer.len()
                 ));
             }
-            if pass == 0 && server_kind == Answers::Broker {
-                check_fetched(&buffer, offset)?;
+            if pass == 0 && server_kind == ServerKind::Broker {
+                check_fetch_response(&buffer, offset)?;
             }
         }
     }
     Ok(())
 }
 
-// RENAME check_fetched check_fetch_response
-fn check_fetched(buffer: &[u8], offset: i64) -> Result<(), Failure> {
+fn check_fetch_response(buffer: &[u8], offset: i64) -> Result<(), Failure> {
     let buffer = Bytes::copy_from_slice(buffer);
     let (_, response) = decode_response::<FetchRequest>(FETCH_VERSION, buffer)
         .map_err(|error| error.to_string())?;

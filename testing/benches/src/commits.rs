@@ -15,25 +15,21 @@ use protocol::messages::offset_commit::{
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
 
 use crate::brokers::{highwater, kafka};
-use crate::requests::{batch, make_topic};
+use crate::requests::{batch, create_topic};
 
 const COMMITS: i64 = 1_000_000;
 /// Number of groups, which commit in round-robin order.
 const GROUPS: i64 = 1000;
 /// Number of connections, each with up to [`MAX_IN_FLIGHT`] commits in flight.
 const CLIENTS: i64 = 4;
-// RENAME DEPTH MAX_IN_FLIGHT
-const DEPTH: i64 = 200;
+const MAX_IN_FLIGHT: i64 = 200;
 const TOPIC: &str = "commits";
 /// Puts all groups into one partition of `__consumer_offsets`.
 const SETTINGS: [&str; 1] = ["offsets.topic.num.partitions=1"];
 /// The request versions use topic names and carry a single group.
-// RENAME COMMIT OFFSET_COMMIT_VERSION
-const COMMIT: i16 = 8;
-// RENAME FETCH OFFSET_FETCH_VERSION
-const FETCH: i16 = 7;
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(120);
+const OFFSET_COMMIT_VERSION: i16 = 8;
+const OFFSET_FETCH_VERSION: i16 = 7;
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Returns the name of each broker and the seconds from its start until it serves committed
 /// offsets.
@@ -46,9 +42,9 @@ fn measure(kind: Kind) -> Result<(String, f64), Failure> {
     let name = kind.name();
     let mut broker = Broker::start(kind, &SETTINGS)?;
     let bootstrap = broker.bootstrap();
-    make_topic(&bootstrap, TOPIC, 1, &batch())?;
+    create_topic(&bootstrap, TOPIC, 1, &batch())?;
     find_coordinator(&bootstrap)?;
-    until_committed(&bootstrap, None)?;
+    wait_for_committed_offset(&bootstrap, None)?;
     thread::scope(|scope| {
         let bootstrap = &bootstrap;
         let clients: Vec<_> = (0..CLIENTS)
@@ -61,13 +57,12 @@ fn measure(kind: Kind) -> Result<(String, f64), Failure> {
     })?;
     broker.stop()?;
     let began = Instant::now();
-    broker.up()?;
-    until_committed(&bootstrap, Some(COMMITS - GROUPS))?;
+    broker.start_and_wait()?;
+    wait_for_committed_offset(&bootstrap, Some(COMMITS - GROUPS))?;
     Ok((name, began.elapsed().as_secs_f64()))
 }
 
-// RENAME commit commit_request
-fn commit(number: i64) -> OffsetCommitRequest {
+fn commit_request(number: i64) -> OffsetCommitRequest {
     let partition = OffsetCommitRequestPartition {
         partition_index: 0,
         committed_offset: number,
@@ -91,7 +86,7 @@ fn commit_all(bootstrap: &str, client: i64) -> Result<(), Failure> {
     let mut connection = Connection::open(bootstrap)?;
     let mut in_flight = 0;
     let receive = |connection: &mut Connection| -> Result<(), Failure> {
-        let response = connection.receive::<OffsetCommitRequest>(COMMIT)?;
+        let response = connection.receive::<OffsetCommitRequest>(OFFSET_COMMIT_VERSION)?;
         let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
         match partitions.find(|it| it.error_code != 0) {
             Some(failed) => Err(format!(
@@ -102,11 +97,11 @@ fn commit_all(bootstrap: &str, client: i64) -> Result<(), Failure> {
         }
     };
     for number in (0..COMMITS).filter(|number| number % GROUPS % CLIENTS == client) {
-        if in_flight == DEPTH {
+        if in_flight == MAX_IN_FLIGHT {
             receive(&mut connection)?;
             in_flight -= 1;
         }
-        connection.send(COMMIT, &commit(number))?;
+        connection.send(OFFSET_COMMIT_VERSION, &commit_request(number))?;
         in_flight += 1;
     }
     (0..in_flight).try_for_each(|_| receive(&mut connection))
@@ -114,8 +109,7 @@ fn commit_all(bootstrap: &str, client: i64) -> Result<(), Failure> {
 
 /// Polls the committed offset of the first group until the request succeeds, and compares it with
 /// `expected`.
-// RENAME until_committed wait_for_committed_offset
-fn until_committed(bootstrap: &str, expected: Option<i64>) -> Result<(), Failure> {
+fn wait_for_committed_offset(bootstrap: &str, expected: Option<i64>) -> Result<(), Failure> {
     let request = OffsetFetchRequest {
         group_id: Text::from("group-0"),
         topics: Some(vec![OffsetFetchRequestTopic {
@@ -124,9 +118,9 @@ fn until_committed(bootstrap: &str, expected: Option<i64>) -> Result<(), Failure
         }]),
         ..OffsetFetchRequest::default()
     };
-    let end = Instant::now() + LIMIT;
+    let end = Instant::now() + TIMEOUT;
     loop {
-        let response = Connection::open(bootstrap)?.call(FETCH, &request)?;
+        let response = Connection::open(bootstrap)?.call(OFFSET_FETCH_VERSION, &request)?;
         let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
         let found = partitions.next().map(|it| it.committed_offset);
         match (response.error_code, expected) {
@@ -147,7 +141,7 @@ fn until_committed(bootstrap: &str, expected: Option<i64>) -> Result<(), Failure
 
 /// Waits for a coordinator. The first FindCoordinator request creates `__consumer_offsets`.
 fn find_coordinator(bootstrap: &str) -> Result<(), Failure> {
-    let end = Instant::now() + LIMIT;
+    let end = Instant::now() + TIMEOUT;
     loop {
         let find = FindCoordinatorRequest {
             key: Text::from("group-0"),

@@ -9,23 +9,18 @@ mod burst;
 mod cluster;
 mod commits;
 mod compaction;
-// RENAME document report_file
-mod document;
-// RENAME figures statistics
-mod figures;
+mod comparison;
 mod floor;
 mod kafka;
-// RENAME measure procfs
-mod measure;
 mod memory;
 mod micro;
-// RENAME pairs comparison
-mod pairs;
+mod procfs;
 mod report;
+mod report_file;
 mod requests;
 mod scale;
-// RENAME start startup
-mod start;
+mod startup;
+mod statistics;
 
 use std::process::ExitCode;
 
@@ -106,10 +101,10 @@ fn run(benchmark: Benchmark) -> Result<(), Failure> {
             }
         }
         Benchmark::Micro => micro::run()?.iter().for_each(|line| println!("{line}")),
-        Benchmark::Pairs { rounds } => println!("{:#?}", pairs::run(rounds)?),
-        Benchmark::Start => println!("{:#?}", start::run()?),
+        Benchmark::Pairs { rounds } => println!("{:#?}", comparison::run(rounds)?),
+        Benchmark::Start => println!("{:#?}", startup::run()?),
         Benchmark::Memory => println!("{:#?}", memory::run()?),
-        Benchmark::Burst { bootstrap } => brokers::only_burst(&bootstrap)?,
+        Benchmark::Burst { bootstrap } => brokers::burst_running_broker(&bootstrap)?,
         Benchmark::Floor {
             port,
             directory,

@@ -8,9 +8,9 @@ use conformance::Failure;
 use conformance::harness::brokers::Kind;
 
 use crate::brokers::{highwater, kafka, start};
-use crate::burst::{self, Answers};
-use crate::measure::resident_megabytes;
-use crate::requests::{BATCH_BYTES, PRODUCE_VERSION, batch, framed, make_topic, produce};
+use crate::burst::{self, ServerKind};
+use crate::procfs::resident_megabytes;
+use crate::requests::{BATCH_BYTES, PRODUCE_VERSION, batch, create_topic, encode_frame, produce};
 
 const PARTITIONS: i32 = 100;
 /// Total bytes produced across all partitions.
@@ -18,37 +18,32 @@ const BYTES: usize = 200_000_000;
 /// Number of concurrent producer connections.
 const CLIENTS: usize = 4;
 /// Time without traffic after which a broker counts as idle.
-// RENAME IDLE IDLE_DELAY
-const IDLE: Duration = Duration::from_secs(3);
-// RENAME SAMPLE SAMPLE_INTERVAL
-const SAMPLE: Duration = Duration::from_millis(10);
+const IDLE_DELAY: Duration = Duration::from_secs(3);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Resident memory in megabytes.
 #[derive(Clone, Copy, Debug)]
-// RENAME Resident MemoryUsage
-pub(crate) struct Resident {
+pub(crate) struct MemoryUsage {
     /// Measured after the broker has become idle.
     pub(crate) idle: f64,
     /// Peak during the run.
-    // RENAME loaded peak
-    pub(crate) loaded: f64,
+    pub(crate) peak: f64,
 }
 
 /// Returns the results for Highwater and, if it is available, for Kafka.
-pub(crate) fn run() -> Result<(Resident, Option<Resident>), Failure> {
-    let ours = one(highwater())?;
-    let reference = kafka().ok().map(one).transpose()?;
+pub(crate) fn run() -> Result<(MemoryUsage, Option<MemoryUsage>), Failure> {
+    let ours = measure_broker(highwater())?;
+    let reference = kafka().ok().map(measure_broker).transpose()?;
     Ok((ours, reference))
 }
 
-// RENAME one measure_broker
-fn one(kind: Kind) -> Result<Resident, Failure> {
+fn measure_broker(kind: Kind) -> Result<MemoryUsage, Failure> {
     let broker = start(kind)?;
     let process = broker.process_id().ok_or("the broker has exited")?;
     let (bootstrap, batch) = (broker.bootstrap(), batch());
-    make_topic(&bootstrap, "memory", PARTITIONS, &batch)?;
+    create_topic(&bootstrap, "memory", PARTITIONS, &batch)?;
     let frames = (0..PARTITIONS)
-        .map(|partition| framed(PRODUCE_VERSION, &produce("memory", partition, 1, &batch)))
+        .map(|partition| encode_frame(PRODUCE_VERSION, &produce("memory", partition, 1, &batch)))
         .collect::<Result<Vec<_>, _>>()?;
     let done = AtomicBool::new(false);
     let loaded = thread::scope(|scope| {
@@ -56,7 +51,7 @@ fn one(kind: Kind) -> Result<Resident, Failure> {
             let mut most = 0.0_f64;
             while !done.load(Ordering::SeqCst) {
                 most = most.max(resident_megabytes(process).unwrap_or(0.0));
-                thread::sleep(SAMPLE);
+                thread::sleep(SAMPLE_INTERVAL);
             }
             most
         });
@@ -64,7 +59,7 @@ fn one(kind: Kind) -> Result<Resident, Failure> {
             .map(|_| {
                 scope.spawn(|| {
                     let count = BYTES / CLIENTS / BATCH_BYTES;
-                    burst::produce(&bootstrap, &frames, count, Answers::Broker)
+                    burst::produce(&bootstrap, &frames, count, ServerKind::Broker)
                 })
             })
             .collect();
@@ -78,7 +73,7 @@ fn one(kind: Kind) -> Result<Resident, Failure> {
             .join()
             .map_err(|_| "the memory sampler failed".to_owned())
     })?;
-    thread::sleep(IDLE);
+    thread::sleep(IDLE_DELAY);
     let idle = resident_megabytes(process)?;
-    Ok(Resident { idle, loaded })
+    Ok(MemoryUsage { idle, peak: loaded })
 }

@@ -18,32 +18,29 @@ use protocol::{Request, decode_request, decode_request_header};
 use records::{AppendLimits, Batch};
 use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartition};
 
-use crate::figures::median;
 use crate::requests::{
     BATCH_BYTES, BATCH_RECORDS, FETCH_BYTES, FETCH_VERSION, METADATA_VERSION, PRODUCE_VERSION,
-    batch, fetch, framed, metadata, produce,
+    batch, encode_frame, fetch, metadata, produce,
 };
+use crate::statistics::median;
 
 /// Number of samples per benchmark. The median is reported.
-// RENAME LOOPS SAMPLES
-const LOOPS: usize = 15;
+const SAMPLES: usize = 15;
 /// Bytes appended per sample.
 const APPENDED_BYTES: usize = 64 << 20;
 
 #[derive(Debug)]
-// RENAME Line Timing
-pub(crate) struct Line {
-    // RENAME what operation
-    pub(crate) what: &'static str,
+pub(crate) struct Timing {
+    pub(crate) operation: &'static str,
     /// Median duration of one operation.
     pub(crate) nanoseconds: f64,
     /// Input size of one operation, if throughput is meaningful for it.
     pub(crate) bytes: Option<usize>,
 }
 
-impl std::fmt::Display for Line {
+impl std::fmt::Display for Timing {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}: {:.0} ns", self.what, self.nanoseconds)?;
+        write!(f, "{}: {:.0} ns", self.operation, self.nanoseconds)?;
         match self.bytes {
             Some(bytes) => write!(f, ", {:.2} GB/s", bytes as f64 / self.nanoseconds),
             None => Ok(()),
@@ -51,32 +48,32 @@ impl std::fmt::Display for Line {
     }
 }
 
-pub(crate) fn run() -> Result<Vec<Line>, Failure> {
+pub(crate) fn run() -> Result<Vec<Timing>, Failure> {
     let batch_bytes = batch();
     let batch = Batch::first(&batch_bytes).map_err(|error| error.to_string())?;
     let limits = AppendLimits::at(batch.header().max_timestamp);
     let mut lines = vec![
-        decoding::<ProduceRequest>(
+        time_decoding::<ProduceRequest>(
             "decode Produce of 64 KB",
             PRODUCE_VERSION,
             &produce("bench", 0, 1, &batch_bytes),
         )?,
-        decoding::<FetchRequest>(
+        time_decoding::<FetchRequest>(
             "decode Fetch of one partition",
             FETCH_VERSION,
             &fetch("bench", 0),
         )?,
-        decoding::<FetchRequest>(
+        time_decoding::<FetchRequest>(
             "decode Fetch of 100 partitions",
             FETCH_VERSION,
-            &fetch_of_many(),
+            &fetch_of_100_partitions(),
         )?,
-        decoding::<MetadataRequest>(
+        time_decoding::<MetadataRequest>(
             "decode Metadata of one topic",
             METADATA_VERSION,
             &metadata("bench"),
         )?,
-        line(
+        time_operation(
             "checksum of a batch of 64 KB",
             Some(BATCH_BYTES),
             2000,
@@ -84,7 +81,7 @@ pub(crate) fn run() -> Result<Vec<Line>, Failure> {
                 black_box(crc32c::crc32c(black_box(&batch_bytes)));
             },
         ),
-        line(
+        time_operation(
             "validate a batch of 64 records of 1 KB, checksum included",
             Some(BATCH_BYTES),
             2000,
@@ -93,12 +90,11 @@ pub(crate) fn run() -> Result<Vec<Line>, Failure> {
             },
         ),
     ];
-    lines.extend(log(&batch)?);
+    lines.extend(time_log_operations(&batch)?);
     Ok(lines)
 }
 
-// RENAME fetch_of_many fetch_of_100_partitions
-fn fetch_of_many() -> FetchRequest {
+fn fetch_of_100_partitions() -> FetchRequest {
     let mut request = fetch("bench", 0);
     for topic in &mut request.topics {
         let first = topic.partitions.first().cloned().unwrap_or_default();
@@ -112,10 +108,13 @@ fn fetch_of_many() -> FetchRequest {
     request
 }
 
-// RENAME what operation
-// RENAME line time_operation
-fn line(what: &'static str, bytes: Option<usize>, operations: u32, mut each: impl FnMut()) -> Line {
-    let loops: Vec<f64> = (0..LOOPS)
+fn time_operation(
+    operation: &'static str,
+    bytes: Option<usize>,
+    operations: u32,
+    mut each: impl FnMut(),
+) -> Timing {
+    let loops: Vec<f64> = (0..SAMPLES)
         .map(|_| {
             let began = Instant::now();
             for _ in 0..operations {
@@ -124,17 +123,19 @@ fn line(what: &'static str, bytes: Option<usize>, operations: u32, mut each: imp
             began.elapsed().as_nanos() as f64 / f64::from(operations)
         })
         .collect();
-    Line {
-        what,
+    Timing {
+        operation,
         nanoseconds: median(&loops).unwrap_or(0.0),
         bytes,
     }
 }
 
-// RENAME what operation
-// RENAME decoding time_decoding
-fn decoding<R: Request>(what: &'static str, version: i16, request: &R) -> Result<Line, Failure> {
-    let framed = Bytes::from(framed(version, request)?);
+fn time_decoding<R: Request>(
+    operation: &'static str,
+    version: i16,
+    request: &R,
+) -> Result<Timing, Failure> {
+    let framed = Bytes::from(encode_frame(version, request)?);
     let frame = framed.slice(4..);
     let decode = || {
         let (header, reader) =
@@ -142,7 +143,7 @@ fn decoding<R: Request>(what: &'static str, version: i16, request: &R) -> Result
         decode_request::<R>(&header, reader).map_err(|error| error.to_string())
     };
     decode()?;
-    Ok(line(what, None, 20_000, || {
+    Ok(time_operation(operation, None, 20_000, || {
         drop(black_box(decode()));
     }))
 }
@@ -160,8 +161,7 @@ fn open(directory: &LogDirectory, number: usize) -> Result<PartitionLog, Failure
 }
 
 /// Measures log appends and reads on the real file system.
-// RENAME log time_log_operations
-fn log(batch: &Batch) -> Result<Vec<Line>, Failure> {
+fn time_log_operations(batch: &Batch) -> Result<Vec<Timing>, Failure> {
     let directory = tempfile::tempdir_in(target()).map_err(|error| error.to_string())?;
     let files = Arc::new(FileCache::new(Arc::new(OsDisk), 1000));
     let identity = ClusterIdentity {
@@ -173,8 +173,8 @@ fn log(batch: &Batch) -> Result<Vec<Line>, Failure> {
     let clock = OsClock::new();
     let count = APPENDED_BYTES / BATCH_BYTES;
     let mut loops = Vec::new();
-    let mut last = open(&directory, LOOPS)?;
-    for number in 0..LOOPS {
+    let mut last = open(&directory, SAMPLES)?;
+    for number in 0..SAMPLES {
         let mut log = open(&directory, number)?;
         let began = Instant::now();
         for _ in 0..count {
@@ -192,7 +192,7 @@ fn log(batch: &Batch) -> Result<Vec<Line>, Failure> {
     let blocks = i64::try_from(APPENDED_BYTES / FETCH_BYTES).unwrap_or(1);
     let mut block = 0;
     let mut failed = None;
-    let reading = line("find 1 MB to send in a log of 64 MB", None, 20_000, || {
+    let reading = time_operation("find 1 MB to send in a log of 64 MB", None, 20_000, || {
         let request = ReadRequest {
             from: Offset(block * BATCH_RECORDS * 16),
             up_to: end,
@@ -210,8 +210,8 @@ fn log(batch: &Batch) -> Result<Vec<Line>, Failure> {
     if let Some(failed) = failed {
         return Err(failed);
     }
-    let append = Line {
-        what: "append a batch of 64 KB, validated already",
+    let append = Timing {
+        operation: "append a batch of 64 KB, validated already",
         nanoseconds: median(&loops).unwrap_or(0.0),
         bytes: Some(BATCH_BYTES),
     };

@@ -7,24 +7,22 @@ use conformance::harness::goal::{self, Verdict};
 use conformance::tools::KAFKA_VERSION;
 
 use crate::brokers::Cost;
-use crate::document::{Part, write};
-use crate::figures::{median, ratios, spread};
-use crate::measure::{load, machine};
-use crate::memory::Resident;
-use crate::pairs::Pairs;
-use crate::start::Starts;
-use crate::{memory, micro, pairs, start};
+use crate::comparison::Comparison;
+use crate::memory::MemoryUsage;
+use crate::procfs::{describe_machine, load_averages};
+use crate::report_file::{Section, write};
+use crate::startup::StartupTimes;
+use crate::statistics::{format_summary, median, ratios};
+use crate::{comparison, memory, micro, startup};
 
 const ROUNDS: usize = 20;
 
 /// A measurement and its upper limit.
 struct Goal {
-    // RENAME what name
-    what: &'static str,
+    name: &'static str,
     /// `None` if the measurement was not possible.
     measured: Option<f64>,
-    // RENAME shown formatted
-    shown: String,
+    formatted: String,
     at_most: f64,
     unit: &'static str,
     /// Explanation to print if the goal is missed.
@@ -48,24 +46,23 @@ impl Goal {
         }
     }
 
-    // RENAME line to_printable
-    fn line(&self) -> goal::Goal {
+    fn to_printable(&self) -> goal::Goal {
         let must = format!("≤ {}{}", self.at_most, self.unit);
-        goal::Goal::new(self.what, must, &self.shown, self.verdict()).because(self.reason())
+        goal::Goal::new(self.name, must, &self.formatted, self.verdict()).because(self.reason())
     }
 }
 
 /// Runs all benchmarks, writes the report and prints one line per goal.
 pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
-    let load_before = load();
+    let load_before = load_averages();
     eprintln!("microbenchmarks …");
     let micro = micro::run()?;
     eprintln!("starts …");
-    let starts = start::run()?;
+    let starts = startup::run()?;
     eprintln!("memory …");
     let memory = memory::run()?;
     eprintln!("floor, ours, Kafka …");
-    let pairs = pairs::run(ROUNDS)?;
+    let pairs = comparison::run(ROUNDS)?;
     let goals = goals(&pairs, &starts, memory.0, &load_before);
     let mut text = format!(
         "Written by `cargo xtask bench one-broker` on {date}.\n\n\
@@ -78,25 +75,25 @@ pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
          burst of 256 MB, written once and read four times, against each server in turn, {ROUNDS} rounds after warm-up (for Kafka \
          {} such bursts, until its cost stopped falling). Before each burst memory is written and freed, so that no server pays for first-touch page faults. Ratios are taken within a round; figures are medians, with the minimum and maximum in parentheses.\n\n\
          ## Goals\n\n| command | figure | goal | measured | | |\n|---|---|---|---|---|---|\n",
-        machine(),
-        load(),
-        pairs.kafka_warming
+        describe_machine(),
+        load_averages(),
+        pairs.kafka_warm_up_bursts
     );
     for goal in &goals {
         let _ = writeln!(
             text,
             "| `cargo xtask bench one-broker` | {} | ≤ {}{} | {} | {} | {} |",
-            goal.what,
+            goal.name,
             goal.at_most,
             goal.unit,
-            goal.shown,
+            goal.formatted,
             goal.verdict(),
             goal.reason()
         );
-        println!("{}", goal.line());
+        println!("{}", goal.to_printable());
     }
-    costs(&mut text, &pairs);
-    others(&mut text, &starts, &memory);
+    write_cost_table(&mut text, &pairs);
+    write_startup_and_memory_table(&mut text, &starts, &memory);
     text.push_str("\n## Microbenchmarks\n\n| operation | time | |\n|---|---|---|\n");
     for line in &micro {
         let speed = line.bytes.map_or(String::new(), |bytes| {
@@ -105,57 +102,56 @@ pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
         let _ = writeln!(
             text,
             "| {} | {:.0} ns | {speed} |",
-            line.what, line.nanoseconds
+            line.operation, line.nanoseconds
         );
     }
-    write(Part::OneBroker, &text)
+    write(Section::OneBroker, &text)
 }
 
-// RENAME part select_costs
-fn part(costs: &[Cost], of: fn(&Cost) -> f64) -> Vec<f64> {
+fn select_costs(costs: &[Cost], of: fn(&Cost) -> f64) -> Vec<f64> {
     costs.iter().map(of).collect()
 }
 
-// RENAME produced produce_cost
-fn produced(cost: &Cost) -> f64 {
+fn produce_cost(cost: &Cost) -> f64 {
     cost.produce
 }
 
-// RENAME fetched fetch_cost
-fn fetched(cost: &Cost) -> f64 {
+fn fetch_cost(cost: &Cost) -> f64 {
     cost.fetch
 }
 
 /// Returns a goal for the ratio of Highwater's cost to the cost in `baseline`.
 fn ratio_goal(
-    pairs: &Pairs,
-    // RENAME to baseline
-    to: &[Cost],
+    pairs: &Comparison,
+    baseline: &[Cost],
     of: fn(&Cost) -> f64,
     what: &'static str,
     at_most: f64,
 ) -> Goal {
-    let ratios = ratios(&part(&pairs.ours, of), &part(to, of));
+    let ratios = ratios(
+        &select_costs(&pairs.highwater, of),
+        &select_costs(baseline, of),
+    );
     Goal {
-        what,
+        name: what,
         measured: median(&ratios),
-        shown: match (&pairs.no_kafka, ratios.is_empty()) {
+        formatted: match (&pairs.kafka_error, ratios.is_empty()) {
             (Some(error), true) => format!("not measured: {error}"),
-            _ => spread(&ratios, 2),
+            _ => format_summary(&ratios, 2),
         },
         at_most,
         unit: "",
-        reason: reason(pairs, to, of),
+        reason: explain_missed_ratio(pairs, baseline, of),
     }
 }
 
-fn goals(pairs: &Pairs, starts: &Starts, memory: Resident, load: &str) -> Vec<Goal> {
+fn goals(pairs: &Comparison, starts: &StartupTimes, memory: MemoryUsage, load: &str) -> Vec<Goal> {
     let ratio = |to, of, what, at_most| ratio_goal(pairs, to, of, what, at_most);
     let plain = |what, values: &[f64], at_most, unit| Goal {
-        what,
+        name: what,
         measured: median(values),
-        shown: if values.len() > 1 {
-            format!("{}{unit}", spread(values, 1))
+        formatted: if values.len() > 1 {
+            format!("{}{unit}", format_summary(values, 1))
         } else {
             format!("{:.1}{unit}", median(values).unwrap_or(0.0))
         },
@@ -171,31 +167,31 @@ fn goals(pairs: &Pairs, starts: &Starts, memory: Resident, load: &str) -> Vec<Go
     vec![
         ratio(
             &pairs.floor,
-            produced,
+            produce_cost,
             "CPU time to produce, relative to the floor",
             1.4,
         ),
         ratio(
             &pairs.kafka,
-            produced,
+            produce_cost,
             "CPU time to produce, relative to Kafka",
             0.5,
         ),
         ratio(
             &pairs.floor,
-            fetched,
+            fetch_cost,
             "CPU time to consume, relative to the floor",
             1.4,
         ),
         ratio(
             &pairs.kafka,
-            fetched,
+            fetch_cost,
             "CPU time to consume, relative to Kafka",
             0.5,
         ),
         plain(
             "start to first acknowledged record",
-            &starts.ours,
+            &starts.highwater,
             100.0,
             " ms",
         ),
@@ -207,7 +203,7 @@ fn goals(pairs: &Pairs, starts: &Starts, memory: Resident, load: &str) -> Vec<Go
         ),
         plain(
             "resident memory, 100 partitions, under load",
-            &[memory.loaded],
+            &[memory.peak],
             40.0,
             " MB",
         ),
@@ -215,55 +211,61 @@ fn goals(pairs: &Pairs, starts: &Starts, memory: Resident, load: &str) -> Vec<Go
 }
 
 /// Explains a missed ratio by giving the ratio that the floor server achieves.
-// RENAME to baseline
-// RENAME reason explain_missed_ratio
-fn reason(pairs: &Pairs, to: &[Cost], of: fn(&Cost) -> f64) -> String {
-    match median(&ratios(&part(&pairs.floor, of), &part(to, of))) {
-        Some(floor) if !std::ptr::eq(to, pairs.floor.as_slice()) => {
+fn explain_missed_ratio(pairs: &Comparison, baseline: &[Cost], of: fn(&Cost) -> f64) -> String {
+    match median(&ratios(
+        &select_costs(&pairs.floor, of),
+        &select_costs(baseline, of),
+    )) {
+        Some(floor) if !std::ptr::eq(baseline, pairs.floor.as_slice()) => {
             format!("the floor itself is at {floor:.2}: the rest is kernel work")
         }
         _ => String::new(),
     }
 }
 
-// RENAME costs write_cost_table
-fn costs(text: &mut String, pairs: &Pairs) {
+fn write_cost_table(text: &mut String, pairs: &Comparison) {
     text.push_str("\n## CPU seconds per GB\n\n| | produce | consume |\n|---|---|---|\n");
     let kafka = format!("Kafka {KAFKA_VERSION}, warm");
     for (name, costs) in [
         ("floor", &pairs.floor),
-        ("Highwater", &pairs.ours),
+        ("Highwater", &pairs.highwater),
         (kafka.as_str(), &pairs.kafka),
     ] {
         let _ = writeln!(
             text,
             "| {name} | {} | {} |",
-            spread(&part(costs, produced), 2),
-            spread(&part(costs, fetched), 2)
+            format_summary(&select_costs(costs, produce_cost), 2),
+            format_summary(&select_costs(costs, fetch_cost), 2)
         );
     }
     let again = |of: fn(&Cost) -> f64| {
-        let ratios = ratios(&part(&pairs.floor_again, of), &part(&pairs.floor, of));
-        spread(&ratios, 2)
+        let ratios = ratios(
+            &select_costs(&pairs.floor_again, of),
+            &select_costs(&pairs.floor, of),
+        );
+        format_summary(&ratios, 2)
     };
     let _ = writeln!(
         text,
         "| floor relative to itself (noise) | {} | {} |",
-        again(produced),
-        again(fetched)
+        again(produce_cost),
+        again(fetch_cost)
     );
 }
 
-// RENAME others write_startup_and_memory_table
-fn others(text: &mut String, starts: &Starts, memory: &(Resident, Option<Resident>)) {
+fn write_startup_and_memory_table(
+    text: &mut String,
+    starts: &StartupTimes,
+    memory: &(MemoryUsage, Option<MemoryUsage>),
+) {
     text.push_str(
         "\n## Start and memory\n\nStartup is the time from process start, with an empty log directory, to the first \
          record that is acknowledged with acks=all in an automatically created topic. Memory is VmRSS while four clients write \
          200 MB to 100 partitions, and three seconds later.\n\n\
          | | start | idle | under load |\n|---|---|---|---|\n",
     );
-    let mut line = |name: &str, starts: &[f64], resident: Option<Resident>| {
-        let megabytes = |of: fn(Resident) -> f64| {
+    let mut line = |name: &str, starts: &[f64], resident: Option<MemoryUsage>| {
+        let megabytes = |of: fn(MemoryUsage) -> f64| {
             resident.map_or("–".to_owned(), |resident| {
                 format!("{:.1} MB", of(resident))
             })
@@ -271,11 +273,11 @@ fn others(text: &mut String, starts: &Starts, memory: &(Resident, Option<Residen
         let _ = writeln!(
             text,
             "| {name} | {} ms | {} | {} |",
-            spread(starts, 0),
+            format_summary(starts, 0),
             megabytes(|resident| resident.idle),
-            megabytes(|resident| resident.loaded)
+            megabytes(|resident| resident.peak)
         );
     };
-    line("Highwater", &starts.ours, Some(memory.0));
+    line("Highwater", &starts.highwater, Some(memory.0));
     line(&format!("Kafka {KAFKA_VERSION}"), &starts.kafka, memory.1);
 }

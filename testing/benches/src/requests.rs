@@ -127,8 +127,7 @@ pub(crate) fn metadata(topic: &str) -> MetadataRequest {
 }
 
 /// Encodes a request with its length prefix.
-// RENAME framed encode_frame
-pub(crate) fn framed<R: Request>(version: i16, request: &R) -> Result<Vec<u8>, Failure> {
+pub(crate) fn encode_frame<R: Request>(version: i16, request: &R) -> Result<Vec<u8>, Failure> {
     let frame =
         encode_request(version, 7, Some("bench"), request).map_err(|error| error.to_string())?;
     let bytes = frame.into_bytes().map_err(|error| error.to_string())?;
@@ -137,8 +136,7 @@ pub(crate) fn framed<R: Request>(version: i16, request: &R) -> Result<Vec<u8>, F
 }
 
 /// Creates a topic and writes `batch` to each partition.
-// RENAME make_topic create_topic
-pub(crate) fn make_topic(
+pub(crate) fn create_topic(
     bootstrap: &str,
     topic: &str,
     partitions: i32,
@@ -170,14 +168,13 @@ pub(crate) fn make_topic(
         std::thread::sleep(Duration::from_millis(5));
     }
     for partition in 0..partitions {
-        until_acknowledged(&mut connection, topic, partition, batch)?;
+        produce_with_retries(&mut connection, topic, partition, batch)?;
     }
     Ok(())
 }
 
 /// Produces a batch with `acks=all`, retrying on transient errors.
-// RENAME until_acknowledged produce_with_retries
-pub(crate) fn until_acknowledged(
+pub(crate) fn produce_with_retries(
     connection: &mut Connection,
     topic: &str,
     partition: i32,
@@ -195,14 +192,13 @@ pub(crate) fn until_acknowledged(
         if error == 0 {
             return Ok(());
         }
-        // RENAME passing retriable
-        let passing = [
+        let retriable = [
             ErrorCode::UnknownTopicOrPartition,
             ErrorCode::NotLeaderOrFollower,
             ErrorCode::LeaderNotAvailable,
             ErrorCode::NotEnoughReplicas,
         ];
-        if !passing.iter().any(|passing| passing.code() == error) {
+        if !retriable.iter().any(|passing| passing.code() == error) {
             return Err(format!("{topic}-{partition}: produce error {error}"));
         }
         std::thread::sleep(Duration::from_millis(1));
@@ -222,8 +218,7 @@ pub(crate) fn delete_topic(bootstrap: &str, topic: &str) -> Result<(), Failure> 
 }
 
 /// Opens `count` connections across the brokers, and completes one request on each.
-// RENAME connections open_connections
-pub(crate) fn connections(bootstrap: &str, count: usize) -> Result<Vec<Connection>, Failure> {
+pub(crate) fn open_connections(bootstrap: &str, count: usize) -> Result<Vec<Connection>, Failure> {
     let mut files = getrlimit(Resource::Nofile);
     files.current = files.maximum;
     setrlimit(Resource::Nofile, files).map_err(|error| error.to_string())?;

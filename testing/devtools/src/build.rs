@@ -7,14 +7,13 @@ use crate::{Failure, root, target};
 
 /// Builds a binary with the same profile and features as the tests, and returns its path.
 pub fn debug(program: &str) -> Result<PathBuf, Failure> {
-    build(&as_in_tests(program), "debug", program)
+    build(&debug_build_args(program), "debug", program)
 }
 
 /// Returns Cargo's arguments for [`debug`]. Selecting the whole workspace and one test gives
 /// dependencies the features that they have in tests. Other features would rebuild most crates.
 #[must_use]
-// RENAME as_in_tests debug_build_args
-pub fn as_in_tests(program: &str) -> [&str; 5] {
+pub fn debug_build_args(program: &str) -> [&str; 5] {
     ["--workspace", "--bin", program, "--test", "hostile"]
 }
 

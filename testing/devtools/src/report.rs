@@ -4,8 +4,7 @@ use std::fmt;
 
 /// The result of one check.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Ending CheckStatus
-pub enum Ending {
+pub enum CheckStatus {
     Passed,
     /// Failed, with the reason.
     Failed(String),
@@ -13,7 +12,7 @@ pub enum Ending {
     Skipped(String),
 }
 
-impl fmt::Display for Ending {
+impl fmt::Display for CheckStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Passed => f.write_str("pass"),
@@ -28,8 +27,7 @@ impl fmt::Display for Ending {
 pub struct Outcome {
     /// The client and the behaviour under test.
     pub name: String,
-    // RENAME ending status
-    pub ending: Ending,
+    pub status: CheckStatus,
 }
 
 impl Outcome {
@@ -37,26 +35,26 @@ impl Outcome {
     #[must_use]
     pub fn of<T>(name: impl Into<String>, result: Result<T, String>) -> Self {
         let ending = match result {
-            Ok(_) => Ending::Passed,
-            Err(why) => Ending::Failed(why),
+            Ok(_) => CheckStatus::Passed,
+            Err(why) => CheckStatus::Failed(why),
         };
         Self {
             name: name.into(),
-            ending,
+            status: ending,
         }
     }
 
     /// Returns a skipped check, or a failure in CI, where checks must not be skipped.
     #[must_use]
     pub fn skipped(name: impl Into<String>, why: impl fmt::Display) -> Self {
-        let ending = if nothing_may_be_skipped() {
-            Ending::Failed(format!("{why}, and CI is set"))
+        let ending = if is_ci() {
+            CheckStatus::Failed(format!("{why}, and CI is set"))
         } else {
-            Ending::Skipped(why.to_string())
+            CheckStatus::Skipped(why.to_string())
         };
         Self {
             name: name.into(),
-            ending,
+            status: ending,
         }
     }
 }
@@ -68,15 +66,14 @@ impl Outcome {
     pub fn impossible(name: impl Into<String>, why: impl fmt::Display) -> Self {
         Self {
             name: name.into(),
-            ending: Ending::Skipped(why.to_string()),
+            status: CheckStatus::Skipped(why.to_string()),
         }
     }
 }
 
 /// Returns whether `CI` is set, in which case skipped checks count as failures.
 #[must_use]
-// RENAME nothing_may_be_skipped is_ci
-pub fn nothing_may_be_skipped() -> bool {
+pub fn is_ci() -> bool {
     std::env::var_os("CI").is_some_and(|value| !value.is_empty())
 }
 
@@ -87,14 +84,14 @@ pub fn parse(client: &str, printed: &str) -> Vec<Outcome> {
         let (word, rest) = line.split_once(' ')?;
         let (name, why) = rest.split_once(": ").unwrap_or((rest, ""));
         let ending = match word {
-            "PASS" => Ending::Passed,
-            "FAIL" => Ending::Failed(why.chars().take(300).collect()),
-            "SKIP" => Ending::Skipped(why.to_owned()),
+            "PASS" => CheckStatus::Passed,
+            "FAIL" => CheckStatus::Failed(why.chars().take(300).collect()),
+            "SKIP" => CheckStatus::Skipped(why.to_owned()),
             _ => return None,
         };
         Some(Outcome {
             name: format!("{client}: {name}"),
-            ending,
+            status: ending,
         })
     };
     printed.lines().filter_map(outcome).collect()
@@ -125,10 +122,10 @@ impl Tally {
     pub fn of(outcomes: &[Outcome]) -> Self {
         let mut tally = Self::default();
         for outcome in outcomes {
-            match outcome.ending {
-                Ending::Passed => tally.passed += 1,
-                Ending::Failed(_) => tally.failed += 1,
-                Ending::Skipped(_) => tally.skipped += 1,
+            match outcome.status {
+                CheckStatus::Passed => tally.passed += 1,
+                CheckStatus::Failed(_) => tally.failed += 1,
+                CheckStatus::Skipped(_) => tally.skipped += 1,
             }
         }
         tally
@@ -176,7 +173,7 @@ mod tests {
             "noise\nPASS produce\nFAIL consume: 3 of 5\nSKIP share groups: not supported\n";
         let outcomes = parse("go", printed);
         assert_eq!(outcomes[0], Outcome::of("go: produce", Ok(())));
-        assert_eq!(outcomes[1].ending, Ending::Failed("3 of 5".into()));
+        assert_eq!(outcomes[1].status, CheckStatus::Failed("3 of 5".into()));
         assert_eq!(
             Tally::of(&outcomes),
             Tally {

@@ -3,15 +3,14 @@
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use crate::report::{Ending, Outcome, Tally};
+use crate::report::{CheckStatus, Outcome, Tally};
 
 /// The outcomes of the steps run so far.
 #[derive(Default)]
 pub struct Steps {
     outcomes: Vec<Outcome>,
     /// Totals reported by child programs.
-    // RENAME counted external
-    counted: Tally,
+    external: Tally,
 }
 
 impl Steps {
@@ -19,32 +18,31 @@ impl Steps {
     pub fn step(&mut self, name: &str, run: impl FnOnce() -> Result<(), String>) {
         let begun = Instant::now();
         let outcome = Outcome::of(name, run());
-        self.say(outcome, Some(begun));
+        self.record(outcome, Some(begun));
     }
 
     /// Records and prints the outcomes of checks that have already run.
     pub fn extend(&mut self, outcomes: Vec<Outcome>) {
         for outcome in outcomes {
-            self.say(outcome, None);
+            self.record(outcome, None);
         }
     }
 
     /// Adds the totals that a child program reported.
     pub fn count(&mut self, tally: Tally) {
-        self.counted.passed += tally.passed;
-        self.counted.failed += tally.failed;
-        self.counted.skipped += tally.skipped;
+        self.external.passed += tally.passed;
+        self.external.failed += tally.failed;
+        self.external.skipped += tally.skipped;
     }
 
-    // RENAME say record
-    fn say(&mut self, outcome: Outcome, begun: Option<Instant>) {
+    fn record(&mut self, outcome: Outcome, begun: Option<Instant>) {
         let time = begun.map_or(String::new(), |at| {
             format!(" ({:.1} s)", at.elapsed().as_secs_f64())
         });
-        match &outcome.ending {
-            Ending::Passed => println!("PASS {}{time}", outcome.name),
-            Ending::Failed(why) => println!("FAIL {}{time}\n{}", outcome.name, indented(why)),
-            Ending::Skipped(why) => println!("SKIP {}: {why}", outcome.name),
+        match &outcome.status {
+            CheckStatus::Passed => println!("PASS {}{time}", outcome.name),
+            CheckStatus::Failed(why) => println!("FAIL {}{time}\n{}", outcome.name, indented(why)),
+            CheckStatus::Skipped(why) => println!("SKIP {}: {why}", outcome.name),
         }
         self.outcomes.push(outcome);
     }
@@ -53,9 +51,9 @@ impl Steps {
     pub fn tally(&self) -> Tally {
         let own = Tally::of(&self.outcomes);
         Tally {
-            passed: own.passed + self.counted.passed,
-            failed: own.failed + self.counted.failed,
-            skipped: own.skipped + self.counted.skipped,
+            passed: own.passed + self.external.passed,
+            failed: own.failed + self.external.failed,
+            skipped: own.skipped + self.external.skipped,
         }
     }
 

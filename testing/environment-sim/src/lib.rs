@@ -9,8 +9,6 @@
 
 mod clock;
 mod disk;
-// RENAME ensemble zookeeper
-mod ensemble;
 mod memory_waiters;
 mod names;
 mod network;
@@ -18,15 +16,16 @@ mod process;
 mod random;
 mod simulation;
 mod trace;
+mod zookeeper;
 
 pub use clock::{SimClock, SimEntropy};
 pub use disk::{
-    Crash, DiskCopy, DiskDamage, DiskDelay, DiskFault, DiskOperation, SimDisk, SimFile,
+    Crash, DiskCopy, DiskCorruption, DiskDelay, DiskFault, DiskOperation, SimDisk, SimFile,
 };
-pub use ensemble::{Ensemble, EnsembleClient, EnsembleModel};
 pub use names::NameServer;
 pub use network::NetworkSettings;
-pub use process::{NodeSpec, Ports, ProcessId, SimListener};
+pub use process::{NodeSpec, ProcessId, SimEnvironment, SimListener};
 pub use random::Random;
 pub use simulation::{BlockingFlush, DiskLatency, Simulation, SimulationSettings, Thread, Trigger};
 pub use trace::Trace;
+pub use zookeeper::{SimZookeeper, SimZookeeperSettings, ZookeeperClientId};

@@ -77,8 +77,7 @@ impl NetworkSettings {
 
 /// A unit of delivery on a connection.
 #[derive(Debug)]
-// RENAME Parcel Packet
-pub(crate) enum Parcel {
+pub(crate) enum Packet {
     Bytes(Bytes),
     /// The sender has closed the connection.
     End,
@@ -96,7 +95,7 @@ pub(crate) enum Toward {
 pub(crate) struct Direction {
     last_arrival: Instant,
     /// Packets held back by a network partition.
-    pub(crate) held: VecDeque<Parcel>,
+    pub(crate) held: VecDeque<Packet>,
     /// Whether this direction drops everything from now on.
     pub(crate) is_silent: bool,
 }
@@ -127,11 +126,9 @@ impl Direction {
 
 /// The injected faults on the routes between processes.
 #[derive(Debug, Default)]
-// RENAME Cuts RouteFaults
-pub(crate) struct Cuts {
+pub(crate) struct RouteFaults {
     /// The (sender, receiver) pairs that are partitioned.
-    // RENAME ways partitioned
-    ways: BTreeSet<(ProcessId, ProcessId)>,
+    partitioned: BTreeSet<(ProcessId, ProcessId)>,
     /// The (client, server) pairs whose connections are blocked in both directions.
     blocked: BTreeSet<(ProcessId, ProcessId)>,
     /// Bytes per second, by sender and receiver.
@@ -140,18 +137,21 @@ pub(crate) struct Cuts {
     size_limits: BTreeMap<ProcessId, usize>,
 }
 
-impl Cuts {
-    // RENAME cut partition
-    pub(crate) fn cut(&mut self, from: ProcessId, to: ProcessId) {
-        self.ways.insert((from, to));
+impl RouteFaults {
+    pub(crate) fn partition(&mut self, from: ProcessId, to: ProcessId) {
+        self.partitioned.insert((from, to));
     }
 
     pub(crate) fn block(&mut self, client: ProcessId, server: ProcessId) {
         self.blocked.insert((client, server));
     }
 
-    // RENAME limit limit_bandwidth
-    pub(crate) fn limit(&mut self, from: ProcessId, to: ProcessId, bytes_per_second: NonZeroU32) {
+    pub(crate) fn limit_bandwidth(
+        &mut self,
+        from: ProcessId,
+        to: ProcessId,
+        bytes_per_second: NonZeroU32,
+    ) {
         self.bandwidths.insert((from, to), bytes_per_second);
     }
 
@@ -167,15 +167,13 @@ impl Cuts {
         *self = Self::default();
     }
 
-    // RENAME heal_way heal_one_way
-    pub(crate) fn heal_way(&mut self, from: ProcessId, to: ProcessId) {
-        self.ways.remove(&(from, to));
+    pub(crate) fn heal_one_way(&mut self, from: ProcessId, to: ProcessId) {
+        self.partitioned.remove(&(from, to));
     }
 
     /// Returns whether one direction of a connection from `client` to `server` is blocked.
-    // RENAME holds is_blocked
-    pub(crate) fn holds(&self, client: ProcessId, server: ProcessId, toward: Toward) -> bool {
-        self.ways.contains(&route(client, server, toward))
+    pub(crate) fn is_blocked(&self, client: ProcessId, server: ProcessId, toward: Toward) -> bool {
+        self.partitioned.contains(&route(client, server, toward))
             || self.blocked.contains(&(client, server))
     }
 

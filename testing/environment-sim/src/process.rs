@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{Endpoint, Node, Output};
-use peers::{KnownVersions, NodeLogins, Peer, PeerKey};
+use peers::{NodeCredentials, Peer, PeerKey, VersionCache};
 use server::{Budget, Connection};
 use types::Instant;
 
 use crate::names::Address;
 use crate::network::Direction;
-use crate::simulation::{Happening, Threads};
+use crate::simulation::{SimEvent, Threads};
 use crate::{SimClock, SimDisk, SimEntropy};
 
 /// Identifies a process, which has its own machine and can crash and restart.
@@ -28,8 +28,7 @@ impl fmt::Display for ProcessId {
 /// The environment of a simulated process. The disk belongs to the machine and outlives the
 /// process.
 #[derive(Clone, Debug)]
-// RENAME Ports SimEnvironment
-pub struct Ports {
+pub struct SimEnvironment {
     pub clock: SimClock,
     pub disk: SimDisk,
     /// Seeded differently for each start.
@@ -55,8 +54,7 @@ pub struct NodeSpec {
     pub name: &'static str,
     pub node: Arc<dyn Node>,
     /// The outputs produced while the node was created.
-    // RENAME first initial_outputs
-    pub first: Vec<Output>,
+    pub initial_outputs: Vec<Output>,
     pub listeners: Vec<SimListener>,
 }
 
@@ -69,24 +67,21 @@ pub(crate) struct RunningNode {
     pub(crate) listeners: Vec<SimListener>,
     pub(crate) due: Instant,
     /// The time of the last tick, and how many times it has repeated at that time.
-    // RENAME ticked last_tick
-    pub(crate) ticked: (Instant, u32),
-    pub(crate) peers: BTreeMap<PeerKey, Outgoing>,
-    pub(crate) versions: KnownVersions,
+    pub(crate) last_tick: (Instant, u32),
+    pub(crate) peers: BTreeMap<PeerKey, OutgoingConnection>,
+    pub(crate) versions: VersionCache,
     pub(crate) is_stopping: bool,
     pub(crate) stopped: bool,
 }
 
-// RENAME Outgoing OutgoingConnection
-pub(crate) struct Outgoing {
+pub(crate) struct OutgoingConnection {
     pub(crate) machine: Peer,
     pub(crate) link: Option<LinkId>,
     /// Numbers the dials, so that the result of an abandoned dial is ignored.
     pub(crate) dial: u64,
     /// The address of the last dial.
     pub(crate) address: Address,
-    // RENAME looks_at next_poll_at
-    pub(crate) looks_at: Instant,
+    pub(crate) next_poll_at: Instant,
 }
 
 /// A process, whether running or not.
@@ -101,19 +96,16 @@ pub(crate) struct Process {
     /// The process handles no events until this time, because it is paused or slow.
     pub(crate) busy_until: Instant,
     /// Events that arrived while the process was busy, in order.
-    // RENAME held queued_events
-    pub(crate) held: VecDeque<Happening>,
+    pub(crate) queued_events: VecDeque<SimEvent>,
     /// Whether a `Resume` event is scheduled.
-    // RENAME resumes is_resume_scheduled
-    pub(crate) resumes: bool,
+    pub(crate) is_resume_scheduled: bool,
     pub(crate) threads: Threads,
     /// The time that the process takes to handle each event.
     pub(crate) slowness: Duration,
     pub(crate) budget: Arc<Budget>,
     pub(crate) exited: Option<String>,
     /// The credentials with which it authenticates to other processes.
-    // RENAME logins credentials
-    pub(crate) logins: NodeLogins,
+    pub(crate) credentials: NodeCredentials,
 }
 
 impl Process {
@@ -142,6 +134,5 @@ pub(crate) struct Link {
     pub(crate) unread: Vec<u8>,
     pub(crate) to_server: Direction,
     pub(crate) to_client: Direction,
-    // RENAME looks_at next_poll_at
-    pub(crate) looks_at: Instant,
+    pub(crate) next_poll_at: Instant,
 }

@@ -6,14 +6,13 @@
 //! until it resumes.
 
 mod calls;
-// RENAME ensembles zookeeper
-mod ensembles;
 mod faults;
 mod jobs;
 mod links;
 mod processes;
 mod repeats;
 mod threads;
+mod zookeeper;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, VecDeque};
@@ -22,17 +21,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use environment::{Clock, EnsembleEvent, Event, JobId, Output};
+use environment::{Clock, Event, JobId, Output, ZookeeperEvent};
 use peers::PeerKey;
 use types::{Instant, Now, Timestamp};
 
 use crate::memory_waiters::MemoryWaiters;
 use crate::names::Names;
-use crate::network::{Cuts, Parcel};
+use crate::network::{Packet, RouteFaults};
 use crate::process::{Link, LinkId, NodeId, Process, RunningNode};
 use crate::{Crash, NetworkSettings, ProcessId, Random, SimDisk, Trace};
 use jobs::DiskWork;
-use repeats::Arrived;
+use repeats::RecordedRequest;
 pub(crate) use threads::Threads;
 pub use threads::{BlockingFlush, DiskLatency, Thread, Trigger};
 
@@ -72,12 +71,10 @@ impl Default for SimulationSettings {
 }
 
 /// An event in the simulation's queue.
-// RENAME Happening SimEvent
-pub(crate) enum Happening {
+pub(crate) enum SimEvent {
     Tick(NodeId),
     /// A flush or another job is due to complete.
-    // RENAME Ran DiskWorkDone
-    Ran(NodeId, JobId, DiskWork),
+    DiskWorkDone(NodeId, JobId, DiskWork),
     /// The disk operations of the wait with this number have completed.
     DiskWaitEnded(ProcessId, u64),
     /// An event that has waited for a disk or for its thread.
@@ -85,34 +82,28 @@ pub(crate) enum Happening {
     /// The outputs of a call that has waited for its disk.
     Execute(NodeId, Vec<Output>),
     /// A connection attempt reaches its destination.
-    // RENAME Dialled DialArrived
-    Dialled(NodeId, PeerKey, u64),
+    DialArrived(NodeId, PeerKey, u64),
     /// The client learns the result of a connection attempt.
     DialEnded(NodeId, PeerKey, u64, Option<LinkId>),
-    ToServer(LinkId, Parcel),
-    ToClient(LinkId, Parcel),
-    // RENAME LookAtPeer PollPeer
-    LookAtPeer(NodeId, PeerKey),
-    // RENAME LookAtLink PollLink
-    LookAtLink(LinkId),
+    ToServer(LinkId, Packet),
+    ToClient(LinkId, Packet),
+    PollPeer(NodeId, PeerKey),
+    PollLink(LinkId),
     /// A node is asked to shut down.
     Stop(NodeId),
     /// A paused or busy process resumes.
     Resume(ProcessId),
     /// The ZooKeeper model has events that are due.
-    // RENAME Ensemble PollZookeeper
-    Ensemble,
+    PollZookeeper,
     /// A ZooKeeper event reaches a node.
-    // RENAME Reported FromZookeeper
-    Reported(NodeId, EnsembleEvent),
+    FromZookeeper(NodeId, ZookeeperEvent),
 }
 
 struct Scheduled {
     at: Instant,
     /// The insertion order, which breaks ties.
     order: u64,
-    // RENAME happening event
-    happening: Happening,
+    event: SimEvent,
 }
 
 impl PartialEq for Scheduled {
@@ -134,8 +125,7 @@ impl Ord for Scheduled {
 
 /// A connection that must be polled before time advances.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Stirred ReadyConnection
-enum Stirred {
+enum ReadyConnection {
     Peer(NodeId, PeerKey),
     Link(LinkId),
 }
@@ -153,19 +143,14 @@ pub struct Simulation {
     processes: Vec<Process>,
     links: BTreeMap<LinkId, Link>,
     next_link: LinkId,
-    // RENAME cuts route_faults
-    cuts: Cuts,
+    route_faults: RouteFaults,
     names: Names,
     memory_waiters: MemoryWaiters,
-    // RENAME stirred ready_connections
-    stirred: VecDeque<Stirred>,
-    // RENAME ensemble zookeeper
-    ensemble: Option<ensembles::Attached>,
-    // RENAME arrived recent_requests
-    arrived: VecDeque<Arrived>,
+    ready_connections: VecDeque<ReadyConnection>,
+    zookeeper: Option<zookeeper::ZookeeperState>,
+    recent_requests: VecDeque<RecordedRequest>,
     trace: Trace,
-    // RENAME happened event_count
-    happened: u64,
+    event_count: u64,
     blocking_flushes: BTreeSet<BlockingFlush>,
 }
 
@@ -186,14 +171,14 @@ impl Simulation {
             processes: Vec::new(),
             links: BTreeMap::new(),
             next_link: 0,
-            cuts: Cuts::default(),
+            route_faults: RouteFaults::default(),
             names: Names::default(),
             memory_waiters: MemoryWaiters::default(),
-            stirred: VecDeque::new(),
-            ensemble: None,
-            arrived: VecDeque::new(),
+            ready_connections: VecDeque::new(),
+            zookeeper: None,
+            recent_requests: VecDeque::new(),
             trace: Trace::new(settings.keeps_trace),
-            happened: 0,
+            event_count: 0,
             blocking_flushes: BTreeSet::new(),
             connection_limits: Arc::new(settings.connection_limits.clone()),
             peer_limits: Arc::new(settings.peer_limits.clone()),
@@ -215,9 +200,8 @@ impl Simulation {
 
     /// Returns the number of events handled so far.
     #[must_use]
-    // RENAME happened event_count
-    pub fn happened(&self) -> u64 {
-        self.happened
+    pub fn event_count(&self) -> u64 {
+        self.event_count
     }
 
     #[must_use]
@@ -260,12 +244,12 @@ impl Simulation {
         self.process(id).is_running()
     }
 
-    fn schedule(&mut self, at: Instant, happening: Happening) {
+    fn schedule(&mut self, at: Instant, happening: SimEvent) {
         self.order += 1;
         self.heap.push(Reverse(Scheduled {
             at,
             order: self.order,
-            happening,
+            event: happening,
         }));
     }
 
@@ -305,45 +289,48 @@ impl Simulation {
             return false;
         };
         self.set_now(next.at);
-        let process = self.happens_to(&next.happening);
-        match (next.happening, process) {
-            (Happening::Resume(process), _) => self.resume(process),
+        let process = self.target_process(&next.event);
+        match (next.event, process) {
+            (SimEvent::Resume(process), _) => self.resume(process),
             (happening, Some(process)) if self.is_busy(process) => {
-                self.hold_up(process, happening);
+                self.queue_for_busy_process(process, happening);
             }
-            (happening, process) => self.happen(happening, process),
+            (happening, process) => self.handle_event(happening, process),
         }
         true
     }
 
     /// Handles an event, and keeps its process busy for the time that this took.
-    // RENAME happen handle_event
-    fn happen(&mut self, happening: Happening, process: Option<ProcessId>) {
-        self.happened += 1;
+    fn handle_event(&mut self, happening: SimEvent, process: Option<ProcessId>) {
+        self.event_count += 1;
         match happening {
-            Happening::Tick(id) => self.tick(id),
-            Happening::Ran(id, job, work) => self.end_disk_work(id, job, work),
-            Happening::DiskWaitEnded(id, number) => self.end_disk_wait(id, number),
-            Happening::Deliver(id, thread, trigger, event) => {
+            SimEvent::Tick(id) => self.tick(id),
+            SimEvent::DiskWorkDone(id, job, work) => self.end_disk_work(id, job, work),
+            SimEvent::DiskWaitEnded(id, number) => self.end_disk_wait(id, number),
+            SimEvent::Deliver(id, thread, trigger, event) => {
                 self.deliver(id, thread, trigger, event)
             }
-            Happening::Execute(id, out) => self.execute(id, out),
-            Happening::Dialled(id, key, dial) => self.on_dialled(id, key, dial),
-            Happening::DialEnded(id, key, dial, link) => self.on_dial_ended(id, &key, dial, link),
-            Happening::ToServer(link, parcel) => self.on_to_server(link, parcel),
-            Happening::ToClient(link, parcel) => self.on_to_client(link, parcel),
-            Happening::LookAtPeer(id, key) => self.stirred.push_back(Stirred::Peer(id, key)),
-            Happening::LookAtLink(link) => self.stirred.push_back(Stirred::Link(link)),
-            Happening::Stop(id) => self.on(id, Event::Stop),
-            Happening::Resume(_) => {}
-            Happening::Ensemble => self.look_at_ensemble(),
-            Happening::Reported(id, event) => self.on(id, Event::Ensemble(event)),
+            SimEvent::Execute(id, out) => self.execute(id, out),
+            SimEvent::DialArrived(id, key, dial) => self.on_dial_arrived(id, key, dial),
+            SimEvent::DialEnded(id, key, dial, link) => self.on_dial_ended(id, &key, dial, link),
+            SimEvent::ToServer(link, parcel) => self.on_to_server(link, parcel),
+            SimEvent::ToClient(link, parcel) => self.on_to_client(link, parcel),
+            SimEvent::PollPeer(id, key) => self
+                .ready_connections
+                .push_back(ReadyConnection::Peer(id, key)),
+            SimEvent::PollLink(link) => self
+                .ready_connections
+                .push_back(ReadyConnection::Link(link)),
+            SimEvent::Stop(id) => self.on(id, Event::Stop),
+            SimEvent::Resume(_) => {}
+            SimEvent::PollZookeeper => self.poll_zookeeper(),
+            SimEvent::FromZookeeper(id, event) => self.on(id, Event::Zookeeper(event)),
         }
-        self.settle();
+        self.poll_ready_connections();
         if let Some(id) = process {
             let now = self.now;
             let process = self.process_mut(id);
-            let busy = process.slowness + process.disk.take_owed();
+            let busy = process.slowness + process.disk.take_pending_delay();
             if !busy.is_zero() {
                 process.busy_until = process.busy_until.max(now + busy);
             }
@@ -352,67 +339,66 @@ impl Simulation {
 
     fn is_busy(&self, id: ProcessId) -> bool {
         let process = self.process(id);
-        process.busy_until > self.now || !process.held.is_empty()
+        process.busy_until > self.now || !process.queued_events.is_empty()
     }
 
     /// Queues an event until its busy process resumes.
-    // RENAME hold_up queue_for_busy_process
-    fn hold_up(&mut self, id: ProcessId, happening: Happening) {
+    fn queue_for_busy_process(&mut self, id: ProcessId, happening: SimEvent) {
         let process = self.process_mut(id);
-        process.held.push_back(happening);
-        if !process.resumes {
-            process.resumes = true;
+        process.queued_events.push_back(happening);
+        if !process.is_resume_scheduled {
+            process.is_resume_scheduled = true;
             let until = process.busy_until.max(self.now);
-            self.schedule(until, Happening::Resume(id));
+            self.schedule(until, SimEvent::Resume(id));
         }
     }
 
     fn resume(&mut self, id: ProcessId) {
-        self.process_mut(id).resumes = false;
+        self.process_mut(id).is_resume_scheduled = false;
         while self.process(id).busy_until <= self.now {
-            let Some(happening) = self.process_mut(id).held.pop_front() else {
+            let Some(happening) = self.process_mut(id).queued_events.pop_front() else {
                 return;
             };
-            self.happen(happening, Some(id));
+            self.handle_event(happening, Some(id));
         }
         let process = self.process_mut(id);
-        if !process.held.is_empty() {
-            process.resumes = true;
+        if !process.queued_events.is_empty() {
+            process.is_resume_scheduled = true;
             let until = process.busy_until;
-            self.schedule(until, Happening::Resume(id));
+            self.schedule(until, SimEvent::Resume(id));
         }
     }
 
     /// Returns the process that must be responsive to handle the event, if any.
-    // RENAME happens_to target_process
-    fn happens_to(&self, happening: &Happening) -> Option<ProcessId> {
+    fn target_process(&self, happening: &SimEvent) -> Option<ProcessId> {
         let process = match happening {
-            Happening::Tick(id)
-            | Happening::Stop(id)
-            | Happening::Ran(id, ..)
-            | Happening::Deliver(id, ..)
-            | Happening::Execute(id, _)
-            | Happening::DialEnded(id, ..)
-            | Happening::Reported(id, _)
-            | Happening::LookAtPeer(id, _) => id.process,
-            Happening::DiskWaitEnded(id, _) => *id,
-            Happening::ToServer(link, _) | Happening::LookAtLink(link) => {
+            SimEvent::Tick(id)
+            | SimEvent::Stop(id)
+            | SimEvent::DiskWorkDone(id, ..)
+            | SimEvent::Deliver(id, ..)
+            | SimEvent::Execute(id, _)
+            | SimEvent::DialEnded(id, ..)
+            | SimEvent::FromZookeeper(id, _)
+            | SimEvent::PollPeer(id, _) => id.process,
+            SimEvent::DiskWaitEnded(id, _) => *id,
+            SimEvent::ToServer(link, _) | SimEvent::PollLink(link) => {
                 self.links.get(link)?.server.process
             }
-            Happening::ToClient(link, _) => self.links.get(link)?.client.process,
+            SimEvent::ToClient(link, _) => self.links.get(link)?.client.process,
             // The kernel accepts connections even for a paused process.
-            Happening::Dialled(..) | Happening::Resume(_) | Happening::Ensemble => return None,
+            SimEvent::DialArrived(..) | SimEvent::Resume(_) | SimEvent::PollZookeeper => {
+                return None;
+            }
         };
         Some(process)
     }
 
-    // RENAME settle poll_ready_connections
-    fn settle(&mut self) {
-        while let Some(stirred) = self.stirred.pop_front() {
+    fn poll_ready_connections(&mut self) {
+        while let Some(stirred) = self.ready_connections.pop_front() {
             match stirred {
                 _ if self.queue_if_blocked(&stirred) => {}
-                Stirred::Peer(id, key) => self.look_at_peer(id, &key),
-                Stirred::Link(link) => self.look_at_link(link),
+                ReadyConnection::Peer(id, key) => self.poll_peer(id, &key),
+                ReadyConnection::Link(link) => self.poll_link(link),
             }
         }
         self.wake_memory_waiters();
@@ -437,8 +423,7 @@ impl Simulation {
     }
 
     /// Converts a process's monotonic time to simulation time, but no earlier than now.
-    // RENAME moment_of to_simulation_time
-    fn moment_of(&self, id: ProcessId, local: Instant) -> Instant {
+    fn to_simulation_time(&self, id: ProcessId, local: Instant) -> Instant {
         self.process(id).clock.simulation(local).max(self.now)
     }
 
@@ -452,7 +437,7 @@ impl Simulation {
 
     fn tick(&mut self, id: NodeId) {
         if let Some(queue) = self.blocked_queue(id, Thread::Timer) {
-            return queue.push(Happening::Tick(id));
+            return queue.push(SimEvent::Tick(id));
         }
         let at = self.now;
         let Some(running) = self.node(id) else { return };
@@ -460,12 +445,12 @@ impl Simulation {
             return;
         }
         running.due = Instant::NEVER;
-        let again = if running.ticked.0 == at {
-            running.ticked.1 + 1
+        let again = if running.last_tick.0 == at {
+            running.last_tick.1 + 1
         } else {
             0
         };
-        running.ticked = (at, again);
+        running.last_tick = (at, again);
         assert!(
             again < TICKS_AT_ONCE_MAX,
             "{} of {} keeps requesting ticks without letting time advance",
@@ -481,9 +466,11 @@ impl Simulation {
     fn on(&mut self, id: NodeId, event: Event) {
         let (thread, trigger) = match event {
             Event::Disconnected(_) => (Thread::Request, Trigger::Disconnect),
-            Event::Ensemble(_) => (Thread::Control, Trigger::Zookeeper),
+            Event::Zookeeper(_) => (Thread::Control, Trigger::Zookeeper),
             Event::Stop => (Thread::Main, Trigger::Stop),
-            Event::Called(..) | Event::Ran(..) => unreachable!("{event:?} needs a thread"),
+            Event::CallCompleted(..) | Event::JobCompleted(..) => {
+                unreachable!("{event:?} needs a thread")
+            }
         };
         self.deliver(id, thread, trigger, event);
     }
@@ -497,7 +484,8 @@ impl Simulation {
                     let link = request.connection.0;
                     if let Some(open) = self.links.get_mut(&link) {
                         open.machine.complete(request.sequence, reply);
-                        self.stirred.push_back(Stirred::Link(link));
+                        self.ready_connections
+                            .push_back(ReadyConnection::Link(link));
                     }
                 }
                 Output::Call(call) => self.call(id, call),
@@ -508,17 +496,17 @@ impl Simulation {
                     self.begin_disk_work(id, id_of_job, DiskWork::Job(job));
                 }
                 Output::Defer(job) => self.defer(id, job),
-                Output::Ensemble(request) => self.ask_ensemble(id, request),
+                Output::Zookeeper(request) => self.send_to_zookeeper(id, request),
                 // Connection limits and readiness are not simulated.
                 Output::LimitConnections { .. }
                 | Output::LimitConnectionRates(_)
                 | Output::Ready => {}
                 Output::WakeAt(at) => {
-                    let at = self.moment_of(id.process, at);
+                    let at = self.to_simulation_time(id.process, at);
                     let Some(running) = self.node(id) else { return };
                     if at < running.due {
                         running.due = at;
-                        self.schedule(at, Happening::Tick(id));
+                        self.schedule(at, SimEvent::Tick(id));
                     }
                 }
                 Output::Exit(reason) => {
@@ -526,7 +514,7 @@ impl Simulation {
                     self.trace
                         .line(self.now, &format_args!("{name} exits: {reason}"));
                     self.process_mut(id.process).exited = Some(reason);
-                    self.end(id.process, Crash::Process);
+                    self.terminate(id.process, Crash::Process);
                     return;
                 }
                 Output::Stopped => {

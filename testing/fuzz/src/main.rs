@@ -5,8 +5,7 @@
 //! reproduces a failure. Numbers that once failed are listed in `testing/fuzz/kept` and are
 //! replayed at the start of every run.
 
-// RENAME damage mutation
-mod damage;
+mod mutation;
 mod run;
 mod targets;
 
@@ -95,12 +94,12 @@ mod tests {
             let stats = run(target, 0, Budget::Inputs(400)).unwrap_or_else(|why| panic!("{why}"));
             println!("{stats}");
             assert!(
-                stats.taken > 0,
+                stats.accepted > 0,
                 "{}: every input was rejected, so the parser is barely exercised",
                 target.name
             );
             assert!(
-                stats.taken < stats.inputs,
+                stats.accepted < stats.inputs,
                 "{}: no input was rejected",
                 target.name
             );

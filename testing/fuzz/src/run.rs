@@ -9,19 +9,17 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 
 use crate::ALLOCATOR;
-use crate::damage::Random;
+use crate::mutation::Random;
 use crate::targets::Target;
 
 /// Time limit per input, generous enough for a shared machine.
 const INPUT_TIME_MAX: Duration = Duration::from_secs(60);
-// RENAME LOOK_EVERY WATCHDOG_INTERVAL
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const WATCHDOG_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of bytes of a failing input to print.
 const SHOWN_BYTES: usize = 400;
 
 /// Inputs that once failed, one `TARGET NUMBER REASON` per line.
-// RENAME KEPT REGRESSIONS
-const KEPT: &str = include_str!("../kept/inputs.txt");
+const REGRESSIONS: &str = include_str!("../kept/inputs.txt");
 
 /// The length of a run.
 #[derive(Clone, Copy, Debug)]
@@ -31,52 +29,49 @@ pub(crate) enum Budget {
 }
 
 #[derive(Debug)]
-// RENAME Tried RunStats
-pub(crate) struct Tried {
+pub(crate) struct RunStats {
     name: &'static str,
     pub(crate) inputs: u64,
     /// Number of inputs that the parser accepted.
-    // RENAME taken accepted
-    pub(crate) taken: u64,
+    pub(crate) accepted: u64,
     /// The number of the next input.
     pub(crate) next: u64,
     /// Maximum number of bytes allocated for one input.
     allocated_max: usize,
     longest: Duration,
-    // RENAME took elapsed
-    took: Duration,
+    elapsed: Duration,
 }
 
-impl fmt::Display for Tried {
+impl fmt::Display for RunStats {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
             "{}: {} inputs, {} accepted, at most {} bytes allocated and {} ms per input, {:.0} s",
             self.name,
             self.inputs,
-            self.taken,
+            self.accepted,
             self.allocated_max,
             self.longest.as_millis(),
-            self.took.as_secs_f64()
+            self.elapsed.as_secs_f64()
         )
     }
 }
 
 /// Runs the regression inputs, and then the inputs starting at number `from`.
-pub(crate) fn run(target: &'static Target, from: u64, budget: Budget) -> Result<Tried, String> {
+pub(crate) fn run(target: &'static Target, from: u64, budget: Budget) -> Result<RunStats, String> {
     let begun = Instant::now();
-    let mut stats = Tried {
+    let mut stats = RunStats {
         name: target.name,
         inputs: 0,
-        taken: 0,
+        accepted: 0,
         next: from,
         allocated_max: 0,
         longest: Duration::ZERO,
-        took: Duration::ZERO,
+        elapsed: Duration::ZERO,
     };
-    let watchdog = Watch::over(target.name);
-    for number in kept(target.name) {
-        try_one(target, number, &watchdog, &mut stats)?;
+    let watchdog = Watchdog::spawn(target.name);
+    for number in regression_inputs(target.name) {
+        run_input(target, number, &watchdog, &mut stats)?;
     }
     loop {
         let is_over = match budget {
@@ -86,29 +81,27 @@ pub(crate) fn run(target: &'static Target, from: u64, budget: Budget) -> Result<
         if is_over {
             break;
         }
-        try_one(target, stats.next, &watchdog, &mut stats)?;
+        run_input(target, stats.next, &watchdog, &mut stats)?;
         stats.next += 1;
     }
-    stats.took = begun.elapsed();
+    stats.elapsed = begun.elapsed();
     Ok(stats)
 }
 
-// RENAME kept regression_inputs
-fn kept(target: &str) -> impl Iterator<Item = u64> {
-    let lines = KEPT
+fn regression_inputs(target: &str) -> impl Iterator<Item = u64> {
+    let lines = REGRESSIONS
         .lines()
         .filter_map(move |line| line.strip_prefix(target)?.strip_prefix(' '));
     lines.filter_map(|rest| rest.split(' ').next()?.parse().ok())
 }
 
-// RENAME try_one run_input
-fn try_one(
+fn run_input(
     target: &Target,
     number: u64,
-    watchdog: &Watch,
-    stats: &mut Tried,
+    watchdog: &Watchdog,
+    stats: &mut RunStats,
 ) -> Result<(), String> {
-    let input = Bytes::from((target.make)(&mut Random::new(number)));
+    let input = Bytes::from((target.generate)(&mut Random::new(number)));
     let failed = |why: &str| {
         let shown = &input[..input.len().min(SHOWN_BYTES)];
         Err(format!(
@@ -120,51 +113,48 @@ fn try_one(
     watchdog.begin(number);
     let begun = Instant::now();
     let before = ALLOCATOR.total_allocated();
-    let read = catch_unwind(AssertUnwindSafe(|| (target.read)(&input)));
+    let read = catch_unwind(AssertUnwindSafe(|| (target.parse)(&input)));
     let allocated = ALLOCATOR.total_allocated() - before;
     let time = begun.elapsed();
     watchdog.end();
     let Ok(taken) = read else {
         return failed("the parser panicked");
     };
-    let allowed = input.len() * target.bytes_per_byte + target.bytes_beside;
+    let allowed = input.len() * target.bytes_per_byte + target.base_bytes;
     if allocated > allowed {
         return failed(&format!(
             "the parser allocated {allocated} bytes, more than {allowed}"
         ));
     }
     stats.inputs += 1;
-    stats.taken += u64::from(taken);
+    stats.accepted += u64::from(taken);
     stats.allocated_max = stats.allocated_max.max(allocated);
     stats.longest = stats.longest.max(time);
     Ok(())
 }
 
 /// Exits the process if an input exceeds the time limit, since it may never finish.
-// RENAME Watch Watchdog
-struct Watch {
+struct Watchdog {
     shared: Arc<Shared>,
 }
 
 struct Shared {
     /// The number of the current input plus one, or 0 between inputs.
     number: AtomicU64,
-    // RENAME over stopped
-    over: AtomicU64,
+    stopped: AtomicU64,
 }
 
-impl Watch {
-    // RENAME over spawn
-    fn over(target: &'static str) -> Self {
+impl Watchdog {
+    fn spawn(target: &'static str) -> Self {
         let shared = Arc::new(Shared {
             number: AtomicU64::new(0),
-            over: AtomicU64::new(0),
+            stopped: AtomicU64::new(0),
         });
         let seen = shared.clone();
         std::thread::spawn(move || {
             let mut last = (0, Instant::now());
-            while seen.over.load(Ordering::Relaxed) == 0 {
-                std::thread::sleep(LOOK_EVERY);
+            while seen.stopped.load(Ordering::Relaxed) == 0 {
+                std::thread::sleep(WATCHDOG_INTERVAL);
                 let number = seen.number.load(Ordering::Relaxed);
                 if number != last.0 {
                     last = (number, Instant::now());
@@ -190,8 +180,8 @@ impl Watch {
     }
 }
 
-impl Drop for Watch {
+impl Drop for Watchdog {
     fn drop(&mut self) {
-        self.shared.over.store(1, Ordering::Relaxed);
+        self.shared.stopped.store(1, Ordering::Relaxed);
     }
 }

@@ -42,8 +42,7 @@ impl Value {
 
 /// The offset and value of a consumed record.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-// RENAME Read ConsumedRecord
-pub struct Read(pub i64, pub Value);
+pub struct ConsumedRecord(pub i64, pub Value);
 
 /// An operation that a client invokes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -112,7 +111,7 @@ pub enum Outcome {
     /// The result of a poll.
     Polled {
         /// The records in the order of delivery.
-        records: Vec<Read>,
+        records: Vec<ConsumedRecord>,
         /// The high watermark in the response, or -1 if unknown.
         high_watermark: i64,
         /// The log start offset in the response, or -1 if unknown.
@@ -147,8 +146,7 @@ pub enum Outcome {
 /// An event in the life of an operation, or an annotation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-// RENAME Happened ClientEvent
-pub enum Happened {
+pub enum ClientEvent {
     /// The operation was invoked.
     Invoke(Operation),
     /// The operation succeeded.
@@ -171,8 +169,7 @@ pub struct Entry {
     /// The operation ID, unique per client.
     pub op: u64,
     #[serde(flatten)]
-    // RENAME what event
-    pub what: Happened,
+    pub event: ClientEvent,
 }
 
 /// Writes a history as JSON lines.
@@ -218,19 +215,22 @@ mod tests {
             count: 2,
         };
         let polled = Outcome::Polled {
-            records: vec![Read(0, Value(1, 1)), Read(1, Value(1, 2))],
+            records: vec![
+                ConsumedRecord(0, Value(1, 1)),
+                ConsumedRecord(1, Value(1, 2)),
+            ],
             high_watermark: 2,
             log_start: 0,
         };
         let whats = [
-            Happened::Invoke(send),
-            Happened::Ok(Outcome::Sent {
+            ClientEvent::Invoke(send),
+            ClientEvent::Ok(Outcome::Sent {
                 base_offset: Some(0),
             }),
-            Happened::Ok(polled),
-            Happened::Info("TimedOut".into()),
-            Happened::Note("n1 crashes".into()),
-            Happened::Ok(Outcome::Committed),
+            ClientEvent::Ok(polled),
+            ClientEvent::Info("TimedOut".into()),
+            ClientEvent::Note("n1 crashes".into()),
+            ClientEvent::Ok(Outcome::Committed),
         ];
         let entries: Vec<Entry> = (1_u64..)
             .zip(whats)
@@ -238,7 +238,7 @@ mod tests {
                 at,
                 client: "c".into(),
                 op: at,
-                what,
+                event: what,
             })
             .collect();
         let mut bytes = Vec::new();

@@ -9,5 +9,5 @@
 mod checker;
 mod format;
 
-pub use checker::{Anomaly, Kind, Promises, Report, check};
-pub use format::{Entry, Happened, Operation, Outcome, Read, Value, read, write};
+pub use checker::{Anomaly, AnomalyKind, Guarantees, Report, check};
+pub use format::{ClientEvent, ConsumedRecord, Entry, Operation, Outcome, Value, read, write};

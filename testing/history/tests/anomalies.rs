@@ -3,23 +3,23 @@
 
 mod script;
 
-use history::{Happened, Kind, Promises};
+use history::{AnomalyKind, ClientEvent, Guarantees};
 
-use script::{Script, all_show, kinds, there};
+use script::{HistoryBuilder, anomaly_kinds, assert_only_anomaly, send_and_read};
 
 #[test]
 fn valid_history_has_no_anomalies() {
-    assert_eq!(kinds(&Promises::default(), |_| {}), []);
-    let mut script = Script::default();
-    script.sound();
-    let report = script.check(&Promises::default());
+    assert_eq!(anomaly_kinds(&Guarantees::default(), |_| {}), []);
+    let mut script = HistoryBuilder::default();
+    script.add_valid_history();
+    let report = script.check(&Guarantees::default());
     assert_eq!((report.acknowledged, report.read), (90, 270));
 }
 
 #[test]
 fn detects_lost_writes() {
-    all_show(
-        Kind::LostWrite,
+    assert_only_anomaly(
+        AnomalyKind::LostWrite,
         &[
             &|s| {
                 s.send(0, 1, 1, 1, 0);
@@ -31,7 +31,7 @@ fn detects_lost_writes() {
                 s.send(0, 1, 1, 1, 0);
                 s.send(0, 1, 2, 1, 1);
                 let op = s.begin_send(0, 2, 1, 1);
-                s.put("producer-2", op, Happened::Info("TimedOut".into()));
+                s.push("producer-2", op, ClientEvent::Info("TimedOut".into()));
                 s.poll_with("last-1", 0, Some(0), &[(0, 1, 1)], 0..2, true);
                 s.poll_with("last-1", 0, Some(2), &[(2, 2, 1)], 0..3, true);
             },
@@ -55,23 +55,23 @@ fn detects_lost_writes() {
 
 #[test]
 fn detects_unseen_writes() {
-    all_show(
-        Kind::Unseen,
+    assert_only_anomaly(
+        AnomalyKind::Unseen,
         &[
             &|s| {
                 s.send(0, 1, 1, 2, 0);
-                s.last(0, &[(0, 1, 1)]);
+                s.final_read(0, &[(0, 1, 1)]);
             },
             &|s| {
                 s.send(0, 1, 1, 2, 0);
-                s.last(0, &[]);
+                s.final_read(0, &[]);
             },
             // The record is delivered to a consumer, never acknowledged, and then lost.
             &|s| {
                 let op = s.begin_send(0, 1, 1, 2);
                 s.poll("consumer", 0, 0, &[(0, 1, 1), (1, 1, 2)]);
-                s.put("producer-1", op, Happened::Info("TimedOut".into()));
-                s.last(0, &[(0, 1, 1)]);
+                s.push("producer-1", op, ClientEvent::Info("TimedOut".into()));
+                s.final_read(0, &[(0, 1, 1)]);
             },
         ],
     );
@@ -79,29 +79,29 @@ fn detects_unseen_writes() {
 
 #[test]
 fn detects_duplicates_of_idempotent_producers() {
-    all_show(
-        Kind::Duplicate,
+    assert_only_anomaly(
+        AnomalyKind::Duplicate,
         &[
             &|s| {
                 s.send(0, 1, 1, 1, 0);
-                s.last(0, &[(0, 1, 1), (1, 1, 1)]);
+                s.final_read(0, &[(0, 1, 1), (1, 1, 1)]);
             },
             &|s| {
                 let op = s.begin_send(0, 1, 1, 1);
-                s.put("producer-1", op, Happened::Info("TimedOut".into()));
+                s.push("producer-1", op, ClientEvent::Info("TimedOut".into()));
                 s.poll("consumer", 0, 0, &[(0, 1, 1), (1, 1, 1)]);
-                s.last(0, &[(0, 1, 1), (1, 1, 1)]);
+                s.final_read(0, &[(0, 1, 1), (1, 1, 1)]);
             },
             &|s| {
                 s.send(0, 1, 1, 1, 0);
                 s.send(0, 2, 1, 1, 1);
-                s.last(0, &[(0, 1, 1), (1, 2, 1), (2, 1, 1)]);
+                s.final_read(0, &[(0, 1, 1), (1, 2, 1), (2, 1, 1)]);
             },
             // A deletion excuses a duplicate only if it separates the two copies.
             &|s| {
                 s.delete(0, 0);
                 s.send(0, 1, 1, 1, 0);
-                s.last(0, &[(0, 1, 1), (1, 1, 1)]);
+                s.final_read(0, &[(0, 1, 1), (1, 1, 1)]);
             },
             &|s| {
                 s.send(0, 1, 1, 1, 0);
@@ -110,7 +110,7 @@ fn detects_duplicates_of_idempotent_producers() {
             },
         ],
     );
-    let forgotten = kinds(&Promises::default(), |s| {
+    let forgotten = anomaly_kinds(&Guarantees::default(), |s| {
         let op = s.begin_send(0, 1, 1, 1);
         s.poll("consumer", 0, 0, &[(0, 1, 1)]);
         s.delete(0, 1);
@@ -119,26 +119,26 @@ fn detects_duplicates_of_idempotent_producers() {
     });
     assert_eq!(forgotten, []);
     // A retry without idempotence may create a duplicate.
-    let plain = kinds(&Promises::default(), |s| {
+    let plain = anomaly_kinds(&Guarantees::default(), |s| {
         let op = s.send_with(0, 1, 1, 1, -1, false);
-        s.put("producer-1", op, Happened::Info("TimedOut".into()));
+        s.push("producer-1", op, ClientEvent::Info("TimedOut".into()));
         let op = s.send_with(0, 1, 1, 1, -1, false);
         s.sent(1, op, 1);
-        s.last(0, &[(0, 1, 1), (1, 1, 1)]);
+        s.final_read(0, &[(0, 1, 1), (1, 1, 1)]);
     });
     assert_eq!(plain, []);
 }
 
 #[test]
 fn detects_two_values_at_one_offset() {
-    all_show(
-        Kind::InconsistentOffsets,
+    assert_only_anomaly(
+        AnomalyKind::InconsistentOffsets,
         &[
             &|s| {
                 let one = s.begin_send(0, 1, 1, 1);
                 let two = s.begin_send(0, 2, 1, 1);
-                s.put("producer-1", one, Happened::Info("?".into()));
-                s.put("producer-2", two, Happened::Info("?".into()));
+                s.push("producer-1", one, ClientEvent::Info("?".into()));
+                s.push("producer-2", two, ClientEvent::Info("?".into()));
                 s.poll("consumer", 0, 0, &[(0, 1, 1)]);
                 s.poll("other", 0, 0, &[(0, 2, 1)]);
             },
@@ -152,7 +152,7 @@ fn detects_two_values_at_one_offset() {
                 let one = s.begin_send(0, 1, 1, 1);
                 let two = s.begin_send(0, 2, 1, 1);
                 s.sent(1, one, 0);
-                s.put("producer-2", two, Happened::Info("?".into()));
+                s.push("producer-2", two, ClientEvent::Info("?".into()));
                 s.poll("consumer", 0, 0, &[(0, 2, 1)]);
             },
         ],
@@ -161,38 +161,38 @@ fn detects_two_values_at_one_offset() {
 
 #[test]
 fn detects_reads_of_unsent_and_failed_writes() {
-    all_show(
-        Kind::Phantom,
+    assert_only_anomaly(
+        AnomalyKind::Phantom,
         &[
             &|s| s.poll("consumer", 0, 0, &[(0, 5, 1)]),
-            &|s| s.last(0, &[(0, 5, 1)]),
+            &|s| s.final_read(0, &[(0, 5, 1)]),
             &|s| {
                 s.send(0, 1, 1, 1, 0);
-                s.last(0, &[(0, 1, 1), (1, 1, 2)]);
+                s.final_read(0, &[(0, 1, 1), (1, 1, 2)]);
             },
         ],
     );
-    let fails = |s: &mut Script, first| {
+    let fails = |s: &mut HistoryBuilder, first| {
         let op = s.begin_send(0, 1, first, 1);
-        let why = Happened::Fail("NOT_ENOUGH_REPLICAS".into());
-        s.put("producer-1", op, why);
+        let why = ClientEvent::Fail("NOT_ENOUGH_REPLICAS".into());
+        s.push("producer-1", op, why);
     };
-    all_show(
-        Kind::FailedRead,
+    assert_only_anomaly(
+        AnomalyKind::FailedRead,
         &[
             &|s| {
                 fails(s, 1);
                 s.poll("consumer", 0, 0, &[(0, 1, 1)]);
-                s.last(0, &[(0, 1, 1)]);
+                s.final_read(0, &[(0, 1, 1)]);
             },
             &|s| {
                 fails(s, 1);
-                s.last(0, &[(0, 1, 1)]);
+                s.final_read(0, &[(0, 1, 1)]);
             },
             &|s| {
                 s.send(0, 2, 1, 1, 0);
                 fails(s, 1);
-                s.last(0, &[(0, 2, 1), (1, 1, 1)]);
+                s.final_read(0, &[(0, 2, 1), (1, 1, 1)]);
             },
         ],
     );
@@ -200,72 +200,72 @@ fn detects_reads_of_unsent_and_failed_writes() {
 
 #[test]
 fn detects_polls_that_skip_or_repeat_offsets() {
-    all_show(
-        Kind::PollSkip,
+    assert_only_anomaly(
+        AnomalyKind::PollSkip,
         &[
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll("consumer", 0, 0, &[(1, 1, 2)]);
             },
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll_with("consumer", 0, None, &[(0, 1, 1)], 0..3, false);
                 s.poll_with("consumer", 0, None, &[(2, 1, 3)], 0..3, false);
             },
             &|s| {
-                there(s, 5);
+                send_and_read(s, 5);
                 s.poll_with("consumer", 0, Some(0), &[(4, 1, 5)], 3..5, false);
             },
         ],
     );
-    all_show(
-        Kind::NonmonotonicPoll,
+    assert_only_anomaly(
+        AnomalyKind::NonmonotonicPoll,
         &[
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll("consumer", 0, 2, &[(1, 1, 2), (2, 1, 3)]);
             },
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll_with("consumer", 0, None, &[(0, 1, 1), (1, 1, 2)], 0..3, false);
                 s.poll_with("consumer", 0, None, &[(1, 1, 2)], 0..3, false);
             },
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll("consumer", 0, 3, &[(0, 1, 1)]);
             },
         ],
     );
-    all_show(
-        Kind::InternalPollSkip,
+    assert_only_anomaly(
+        AnomalyKind::InternalPollSkip,
         &[
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll("consumer", 0, 0, &[(0, 1, 1), (2, 1, 3)]);
             },
             &|s| {
-                there(s, 4);
+                send_and_read(s, 4);
                 s.poll("consumer", 0, 0, &[(0, 1, 1), (1, 1, 2), (3, 1, 4)]);
             },
             &|s| {
-                there(s, 9);
+                send_and_read(s, 9);
                 s.poll("consumer", 0, 1, &[(1, 1, 2), (8, 1, 9)]);
             },
         ],
     );
-    all_show(
-        Kind::InternalNonmonotonicPoll,
+    assert_only_anomaly(
+        AnomalyKind::InternalNonmonotonicPoll,
         &[
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll("consumer", 0, 0, &[(0, 1, 1), (0, 1, 1), (1, 1, 2)]);
             },
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll_with("consumer", 0, Some(1), &[(1, 1, 2), (0, 1, 1)], 0..3, false);
             },
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll(
                     "consumer",
                     0,
@@ -279,8 +279,8 @@ fn detects_polls_that_skip_or_repeat_offsets() {
 
 #[test]
 fn detects_reordered_sends() {
-    all_show(
-        Kind::NonmonotonicSend,
+    assert_only_anomaly(
+        AnomalyKind::NonmonotonicSend,
         &[
             &|s| {
                 let one = s.begin_send(0, 1, 1, 1);
@@ -302,8 +302,8 @@ fn detects_reordered_sends() {
             },
         ],
     );
-    all_show(
-        Kind::RealtimeOrder,
+    assert_only_anomaly(
+        AnomalyKind::RealtimeOrder,
         &[
             &|s| {
                 s.send(0, 1, 1, 1, 5);
@@ -324,7 +324,7 @@ fn detects_reordered_sends() {
         ],
     );
     // Concurrent sends may be appended in either order.
-    let concurrent = kinds(&Promises::default(), |s| {
+    let concurrent = anomaly_kinds(&Guarantees::default(), |s| {
         let one = s.begin_send(0, 1, 1, 1);
         let two = s.begin_send(0, 2, 1, 1);
         s.sent(1, one, 1);
@@ -335,36 +335,36 @@ fn detects_reordered_sends() {
 
 #[test]
 fn detects_records_visible_too_late_or_too_early() {
-    let promises = Promises {
+    let promises = Guarantees {
         visible_within: Some(5_000),
-        ..Promises::default()
+        ..Guarantees::default()
     };
     let late = |entries_between: usize| {
-        kinds(&promises, |s| {
+        anomaly_kinds(&promises, |s| {
             s.send(0, 1, 1, 1, 0);
             for n in 0..entries_between {
-                s.put("nobody", 0, Happened::Note(n.to_string()));
+                s.push("nobody", 0, ClientEvent::Note(n.to_string()));
             }
             s.poll_with("consumer", 0, Some(0), &[], 0..0, false);
         })
     };
     assert_eq!(late(1), []);
     for far in [10, 20, 30] {
-        assert_eq!(late(far), [Kind::RealtimeLag]);
+        assert_eq!(late(far), [AnomalyKind::RealtimeLag]);
     }
-    all_show(
-        Kind::AboveWatermark,
+    assert_only_anomaly(
+        AnomalyKind::AboveWatermark,
         &[
             &|s| {
-                there(s, 2);
+                send_and_read(s, 2);
                 s.poll_with("consumer", 0, Some(0), &[(0, 1, 1), (1, 1, 2)], 0..1, false);
             },
             &|s| {
-                there(s, 1);
+                send_and_read(s, 1);
                 s.poll_with("consumer", 0, Some(0), &[(0, 1, 1)], 0..0, false);
             },
             &|s| {
-                there(s, 9);
+                send_and_read(s, 9);
                 s.poll_with("consumer", 0, Some(8), &[(8, 1, 9)], 0..8, false);
             },
         ],
@@ -373,15 +373,15 @@ fn detects_records_visible_too_late_or_too_early() {
 
 #[test]
 fn detects_log_start_and_end_offset_violations() {
-    all_show(
-        Kind::EndWentBack,
+    assert_only_anomaly(
+        AnomalyKind::EndWentBack,
         &[
             &|s| {
                 s.end("consumer", 0, 5);
                 s.end("consumer", 0, 4);
             },
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll("consumer", 0, 0, &[(0, 1, 1), (1, 1, 2), (2, 1, 3)]);
                 s.end("consumer", 0, 2);
             },
@@ -393,8 +393,8 @@ fn detects_log_start_and_end_offset_violations() {
             },
         ],
     );
-    all_show(
-        Kind::StartWentBack,
+    assert_only_anomaly(
+        AnomalyKind::StartWentBack,
         &[
             &|s| {
                 s.poll_with("consumer", 0, Some(5), &[], 5..5, false);
@@ -406,32 +406,32 @@ fn detects_log_start_and_end_offset_violations() {
                 s.poll_with("consumer", 0, Some(5), &[], 0..5, false);
             },
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll_with("consumer", 0, Some(2), &[(2, 1, 3)], 2..3, false);
                 s.poll_with("consumer", 0, Some(3), &[], 1..3, false);
             },
         ],
     );
-    all_show(
-        Kind::BelowStart,
+    assert_only_anomaly(
+        AnomalyKind::BelowStart,
         &[
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll_with("consumer", 0, Some(0), &[(0, 1, 1)], 1..3, false);
             },
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.poll_with("consumer", 0, None, &[(1, 1, 2), (2, 1, 3)], 2..3, false);
             },
             &|s| {
-                there(s, 3);
+                send_and_read(s, 3);
                 s.delete(0, 2);
                 s.poll_with("consumer", 0, Some(1), &[(1, 1, 2)], 2..3, false);
             },
         ],
     );
     // Two clients may receive responses from different replicas.
-    let two = kinds(&Promises::default(), |s| {
+    let two = anomaly_kinds(&Guarantees::default(), |s| {
         s.end("consumer", 0, 5);
         s.end("other", 0, 4);
     });
@@ -440,27 +440,27 @@ fn detects_log_start_and_end_offset_violations() {
 
 #[test]
 fn detects_double_assignment_and_wrong_committed_offsets() {
-    all_show(
-        Kind::TwoOwners,
+    assert_only_anomaly(
+        AnomalyKind::TwoOwners,
         &[
             &|s| {
-                s.own("a", 1, &[0, 1]);
-                s.own("b", 1, &[1]);
+                s.assign("a", 1, &[0, 1]);
+                s.assign("b", 1, &[1]);
             },
             &|s| {
-                s.own("a", 1, &[0]);
-                s.own("b", 2, &[0]);
-                s.own("a", 2, &[0]);
+                s.assign("a", 1, &[0]);
+                s.assign("b", 2, &[0]);
+                s.assign("a", 2, &[0]);
             },
             &|s| {
-                s.own("a", 4, &[0, 1, 2]);
-                s.own("b", 4, &[3]);
-                s.own("c", 4, &[3]);
+                s.assign("a", 4, &[0, 1, 2]);
+                s.assign("b", 4, &[3]);
+                s.assign("c", 4, &[3]);
             },
         ],
     );
-    all_show(
-        Kind::CommitWentBack,
+    assert_only_anomaly(
+        AnomalyKind::CommitWentBack,
         &[
             &|s| {
                 s.commit("a", 5);
@@ -476,13 +476,13 @@ fn detects_double_assignment_and_wrong_committed_offsets() {
                 s.commit("a", 3);
                 let op = s.begin_commit("a", 9);
                 s.committed(9);
-                s.put("a", op, Happened::Info("Disconnected".into()));
+                s.push("a", op, ClientEvent::Info("Disconnected".into()));
                 s.committed(3);
             },
         ],
     );
-    all_show(
-        Kind::PhantomCommit,
+    assert_only_anomaly(
+        AnomalyKind::PhantomCommit,
         &[
             &|s| s.committed(4),
             &|s| {
@@ -497,14 +497,14 @@ fn detects_double_assignment_and_wrong_committed_offsets() {
         ],
     );
     // The group has no committed offset at first.
-    let fresh = kinds(&Promises::default(), |s| {
+    let fresh = anomaly_kinds(&Guarantees::default(), |s| {
         s.committed(-1);
         s.commit("a", 3);
         s.committed(3);
     });
     assert_eq!(fresh, []);
     // A consumer may rewind its offset on purpose.
-    let seeks = kinds(&Promises::default(), |s| {
+    let seeks = anomaly_kinds(&Guarantees::default(), |s| {
         s.commit("a", 9);
         s.commit("a", 3);
         s.committed(3);
@@ -515,80 +515,83 @@ fn detects_double_assignment_and_wrong_committed_offsets() {
 /// Deleted records may reappear after a leader change, but all later records must survive.
 #[test]
 fn log_start_advances_only_on_request() {
-    let promises = Promises {
+    let promises = Guarantees {
         only_requests_delete: true,
-        ..Promises::default()
+        ..Guarantees::default()
     };
-    let sound = kinds(&promises, |s| {
-        there(s, 3);
+    let sound = anomaly_kinds(&promises, |s| {
+        send_and_read(s, 3);
         s.delete(0, 2);
         s.poll_with("consumer", 0, Some(2), &[(2, 1, 3)], 2..3, false);
         s.poll_with("consumer", 0, Some(3), &[], 0..3, false);
-        s.last(0, &[(2, 1, 3)]);
+        s.final_read(0, &[(2, 1, 3)]);
     });
     assert_eq!(sound, []);
-    let unasked: [&dyn Fn(&mut Script); 3] = [
+    let unasked: [&dyn Fn(&mut HistoryBuilder); 3] = [
         &|s| s.poll_with("consumer", 0, Some(2), &[], 2..2, false),
         &|s| {
-            there(s, 3);
-            s.last(0, &[(2, 1, 3)]);
+            send_and_read(s, 3);
+            s.final_read(0, &[(2, 1, 3)]);
         },
         &|s| {
-            there(s, 3);
+            send_and_read(s, 3);
             s.delete(0, 1);
-            s.last(0, &[(2, 1, 3)]);
+            s.final_read(0, &[(2, 1, 3)]);
         },
     ];
     for write in unasked {
-        assert_eq!(kinds(&promises, write), [Kind::DeletedUnasked]);
+        assert_eq!(
+            anomaly_kinds(&promises, write),
+            [AnomalyKind::DeletedUnasked]
+        );
     }
-    let lost = kinds(&promises, |s| {
+    let lost = anomaly_kinds(&promises, |s| {
         s.send(0, 1, 1, 3, 0);
         s.delete(0, 1);
         s.poll_with("consumer", 0, Some(1), &[(1, 1, 2)], 1..3, false);
         s.poll_with("last-1", 0, Some(1), &[(2, 1, 3)], 1..3, true);
     });
-    assert_eq!(lost, [Kind::LostWrite, Kind::PollSkip]);
+    assert_eq!(lost, [AnomalyKind::LostWrite, AnomalyKind::PollSkip]);
 }
 
 #[test]
 fn loss_outside_guarantees_is_not_reported() {
     // Records sent with acks=0 or acks=1 may be lost with their leader.
     for acks in [0, 1] {
-        let lost = |s: &mut Script| {
+        let lost = |s: &mut HistoryBuilder| {
             let op = s.send_with(0, 1, 1, 1, acks, false);
             s.sent(1, op, 0);
             s.send(0, 2, 1, 1, 0);
-            s.last(0, &[(0, 2, 1)]);
+            s.final_read(0, &[(0, 2, 1)]);
         };
-        assert_eq!(kinds(&Promises::default(), lost), []);
+        assert_eq!(anomaly_kinds(&Guarantees::default(), lost), []);
     }
-    let promises = Promises {
-        leader_acknowledged_survives: true,
-        ..Promises::default()
+    let promises = Guarantees {
+        acks_one_survives: true,
+        ..Guarantees::default()
     };
-    let lost = kinds(&promises, |s| {
+    let lost = anomaly_kinds(&promises, |s| {
         let op = s.send_with(0, 1, 1, 1, 1, false);
         s.sent(1, op, 0);
-        s.last(0, &[]);
+        s.final_read(0, &[]);
     });
-    assert_eq!(lost, [Kind::Unseen]);
+    assert_eq!(lost, [AnomalyKind::Unseen]);
     // The missing records are below the log start offset.
-    let deleted = kinds(&Promises::default(), |s| {
+    let deleted = anomaly_kinds(&Guarantees::default(), |s| {
         s.send(0, 1, 1, 3, 0);
-        s.last(0, &[(2, 1, 3)]);
+        s.final_read(0, &[(2, 1, 3)]);
     });
     assert_eq!(deleted, []);
-    let promises = Promises {
+    let promises = Guarantees {
         committed_survives: false,
-        ..Promises::default()
+        ..Guarantees::default()
     };
-    let unclean = |s: &mut Script| {
+    let unclean = |s: &mut HistoryBuilder| {
         s.send(0, 1, 1, 1, 0);
         s.poll("consumer", 0, 0, &[(0, 1, 1)]);
         s.send(0, 2, 1, 1, 0);
-        s.last(0, &[(0, 2, 1)]);
+        s.final_read(0, &[(0, 2, 1)]);
     };
-    assert_eq!(kinds(&promises, unclean), []);
-    assert_ne!(kinds(&Promises::default(), unclean), []);
+    assert_eq!(anomaly_kinds(&promises, unclean), []);
+    assert_ne!(anomaly_kinds(&Guarantees::default(), unclean), []);
 }

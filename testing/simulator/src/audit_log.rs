@@ -93,8 +93,7 @@ impl Subject {
         }
     }
 
-    // RENAME of_acl for_acl
-    pub(crate) fn of_acl(api: ApiKey, action: &'static str, acl: Acl) -> Self {
+    pub(crate) fn for_acl(api: ApiKey, action: &'static str, acl: Acl) -> Self {
         let resource = Resource {
             resource_type: acl.resource_type,
             name: acl.name,

@@ -41,10 +41,9 @@ pub(crate) fn take() -> BTreeMap<&'static str, u64> {
 }
 
 /// The `tracing` layer that counts events by name. It must be filtered to [`BRANCHES`].
-// RENAME Count BranchCounter
-pub(crate) struct Count;
+pub(crate) struct BranchCounter;
 
-impl<S: Subscriber> Layer<S> for Count {
+impl<S: Subscriber> Layer<S> for BranchCounter {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         REACHED
             .with_borrow_mut(|reached| *reached.entry(event.metadata().name()).or_default() += 1);

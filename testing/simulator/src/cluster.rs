@@ -10,17 +10,17 @@ use bytes::Bytes;
 use controller::{Controller, ControllerSettings};
 use environment::{Clock as _, Disk, Endpoint, Node, Output};
 use environment_sim::{
-    Crash, EnsembleModel, NodeSpec, ProcessId, SimListener, Simulation, SimulationSettings,
+    Crash, NodeSpec, ProcessId, SimListener, SimZookeeperSettings, Simulation, SimulationSettings,
 };
 use metadata_store::{Memory, MemoryFaults};
-use node::{ControllerParts, NodeLogins};
+use node::{ControllerParts, NodeCredentials};
 use partition_log::LogDirectory;
 use settings::{BrokerConfig, Properties};
 use types::{BrokerId, Uuid};
 
 use crate::clients::{Clients, GroupSettings, GroupWorkload, Recorder, Workload, WorkloadSettings};
-use crate::older::Older;
-use crate::seen::{Seen, Watched};
+use crate::observations::{NodeObservations, ObservedNode};
+use crate::previous_release::PreviousReleaseNode;
 
 /// The size and configuration of a cluster.
 #[derive(Clone, Debug)]
@@ -40,17 +40,13 @@ struct Member {
     controller: Option<Arc<Controller>>,
     /// Number of components in the process: the broker, and the controller if it runs
     /// separately.
-    // RENAME parts component_count
-    parts: usize,
+    component_count: usize,
     /// Whether the node advertises the API versions of the previous release.
-    // RENAME is_older runs_previous_release
-    is_older: bool,
+    runs_previous_release: bool,
     /// Log directories that the broker does not own. They stay open while the process runs.
-    // RENAME kept unowned_directories
-    kept: Vec<LogDirectory>,
+    unowned_directories: Vec<LogDirectory>,
     /// The controller's handle to the in-memory metadata store, if the cluster uses it.
-    // RENAME memory memory_store
-    memory: Option<Memory>,
+    memory_store: Option<Memory>,
 }
 
 /// A simulated cluster.
@@ -58,8 +54,7 @@ pub struct Cluster {
     pub simulation: Simulation,
     members: Vec<Member>,
     bootstrap: Vec<Endpoint>,
-    // RENAME seen observations
-    seen: Option<Arc<Seen>>,
+    observations: Option<Arc<NodeObservations>>,
 }
 
 /// The listener port of every broker.
@@ -94,13 +89,12 @@ fn properties(member: usize, controllers: usize, settings: &ClusterSettings) -> 
     let voters = voters(1, controllers);
     if member < controllers {
         let listener = format!(",CONTROLLER://{}:{CONTROLLER_PORT}", host(member));
-        return lines(member, "broker,controller", &voters, &listener, settings);
+        return format_properties(member, "broker,controller", &voters, &listener, settings);
     }
-    lines(member, "broker", &voters, "", settings)
+    format_properties(member, "broker", &voters, "", settings)
 }
 
-// RENAME lines format_properties
-fn lines(
+fn format_properties(
     member: usize,
     roles: &str,
     voters: &str,
@@ -145,8 +139,8 @@ fn broker_listeners(member: usize, config: &BrokerConfig) -> Vec<SimListener> {
     .collect()
 }
 
-fn node_ports(ports: environment_sim::Ports) -> node::Ports {
-    node::Ports {
+fn node_ports(ports: environment_sim::SimEnvironment) -> node::NodeEnvironment {
+    node::NodeEnvironment {
         disk: Arc::new(ports.disk),
         entropy: Arc::new(ports.entropy),
         now: ports.clock.now(),
@@ -163,10 +157,9 @@ fn voter_lookups(config: &BrokerConfig) -> Vec<Output> {
 }
 
 /// Creates a controller that uses the in-memory store.
-// RENAME on_memory new_in_memory_controller
-fn on_memory(
+fn new_in_memory_controller(
     config: &BrokerConfig,
-    ports: &node::Ports,
+    ports: &node::NodeEnvironment,
     store: &Memory,
     (member, controllers): (usize, usize),
     first: &mut Vec<Output>,
@@ -208,10 +201,10 @@ impl Cluster {
                 properties: properties(member, controllers, settings),
                 broker: None,
                 controller: None,
-                parts: 1,
-                is_older: false,
-                kept: Vec::new(),
-                memory: None,
+                component_count: 1,
+                runs_previous_release: false,
+                unowned_directories: Vec::new(),
+                memory_store: None,
             })
             .collect();
         let bootstrap = (0..settings.nodes)
@@ -224,15 +217,15 @@ impl Cluster {
             simulation,
             members,
             bootstrap,
-            seen: None,
+            observations: None,
         }
     }
 
     /// Creates a stopped cluster that stores its metadata in ZooKeeper.
     #[must_use]
-    pub fn on_zookeeper(settings: &ClusterSettings, ensemble: EnsembleModel) -> Self {
+    pub fn on_zookeeper(settings: &ClusterSettings, ensemble: SimZookeeperSettings) -> Self {
         let mut cluster = Self::with_controllers(settings, 0);
-        cluster.simulation.add_ensemble(ensemble);
+        cluster.simulation.add_zookeeper(ensemble);
         for (member, known) in cluster.members.iter_mut().enumerate() {
             let name = host(member);
             known.properties = format!(
@@ -255,19 +248,18 @@ impl Cluster {
         let stores = Memory::cluster(&ids, faults, settings.simulation.seed);
         for (number, member) in cluster.members.iter_mut().enumerate() {
             let voters = voters(101, controllers);
-            member.properties = lines(number, "broker", &voters, "", settings);
+            member.properties = format_properties(number, "broker", &voters, "", settings);
         }
         for (member, store) in cluster.members.iter_mut().zip(stores) {
-            member.memory = Some(store);
+            member.memory_store = Some(store);
         }
         cluster
     }
 
     /// Makes the in-memory store depose the active controller. Returns false if the cluster uses
     /// another store.
-    // RENAME depose depose_controller
-    pub fn depose(&self) -> bool {
-        let store = self.members.iter().find_map(|it| it.memory.as_ref());
+    pub fn depose_controller(&self) -> bool {
+        let store = self.members.iter().find_map(|it| it.memory_store.as_ref());
         if let Some(store) = store {
             store.depose(self.simulation.now());
         }
@@ -313,50 +305,50 @@ impl Cluster {
     }
 
     /// Creates a node's controller if it has a handle to the in-memory store.
-    // RENAME controller_on_memory in_memory_controller
-    fn controller_on_memory(
+    fn in_memory_controller(
         &self,
         member: usize,
         config: &BrokerConfig,
-        ports: &node::Ports,
+        ports: &node::NodeEnvironment,
     ) -> Result<Option<ControllerParts>, String> {
-        let Some(store) = &self.members[member].memory else {
+        let Some(store) = &self.members[member].memory_store else {
             return Ok(None);
         };
-        let controllers = self.members.iter().filter(|it| it.memory.is_some());
+        let controllers = self.members.iter().filter(|it| it.memory_store.is_some());
         let place = (member, controllers.count());
         let mut first = Vec::new();
-        let node = on_memory(config, ports, store, place, &mut first)?;
-        Ok(Some(ControllerParts { node, first }))
+        let node = new_in_memory_controller(config, ports, store, place, &mut first)?;
+        Ok(Some(ControllerParts {
+            node,
+            initial_outputs: first,
+        }))
     }
 
     /// Records the requests that each node handles after its next start.
-    // RENAME watch observe_nodes
-    pub fn watch(&mut self) -> Arc<Seen> {
-        self.seen.get_or_insert_default().clone()
+    pub fn observe_nodes(&mut self) -> Arc<NodeObservations> {
+        self.observations.get_or_insert_default().clone()
     }
 
     /// Selects whether a node advertises the API versions of the previous release after its next
     /// start.
     pub fn change_release(&mut self, member: usize, is_older: bool) {
-        self.members[member].is_older = is_older;
+        self.members[member].runs_previous_release = is_older;
     }
 
     /// Wraps nodes to emulate the previous release and to record requests, if either is enabled.
-    // RENAME watched wrap_nodes
-    fn watched(&self, member: usize, nodes: &mut [NodeSpec]) {
+    fn wrap_nodes(&self, member: usize, nodes: &mut [NodeSpec]) {
         for spec in nodes {
-            if self.members[member].is_older {
-                spec.node = Arc::new(Older::new(spec.node.clone()));
+            if self.members[member].runs_previous_release {
+                spec.node = Arc::new(PreviousReleaseNode::new(spec.node.clone()));
             }
-            if let Some(seen) = &self.seen {
+            if let Some(seen) = &self.observations {
                 let (node, seen) = (spec.node.clone(), seen.clone());
                 let name = spec.name;
-                spec.node = Arc::new(Watched {
+                spec.node = Arc::new(ObservedNode {
                     member,
                     name,
                     node,
-                    seen,
+                    observations: seen,
                 });
             }
         }
@@ -387,11 +379,11 @@ impl Cluster {
                     .collect::<Vec<_>>()
                     .join("; ")
             })?;
-        let ports = node_ports(self.simulation.ports(process));
+        let ports = node_ports(self.simulation.environment(process));
         self.simulation
-            .log_in_with(process, node::node_logins(&config));
+            .set_credentials(process, node::node_credentials(&config));
         let sasl = config.sasl.clone();
-        let own = self.controller_on_memory(member, &config, &ports)?;
+        let own = self.in_memory_controller(member, &config, &ports)?;
         let lookups = voter_lookups(&config);
         let listeners = broker_listeners(member, &config);
         let assembled = node::assemble(config, &ports).map_err(|error| error.to_string())?;
@@ -405,14 +397,14 @@ impl Cluster {
         if let Some(controller) = controller {
             if let Some(combined) = assembled.combined {
                 node = Some(combined);
-                first = controller.first;
+                first = controller.initial_outputs;
             } else {
                 let has_sasl = sasl.contains_key("CONTROLLER");
                 let own = listener(member, "CONTROLLER", CONTROLLER_PORT, true);
                 nodes.push(NodeSpec {
                     name: "controller",
                     node: node::guard_controller(controller.node, sasl, broker.as_deref(), &ports),
-                    first: controller.first,
+                    initial_outputs: controller.initial_outputs,
                     listeners: vec![SimListener { has_sasl, ..own }],
                 });
             }
@@ -421,16 +413,16 @@ impl Cluster {
             nodes.push(NodeSpec {
                 name: "broker",
                 node: node::guard_broker(node, broker, &ports),
-                first,
+                initial_outputs: first,
                 listeners,
             });
         }
-        nodes[0].first.extend(lookups);
-        self.watched(member, &mut nodes);
-        self.members[member].parts = nodes.len();
+        nodes[0].initial_outputs.extend(lookups);
+        self.wrap_nodes(member, &mut nodes);
+        self.members[member].component_count = nodes.len();
         self.members[member].broker = broker;
         self.members[member].controller = running;
-        self.members[member].kept = assembled.kept;
+        self.members[member].unowned_directories = assembled.held_directories;
         self.simulation.start(process, nodes);
         Ok(())
     }
@@ -440,13 +432,13 @@ impl Cluster {
         // Drop the node first, so that it cannot write to the disk after the crash.
         self.members[member].broker = None;
         self.members[member].controller = None;
-        self.members[member].kept.clear();
+        self.members[member].unowned_directories.clear();
         self.leave_store(member);
         self.simulation.crash(self.process(member), crash);
     }
 
     fn leave_store(&self, member: usize) {
-        if let Some(store) = &self.members[member].memory {
+        if let Some(store) = &self.members[member].memory_store {
             store.leave(self.simulation.now());
         }
     }
@@ -457,7 +449,7 @@ impl Cluster {
         let gone = &mut self.members[member];
         gone.broker.take()?;
         gone.controller = None;
-        gone.kept.clear();
+        gone.unowned_directories.clear();
         self.leave_store(member);
         Some(reason)
     }
@@ -465,9 +457,8 @@ impl Cluster {
     /// Returns the number of components in a member's process. The broker is the last one,
     /// and is stopped first.
     #[must_use]
-    // RENAME parts component_count
-    pub fn parts(&self, member: usize) -> usize {
-        self.members[member].parts
+    pub fn component_count(&self, member: usize) -> usize {
+        self.members[member].component_count
     }
 
     /// Shuts a node down gracefully, the broker before the controller. Returns whether each stopped
@@ -475,7 +466,7 @@ impl Cluster {
     pub fn stop(&mut self, member: usize, limit: Duration) -> bool {
         let process = self.process(member);
         let mut stopped = true;
-        for node in (0..self.parts(member)).rev() {
+        for node in (0..self.component_count(member)).rev() {
             self.simulation.stop(process, node);
             stopped &= self
                 .simulation
@@ -512,12 +503,11 @@ impl Cluster {
 
     /// Returns the clients' credentials. They authenticate as the user `client` if that user has a
     /// password.
-    // RENAME logins_of_clients client_credentials
-    fn logins_of_clients(&self) -> NodeLogins {
+    fn client_credentials(&self) -> NodeCredentials {
         let text = self.members.first().map(|member| &*member.properties);
         let text = text.unwrap_or_default();
         if !text.contains("user_client=") {
-            return Self::logins_by(text);
+            return Self::parse_credentials(text);
         }
         let brokers = "sasl.mechanism.inter.broker.protocol=";
         let text = text
@@ -526,16 +516,15 @@ impl Cluster {
                 &format!("{brokers}SCRAM-SHA-256"),
                 &format!("{brokers}PLAIN"),
             );
-        Self::logins_by(&text)
+        Self::parse_credentials(&text)
     }
 
     /// Returns the credentials of a node with these properties.
-    // RENAME logins_by parse_credentials
-    fn logins_by(text: &str) -> NodeLogins {
+    fn parse_credentials(text: &str) -> NodeCredentials {
         let parsed = Properties::parse(text).unwrap_or_default();
         let config = BrokerConfig::from_properties(&parsed, "client").ok();
-        config.map_or_else(NodeLogins::default, |(config, _)| {
-            node::node_logins(&config)
+        config.map_or_else(NodeCredentials::default, |(config, _)| {
+            node::node_credentials(&config)
         })
     }
 
@@ -548,14 +537,14 @@ impl Cluster {
     /// Starts a process for clients that record their operations in `recorder`.
     pub fn start_clients(&mut self, recorder: Recorder) -> (ProcessId, Arc<Clients>) {
         let process = self.simulation.add_process("clients");
-        let logins = self.logins_of_clients();
-        self.simulation.log_in_with(process, logins);
+        let logins = self.client_credentials();
+        self.simulation.set_credentials(process, logins);
         let random = self.simulation.random().fork(0x0c11_e575);
         let clients = Arc::new(Clients::new(self.members.len(), random, recorder));
         let node = NodeSpec {
             name: "all",
             node: clients.clone() as Arc<dyn Node>,
-            first: Vec::new(),
+            initial_outputs: Vec::new(),
             listeners: Vec::new(),
         };
         self.simulation.start(process, vec![node]);
@@ -565,14 +554,14 @@ impl Cluster {
     /// Starts a process with the consumers of one group.
     pub fn start_group(&mut self, settings: GroupSettings) -> Arc<GroupWorkload> {
         let process = self.simulation.add_process("consumers");
-        let logins = self.logins_of_clients();
-        self.simulation.log_in_with(process, logins);
+        let logins = self.client_credentials();
+        self.simulation.set_credentials(process, logins);
         let random = self.simulation.random().fork(0x06e0_00b5);
         let consumers = Arc::new(GroupWorkload::new(settings, self.bootstrap.clone(), random));
         let node = NodeSpec {
             name: "consumers",
             node: consumers.clone() as Arc<dyn Node>,
-            first: Vec::new(),
+            initial_outputs: Vec::new(),
             listeners: Vec::new(),
         };
         self.simulation.start(process, vec![node]);

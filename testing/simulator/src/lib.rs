@@ -11,19 +11,16 @@
 mod audit_log;
 mod branches;
 pub mod checkers;
+pub mod cli;
 pub mod clients;
 mod cluster;
-// RENAME fleet cli
-pub mod fleet;
 pub mod histories;
 pub mod logging;
-// RENAME older previous_release
-mod older;
-// RENAME seen observations
-mod seen;
+mod observations;
+mod previous_release;
 
 pub use clients::{
-    GroupObserved, GroupSettings, GroupWorkload, Observed, Workload, WorkloadSettings,
+    GroupSettings, GroupSummary, GroupWorkload, Workload, WorkloadSettings, WorkloadSummary,
 };
 pub use cluster::{Cluster, ClusterSettings};
-pub use seen::{ConnectionLimits, Seen};
+pub use observations::{ConnectionLimits, NodeObservations};

@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    simulator::fleet::main()
+    simulator::cli::main()
 }

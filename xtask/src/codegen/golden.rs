@@ -3,15 +3,14 @@
 use std::path::Path;
 use std::process::Command;
 
-// RENAME GOLDEN GOLDEN_FILES
-const GOLDEN: [(&str, &str); 2] = [
+const GOLDEN_FILES: [(&str, &str); 2] = [
     ("protocol", "crates/formats/protocol/tests/golden.txt"),
     ("metadata", "crates/formats/metadata/tests/golden.txt"),
 ];
 
 /// Regenerates the golden files. Requires Java and Kafka's jars.
 pub(crate) fn run(root: &Path, jars: &Path) -> Result<(), String> {
-    for (what, target) in GOLDEN {
+    for (what, target) in GOLDEN_FILES {
         let target = root.join(target);
         std::fs::create_dir_all(target.parent().unwrap_or(root)).map_err(|e| e.to_string())?;
         let status = Command::new("java")

@@ -7,7 +7,7 @@ use std::process::Command;
 use serde_json::Value;
 
 use super::Files;
-use super::schema::{Field, Message, Shared, Type, Versions, print};
+use super::schema::{Field, FieldType, Message, SharedStruct, Versions, print};
 
 /// The Kafka release whose jars are read.
 const RELEASE: &str = "4.4.0";
@@ -50,25 +50,22 @@ const COORDINATORS: [(&str, &str, &str); 3] = [
 ];
 
 /// All schemas in the jars by name, each with the jar that contains it.
-// RENAME Jars JarSchemas
-struct Jars(BTreeMap<String, (&'static str, Message)>);
+struct JarSchemas(BTreeMap<String, (&'static str, Message)>);
 
-impl Jars {
-    // RENAME folder directory
-    fn read(folder: &Path) -> Result<Self, String> {
+impl JarSchemas {
+    fn read(directory: &Path) -> Result<Self, String> {
         let mut by_name = BTreeMap::new();
         for jar in JARS {
-            let path = folder.join(format!("{jar}-{RELEASE}.jar"));
-            for (file, text) in entries(&path)? {
-                let message = message(&text).map_err(|e| format!("{jar}: {file}: {e}"))?;
+            let path = directory.join(format!("{jar}-{RELEASE}.jar"));
+            for (file, text) in read_json_entries(&path)? {
+                let message = parse_message(&text).map_err(|e| format!("{jar}: {file}: {e}"))?;
                 by_name.insert(message.name.clone(), (jar, message));
             }
         }
         Ok(Self(by_name))
     }
 
-    // RENAME named get
-    fn named(&self, name: &str) -> Result<&Message, String> {
+    fn get(&self, name: &str) -> Result<&Message, String> {
         self.0
             .get(name)
             .map(|(_, message)| message)
@@ -76,13 +73,11 @@ impl Jars {
     }
 
     /// Returns the schemas that match `predicate`, sorted by API key or record type.
-    // RENAME chosen select
-    // RENAME wanted predicate
-    fn chosen(&self, wanted: impl Fn(&str, &Message) -> bool) -> Vec<&Message> {
+    fn select(&self, predicate: impl Fn(&str, &Message) -> bool) -> Vec<&Message> {
         let chosen = self
             .0
             .values()
-            .filter(|(jar, message)| wanted(jar, message));
+            .filter(|(jar, message)| predicate(jar, message));
         let mut chosen: Vec<&Message> = chosen.map(|(_, message)| message).collect();
         chosen.sort_by_key(|message| (message.key, message.kind.clone()));
         chosen
@@ -90,10 +85,8 @@ impl Jars {
 }
 
 /// Reads the jars in `directory` and returns the schema files to commit.
-// RENAME schemas convert_schemas
-// RENAME folder directory
-pub(crate) fn schemas(folder: &Path) -> Result<Files, String> {
-    let jars = Jars::read(folder)?;
+pub(crate) fn convert_schemas(directory: &Path) -> Result<Files, String> {
+    let jars = JarSchemas::read(directory)?;
     let mut files = Files::new();
     let mut add = |path: &str, what: &str, messages: &[&Message]| {
         let head =
@@ -105,20 +98,23 @@ pub(crate) fn schemas(folder: &Path) -> Result<Files, String> {
         );
     };
     for request in
-        jars.chosen(|_, message| message.kind == "request" && !message.versions.is_empty())
+        jars.select(|_, message| message.kind == "request" && !message.versions.is_empty())
     {
         let stem = request
             .name
             .strip_suffix("Request")
             .ok_or("a request name does not end in `Request`")?;
-        let response = jars.named(&format!("{stem}Response"))?;
-        let path = format!("protocol/schemas/messages/{}", super::emit::snake(stem));
+        let response = jars.get(&format!("{stem}Response"))?;
+        let path = format!(
+            "protocol/schemas/messages/{}",
+            super::emit::snake_case(stem)
+        );
         add(&path, &format!("The {stem} API"), &[request, response]);
     }
     let several = |names: &[&str]| {
         names
             .iter()
-            .map(|name| jars.named(name))
+            .map(|name| jars.get(name))
             .collect::<Result<Vec<_>, _>>()
     };
     add(
@@ -136,10 +132,10 @@ pub(crate) fn schemas(folder: &Path) -> Result<Files, String> {
         &principal,
     );
     for (wanted, file, what) in COORDINATORS {
-        let messages = jars.chosen(|jar, _| jar == wanted);
+        let messages = jars.select(|jar, _| jar == wanted);
         add(&format!("protocol/schemas/records/{file}"), what, &messages);
     }
-    let metadata = jars.chosen(|_, message| message.kind == "metadata");
+    let metadata = jars.select(|_, message| message.kind == "metadata");
     add(
         "metadata/schemas/records",
         "Records of __cluster_metadata",
@@ -149,8 +145,7 @@ pub(crate) fn schemas(folder: &Path) -> Result<Files, String> {
 }
 
 /// Returns the name and contents of each JSON schema in a jar.
-// RENAME entries read_json_entries
-fn entries(jar: &Path) -> Result<Vec<(String, String)>, String> {
+fn read_json_entries(jar: &Path) -> Result<Vec<(String, String)>, String> {
     let unzip = |arguments: &[&str], member: &str| -> Result<String, String> {
         let output = Command::new("unzip")
             .args(arguments)
@@ -174,8 +169,7 @@ fn entries(jar: &Path) -> Result<Vec<(String, String)>, String> {
     Ok(entries)
 }
 
-// RENAME message parse_message
-fn message(text: &str) -> Result<Message, String> {
+fn parse_message(text: &str) -> Result<Message, String> {
     let without_comments: Vec<&str> = text
         .lines()
         .filter(|line| !line.trim_start().starts_with("//"))
@@ -183,12 +177,12 @@ fn message(text: &str) -> Result<Message, String> {
     let json: Value =
         serde_json::from_str(&without_comments.join("\n")).map_err(|e| e.to_string())?;
     let mut shared = Vec::new();
-    for json in array(&json, "commonStructs") {
-        let (name, versions) = (text_of(json, "name")?, versions(json, "versions")?);
-        shared.push(Shared {
+    for json in get_array(&json, "commonStructs") {
+        let (name, versions) = (get_string(json, "name")?, get_versions(json, "versions")?);
+        shared.push(SharedStruct {
             name,
             versions,
-            fields: fields(json)?,
+            fields: parse_fields(json)?,
         });
     }
     let key = match json.get("apiKey") {
@@ -200,12 +194,12 @@ fn message(text: &str) -> Result<Message, String> {
         None => None,
     };
     Ok(Message {
-        kind: text_of(&json, "type")?,
-        name: text_of(&json, "name")?,
+        kind: get_string(&json, "type")?,
+        name: get_string(&json, "name")?,
         key,
-        versions: versions(&json, "validVersions")?,
-        flexible: versions(&json, "flexibleVersions")?,
-        listeners: array(&json, "listeners")
+        versions: get_versions(&json, "validVersions")?,
+        flexible: get_versions(&json, "flexibleVersions")?,
+        listeners: get_array(&json, "listeners")
             .iter()
             .filter_map(|l| l.as_str().map(Into::into))
             .collect(),
@@ -213,22 +207,20 @@ fn message(text: &str) -> Result<Message, String> {
             .get("latestVersionUnstable")
             .and_then(Value::as_bool)
             .unwrap_or(false),
-        fields: fields(&json)?,
+        fields: parse_fields(&json)?,
         shared,
     })
 }
 
-// RENAME fields parse_fields
-fn fields(json: &Value) -> Result<Vec<Field>, String> {
-    array(json, "fields").iter().map(field).collect()
+fn parse_fields(json: &Value) -> Result<Vec<Field>, String> {
+    get_array(json, "fields").iter().map(parse_field).collect()
 }
 
-// RENAME field parse_field
-fn field(json: &Value) -> Result<Field, String> {
-    let name = text_of(json, "name")?;
-    let tagged = versions(json, "taggedVersions")?;
+fn parse_field(json: &Value) -> Result<Field, String> {
+    let name = get_string(json, "name")?;
+    let tagged = get_versions(json, "taggedVersions")?;
     let present = if json.get("versions").is_some() {
-        versions(json, "versions")?
+        get_versions(json, "versions")?
     } else {
         tagged
     };
@@ -254,9 +246,9 @@ fn field(json: &Value) -> Result<Field, String> {
         ));
     }
     Ok(Field {
-        kind: Type::parse(&text_of(json, "type")?),
+        kind: FieldType::parse(&get_string(json, "type")?),
         versions: present,
-        nullable: versions(json, "nullableVersions")?,
+        nullable: get_versions(json, "nullableVersions")?,
         tag,
         default,
         ignorable: json
@@ -264,28 +256,25 @@ fn field(json: &Value) -> Result<Field, String> {
             .and_then(Value::as_bool)
             .unwrap_or(false),
         never_flexible: json.get("flexibleVersions").and_then(Value::as_str) == Some("none"),
-        fields: fields(json)?,
+        fields: parse_fields(json)?,
         name,
     })
 }
 
-// RENAME array get_array
-fn array<'a>(json: &'a Value, key: &str) -> &'a [Value] {
+fn get_array<'a>(json: &'a Value, key: &str) -> &'a [Value] {
     json.get(key)
         .and_then(Value::as_array)
         .map_or(&[], Vec::as_slice)
 }
 
-// RENAME text_of get_string
-fn text_of(json: &Value, key: &str) -> Result<String, String> {
+fn get_string(json: &Value, key: &str) -> Result<String, String> {
     json.get(key)
         .and_then(Value::as_str)
         .map(Into::into)
         .ok_or(format!("no {key:?} in {json}"))
 }
 
-// RENAME versions get_versions
-fn versions(json: &Value, key: &str) -> Result<Versions, String> {
+fn get_versions(json: &Value, key: &str) -> Result<Versions, String> {
     json.get(key)
         .and_then(Value::as_str)
         .map_or(Ok(Versions::NONE), Versions::parse)

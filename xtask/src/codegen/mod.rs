@@ -11,7 +11,7 @@ mod json;
 mod output;
 mod schema;
 
-pub(crate) use output::FOLDERS;
+pub(crate) use output::GENERATED_DIRECTORIES;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -48,9 +48,9 @@ pub(crate) fn run(
         return golden::run(&root, &jars);
     }
     if let Some(jars) = jars {
-        let mut schemas = json::schemas(&jars)?;
+        let mut schemas = json::convert_schemas(&jars)?;
         extensions::add(&mut schemas)?;
-        replace(
+        replace_files(
             &root,
             &schemas,
             &[
@@ -59,20 +59,18 @@ pub(crate) fn run(
             ],
         )?;
     }
-    let files = output::files(&root)?;
+    let files = output::generate_files(&root)?;
     if check {
-        compare(&root, &files)
+        check_up_to_date(&root, &files)
     } else {
-        replace(&root, &files, &output::FOLDERS)
+        replace_files(&root, &files, &output::GENERATED_DIRECTORIES)
     }
 }
 
 /// Writes `files` and deletes all other files in `directories`.
-// RENAME replace replace_files
-// RENAME folders directories
-fn replace(root: &Path, files: &Files, folders: &[&str]) -> Result<(), String> {
-    for folder in folders {
-        for path in listed(root, folder)? {
+fn replace_files(root: &Path, files: &Files, directories: &[&str]) -> Result<(), String> {
+    for folder in directories {
+        for path in list_files(root, folder)? {
             if !files.contains_key(&path) {
                 fs::remove_file(root.join(&path)).map_err(|e| format!("{path}: {e}"))?;
             }
@@ -92,17 +90,16 @@ fn replace(root: &Path, files: &Files, folders: &[&str]) -> Result<(), String> {
     Ok(())
 }
 
-// RENAME compare check_up_to_date
-fn compare(root: &Path, files: &Files) -> Result<(), String> {
+fn check_up_to_date(root: &Path, files: &Files) -> Result<(), String> {
     let mut stale = Vec::new();
     for (path, text) in files {
         if fs::read_to_string(root.join(path)).ok().as_ref() != Some(text) {
             stale.push(path.clone());
         }
     }
-    for folder in output::FOLDERS {
+    for folder in output::GENERATED_DIRECTORIES {
         stale.extend(
-            listed(root, folder)?
+            list_files(root, folder)?
                 .into_iter()
                 .filter(|path| !files.contains_key(path)),
         );
@@ -118,18 +115,16 @@ fn compare(root: &Path, files: &Files) -> Result<(), String> {
 }
 
 /// Recursively lists the files in `directory`, sorted and relative to the workspace root.
-// RENAME listed list_files
-// RENAME folder directory
-pub(crate) fn listed(root: &Path, folder: &str) -> Result<Vec<String>, String> {
+pub(crate) fn list_files(root: &Path, directory: &str) -> Result<Vec<String>, String> {
     let mut paths = Vec::new();
-    let Ok(entries) = fs::read_dir(root.join(folder)) else {
+    let Ok(entries) = fs::read_dir(root.join(directory)) else {
         return Ok(paths);
     };
     for entry in entries {
-        let entry = entry.map_err(|e| format!("{folder}: {e}"))?;
-        let path = format!("{folder}/{}", entry.file_name().to_string_lossy());
+        let entry = entry.map_err(|e| format!("{directory}: {e}"))?;
+        let path = format!("{directory}/{}", entry.file_name().to_string_lossy());
         if entry.path().is_dir() {
-            paths.extend(listed(root, &path)?);
+            paths.extend(list_files(root, &path)?);
         } else {
             paths.push(path);
         }

@@ -72,8 +72,7 @@ impl Versions {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Type FieldType
-pub(crate) enum Type {
+pub(crate) enum FieldType {
     Bool,
     Int8,
     Int16,
@@ -87,10 +86,10 @@ pub(crate) enum Type {
     Bytes,
     Records,
     Struct(String),
-    Array(Box<Type>),
+    Array(Box<FieldType>),
 }
 
-impl Type {
+impl FieldType {
     pub(crate) fn parse(text: &str) -> Self {
         match text {
             "bool" => Self::Bool,
@@ -144,7 +143,7 @@ impl Type {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Field {
     pub(crate) name: String,
-    pub(crate) kind: Type,
+    pub(crate) kind: FieldType,
     pub(crate) versions: Versions,
     pub(crate) nullable: Versions,
     pub(crate) tag: Option<(u32, Versions)>,
@@ -158,8 +157,7 @@ pub(crate) struct Field {
 
 /// A struct that several fields share (`commonStructs` in Kafka's schemas).
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Shared SharedStruct
-pub(crate) struct Shared {
+pub(crate) struct SharedStruct {
     pub(crate) name: String,
     pub(crate) versions: Versions,
     pub(crate) fields: Vec<Field>,
@@ -178,13 +176,12 @@ pub(crate) struct Message {
     pub(crate) listeners: Vec<String>,
     pub(crate) latest_unstable: bool,
     pub(crate) fields: Vec<Field>,
-    pub(crate) shared: Vec<Shared>,
+    pub(crate) shared: Vec<SharedStruct>,
 }
 
 /// Formats messages as a schema file, with `header` as its leading comment.
-// RENAME head header
-pub(crate) fn print(head: &str, messages: &[Message]) -> String {
-    let mut text = format!("# {head}\n");
+pub(crate) fn print(header: &str, messages: &[Message]) -> String {
+    let mut text = format!("# {header}\n");
     for message in messages {
         let _ = write!(text, "\n{} {}", message.kind, message.name);
         if let Some(key) = message.key {
@@ -316,7 +313,7 @@ fn parse_message(line: &Line<'_>, below: &[Line<'_>]) -> Result<Message, String>
         if let ["struct", name, versions] = line.words.as_slice() {
             let versions = Versions::parse(versions)?;
             let fields = parse_fields(&after[..end], 2)?;
-            message.shared.push(Shared {
+            message.shared.push(SharedStruct {
                 name: (*name).into(),
                 versions,
                 fields,
@@ -351,7 +348,7 @@ fn parse_field(line: &Line<'_>) -> Result<Field, String> {
     };
     let mut field = Field {
         name: (*name).into(),
-        kind: Type::parse(kind),
+        kind: FieldType::parse(kind),
         versions: Versions::parse(versions)?,
         nullable: Versions::NONE,
         tag: None,

@@ -12,8 +12,8 @@ const SCRUB: &str = "storage/partition-log/src/scrub/markers.rs";
 /// Prevents scrubbing from rebuilding a transaction index.
 const TRUST_TRANSACTION_INDEX: Edit = edit(
     SCRUB,
-    "if !self.damaged.is_empty() ||",
-    "if MUTATED || !self.damaged.is_empty() ||",
+    "if !self.corrupt_ranges.is_empty() ||",
+    "if MUTATED || !self.corrupt_ranges.is_empty() ||",
 );
 
 pub(super) const CONSISTENCY: &[Mutant] = &[

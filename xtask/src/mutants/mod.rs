@@ -28,24 +28,19 @@ use permissions::PERMISSIONS;
 use table::{MUTANTS, Mutant};
 use transactions::TRANSACTIONS;
 
-// RENAME SWITCH SWITCH_VARIABLE
-const SWITCH: &str = "HIGHWATER_MUTANT";
+const SWITCH_VARIABLE: &str = "HIGHWATER_MUTANT";
 /// Maximum number of histories per bug. Most bugs are found within ten; the hardest needs about
 /// 200.
 const HISTORIES: &str = "400";
 /// Number of histories to run with no bug enabled.
-// RENAME HISTORIES_WITHOUT BASELINE_HISTORIES
-const HISTORIES_WITHOUT: &str = "50";
+const BASELINE_HISTORIES: &str = "50";
 /// Time limit per bug. It is generous so that the result depends on the number of histories, not on
 /// the speed of the machine.
-// RENAME MINUTES TIME_LIMIT_MINUTES
-const MINUTES: &str = "600";
+const TIME_LIMIT_MINUTES: &str = "600";
 /// The first edition of plans with retention and compaction.
-// RENAME WHOLE_EDITION CLEANUP_EDITION
-const WHOLE_EDITION: &str = "11";
+const CLEANUP_EDITION: &str = "11";
 /// The default: the first edition that covers the remaining bugs. Its histories are shorter.
-// RENAME SHORT_EDITION DEFAULT_EDITION
-const SHORT_EDITION: &str = "6";
+const DEFAULT_EDITION: &str = "6";
 /// The first edition of plans with transactions.
 const TRANSACTIONS_EDITION: &str = "12";
 /// The first edition of plans with deny ACLs.
@@ -58,8 +53,7 @@ const STALE_EXPANSION_EDITION: &str = "15";
 const AVAILABILITY_EDITION: &str = "16";
 
 /// Returns all bugs with their numbers, starting at 1.
-// RENAME all all_mutants
-fn all() -> impl Iterator<Item = (usize, &'static Mutant)> {
+fn all_mutants() -> impl Iterator<Item = (usize, &'static Mutant)> {
     let tables = [
         MUTANTS,
         TRANSACTIONS,
@@ -73,40 +67,39 @@ fn all() -> impl Iterator<Item = (usize, &'static Mutant)> {
 
 /// Plants the bugs, builds the simulator and runs it for each bug. If `filters` is not empty, runs
 /// only the bugs whose number equals a filter or whose name contains one.
-// RENAME only filters
-pub(crate) fn run(only: &[String]) -> Result<(), String> {
+pub(crate) fn run(filters: &[String]) -> Result<(), String> {
     let tree = root().join("target/mutants");
-    reuse_objects(&tree)?;
+    reuse_build_artifacts(&tree)?;
     plant(&tree)?;
     let simulator = build(&tree)?;
     let is_wanted = |number: usize, mutant: &Mutant| {
         let number = number.to_string();
-        only.is_empty()
-            || only
+        filters.is_empty()
+            || filters
                 .iter()
                 .any(|it| *it == number || mutant.name.contains(it.as_str()))
     };
     let mut survivors = Vec::new();
     println!("| bug | found by | histories | seconds |\n|---|---|---|---|");
-    if only.is_empty() {
+    if filters.is_empty() {
         let none = "none (baseline)";
-        let (found, line) = hunt(
+        let (found, line) = run_histories(
             &simulator,
             (0, none),
             AVAILABILITY_EDITION,
-            HISTORIES_WITHOUT,
+            BASELINE_HISTORIES,
         )?;
         println!("{line}");
         if found {
             return Err("the simulator reports a violation with no bug enabled".to_owned());
         }
     }
-    for (number, mutant) in all() {
+    for (number, mutant) in all_mutants() {
         if !is_wanted(number, mutant) {
             continue;
         }
         let bug = (number, mutant.name);
-        let (found, line) = hunt(&simulator, bug, edition(mutant), HISTORIES)?;
+        let (found, line) = run_histories(&simulator, bug, edition(mutant), HISTORIES)?;
         println!("{line}");
         if !found {
             survivors.push(mutant.name);
@@ -142,38 +135,35 @@ fn edition(mutant: &Mutant) -> &'static str {
         file.contains("/compaction/") || file.contains("/retention")
     };
     match mutant.edits.iter().any(is_of) {
-        true => WHOLE_EDITION,
-        false => SHORT_EDITION,
+        true => CLEANUP_EDITION,
+        false => DEFAULT_EDITION,
     }
 }
 
 /// Returns an expression that is true if bug `number` is enabled. The environment variable is read
 /// once per use site and may list several numbers, separated by commas.
-// RENAME switch switch_expression
-fn switch(number: usize) -> String {
+fn switch_expression(number: usize) -> String {
     format!(
         "({{ static ON: std::sync::OnceLock<bool> = std::sync::OnceLock::new(); \
-         *ON.get_or_init(|| std::env::var(\"{SWITCH}\").is_ok_and(|on| on.split(',').any(|it| it == \"{number}\"))) }})"
+         *ON.get_or_init(|| std::env::var(\"{SWITCH_VARIABLE}\").is_ok_and(|on| on.split(',').any(|it| it == \"{number}\"))) }})"
     )
 }
 
 /// Seeds the copy's target directory with existing build artifacts, so that only crates affected by
 /// the bugs are recompiled. Artifacts are hard-linked, except for fingerprints and dep-info files,
 /// which Cargo overwrites in place.
-// RENAME reuse_objects reuse_build_artifacts
-fn reuse_objects(tree: &Path) -> Result<(), String> {
+fn reuse_build_artifacts(tree: &Path) -> Result<(), String> {
     const COPY: &str = "cp -al \"$1/build\" \"$2/\" && cp -a \"$1/.fingerprint\" \"$2/\" && cp \"$1\"/deps/*.d \"$2/deps/\" && \
                         find \"$1/deps\" -name '*.r*' -o -name '*.so' | xargs cp -l -t \"$2/deps\"";
     let (from, to) = (target().join("debug"), tree.join("target/debug"));
     if to.exists() || !from.exists() {
         return Ok(());
     }
-    // RENAME said describe_error
-    let said = |error: std::io::Error| format!("{}: {error}", to.display());
-    fs::create_dir_all(to.join("deps")).map_err(said)?;
+    let describe_error = |error: std::io::Error| format!("{}: {error}", to.display());
+    fs::create_dir_all(to.join("deps")).map_err(describe_error)?;
     let mut copy = Command::new("sh");
     copy.args(["-c", COPY, "sh"]).args([&from, &to]);
-    match copy.status().map_err(said)?.success() {
+    match copy.status().map_err(describe_error)?.success() {
         true => Ok(()),
         false => Err(format!("cannot copy {}", from.display())),
     }
@@ -183,7 +173,7 @@ fn reuse_objects(tree: &Path) -> Result<(), String> {
 /// already up to date.
 fn plant(tree: &Path) -> Result<(), String> {
     let mut edits: BTreeMap<String, Vec<(usize, &table::Edit)>> = BTreeMap::new();
-    for (number, mutant) in all() {
+    for (number, mutant) in all_mutants() {
         for edit in mutant.edits {
             let path = format!("crates/{}", edit.file);
             edits.entry(path).or_default().push((number, edit));
@@ -192,7 +182,7 @@ fn plant(tree: &Path) -> Result<(), String> {
     let listed = git(&["ls-files", "--cached", "--others", "--exclude-standard"])?;
     let listed: BTreeSet<&str> = listed.lines().collect();
     for sources in ["crates", "testing"] {
-        remove_others(tree, &tree.join(sources), &listed);
+        remove_stale_files(tree, &tree.join(sources), &listed);
     }
     for &path in &listed {
         let from = root().join(path);
@@ -201,7 +191,7 @@ fn plant(tree: &Path) -> Result<(), String> {
         };
         let edits = edits.remove(path);
         if let Some(edits) = &edits {
-            content = with_bugs(path, content, edits)?.into_bytes();
+            content = apply_edits(path, content, edits)?.into_bytes();
         }
         let to = tree.join(path);
         if fs::read(&to).is_ok_and(|there| there == content) {
@@ -226,13 +216,12 @@ fn plant(tree: &Path) -> Result<(), String> {
 }
 
 /// Removes files that are left from an earlier copy and no longer exist in the source tree.
-// RENAME remove_others remove_stale_files
-fn remove_others(tree: &Path, directory: &Path, listed: &BTreeSet<&str>) {
+fn remove_stale_files(tree: &Path, directory: &Path, listed: &BTreeSet<&str>) {
     for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
         let path = entry.path();
         let name = path.strip_prefix(tree).ok().and_then(Path::to_str);
         if path.is_dir() {
-            remove_others(tree, &path, listed);
+            remove_stale_files(tree, &path, listed);
         } else if name.is_some_and(|name| !listed.contains(name)) {
             // If a stale file matters, the build reports it.
             let _ = fs::remove_file(&path);
@@ -240,8 +229,7 @@ fn remove_others(tree: &Path, directory: &Path, listed: &BTreeSet<&str>) {
     }
 }
 
-// RENAME with_bugs apply_edits
-fn with_bugs(
+fn apply_edits(
     path: &str,
     content: Vec<u8>,
     edits: &[(usize, &table::Edit)],
@@ -267,7 +255,11 @@ fn with_bugs(
                 }
             }
         };
-        text = text.replacen(&find, &replace.replace("MUTATED", &switch(*number)), 1);
+        text = text.replacen(
+            &find,
+            &replace.replace("MUTATED", &switch_expression(*number)),
+            1,
+        );
     }
     Ok(text)
 }
@@ -278,23 +270,21 @@ fn build(tree: &Path) -> Result<PathBuf, String> {
         .current_dir(tree)
         .env("CARGO_TARGET_DIR", tree.join("target"))
         .args(["build", "--quiet", "--locked"])
-        .args(devtools::build::as_in_tests("sim"))
+        .args(devtools::build::debug_build_args("sim"))
         .stdin(Stdio::null())
         .output()
         .map_err(|error| format!("cargo: {error}"))?;
     if built.status.success() {
         Ok(tree.join("target/debug/sim"))
     } else {
-        // RENAME said stderr
-        let said = String::from_utf8_lossy(&built.stderr);
-        Err(format!("the tree with the bugs does not build:\n{said}"))
+        let stderr = String::from_utf8_lossy(&built.stderr);
+        Err(format!("the tree with the bugs does not build:\n{stderr}"))
     }
 }
 
 /// Runs histories until one violates an invariant. Returns whether one did, and a row for the
 /// result table.
-// RENAME hunt run_histories
-fn hunt(
+fn run_histories(
     simulator: &Path,
     (number, name): (usize, &str),
     edition: &str,
@@ -308,10 +298,10 @@ fn hunt(
         "1"
     };
     let output = Command::new(simulator)
-        .env(SWITCH, number.to_string())
+        .env(SWITCH_VARIABLE, number.to_string())
         .args([
             "--minutes",
-            MINUTES,
+            TIME_LIMIT_MINUTES,
             "--histories",
             histories,
             "--from",
@@ -345,7 +335,7 @@ fn hunt(
 /// Checks that the text that each edit replaces still occurs exactly once in its file.
 pub(crate) fn check() -> Result<(), String> {
     let mut texts: BTreeMap<&str, String> = BTreeMap::new();
-    for (number, mutant) in all() {
+    for (number, mutant) in all_mutants() {
         for edit in mutant.edits {
             if !edit.replace.contains("MUTATED") {
                 return Err(format!("an edit of {:?} does not use MUTATED", mutant.name));
@@ -356,7 +346,7 @@ pub(crate) fn check() -> Result<(), String> {
                 None => fs::read_to_string(&path)
                     .map_err(|error| format!("{}: {error}", path.display()))?,
             };
-            let made = with_bugs(edit.file, text.into_bytes(), &[(number, edit)])?;
+            let made = apply_edits(edit.file, text.into_bytes(), &[(number, edit)])?;
             texts.insert(edit.file, made);
         }
     }
@@ -370,6 +360,6 @@ mod tests {
     #[test]
     fn every_edit_applies_exactly_once() {
         assert_eq!(check(), Ok(()));
-        assert!(all().count() >= 20);
+        assert!(all_mutants().count() >= 20);
     }
 }

@@ -162,8 +162,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "KIP-101: a diverging follower truncates to its own high watermark",
         edits: &[edit(
             FOLLOWER,
-            "return NextStep::Truncate(offset);",
-            "return NextStep::Truncate(if MUTATED { self.offsets.high_watermark } else { offset });",
+            "return FollowerAction::Truncate(offset);",
+            "return FollowerAction::Truncate(if MUTATED { self.offsets.high_watermark } else { offset });",
         )],
     },
     Mutant {
@@ -217,8 +217,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "acks=all is acknowledged before replication",
         edits: &[edit(
             ACKS,
-            "AppendTerms::Committed => self.offsets.high_watermark >= until,",
-            "AppendTerms::Committed => MUTATED || self.offsets.high_watermark >= until,",
+            "AckCondition::Committed => self.offsets.high_watermark >= until,",
+            "AckCondition::Committed => MUTATED || self.offsets.high_watermark >= until,",
         )],
     },
     Mutant {
@@ -226,7 +226,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         edits: &[edit(
             REPLICA,
             "Isolation::ReadUncommitted => self.offsets.high_watermark,",
-            "Isolation::ReadUncommitted => if MUTATED { self.counted_end() } else { self.offsets.high_watermark },",
+            "Isolation::ReadUncommitted => if MUTATED { self.effective_end() } else { self.offsets.high_watermark },",
         )],
     },
     Mutant {
@@ -257,9 +257,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         edits: &[
             edit(
                 "storage/partition-log/src/append.rs",
-                "if let Some(aborted) = note_producer(producers, header, marker) {",
-                "if let Some(aborted) = (if MUTATED && placed.patched.is_none() { None } else { \
-             note_producer(producers, header, marker) }) {",
+                "if let Some(aborted) = update_producers(producers, header, marker) {",
+                "if let Some(aborted) = (if MUTATED && placed.patched.is_none() { None } else { update_producers(producers, header, marker) }) {",
             ),
             edit(
                 PRODUCERS,
@@ -419,9 +418,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
             ),
             edit(
                 RETENTION,
-                "excess -= self.drop_one(DeletionCause::RetentionSize(limit), now, retained)?;",
-                "let dropped = self.drop_one(DeletionCause::RetentionSize(limit), now, retained)?; \
-             excess = if MUTATED { excess.saturating_sub(dropped) } else { excess - dropped };",
+                "excess -=\n                self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, retained)?;",
+                "let dropped = self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, retained)?; excess = if MUTATED { excess.saturating_sub(dropped) } else { excess - dropped };",
             ),
         ],
     },
@@ -470,8 +468,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "compacted segments are swapped in before they are flushed",
         edits: &[edit(
             COPYING,
-            "file.sync_data().doing(doing)?;",
-            "if !MUTATED { file.sync_data().doing(doing)?; }",
+            "file.sync_data().context(doing)?;",
+            "if !MUTATED { file.sync_data().context(doing)?; }",
         )],
     },
 ];

@@ -43,25 +43,24 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         name: "offsets of an aborted transaction are committed",
         edits: &[edit(
             OFFSETS,
-            "if is_committed && place > slot.place {",
-            "if (MUTATED || is_committed) && place > slot.place {",
+            "if is_committed && place > slot.sequence {",
+            "if (MUTATED || is_committed) && place > slot.sequence {",
         )],
     },
     Mutant {
         name: "transactional offsets are visible before the transaction ends",
         edits: &[edit(
             GROUPS,
-            "self.note_group(record, Some(step.now.wall));",
-            "self.note_group(record, Some(step.now.wall)); \
-             if MUTATED { self.offsets.replay(record, RecordOrigin::PendingWrite); continue; }",
+            "self.ensure_group_exists(record, Some(step.now.wall));",
+            "self.ensure_group_exists(record, Some(step.now.wall)); if MUTATED { self.offsets.replay(record, RecordOrigin::PendingWrite); continue; }",
         )],
     },
     Mutant {
         name: "a new group coordinator forgets open transactions",
         edits: &[edit(
             GROUPS,
-            "self.offsets.hold(producer, record, RecordOrigin::Log);",
-            "if !MUTATED { self.offsets.hold(producer, record, RecordOrigin::Log); }",
+            "self.offsets\n                    .add_transactional(producer, record, RecordOrigin::Log);",
+            "if !MUTATED { self.offsets.add_transactional(producer, record, RecordOrigin::Log); }",
         )],
     },
     Mutant {

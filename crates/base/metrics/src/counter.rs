@@ -26,21 +26,19 @@ thread_local! {
 
 /// Returns the shard of the current thread, or shard 0 if the thread is exiting and its
 /// thread-local storage is gone.
-// RENAME mine shard_index
-pub(crate) fn mine() -> usize {
+pub(crate) fn shard_index() -> usize {
     MINE.try_with(Cell::get).unwrap_or(0)
 }
 
 impl Counter {
     /// Adds `count`, wrapping at 2^64.
     pub fn add(&self, count: u64) {
-        if let Some(shard) = self.shards.get(mine()) {
+        if let Some(shard) = self.shards.get(shard_index()) {
             shard.0.fetch_add(count, Ordering::Relaxed);
         }
     }
 
-    // RENAME one increment
-    pub fn one(&self) {
+    pub fn increment(&self) {
         self.add(1);
     }
 
@@ -65,8 +63,7 @@ impl SmallCounter {
         self.0.fetch_add(count, Ordering::Relaxed);
     }
 
-    // RENAME one increment
-    pub fn one(&self) {
+    pub fn increment(&self) {
         self.add(1);
     }
 
@@ -85,7 +82,7 @@ mod tests {
         let counter = Counter::default();
         std::thread::scope(|scope| {
             for _ in 0..20 {
-                scope.spawn(|| (0..1000).for_each(|_| counter.one()));
+                scope.spawn(|| (0..1000).for_each(|_| counter.increment()));
             }
         });
         counter.add(5);

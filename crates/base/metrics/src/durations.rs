@@ -9,22 +9,19 @@ use std::time::Duration;
 use crate::counter;
 
 /// Durations below this many microseconds each have their own bucket.
-// RENAME EXACT EXACT_MICROS
-const EXACT: u64 = 16;
+const EXACT_MICROS: u64 = 16;
 /// Number of buckets per power of two for longer durations.
-// RENAME PARTS BUCKETS_PER_DOUBLING
-const PARTS: u64 = 4;
+const BUCKETS_PER_DOUBLING: u64 = 4;
 /// Covers 2^32 microseconds, which is more than an hour.
 const BUCKETS: usize = 128;
 
 /// A histogram of durations. Recording a sample neither allocates nor locks.
 #[derive(Debug)]
-// RENAME Durations DurationHistogram
-pub struct Durations {
+pub struct DurationHistogram {
     shards: [[AtomicU64; BUCKETS]; counter::SHARDS],
 }
 
-impl Default for Durations {
+impl Default for DurationHistogram {
     fn default() -> Self {
         Self {
             shards: std::array::from_fn(|_| std::array::from_fn(|_| AtomicU64::new(0))),
@@ -34,19 +31,18 @@ impl Default for Durations {
 
 /// The bucket counts of a histogram at one point in time.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Counted HistogramSnapshot
-pub struct Counted([u64; BUCKETS]);
+pub struct HistogramSnapshot([u64; BUCKETS]);
 
-impl Default for Counted {
+impl Default for HistogramSnapshot {
     fn default() -> Self {
         Self([0; BUCKETS])
     }
 }
 
-impl Durations {
+impl DurationHistogram {
     pub fn add(&self, took: Duration) {
         let micros = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
-        let shard = self.shards.get(counter::mine());
+        let shard = self.shards.get(counter::shard_index());
         if let Some(bucket) = shard.and_then(|shard| shard.get(bucket(micros))) {
             bucket.fetch_add(1, Ordering::Relaxed);
         }
@@ -54,9 +50,8 @@ impl Durations {
 
     /// Returns the current bucket counts. Concurrent samples may not be included.
     #[must_use]
-    // RENAME counted snapshot
-    pub fn counted(&self) -> Counted {
-        let mut sum = Counted::default();
+    pub fn snapshot(&self) -> HistogramSnapshot {
+        let mut sum = HistogramSnapshot::default();
         for shard in &self.shards {
             for (sum, bucket) in sum.0.iter_mut().zip(shard) {
                 *sum = sum.wrapping_add(bucket.load(Ordering::Relaxed));
@@ -66,7 +61,7 @@ impl Durations {
     }
 }
 
-impl Counted {
+impl HistogramSnapshot {
     /// Returns the number of samples.
     #[must_use]
     pub fn count(&self) -> u64 {
@@ -100,7 +95,7 @@ impl Counted {
         for (bucket, count) in self.0.iter().enumerate() {
             seen += count;
             if seen >= place {
-                return Duration::from_micros(longest(bucket));
+                return Duration::from_micros(upper_bound(bucket));
             }
         }
         Duration::ZERO
@@ -109,11 +104,14 @@ impl Counted {
 
 fn bucket(micros: u64) -> usize {
     let bucket = match micros {
-        0..EXACT => micros,
+        0..EXACT_MICROS => micros,
         _ => {
             let doubling = u64::from(micros.ilog2());
-            let part = (micros >> (doubling - PARTS.ilog2() as u64)) % PARTS;
-            EXACT + (doubling - u64::from(EXACT.ilog2())) * PARTS + part
+            let part =
+                (micros >> (doubling - BUCKETS_PER_DOUBLING.ilog2() as u64)) % BUCKETS_PER_DOUBLING;
+            EXACT_MICROS
+                + (doubling - u64::from(EXACT_MICROS.ilog2())) * BUCKETS_PER_DOUBLING
+                + part
         }
     };
     usize::try_from(bucket)
@@ -122,15 +120,14 @@ fn bucket(micros: u64) -> usize {
 }
 
 /// Returns the inclusive upper bound of a bucket, in microseconds.
-// RENAME longest upper_bound
-fn longest(bucket: usize) -> u64 {
+fn upper_bound(bucket: usize) -> u64 {
     let bucket = bucket as u64;
-    if bucket < EXACT {
+    if bucket < EXACT_MICROS {
         return bucket;
     }
-    let doubling = (bucket - EXACT) / PARTS + u64::from(EXACT.ilog2());
-    let part = (bucket - EXACT) % PARTS;
-    (1 << doubling) + (part + 1) * (1 << doubling) / PARTS - 1
+    let doubling = (bucket - EXACT_MICROS) / BUCKETS_PER_DOUBLING + u64::from(EXACT_MICROS.ilog2());
+    let part = (bucket - EXACT_MICROS) % BUCKETS_PER_DOUBLING;
+    (1 << doubling) + (part + 1) * (1 << doubling) / BUCKETS_PER_DOUBLING - 1
 }
 
 #[cfg(test)]
@@ -142,7 +139,7 @@ mod tests {
         let mut before = 0;
         for micros in (0..100_000).chain([1 << 20, 1 << 31, (1 << 32) - 1]) {
             let bucket = bucket(micros);
-            let longest = longest(bucket);
+            let longest = upper_bound(bucket);
             assert!(bucket >= before, "{micros}");
             assert!(
                 longest >= micros && longest - micros <= micros / 4,
@@ -155,17 +152,17 @@ mod tests {
 
     #[test]
     fn quantiles_cover_only_samples_since_earlier_snapshot() {
-        let durations = Durations::default();
-        assert_eq!(durations.counted().quantile(0.5), Duration::ZERO);
+        let durations = DurationHistogram::default();
+        assert_eq!(durations.snapshot().quantile(0.5), Duration::ZERO);
         durations.add(Duration::from_secs(1));
-        let before = durations.counted();
+        let before = durations.snapshot();
         for millis in 1..=100 {
             durations.add(Duration::from_micros(millis % 10));
         }
-        let since = durations.counted().since(&before);
+        let since = durations.snapshot().since(&before);
         assert_eq!(since.count(), 100);
         assert_eq!(since.quantile(0.5), Duration::from_micros(4));
         assert_eq!(since.quantile(0.99), Duration::from_micros(9));
-        assert!(durations.counted().quantile(1.0) >= Duration::from_secs(1));
+        assert!(durations.snapshot().quantile(1.0) >= Duration::from_secs(1));
     }
 }

@@ -12,17 +12,14 @@ pub struct Exposition {
     text: String,
     /// The family whose samples are being written.
     current: Option<&'static str>,
-    // RENAME begun written_families
-    begun: BTreeSet<&'static str>,
+    written_families: BTreeSet<&'static str>,
 }
 
 /// The value of a sample.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Number {
-    // RENAME Whole Integer
-    Whole(i128),
-    // RENAME Real Float
-    Real(f64),
+    Integer(i128),
+    Float(f64),
 }
 
 impl Exposition {
@@ -41,14 +38,14 @@ impl Exposition {
         let fits = labels.is_empty() || labels.len() == metric.labels.len();
         assert!(fits, "wrong number of labels for {}", metric.name);
         if self.current != Some(metric.name) {
-            let new = self.begun.insert(metric.name);
+            let new = self.written_families.insert(metric.name);
             assert!(
                 new,
                 "the samples of {} must be written together",
                 metric.name
             );
             self.current = Some(metric.name);
-            self.head(metric);
+            self.write_family_header(metric);
         }
         self.text.push_str(metric.name);
         let pairs = metric.labels.iter().zip(labels);
@@ -59,9 +56,9 @@ impl Exposition {
         }
         let end = if labels.is_empty() { "" } else { "}" };
         let _ = match value.into() {
-            Number::Whole(value) => writeln!(self.text, "{end} {value}"),
-            Number::Real(f64::INFINITY) => writeln!(self.text, "{end} +Inf"),
-            Number::Real(value) => writeln!(self.text, "{end} {value}"),
+            Number::Integer(value) => writeln!(self.text, "{end} {value}"),
+            Number::Float(f64::INFINITY) => writeln!(self.text, "{end} +Inf"),
+            Number::Float(value) => writeln!(self.text, "{end} {value}"),
         };
     }
 
@@ -70,8 +67,7 @@ impl Exposition {
         self.text
     }
 
-    // RENAME head write_family_header
-    fn head(&mut self, metric: &Metric) {
+    fn write_family_header(&mut self, metric: &Metric) {
         let help = metric.help.replace('\\', "\\\\").replace('\n', "\\n");
         let kind = match metric.kind {
             Kind::Counter => "counter",
@@ -93,33 +89,33 @@ fn escaped(value: &str) -> String {
         .replace('\n', "\\n")
 }
 
-macro_rules! whole {
+macro_rules! from_integers {
     ($($type:ty),*) => {
         $(impl From<$type> for Number {
             fn from(value: $type) -> Self {
-                Self::Whole(value.into())
+                Self::Integer(value.into())
             }
         })*
     };
 }
 
-whole!(u64, i64, u32, i32);
+from_integers!(u64, i64, u32, i32);
 
 impl From<usize> for Number {
     fn from(value: usize) -> Self {
-        Self::Whole(value as i128)
+        Self::Integer(value as i128)
     }
 }
 
 impl From<bool> for Number {
     fn from(value: bool) -> Self {
-        Self::Whole(value.into())
+        Self::Integer(value.into())
     }
 }
 
 impl From<f64> for Number {
     fn from(value: f64) -> Self {
-        Self::Real(value)
+        Self::Float(value)
     }
 }
 

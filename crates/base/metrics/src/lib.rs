@@ -10,6 +10,6 @@ mod exposition;
 mod table;
 
 pub use counter::{Counter, SmallCounter};
-pub use durations::{Counted, Durations};
+pub use durations::{DurationHistogram, HistogramSnapshot};
 pub use exposition::{Exposition, Number};
 pub use table::{ALL, Kind, Metric, markdown, metric};

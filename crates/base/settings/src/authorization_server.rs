@@ -8,19 +8,17 @@ use authentication::{Mechanism, Secret};
 use crate::error::ConfigError;
 use crate::jaas::LoginModule;
 use crate::jvm::{DEFAULT_TRUST_STORE, DEFAULT_TRUST_STORE_PASSWORD};
-use crate::of_listener::OfListener;
+use crate::of_listener::ListenerReader;
 use crate::setting::list;
 use crate::table::broker_setting;
 
 /// A JVM system property in Kafka.
 pub(crate) const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
-// RENAME TOKENS TOKEN_URL
-const TOKENS: &str = "sasl.oauthbearer.token.endpoint.url";
+const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
 const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
 const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 const SCOPE: &str = "sasl.oauthbearer.scope";
-// RENAME ENCODES URL_ENCODE
-const ENCODES: &str = "sasl.oauthbearer.header.urlencode";
+const URL_ENCODE: &str = "sasl.oauthbearer.header.urlencode";
 const RETRIEVER: &str = "sasl.oauthbearer.jwt.retriever.class";
 /// Kafka's built-in classes whose behavior Highwater implements.
 const RETRIEVERS: [&str; 2] = [
@@ -60,27 +58,24 @@ pub struct TokenEndpoint {
 }
 
 /// Reads the OAUTHBEARER settings of one listener.
-// RENAME Reading OauthReader
-pub(crate) struct Reading<'o, 'r, 'l, 'a>(pub(crate) &'o OfListener<'r, 'l, 'a>);
+pub(crate) struct OauthReader<'o, 'r, 'l, 'a>(pub(crate) &'o ListenerReader<'r, 'l, 'a>);
 
-impl Reading<'_, '_, '_, '_> {
+impl OauthReader<'_, '_, '_, '_> {
     /// Returns `key` with the listener and mechanism prefix.
-    // RENAME of_mechanism mechanism_key
-    fn of_mechanism(&self, key: &str) -> String {
+    fn mechanism_key(&self, key: &str) -> String {
         format!("{}oauthbearer.{key}", self.0.prefix)
     }
 
     pub(crate) fn text(&self, key: &str) -> Option<&str> {
-        let own = self.0.current(&self.of_mechanism(key));
+        let own = self.0.current(&self.mechanism_key(key));
         own.or_else(|| self.0.text(key))
     }
 
-    // RENAME named effective_key
-    pub(crate) fn named(&self, key: &str) -> String {
-        let own = self.of_mechanism(key);
+    pub(crate) fn effective_key(&self, key: &str) -> String {
+        let own = self.mechanism_key(key);
         match self.0.current(&own) {
             Some(_) => own,
-            None => self.0.named(key),
+            None => self.0.effective_key(key),
         }
     }
 
@@ -105,7 +100,7 @@ impl Reading<'_, '_, '_, '_> {
         backoff: [&str; 2],
         errors: &mut Vec<ConfigError>,
     ) -> Option<AuthorizationServer> {
-        let key = self.named(key);
+        let key = self.effective_key(key);
         if !["http://", "https://"].iter().any(|it| url.starts_with(it)) {
             let reason = "Expected a URL that begins with https:// or http://";
             errors.push(ConfigError::new(&key, Some(url), reason));
@@ -113,19 +108,23 @@ impl Reading<'_, '_, '_, '_> {
         }
         // The allowlist comes only from the file, so a dynamic change cannot make the node connect
         // to an arbitrary URL.
-        let allowed = self.0.in_file().get(ALLOWED_URLS);
+        let allowed = self.0.static_values().get(ALLOWED_URLS);
         if !list(allowed.map_or("", String::as_str)).any(|it| it == url) {
             let reason = format!("{ALLOWED_URLS} does not allow this URL");
             let error = ConfigError::new(&key, Some(url), reason);
             errors.push(error.remedy(format!("Add a line {ALLOWED_URLS}={url} to the file")));
             return None;
         }
-        let jaas = self.0.current(&self.of_mechanism("sasl.jaas.config"));
+        let jaas = self.0.current(&self.mechanism_key("sasl.jaas.config"));
         let module = jaas.and_then(|text| LoginModule::parse(text).ok());
         let option = |key: &str| module.as_ref().and_then(|it| it.option(key)).cloned();
         let [first, most] = backoff.map(|key| self.duration(key).unwrap_or_default());
         let default = |key: &str| {
-            let value = self.0.in_file().get(key).filter(|value| !value.is_empty());
+            let value = self
+                .0
+                .static_values()
+                .get(key)
+                .filter(|value| !value.is_empty());
             value.cloned().map(Secret)
         };
         let (truststore, truststore_password) = match option("ssl.truststore.location") {
@@ -154,20 +153,21 @@ impl Reading<'_, '_, '_, '_> {
         let class = self.text(RETRIEVER).unwrap_or(RETRIEVERS[0]);
         if !RETRIEVERS.contains(&class) {
             let reason = "Nodes get their tokens with a client id and its secret only";
-            let error = ConfigError::new(&self.named(RETRIEVER), Some(class), reason);
+            let error = ConfigError::new(&self.effective_key(RETRIEVER), Some(class), reason);
             errors.push(error.remedy(format!("Set it to {}", RETRIEVERS[1])));
         }
-        let Some(url) = self.text(TOKENS) else {
+        let Some(url) = self.text(TOKEN_URL) else {
             let mechanism = Mechanism::OauthBearer;
-            let reason = format!("{TOKENS} is missing: nodes need tokens to log in by {mechanism}");
-            errors.push(ConfigError::new(TOKENS, None, reason));
+            let reason =
+                format!("{TOKEN_URL} is missing: nodes need tokens to log in by {mechanism}");
+            errors.push(ConfigError::new(TOKEN_URL, None, reason));
             return None;
         };
         let backoff = [
             "sasl.login.retry.backoff.ms",
             "sasl.login.retry.backoff.max.ms",
         ];
-        let server = self.server((TOKENS, url), backoff, errors);
+        let server = self.server((TOKEN_URL, url), backoff, errors);
         let mut value = |key: &str, option: &str| {
             let set = self.text(key).map(|text| Secret(text.to_owned()));
             let found = set.or_else(|| module.option(option).cloned());
@@ -186,7 +186,7 @@ impl Reading<'_, '_, '_, '_> {
             client_secret: client_secret?,
             scope: scope.or_else(|| module.option("scope").map(|text| text.0.clone())),
             encodes_credentials: self
-                .text(ENCODES)
+                .text(URL_ENCODE)
                 .is_some_and(|it| it.eq_ignore_ascii_case("true")),
             connect_timeout: self.duration("sasl.login.connect.timeout.ms"),
             read_timeout: self.duration("sasl.login.read.timeout.ms"),

@@ -15,14 +15,14 @@ use authorizer::{AuthorizerConfig, authorizer};
 use crate::cleaner::{CleanerConfig, cleaner};
 use crate::delegation_tokens::{DelegationTokensConfig, delegation_tokens};
 use crate::error::{ConfigError, Warning};
-use crate::in_file::InFile;
+use crate::in_file::RawSettings;
 use crate::listeners::{Listener, split_address};
 use crate::node_listeners::{NodeListeners, node_listeners};
 use crate::parts::{group, log, network, offsets, quorum_config, replica};
 use crate::properties::Properties;
 use crate::quorum::{self, Roles, Voter};
 use crate::quotas::{QuotaConfig, quotas};
-use crate::read::Read;
+use crate::read::SettingsReader;
 use crate::sasl::{self, SaslConfig};
 use crate::setting::{Setting, Treatment, list};
 use crate::table::broker_setting;
@@ -33,7 +33,7 @@ use crate::zookeeper::{self, ZookeeperConfig};
 /// The validated configuration of a broker or controller.
 #[derive(Clone, PartialEq, Debug)]
 pub struct BrokerConfig {
-    set: InFile,
+    set: RawSettings,
     /// `node.id`, or 1 if it is unset.
     pub node_id: BrokerId,
     /// Whether the file sets the node ID. If not, the ID stored in a log directory is used.
@@ -133,11 +133,9 @@ pub struct NetworkConfig {
     /// `connections.max.idle.ms`, or `None` if idle connections are never closed.
     pub idle_max: Option<Duration>,
     /// `sasl.server.max.receive.size`.
-    // RENAME login_bytes_max unauthenticated_request_bytes_max
-    pub login_bytes_max: u32,
+    pub unauthenticated_request_bytes_max: u32,
     /// `connection.failed.authentication.delay.ms`.
-    // RENAME refused_login_delay failed_authentication_delay
-    pub refused_login_delay: Duration,
+    pub failed_authentication_delay: Duration,
     /// `max.connections`.
     pub connections_max: u32,
     /// `max.connections.per.ip`.
@@ -264,8 +262,7 @@ pub struct OffsetsConfig {
 
 /// The result of validating a node's properties.
 #[derive(Clone, PartialEq, Debug)]
-// RENAME Checked ConfigReport
-pub struct Checked {
+pub struct ConfigReport {
     /// `None` if there are errors.
     pub config: Option<BrokerConfig>,
     /// Settings that are ignored, adjusted or risky.
@@ -284,7 +281,7 @@ impl BrokerConfig {
         properties: &Properties,
         host_name: &str,
     ) -> Result<(Self, Vec<Warning>), Vec<ConfigError>> {
-        let Checked {
+        let ConfigReport {
             config,
             warnings,
             errors,
@@ -293,7 +290,7 @@ impl BrokerConfig {
     }
 
     /// Like [`BrokerConfig::from_properties`], but returns the warnings even if there are errors.
-    pub fn check(properties: &Properties, host_name: &str) -> Checked {
+    pub fn check(properties: &Properties, host_name: &str) -> ConfigReport {
         let mut set = BTreeMap::new();
         let mut warnings = Vec::new();
         let mut errors = Vec::new();
@@ -301,7 +298,7 @@ impl BrokerConfig {
             let mut value = value.trim().to_owned();
             match broker_setting(key) {
                 _ if sasl::names_built_in_class(key, &value) => {}
-                Some(setting) => take(setting, &mut value, &mut warnings, &mut errors),
+                Some(setting) => check_entry(setting, &mut value, &mut warnings, &mut errors),
                 None => crate::unknown::report(key, properties, &mut warnings, &mut errors),
             }
             set.insert(key.to_owned(), value);
@@ -309,7 +306,7 @@ impl BrokerConfig {
         // Invalid values are treated as unset, so that the remaining errors are found too.
         let config = Self::build(set, host_name, &mut warnings, &mut errors);
         if let Some(config) = &config {
-            let read = Read {
+            let read = SettingsReader {
                 set: &config.set,
                 dynamic: &|_| None,
             };
@@ -321,7 +318,7 @@ impl BrokerConfig {
         // Listeners share settings, and a listener is checked both as a server and as a client.
         let mut seen = BTreeSet::new();
         errors.retain(|error| seen.insert(error.to_string()));
-        Checked {
+        ConfigReport {
             config: config.filter(|_| errors.is_empty()),
             warnings,
             errors,
@@ -329,14 +326,12 @@ impl BrokerConfig {
     }
 
     /// Returns the value of `key` in the properties file.
-    // RENAME set_value static_value
-    pub fn set_value(&self, key: &str) -> Option<&str> {
+    pub fn static_value(&self, key: &str) -> Option<&str> {
         self.set.get(key).map(String::as_str)
     }
 
     /// Returns all entries of the properties file, sorted by key.
-    // RENAME set_values static_values
-    pub fn set_values(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub fn static_values(&self) -> impl Iterator<Item = (&str, &str)> {
         self.set
             .iter()
             .map(|(key, value)| (key.as_str(), value.as_str()))
@@ -348,7 +343,7 @@ impl BrokerConfig {
     #[must_use]
     pub fn with_dynamic<'a>(&self, dynamic: impl Fn(&str) -> Option<&'a str>) -> Self {
         let mut changed = self.clone();
-        let read = Read {
+        let read = SettingsReader {
             set: &self.set,
             dynamic: &dynamic,
         };
@@ -363,8 +358,7 @@ impl BrokerConfig {
     }
 
     /// Records the port that the OS assigned to a listener configured with port 0.
-    // RENAME note_bound_port set_bound_port
-    pub fn note_bound_port(&mut self, listener: &str, port: u16) {
+    pub fn set_bound_port(&mut self, listener: &str, port: u16) {
         let own_voter = self
             .controller_listener_names
             .first()
@@ -396,13 +390,13 @@ impl BrokerConfig {
         warnings: &mut Vec<Warning>,
         errors: &mut Vec<ConfigError>,
     ) -> Option<Self> {
-        let read = Read {
+        let read = SettingsReader {
             set: &set,
             dynamic: &|_| None,
         };
         crate::empty::check(&read, errors);
         let (node_id, node_id_is_set) = node_id(&read, errors);
-        let roles = quorum::roles(read.set_text("process.roles"));
+        let roles = quorum::roles(read.static_text("process.roles"));
         let listeners = node_listeners(&read, roles, host_name, errors)
             .map_err(|error| errors.push(error))
             .ok();
@@ -411,8 +405,8 @@ impl BrokerConfig {
         let voters = quorum::voters(
             node_id,
             roles,
-            read.set_text("controller.quorum.voters"),
-            read.set_text("controller.quorum.bootstrap.servers"),
+            read.static_text("controller.quorum.voters"),
+            read.static_text("controller.quorum.bootstrap.servers"),
             listeners.as_ref(),
         );
         let voters = voters.map_err(|error| errors.push(error)).ok();
@@ -426,7 +420,7 @@ impl BrokerConfig {
             node_id,
             node_id_is_set,
             roles,
-            rack: read.set_text("broker.rack").map(str::to_owned),
+            rack: read.static_text("broker.rack").map(str::to_owned),
             listeners: listeners.listeners,
             tls: listeners.tls,
             sasl: listeners.sasl,
@@ -455,7 +449,7 @@ impl BrokerConfig {
             offsets: offsets(&read),
             transactions: transactions(&read),
             quotas: quotas(&read),
-            set: InFile(set.clone()),
+            set: RawSettings(set.clone()),
         };
         crate::consistency::check(&config, &read, warnings, errors);
         Some(config)
@@ -463,14 +457,13 @@ impl BrokerConfig {
 }
 
 /// Validates one entry of the properties file, raising a legacy value to the current minimum.
-// RENAME take check_entry
-fn take(
+fn check_entry(
     setting: &Setting,
     value: &mut String,
     warnings: &mut Vec<Warning>,
     errors: &mut Vec<ConfigError>,
 ) {
-    if let Some(least) = setting.raised(value) {
+    if let Some(least) = setting.raised_minimum(value) {
         warnings.push(Warning {
             key: setting.name.to_owned(),
             effect: format!("is {value}, below the minimum: {least} applies"),
@@ -486,14 +479,14 @@ fn take(
         Treatment::Ignored(why) if !at_default => {
             warnings.push(Warning::no_effect(setting.name, why));
         }
-        Treatment::Refused(why) if !at_default => {
+        Treatment::Rejected(why) if !at_default => {
             let shown = (!setting.is_sensitive()).then_some(value.as_str());
             errors.push(
                 ConfigError::new(setting.name, shown, why)
                     .remedy(format!("Remove {} to start without it", setting.name)),
             );
         }
-        Treatment::Honoured | Treatment::Ignored(_) | Treatment::Refused(_) => {}
+        Treatment::Supported | Treatment::Ignored(_) | Treatment::Rejected(_) => {}
     }
 }
 
@@ -512,8 +505,11 @@ fn require_controller_listener(
 }
 
 /// Returns the node ID and whether the file sets it.
-fn node_id(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> (BrokerId, bool) {
-    let number = |key| read.set_text(key).and_then(|text| text.parse::<i32>().ok());
+fn node_id(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> (BrokerId, bool) {
+    let number = |key| {
+        read.static_text(key)
+            .and_then(|text| text.parse::<i32>().ok())
+    };
     let (node, broker) = (number("node.id"), number("broker.id").filter(|&id| id >= 0));
     if let (Some(node), Some(broker)) = (node, broker)
         && node != broker
@@ -524,15 +520,15 @@ fn node_id(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> (BrokerId, boo
     let given = node.or(broker);
     // A non-numeric ID has already been reported, so do not also report it as missing.
     let has_text = |key| {
-        let text = read.set_text(key);
+        let text = read.static_text(key);
         text.is_some_and(|text| text.parse::<i32>().is_err())
     };
     let is_set = given.is_some() || has_text("node.id") || has_text("broker.id");
     (BrokerId(given.unwrap_or(1)), is_set)
 }
 
-fn log_dirs(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> Vec<PathBuf> {
-    let key = if read.set_text("log.dirs").is_some() {
+fn log_dirs(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Vec<PathBuf> {
+    let key = if read.static_text("log.dirs").is_some() {
         "log.dirs"
     } else {
         "log.dir"
@@ -560,9 +556,12 @@ fn log_dirs(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> Vec<PathBuf> 
     directories
 }
 
-fn metrics_listener(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> Option<(String, u16)> {
+fn metrics_listener(
+    read: &SettingsReader<'_, '_>,
+    errors: &mut Vec<ConfigError>,
+) -> Option<(String, u16)> {
     let key = "highwater.metrics.listener";
-    let text = read.set_text(key)?;
+    let text = read.static_text(key)?;
     let split = split_address(text);
     if split.is_none() {
         errors.push(

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::read::Read;
+use crate::read::SettingsReader;
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct CleanerConfig {
@@ -20,7 +20,7 @@ pub struct CleanerConfig {
     pub bytes_per_second_max: f64,
 }
 
-pub(crate) fn cleaner(read: &Read<'_, '_>) -> CleanerConfig {
+pub(crate) fn cleaner(read: &SettingsReader<'_, '_>) -> CleanerConfig {
     CleanerConfig {
         is_enabled: read.boolean("log.cleaner.enable"),
         cleanings_max: read.number("log.cleaner.threads"),

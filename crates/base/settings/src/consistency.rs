@@ -2,12 +2,12 @@
 
 use crate::broker::BrokerConfig;
 use crate::error::{ConfigError, Warning};
-use crate::read::Read;
+use crate::read::SettingsReader;
 use crate::table::broker_setting;
-use crate::zookeeper::may_be_generated;
+use crate::zookeeper::generated_id_warning;
 
 /// Warns about the `password.encoder.*` settings of a node in KRaft mode.
-fn unused_password_encoder(read: &Read<'_, '_>) -> Vec<Warning> {
+fn unused_password_encoder(read: &SettingsReader<'_, '_>) -> Vec<Warning> {
     let keys = read.set.keys();
     keys.filter(|key| key.starts_with("password.encoder.") && broker_setting(key).is_some())
         .map(|key| Warning::no_effect(key, "passwords are encrypted only in ZooKeeper"))
@@ -16,7 +16,7 @@ fn unused_password_encoder(read: &Read<'_, '_>) -> Vec<Warning> {
 
 pub(crate) fn check(
     config: &BrokerConfig,
-    read: &Read<'_, '_>,
+    read: &SettingsReader<'_, '_>,
     warnings: &mut Vec<Warning>,
     errors: &mut Vec<ConfigError>,
 ) {
@@ -28,7 +28,7 @@ pub(crate) fn check(
         });
     }
     let ensemble = config.zookeeper.as_ref();
-    warnings.extend(ensemble.and_then(|ensemble| may_be_generated(ensemble, read)));
+    warnings.extend(ensemble.and_then(|ensemble| generated_id_warning(ensemble, read)));
     if ensemble.is_none() {
         warnings.extend(unused_password_encoder(read));
     }

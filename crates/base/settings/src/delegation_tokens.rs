@@ -5,7 +5,7 @@ use std::time::Duration;
 use authentication::Secret;
 
 use crate::error::Warning;
-use crate::read::Read;
+use crate::read::SettingsReader;
 
 const SECRET: &str = "delegation.token.secret.key";
 
@@ -23,11 +23,11 @@ pub struct DelegationTokensConfig {
 
 /// Returns `None` if there is no secret key, or in ZooKeeper mode, which does not support tokens.
 pub(crate) fn delegation_tokens(
-    read: &Read<'_, '_>,
+    read: &SettingsReader<'_, '_>,
     on_zookeeper: bool,
     warnings: &mut Vec<Warning>,
 ) -> Option<DelegationTokensConfig> {
-    let secret = read.set_text(SECRET)?;
+    let secret = read.static_text(SECRET)?;
     if on_zookeeper {
         let why = "a cluster that is kept in ZooKeeper has no delegation tokens. Requests for them are refused";
         warnings.push(Warning::no_effect(SECRET, why));

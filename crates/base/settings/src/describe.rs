@@ -8,7 +8,7 @@ use crate::setting::{Kind, Setting, UpdateMode};
 use crate::table::{
     broker_setting, broker_settings, listener_setting, topic_setting, topic_settings,
 };
-use crate::topic::Levels;
+use crate::topic::TopicSources;
 
 /// The source of a value, in order of precedence.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,8 +37,7 @@ pub struct Synonym {
 
 /// A setting with its effective value.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Described SettingDescription
-pub struct Described {
+pub struct SettingDescription {
     pub name: String,
     /// `None` if the setting is unset or sensitive.
     pub value: Option<String>,
@@ -60,8 +59,7 @@ pub type Lookup<'l, 'a> = &'l dyn Fn(&str) -> Option<&'a str>;
 /// Groups of broker keys that control the same value, each in order of precedence.
 /// `log.flush.scheduler.interval.ms` is also a setting in its own right: it sets how often logs are
 /// checked for flushing.
-// RENAME SAME SYNONYM_GROUPS
-const SAME: [&[&str]; 4] = [
+const SYNONYM_GROUPS: [&[&str]; 4] = [
     &["log.roll.ms", "log.roll.hours"],
     &["log.roll.jitter.ms", "log.roll.jitter.hours"],
     &[
@@ -80,16 +78,16 @@ pub fn describe_topic<'a>(
     node: Lookup<'_, 'a>,
     cluster: Lookup<'_, 'a>,
     broker: &'a BrokerConfig,
-) -> Vec<Described> {
+) -> Vec<SettingDescription> {
     let dynamic = |name: &str| node(name).or_else(|| cluster(name));
-    let levels = Levels {
+    let levels = TopicSources {
         topic: own,
         dynamic: &dynamic,
         broker,
     };
     let describe = |setting: &Setting| {
         let value = levels.effective(setting);
-        let value = value.map(|value| setting.shown(&value));
+        let value = value.map(|value| setting.normalize(&value));
         let mut synonyms = Vec::new();
         if own(setting.name).is_some() {
             let name = setting.name.to_owned();
@@ -102,15 +100,14 @@ pub fn describe_topic<'a>(
         if let Some(&(first, _)) = setting.synonyms.first() {
             synonyms.extend(broker_levels(first, node, cluster, broker));
         }
-        described(setting, value, synonyms, false)
+        build_description(setting, value, synonyms, false)
     };
     let shown = |setting: &&Setting| !setting.internal || own(setting.name).is_some();
     topic_settings().filter(shown).map(describe).collect()
 }
 
 /// Kafka lists these settings only if they are set.
-// RENAME LISTED_WHERE_SET LISTED_ONLY_IF_SET
-const LISTED_WHERE_SET: [&str; 3] = [
+const LISTED_ONLY_IF_SET: [&str; 3] = [
     "follower.replication.throttled.rate",
     "leader.replication.throttled.rate",
     "replica.alter.log.dirs.io.max.bytes.per.second",
@@ -123,35 +120,35 @@ pub fn describe_broker<'a, 'n>(
     node: Lookup<'_, 'a>,
     cluster: Lookup<'_, 'a>,
     broker: &'n BrokerConfig,
-) -> Vec<Described> {
+) -> Vec<SettingDescription> {
     let describe = |setting: &Setting| {
         let name = setting.name;
         let set = node(name)
             .or_else(|| cluster(name))
-            .or_else(|| broker.set_value(name));
+            .or_else(|| broker.static_value(name));
         let value = match set {
-            Some(set) => Some(setting.shown(set)),
+            Some(set) => Some(setting.normalize(set)),
             None => default_value(broker, name),
         };
         // A synonym with higher precedence has its own entry and is not a source of this setting.
         let levels = broker_levels(name, node, cluster, broker).into_iter();
         let synonyms = levels.skip_while(|level| level.name != name).collect();
         let read_only = setting.update == UpdateMode::ReadOnly;
-        described(setting, value, synonyms, read_only)
+        build_description(setting, value, synonyms, read_only)
     };
     let shown = |setting: &&Setting| {
         let name = setting.name;
         let is_set = || {
             broker
-                .set_value(name)
+                .static_value(name)
                 .or(node(name))
                 .or(cluster(name))
                 .is_some()
         };
-        (!setting.internal && !LISTED_WHERE_SET.contains(&name)) || is_set()
+        (!setting.internal && !LISTED_ONLY_IF_SET.contains(&name)) || is_set()
     };
-    let mut all: Vec<Described> = broker_settings().filter(shown).map(describe).collect();
-    let of_file = broker.set_values().map(|(key, _)| key);
+    let mut all: Vec<SettingDescription> = broker_settings().filter(shown).map(describe).collect();
+    let of_file = broker.static_values().map(|(key, _)| key);
     let others: BTreeSet<&str> = of_file
         .chain(dynamic)
         .filter(|key| broker_setting(key).is_none())
@@ -159,16 +156,19 @@ pub fn describe_broker<'a, 'n>(
     all.extend(others.into_iter().map(|key| {
         let levels = broker_levels(key, node, cluster, broker);
         let value = levels.first().and_then(|level| level.value.clone());
-        without_entry(key, value, levels)
+        describe_unlisted(key, value, levels)
     }));
     all
 }
 
 /// Describes a key that is not in the table, such as a plug-in or per-listener setting.
-// RENAME without_entry describe_unlisted
-fn without_entry(key: &str, value: Option<String>, synonyms: Vec<Synonym>) -> Described {
+fn describe_unlisted(
+    key: &str,
+    value: Option<String>,
+    synonyms: Vec<Synonym>,
+) -> SettingDescription {
     let setting = listener_setting(key);
-    Described {
+    SettingDescription {
         name: key.to_owned(),
         value,
         source: synonyms
@@ -186,7 +186,7 @@ fn without_entry(key: &str, value: Option<String>, synonyms: Vec<Synonym>) -> De
 pub fn describe_broker_default<'n, 'a>(
     names: impl Iterator<Item = &'n str>,
     cluster: Lookup<'_, 'a>,
-) -> Vec<Described> {
+) -> Vec<SettingDescription> {
     let describe = |name: &str| {
         let value = cluster(name)?.to_owned();
         let level = Synonym {
@@ -195,10 +195,15 @@ pub fn describe_broker_default<'n, 'a>(
             source: Source::DynamicDefault,
         };
         let Some(setting) = broker_setting(name) else {
-            return Some(without_entry(name, level.value.clone(), vec![level]));
+            return Some(describe_unlisted(name, level.value.clone(), vec![level]));
         };
         let read_only = setting.update == UpdateMode::ReadOnly;
-        Some(described(setting, Some(value), vec![level], read_only))
+        Some(build_description(
+            setting,
+            Some(value),
+            vec![level],
+            read_only,
+        ))
     };
     names.filter_map(describe).collect()
 }
@@ -208,14 +213,13 @@ fn is_sensitive(name: &str) -> bool {
     setting.is_none_or(Setting::is_sensitive)
 }
 
-// RENAME described build_description
-fn described(
+fn build_description(
     setting: &Setting,
     value: Option<String>,
     synonyms: Vec<Synonym>,
     read_only: bool,
-) -> Described {
-    Described {
+) -> SettingDescription {
+    SettingDescription {
         name: setting.name.to_owned(),
         value: value.filter(|_| !setting.is_sensitive()),
         source: synonyms
@@ -238,7 +242,7 @@ fn broker_levels<'a>(
     broker: &BrokerConfig,
 ) -> Vec<Synonym> {
     let alone = [name];
-    let same = SAME.into_iter().find(|same| same.contains(&name));
+    let same = SYNONYM_GROUPS.into_iter().find(|same| same.contains(&name));
     let names = same.filter(|_| name != FLUSH_SCHEDULER).unwrap_or(&alone);
     let sensitive = is_sensitive(name);
     let mut levels = Vec::new();
@@ -259,7 +263,7 @@ fn broker_levels<'a>(
         add(name, cluster(name), Source::DynamicDefault);
     }
     for &name in names {
-        add(name, broker.set_value(name), Source::Static);
+        add(name, broker.static_value(name), Source::Static);
     }
     for &name in names {
         let default = default_value(broker, name);
@@ -272,8 +276,7 @@ fn broker_levels<'a>(
 }
 
 /// Returns the reason if a topic setting has a non-default value that Highwater ignores.
-// RENAME note ignored_reason
-pub fn note(key: &str, value: &str) -> Option<&'static str> {
+pub fn ignored_reason(key: &str, value: &str) -> Option<&'static str> {
     let setting = topic_setting(key)?;
     match setting.treatment {
         crate::Treatment::Ignored(why) if !setting.is_default(value) => Some(why),

@@ -22,8 +22,8 @@ pub struct Difference {
 pub fn from_defaults(properties: &Properties) -> Vec<Difference> {
     let difference = |(key, value): (&str, &str)| {
         let setting = broker_setting(key).or_else(|| listener_setting(key))?;
-        let value = setting.shown(value);
-        let default = setting.default.map(|default| setting.shown(default));
+        let value = setting.normalize(value);
+        let default = setting.default.map(|default| setting.normalize(default));
         let differs = default.as_ref() != Some(&value);
         let is_ignored = matches!(setting.treatment, Treatment::Ignored(_));
         (differs && !is_ignored).then(|| Difference {
@@ -41,7 +41,7 @@ pub fn from_kafka(config: &BrokerConfig) -> Vec<Difference> {
         let default = setting.kafka_default?;
         let value = default_value(config, setting.name)?;
         let is_used = config.zookeeper.is_some() || !setting.name.starts_with("zookeeper.");
-        let applies = is_used && config.set_value(setting.name).is_none() && value != default;
+        let applies = is_used && config.static_value(setting.name).is_none() && value != default;
         applies.then(|| Difference {
             key: setting.name.to_owned(),
             value: Some(value),
@@ -55,8 +55,7 @@ pub fn from_kafka(config: &BrokerConfig) -> Vec<Difference> {
 mod tests {
     use super::*;
 
-    // RENAME shown format_differences
-    fn shown(differences: &[Difference]) -> Vec<String> {
+    fn format_differences(differences: &[Difference]) -> Vec<String> {
         let text = |text: &Option<String>| text.clone().unwrap_or_else(|| "-".to_owned());
         let shown = differences
             .iter()
@@ -70,7 +69,7 @@ mod tests {
                     log.preallocate=true\nssl.key.password=secret\n\
                     highwater.zookeeper.sasl.password=secret\nlog.dirs=/data\n";
         let properties = Properties::parse(text).expect("well formed");
-        let found = shown(&from_defaults(&properties));
+        let found = format_differences(&from_defaults(&properties));
         assert!(
             found.contains(&"num.partitions=6 (1)".to_owned()),
             "{found:?}"
@@ -97,7 +96,7 @@ mod tests {
         let found = |text: &str| {
             let properties = Properties::parse(text).expect("well formed");
             let config = BrokerConfig::from_properties(&properties, "box");
-            shown(&from_kafka(&config.expect("accepted").0)).join(" ")
+            format_differences(&from_kafka(&config.expect("accepted").0)).join(" ")
         };
         let lag = "replica.lag.time.max.ms=10000 (30000)";
         assert!(found("").contains(lag) && !found("").contains("zookeeper"));

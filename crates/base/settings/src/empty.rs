@@ -5,7 +5,7 @@
 //! covers the cases that depend on other settings.
 
 use crate::error::ConfigError;
-use crate::read::Read;
+use crate::read::SettingsReader;
 use crate::setting::list;
 
 const ZOOKEEPER: &str = "zookeeper.connect";
@@ -14,9 +14,9 @@ const CONTROLLERS: &str = "controller.listener.names";
 const VOTERS: &str = "controller.quorum.voters";
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
 
-pub(crate) fn check(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) {
+pub(crate) fn check(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) {
     let has_entry = |key| {
-        read.set_text(key)
+        read.static_text(key)
             .is_some_and(|text| list(text).next().is_some())
     };
     let is_empty = |key| read.set.contains_key(key) && !has_entry(key);

@@ -67,8 +67,7 @@ impl Warning {
     }
 
     /// Returns the reason if the warning is about an ignored setting.
-    // RENAME why_no_effect ignored_reason
-    pub fn why_no_effect(&self) -> Option<&str> {
+    pub fn ignored_reason(&self) -> Option<&str> {
         self.effect.strip_prefix(NO_EFFECT)
     }
 }

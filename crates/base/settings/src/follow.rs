@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::broker::BrokerConfig;
 use crate::quorum::Roles;
-use crate::read::Read;
+use crate::read::SettingsReader;
 use crate::table::broker_setting;
 
 const HEARTBEAT: &str = "broker.heartbeat.interval.ms";
@@ -19,15 +19,15 @@ const LAG: &str = "replica.lag.time.max.ms";
 const HEARTBEATS_PER_SESSION: u32 = 6;
 
 /// Returns the heartbeat interval and the session timeout.
-pub(crate) fn heartbeats(read: &Read<'_, '_>, roles: Roles) -> (Duration, Duration) {
+pub(crate) fn heartbeats(read: &SettingsReader<'_, '_>, roles: Roles) -> (Duration, Duration) {
     let (interval, session) = (read.duration(HEARTBEAT), read.duration(SESSION));
-    let is_set = |key| read.set_text(key).is_some();
+    let is_set = |key| read.static_text(key).is_some();
     match (is_set(HEARTBEAT), is_set(SESSION)) {
         (_, true) | (false, false) if interval * 2 <= session => (interval, session),
         (false, true) => (session / HEARTBEATS_PER_SESSION, session),
         // The controllers enforce the session timeout, and they may be using the default.
         (true, false) if !roles.controller => (interval.min(session / 2), session),
-        (true, false) if interval * 2 > session => (interval, kafkas_default(SESSION)),
+        (true, false) if interval * 2 > session => (interval, kafka_default(SESSION)),
         _ => (interval, session),
     }
 }
@@ -35,25 +35,24 @@ pub(crate) fn heartbeats(read: &Read<'_, '_>, roles: Roles) -> (Duration, Durati
 /// Returns how long a follower may delay commits. An explicit `replica.lag.time.max.ms` applies to
 /// every follower. The default is shortened for followers that the ISR can do without, so that
 /// writes resume within that time.
-pub(crate) fn commit_delay_max(read: &Read<'_, '_>) -> Duration {
+pub(crate) fn commit_delay_max(read: &SettingsReader<'_, '_>) -> Duration {
     let lag = lag_time_max(read);
-    match read.set_text(LAG) {
+    match read.static_text(LAG) {
         Some(_) => lag,
         None => (lag * 7 / 10).max(read.duration(FETCH_WAIT)).min(lag),
     }
 }
 
 /// Returns the effective `replica.lag.time.max.ms`.
-pub(crate) fn lag_time_max(read: &Read<'_, '_>) -> Duration {
+pub(crate) fn lag_time_max(read: &SettingsReader<'_, '_>) -> Duration {
     let lag = read.duration(LAG);
-    match read.set_text(LAG) {
-        None if read.duration(FETCH_WAIT) > lag => kafkas_default(LAG),
+    match read.static_text(LAG) {
+        None if read.duration(FETCH_WAIT) > lag => kafka_default(LAG),
         _ => lag,
     }
 }
 
-// RENAME kafkas_default kafka_default
-fn kafkas_default(key: &str) -> Duration {
+fn kafka_default(key: &str) -> Duration {
     let text = broker_setting(key).and_then(|setting| setting.kafka_default);
     Duration::from_millis(text.and_then(|text| text.parse().ok()).unwrap_or_default())
 }

@@ -7,28 +7,29 @@ use std::ops::{Deref, DerefMut};
 use crate::table::{broker_setting, listener_setting};
 
 #[derive(Clone, PartialEq, Eq, Default)]
-// RENAME InFile RawSettings
-pub(crate) struct InFile(pub(crate) BTreeMap<String, String>);
+pub(crate) struct RawSettings(pub(crate) BTreeMap<String, String>);
 
 /// Returns whether the value of `key` may be shown. Unknown keys are hidden, because they may hold
 /// a plug-in's password.
-// RENAME is_open is_safe_to_show
-fn is_open(key: &str) -> bool {
+fn is_safe_to_show(key: &str) -> bool {
     let setting = broker_setting(key).or_else(|| listener_setting(key));
     setting.is_some_and(|setting| !setting.is_sensitive())
 }
 
-impl fmt::Debug for InFile {
+impl fmt::Debug for RawSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let shown = self.0.iter().map(|(key, value)| match is_open(key) {
-            true => (key, value.as_str()),
-            false => (key, "[hidden]"),
-        });
+        let shown = self
+            .0
+            .iter()
+            .map(|(key, value)| match is_safe_to_show(key) {
+                true => (key, value.as_str()),
+                false => (key, "[hidden]"),
+            });
         f.debug_map().entries(shown).finish()
     }
 }
 
-impl Deref for InFile {
+impl Deref for RawSettings {
     type Target = BTreeMap<String, String>;
 
     fn deref(&self) -> &Self::Target {
@@ -36,7 +37,7 @@ impl Deref for InFile {
     }
 }
 
-impl DerefMut for InFile {
+impl DerefMut for RawSettings {
     fn deref_mut(&mut self) -> &mut Self::Target {
         &mut self.0
     }
@@ -51,7 +52,7 @@ mod tests {
         let jaas = "listener.name.a.plain.sasl.jaas.config";
         let keys = ["ssl.key.password", jaas, "some.plugin.key"];
         let hidden = keys.map(|key| (key.to_owned(), "hunter2".to_owned()));
-        let mut values = InFile(BTreeMap::from(hidden));
+        let mut values = RawSettings(BTreeMap::from(hidden));
         values.insert("log.dirs".to_owned(), "/data".to_owned());
         let shown = format!("{values:?}");
         assert!(!shown.contains("hunter2"), "{shown}");

@@ -14,8 +14,7 @@ pub(crate) const DISALLOWED_MODULES: &str = "org.apache.kafka.disallowed.login.m
 /// Kafka's built-in login modules.
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
-// RENAME TOKENS OAUTHBEARER
-const TOKENS: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
+const OAUTHBEARER: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
 
 /// A login module class and its options.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -98,7 +97,7 @@ impl LoginModule {
 
     /// Whether this is Kafka's module for any supported mechanism.
     pub(crate) fn is_built_in(&self) -> bool {
-        [PLAIN, SCRAM, TOKENS].contains(&self.class())
+        [PLAIN, SCRAM, OAUTHBEARER].contains(&self.class())
     }
 
     pub(crate) fn is_kerberos(&self) -> bool {
@@ -125,7 +124,7 @@ impl LoginModule {
         match mechanism {
             Mechanism::Plain => PLAIN,
             Mechanism::Scram(_) => SCRAM,
-            Mechanism::OauthBearer => TOKENS,
+            Mechanism::OauthBearer => OAUTHBEARER,
         }
     }
 
@@ -180,8 +179,7 @@ impl JaasFile {
 enum Token {
     /// A bare word or quoted string.
     Word(String),
-    // RENAME Sign Symbol
-    Sign(char),
+    Symbol(char),
 }
 
 /// A tokenizer that follows Java's rules.
@@ -203,7 +201,7 @@ impl Tokens<'_> {
             let mut modules = Vec::new();
             loop {
                 match self.next()? {
-                    Some(Token::Sign('}')) => break,
+                    Some(Token::Symbol('}')) => break,
                     Some(Token::Word(class)) => modules.push(self.module(class)?),
                     other => return Err(unexpected(other, "a login module or `}`")),
                 }
@@ -228,7 +226,7 @@ impl Tokens<'_> {
         let mut options = BTreeMap::new();
         loop {
             let key = match self.next()? {
-                Some(Token::Sign(';')) => return Ok(LoginModule { class, options }),
+                Some(Token::Symbol(';')) => return Ok(LoginModule { class, options }),
                 Some(Token::Word(key)) => key,
                 other => {
                     return Err(unexpected(
@@ -237,7 +235,7 @@ impl Tokens<'_> {
                     ));
                 }
             };
-            let is_set = self.next()? == Some(Token::Sign('='));
+            let is_set = self.next()? == Some(Token::Symbol('='));
             if is_set && let Some(Token::Word(value)) = self.next()? {
                 options.insert(key, Secret(value));
             } else if key.starts_with("user") || key == "password" {
@@ -251,7 +249,7 @@ impl Tokens<'_> {
 
     fn expect(&mut self, sign: char, description: &str) -> Result<(), String> {
         match self.next()? {
-            Some(Token::Sign(found)) if found == sign => Ok(()),
+            Some(Token::Symbol(found)) if found == sign => Ok(()),
             other => Err(unexpected(other, description)),
         }
     }
@@ -263,14 +261,14 @@ impl Tokens<'_> {
                 Some(character) if character.is_whitespace() || character == '\u{feff}' => {}
                 Some('/') => self.skip_comment()?,
                 Some(quote @ ('"' | '\'')) => return self.quoted(quote).map(Some),
-                Some(first) if is_of_word(first) => {
+                Some(first) if is_word_char(first) => {
                     let mut word = first.to_string();
-                    while let Some(more) = self.0.next_if(|next| is_of_word(*next)) {
+                    while let Some(more) = self.0.next_if(|next| is_word_char(*next)) {
                         word.push(more);
                     }
                     return Ok(Some(Token::Word(word)));
                 }
-                Some(sign) => return Ok(Some(Token::Sign(sign))),
+                Some(sign) => return Ok(Some(Token::Symbol(sign))),
             }
         }
     }
@@ -317,13 +315,12 @@ impl Tokens<'_> {
 
 fn unexpected(found: Option<Token>, expected: &str) -> String {
     match found {
-        Some(Token::Sign('#')) => format!("Expected {expected}. Comments start with //, not #"),
+        Some(Token::Symbol('#')) => format!("Expected {expected}. Comments start with //, not #"),
         _ => format!("Expected {expected}"),
     }
 }
 
-// RENAME is_of_word is_word_char
-fn is_of_word(character: char) -> bool {
+fn is_word_char(character: char) -> bool {
     character.is_alphanumeric() || "._$-*".contains(character)
 }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use crate::error::{ConfigError, Warning};
 use crate::listeners::{SecurityProtocol, protocol_of};
 use crate::properties::Properties;
-use crate::providers::{self, Elsewhere};
+use crate::providers::{self, HostEnvironment};
 use crate::setting::list;
 use crate::table::broker_setting;
 
@@ -26,8 +26,7 @@ pub(crate) const CRL: &str = "highwater.ssl.crl.location";
 
 /// Properties with the JVM options applied.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Applied AppliedJvmOptions
-pub struct Applied {
+pub struct AppliedJvmOptions {
     /// The properties, including the settings that the options and the JAAS file provide.
     pub properties: Properties,
     /// Options that have no effect.
@@ -38,15 +37,18 @@ pub struct Applied {
 
 /// Applies the JVM options in the environment to the properties of a node, whose provider references must already be resolved.
 /// Settings take precedence over options.
-pub fn apply_jvm_options(properties: &Properties, elsewhere: &dyn Elsewhere) -> Applied {
-    let mut applied = Applied::new(properties);
+pub fn apply_jvm_options(
+    properties: &Properties,
+    elsewhere: &dyn HostEnvironment,
+) -> AppliedJvmOptions {
+    let mut applied = AppliedJvmOptions::new(properties);
     let options = JvmOptions::read(Program::Server, elsewhere, &mut applied.errors);
-    let usage = Usage::of_server(properties);
+    let usage = Usage::for_server(properties);
     applied.copy_settings(&options, &usage);
     // An option may have enabled TLS for ZooKeeper.
-    let usage = Usage::of_server(&applied.properties);
+    let usage = Usage::for_server(&applied.properties);
     applied.check_options(&options, &usage, elsewhere);
-    let Applied {
+    let AppliedJvmOptions {
         properties, errors, ..
     } = &mut applied;
     login_config::apply_to_server(properties, &usage, &options, elsewhere, errors);
@@ -59,14 +61,14 @@ pub fn apply_jvm_options(properties: &Properties, elsewhere: &dyn Elsewhere) -> 
 /// Returns all references that cannot be resolved, or all options that cannot take effect.
 pub fn resolve_client(
     properties: &Properties,
-    elsewhere: &dyn Elsewhere,
+    elsewhere: &dyn HostEnvironment,
 ) -> Result<Properties, Vec<ConfigError>> {
-    let mut applied = Applied::new(properties);
+    let mut applied = AppliedJvmOptions::new(properties);
     let options = JvmOptions::read(Program::Client, elsewhere, &mut applied.errors);
     // As in Kafka, the provider allowlist applies to a client's file, but not to a node's.
     applied.copy_settings(&options, &Usage::default());
     applied.properties = providers::resolve(&applied.properties, elsewhere)?;
-    let usage = Usage::of_client(&applied.properties);
+    let usage = Usage::for_client(&applied.properties);
     applied.copy_settings(&options, &usage);
     applied.check_options(&options, &usage, elsewhere);
     if usage.uses(Feature::Tls) {
@@ -82,7 +84,7 @@ pub fn resolve_client(
     }
 }
 
-impl Applied {
+impl AppliedJvmOptions {
     fn new(properties: &Properties) -> Self {
         Self {
             properties: properties.clone(),
@@ -110,7 +112,12 @@ impl Applied {
         }
     }
 
-    fn check_options(&mut self, options: &JvmOptions, usage: &Usage, elsewhere: &dyn Elsewhere) {
+    fn check_options(
+        &mut self,
+        options: &JvmOptions,
+        usage: &Usage,
+        elsewhere: &dyn HostEnvironment,
+    ) {
         let mut overrides = BTreeMap::new();
         if usage.uses(Feature::Tls) || usage.uses(Feature::Login) {
             match options.security_properties(elsewhere) {
@@ -195,8 +202,7 @@ struct UsedListener {
 
 impl Usage {
     /// Skips invalid listeners, which are reported when the settings are checked.
-    // RENAME of_server for_server
-    fn of_server(properties: &Properties) -> Self {
+    fn for_server(properties: &Properties) -> Self {
         const MAP: &str = "listener.security.protocol.map";
         let map = value(properties, MAP).or_else(|| broker_setting(MAP)?.default);
         let keys = [
@@ -232,8 +238,7 @@ impl Usage {
         }
     }
 
-    // RENAME of_client for_client
-    fn of_client(properties: &Properties) -> Self {
+    fn for_client(properties: &Properties) -> Self {
         let protocol = value(properties, "security.protocol").and_then(SecurityProtocol::parse);
         let listener = protocol.map(|protocol| UsedListener {
             name: String::new(),

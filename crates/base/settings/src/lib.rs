@@ -52,30 +52,30 @@ pub use broker::dynamic_security::{
 };
 pub use broker::password_encoder::PasswordEncoderConfig;
 pub use broker::{
-    BrokerConfig, Checked, GroupConfig, LogConfig, NetworkConfig, OffsetsConfig, QuorumConfig,
+    BrokerConfig, ConfigReport, GroupConfig, LogConfig, NetworkConfig, OffsetsConfig, QuorumConfig,
     ReplicaConfig,
 };
 pub use cleaner::CleanerConfig;
 pub use delegation_tokens::DelegationTokensConfig;
 pub use describe::{
-    Described, Lookup, Source, Synonym, describe_broker, describe_broker_default, describe_topic,
-    note,
+    Lookup, SettingDescription, Source, Synonym, describe_broker, describe_broker_default,
+    describe_topic, ignored_reason,
 };
 pub use differences::{Difference, from_defaults, from_kafka};
 pub use error::{ConfigError, Warning};
 pub use jaas::{JaasFile, LoginModule};
-pub use jvm::{Applied, apply_jvm_options, resolve_client};
+pub use jvm::{AppliedJvmOptions, apply_jvm_options, resolve_client};
 pub use listeners::{Listener, SecurityProtocol, format_address};
 pub use markdown::markdown;
 pub use properties::{Properties, PropertiesError};
-pub use providers::{Elsewhere, resolve};
+pub use providers::{HostEnvironment, resolve};
 pub use quorum::{Roles, Voter};
 pub use quotas::{QuotaConfig, QuotaWindows};
 pub use sasl::{SaslConfig, SaslUses};
 pub use setting::{Check, Importance, Kind, Scope, Setting, Treatment, UpdateMode};
 pub use state_topics::StateTopicConfig;
 pub use table::{broker_setting, broker_settings, topic_setting, topic_settings};
-pub use tls::{AllowedChanges, ClientAuth, KeySource, TlsConfig, TrustSource, Uses};
+pub use tls::{AllowedChanges, ClientAuth, KeySource, TlsConfig, TlsUses, TrustSource};
 pub use tokens::{KeysEndpoint, SigningKeys, TokenConfig};
 pub use topic::{CleanupPolicy, Compression, TimestampType, TopicConfig};
 pub use transactions::TransactionsConfig;

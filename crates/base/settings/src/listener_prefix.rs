@@ -7,7 +7,7 @@ use crate::broker::dynamic_security::{applies_to_listener, security_setting};
 use crate::error::{ConfigError, Warning};
 use crate::jvm::CRL;
 use crate::listeners::protocol_of;
-use crate::read::Read;
+use crate::read::SettingsReader;
 
 const PREFIX: &str = "listener.name.";
 
@@ -17,7 +17,7 @@ const PREFIX: &str = "listener.name.";
 /// certificates that the setting excludes.
 pub(crate) fn check(
     config: &BrokerConfig,
-    read: &Read<'_, '_>,
+    read: &SettingsReader<'_, '_>,
     warnings: &mut Vec<Warning>,
     errors: &mut Vec<ConfigError>,
 ) {
@@ -71,14 +71,18 @@ pub(crate) fn check(
 
 /// Returns whether this is a controller-only node and the protocol map contains `name`. In that
 /// case the brokers check the setting.
-fn may_be_broker_listener(config: &BrokerConfig, read: &Read<'_, '_>, name: &str) -> bool {
+fn may_be_broker_listener(
+    config: &BrokerConfig,
+    read: &SettingsReader<'_, '_>,
+    name: &str,
+) -> bool {
     let map = read.required("listener.security.protocol.map");
     !config.roles.broker && matches!(protocol_of(name, &map), Ok(Some(_)))
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::{BrokerConfig, Checked, Properties};
+    use crate::{BrokerConfig, ConfigReport, Properties};
 
     const CRL: &str = "highwater.ssl.crl.location";
     /// The part of a file that brokers and controllers share.
@@ -89,7 +93,7 @@ mod tests {
     const CONTROLLER: &str =
         "process.roles=controller\ncontroller.quorum.voters=1@a:3\nlisteners=CONTROLLER://:3";
 
-    fn check(node: &str, key: &str) -> Checked {
+    fn check(node: &str, key: &str) -> ConfigReport {
         let text = format!("{SHARED}{node}\nlistener.name.{key}=required");
         BrokerConfig::check(&Properties::parse(&text).expect("properties"), "box")
     }
@@ -120,7 +124,7 @@ mod tests {
             let [warning] = &checked.warnings[..] else {
                 panic!("{key}: {:?}", checked.warnings);
             };
-            assert!(warning.why_no_effect().is_some(), "{warning}");
+            assert!(warning.ignored_reason().is_some(), "{warning}");
             assert!(warning.to_string().contains(expected), "{warning}");
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use crate::setting::{Check, Scope, Setting, Treatment, UpdateMode};
-use crate::table::{REMOVED, broker_settings, parts, topic_settings};
+use crate::table::{REMOVED, broker_settings, sections, topic_settings};
 
 const INTRODUCTION: &str = "# Settings
 
@@ -63,9 +63,9 @@ pub fn markdown() -> String {
             .iter()
             .map(|(name, _)| format!("`{name}`"))
             .collect();
-        row(&mut out, setting, &from.join(", "));
+        append_row(&mut out, setting, &from.join(", "));
     }
-    for (title, settings) in parts() {
+    for (title, settings) in sections() {
         let mut settings = settings.iter().filter(|it| is_shown(it)).peekable();
         if settings.peek().is_none() {
             continue;
@@ -78,37 +78,36 @@ pub fn markdown() -> String {
                 UpdateMode::PerBroker => "dynamic, per broker",
                 UpdateMode::ClusterWide => "dynamic",
             };
-            row(&mut out, setting, change);
+            append_row(&mut out, setting, change);
         }
     }
-    without_effect(&mut out);
+    append_unsupported(&mut out);
     out
 }
 
 /// Returns whether the setting is public and supported, and so gets its own row.
 fn is_shown(setting: &Setting) -> bool {
-    !setting.internal && setting.treatment == Treatment::Honoured
+    !setting.internal && setting.treatment == Treatment::Supported
 }
 
 /// Appends the rejected, ignored and removed settings, grouped by reason.
-// RENAME without_effect append_unsupported
-fn without_effect(out: &mut String) {
+fn append_unsupported(out: &mut String) {
     let all = || {
         let all = broker_settings().chain(topic_settings());
         all.filter(|setting| !setting.internal)
     };
     let refused = all().filter_map(|setting| match setting.treatment {
-        Treatment::Refused(why) => Some((why, setting)),
-        Treatment::Honoured | Treatment::Ignored(_) => None,
+        Treatment::Rejected(why) => Some((why, setting)),
+        Treatment::Supported | Treatment::Ignored(_) => None,
     });
     out.push_str(REFUSED);
-    by_reason(out, refused);
+    append_by_reason(out, refused);
     let ignored = all().filter_map(|setting| match setting.treatment {
         Treatment::Ignored(why) => Some((why, setting)),
-        Treatment::Honoured | Treatment::Refused(_) => None,
+        Treatment::Supported | Treatment::Rejected(_) => None,
     });
     out.push_str(IGNORED);
-    by_reason(out, ignored);
+    append_by_reason(out, ignored);
     out.push_str(REMOVED_INTRODUCTION);
     let mut removed: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for (key, why) in REMOVED {
@@ -119,12 +118,12 @@ fn without_effect(out: &mut String) {
     }
 }
 
-// RENAME by_reason append_by_reason
-fn by_reason<'a>(out: &mut String, settings: impl Iterator<Item = (&'a str, &'a Setting)>) {
+fn append_by_reason<'a>(out: &mut String, settings: impl Iterator<Item = (&'a str, &'a Setting)>) {
     let mut reasons: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for (why, setting) in settings {
         let default = setting.default.filter(|default| !default.is_empty());
-        let default = default.map_or_else(String::new, |default| format!(" {}", short(default)));
+        let default =
+            default.map_or_else(String::new, |default| format!(" {}", abbreviate(default)));
         let topic = match setting.scope {
             Scope::Broker => "",
             Scope::Topic => " (topic)",
@@ -137,8 +136,7 @@ fn by_reason<'a>(out: &mut String, settings: impl Iterator<Item = (&'a str, &'a 
     }
 }
 
-// RENAME row append_row
-fn row(out: &mut String, setting: &Setting, last: &str) {
+fn append_row(out: &mut String, setting: &Setting, last: &str) {
     let default = setting.default.map_or_else(String::new, readable);
     let kind = setting.kind.name().to_ascii_lowercase();
     let _ = writeln!(
@@ -166,7 +164,7 @@ fn values(check: Check) -> String {
 }
 
 fn readable(default: &str) -> String {
-    match short(default) {
+    match abbreviate(default) {
         "" => "(empty)".to_owned(),
         same if same == default => format!("`{default}`"),
         shorter => shorter.to_owned(),
@@ -174,8 +172,7 @@ fn readable(default: &str) -> String {
 }
 
 /// Abbreviates very large default values.
-// RENAME short abbreviate
-fn short(default: &str) -> &str {
+fn abbreviate(default: &str) -> &str {
     match default {
         "9223372036854775807" => "2^63−1",
         "2147483647" => "2^31−1",

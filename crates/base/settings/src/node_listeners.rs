@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use crate::error::ConfigError;
 use crate::listeners::{self, Listener};
 use crate::quorum::Roles;
-use crate::read::Read;
+use crate::read::SettingsReader;
 use crate::sasl::{self, SaslConfig, SaslUses};
 use crate::setting::list;
 use crate::tls::{self, TlsConfig};
@@ -27,8 +27,7 @@ pub(crate) struct NodeListeners {
 impl NodeListeners {
     /// Returns the advertised listener of this node's controller, falling back to the inter-broker
     /// listener.
-    // RENAME of_controller controller_listener
-    pub(crate) fn of_controller(&self) -> Option<&Listener> {
+    pub(crate) fn controller_listener(&self) -> Option<&Listener> {
         let mut advertised = self.advertised.iter();
         let among_brokers = || advertised.find(|listener| listener.name == self.inter_broker_name);
         self.advertised_controller.first().or_else(among_brokers)
@@ -37,7 +36,7 @@ impl NodeListeners {
     /// Returns whether `host:port` could be this node's controller. Host names are not resolved, so
     /// any name may match.
     pub(crate) fn may_reach_controller(&self, host: &str, port: u16) -> bool {
-        let Some(advertised) = self.of_controller() else {
+        let Some(advertised) = self.controller_listener() else {
             return false;
         };
         let mut bound = self.listeners.iter();
@@ -61,13 +60,13 @@ fn are_different_machines(own: &str, host: &str) -> bool {
 }
 
 pub(crate) fn node_listeners(
-    read: &Read<'_, '_>,
+    read: &SettingsReader<'_, '_>,
     roles: Roles,
     host_name: &str,
     errors: &mut Vec<ConfigError>,
 ) -> Result<NodeListeners, ConfigError> {
     let names = read
-        .set_text("controller.listener.names")
+        .static_text("controller.listener.names")
         .unwrap_or_default();
     let controller_names: Vec<String> = list(names).map(str::to_ascii_uppercase).collect();
     let map = protocol_map(read, &controller_names);
@@ -83,13 +82,13 @@ pub(crate) fn node_listeners(
     }
     let mut advertised = advertised(read, &listeners, &map, host_name)?;
     let of_controller = listeners.iter().filter(|listener| is_controller(listener));
-    let of_controller = of_controller.map(|own| reached_at(own, &advertised, host_name));
+    let of_controller = of_controller.map(|own| advertised_or_bound(own, &advertised, host_name));
     let advertised_controller: Vec<Listener> = of_controller.collect();
     advertised.retain(|listener| !is_controller(listener));
     if roles.broker && advertised.is_empty() {
         return Err(ConfigError::new(
             "listeners",
-            read.set_text("listeners"),
+            read.static_text("listeners"),
             "A broker needs a listener beside the controller's",
         )
         .remedy("Add one, such as PLAINTEXT://:9092"));
@@ -99,8 +98,8 @@ pub(crate) fn node_listeners(
     let is_alone = controller_names.is_empty()
         && roles.broker
         && roles.controller
-        && read.set_text("zookeeper.connect").is_none();
-    let named = Named {
+        && read.static_text("zookeeper.connect").is_none();
+    let named = ListenersInUse {
         listeners: &listeners,
         controller: controller_names.first().map(String::as_str),
         inter_broker: &inter_broker_name,
@@ -109,15 +108,15 @@ pub(crate) fn node_listeners(
     let mut tls = BTreeMap::new();
     for (name, mut uses) in named.tls_uses()? {
         uses.connects &= !is_alone;
-        tls.extend(tls::of_listener(read, &name, uses, errors).map(|config| (name, config)));
+        tls.extend(tls::read_listener(read, &name, uses, errors).map(|config| (name, config)));
     }
     let mut sasl = BTreeMap::new();
     for (name, mut uses) in named.sasl_uses(roles)? {
-        uses.connects_by = uses.connects_by.filter(|_| !is_alone);
-        uses.accepts_nodes_by = controller_names
+        uses.client_mechanism_key = uses.client_mechanism_key.filter(|_| !is_alone);
+        uses.node_mechanism_key = controller_names
             .contains(&name)
             .then_some(CONTROLLER_MECHANISM);
-        sasl.extend(sasl::of_listener(read, &name, uses, errors).map(|config| (name, config)));
+        sasl.extend(sasl::read_listener(read, &name, uses, errors).map(|config| (name, config)));
     }
     Ok(NodeListeners {
         listeners,
@@ -132,8 +131,7 @@ pub(crate) fn node_listeners(
 
 /// Returns the advertised address of a controller listener, or its bind address if it is not
 /// advertised.
-// RENAME reached_at advertised_or_bound
-fn reached_at(own: &Listener, advertised: &[Listener], host_name: &str) -> Listener {
+fn advertised_or_bound(own: &Listener, advertised: &[Listener], host_name: &str) -> Listener {
     let named = advertised.iter().find(|it| it.name == own.name);
     named.cloned().unwrap_or_else(|| Listener {
         host: host_or(own, host_name),
@@ -142,18 +140,17 @@ fn reached_at(own: &Listener, advertised: &[Listener], host_name: &str) -> Liste
 }
 
 /// The listeners that this node binds, and the names of those it connects to on other nodes.
-// RENAME Named ListenersInUse
-struct Named<'a> {
+struct ListenersInUse<'a> {
     listeners: &'a [Listener],
     controller: Option<&'a str>,
     inter_broker: &'a str,
     map: &'a str,
 }
 
-impl Named<'_> {
+impl ListenersInUse<'_> {
     /// Returns how each TLS listener is used.
-    fn tls_uses(&self) -> Result<BTreeMap<String, tls::Uses>, ConfigError> {
-        let mut uses: BTreeMap<String, tls::Uses> = BTreeMap::new();
+    fn tls_uses(&self) -> Result<BTreeMap<String, tls::TlsUses>, ConfigError> {
+        let mut uses: BTreeMap<String, tls::TlsUses> = BTreeMap::new();
         let protocols = self.listeners.iter().map(|it| (&it.name, it.protocol));
         for (name, protocol) in protocols.filter(|(_, protocol)| protocol.has_tls()) {
             let uses = uses.entry(name.clone()).or_default();
@@ -184,7 +181,9 @@ impl Named<'_> {
         for (name, key) in connects {
             let protocol = listeners::protocol_of(name, self.map)?;
             if protocol.is_some_and(|protocol| protocol.has_sasl()) {
-                uses.entry(name.to_owned()).or_default().connects_by = Some(key);
+                uses.entry(name.to_owned())
+                    .or_default()
+                    .client_mechanism_key = Some(key);
             }
         }
         Ok(uses)
@@ -193,9 +192,9 @@ impl Named<'_> {
 
 /// Returns the security protocol map. If the file sets none, controller listeners that are not
 /// named after a protocol use PLAINTEXT.
-fn protocol_map(read: &Read<'_, '_>, controller_names: &[String]) -> String {
+fn protocol_map(read: &SettingsReader<'_, '_>, controller_names: &[String]) -> String {
     let mut map = read.required("listener.security.protocol.map");
-    if read.set_text("listener.security.protocol.map").is_none() {
+    if read.static_text("listener.security.protocol.map").is_none() {
         let unmapped = |name: &&String| listeners::SecurityProtocol::parse(name).is_none();
         for name in controller_names.iter().filter(unmapped) {
             map.push_str(&format!(",{name}:PLAINTEXT"));
@@ -212,13 +211,13 @@ fn host_or(listener: &Listener, host_name: &str) -> String {
 }
 
 fn advertised(
-    read: &Read<'_, '_>,
+    read: &SettingsReader<'_, '_>,
     listeners: &[Listener],
     map: &str,
     host_name: &str,
 ) -> Result<Vec<Listener>, ConfigError> {
     let key = "advertised.listeners";
-    let mut reported = match read.set_text(key).filter(|text| !text.is_empty()) {
+    let mut reported = match read.static_text(key).filter(|text| !text.is_empty()) {
         Some(text) => listeners::parse(key, text, map)?,
         None => listeners.to_vec(),
     };
@@ -243,13 +242,13 @@ fn advertised(
 }
 
 fn inter_broker_name(
-    read: &Read<'_, '_>,
+    read: &SettingsReader<'_, '_>,
     roles: Roles,
     advertised: &[Listener],
 ) -> Result<String, ConfigError> {
     let key = "inter.broker.listener.name";
-    let named = read.set_text(key).map(str::to_ascii_uppercase);
-    let protocol = read.set_text("security.inter.broker.protocol");
+    let named = read.static_text(key).map(str::to_ascii_uppercase);
+    let protocol = read.static_text("security.inter.broker.protocol");
     if named.is_some() && protocol.is_some() {
         let reason = "It and security.inter.broker.protocol must not both be set";
         return Err(ConfigError::new(key, named.as_deref(), reason)

@@ -4,18 +4,17 @@ use std::collections::BTreeMap;
 
 use authentication::Secret;
 
-use crate::read::Read;
+use crate::read::SettingsReader;
 
 /// Reads the settings of one listener.
-// RENAME OfListener ListenerReader
-pub(crate) struct OfListener<'r, 'l, 'a> {
-    read: &'r Read<'l, 'a>,
+pub(crate) struct ListenerReader<'r, 'l, 'a> {
+    read: &'r SettingsReader<'l, 'a>,
     /// `listener.name.NAME.`.
     pub(crate) prefix: String,
 }
 
-impl<'r, 'l, 'a> OfListener<'r, 'l, 'a> {
-    pub(crate) fn new(read: &'r Read<'l, 'a>, name: &str) -> Self {
+impl<'r, 'l, 'a> ListenerReader<'r, 'l, 'a> {
+    pub(crate) fn new(read: &'r SettingsReader<'l, 'a>, name: &str) -> Self {
         Self {
             read,
             prefix: format!("listener.name.{}.", name.to_lowercase()),
@@ -23,19 +22,17 @@ impl<'r, 'l, 'a> OfListener<'r, 'l, 'a> {
     }
 
     /// Returns all entries of the properties file.
-    // RENAME in_file static_values
-    pub(crate) fn in_file(&self) -> &BTreeMap<String, String> {
+    pub(crate) fn static_values(&self) -> &BTreeMap<String, String> {
         self.read.set
     }
 
     /// Returns the listener's value, or else the value for all listeners.
     pub(crate) fn text(&self, key: &str) -> Option<&str> {
-        self.own(key).or_else(|| self.current(key))
+        self.prefixed_value(key).or_else(|| self.current(key))
     }
 
     /// Returns the value with this listener's prefix, without a fallback.
-    // RENAME own prefixed_value
-    pub(crate) fn own(&self, key: &str) -> Option<&str> {
+    pub(crate) fn prefixed_value(&self, key: &str) -> Option<&str> {
         self.current(&format!("{}{key}", self.prefix))
     }
 
@@ -45,7 +42,7 @@ impl<'r, 'l, 'a> OfListener<'r, 'l, 'a> {
         let dynamic = (self.read.dynamic)(key).map(str::trim);
         dynamic
             .filter(|text| !text.is_empty())
-            .or_else(|| self.read.set_text(key))
+            .or_else(|| self.read.static_text(key))
     }
 
     /// Like [`Self::text`], but keeps empty values.
@@ -62,9 +59,8 @@ impl<'r, 'l, 'a> OfListener<'r, 'l, 'a> {
     }
 
     /// Returns the key that supplied the value, for error messages.
-    // RENAME named effective_key
-    pub(crate) fn named(&self, key: &str) -> String {
-        match self.own(key) {
+    pub(crate) fn effective_key(&self, key: &str) -> String {
+        match self.prefixed_value(key) {
             Some(_) => format!("{}{key}", self.prefix),
             None => key.to_owned(),
         }

@@ -7,11 +7,11 @@ use crate::broker::{
     BrokerConfig, GroupConfig, LogConfig, NetworkConfig, OffsetsConfig, QuorumConfig, ReplicaConfig,
 };
 use crate::quorum::Voter;
-use crate::read::Read;
+use crate::read::SettingsReader;
 use crate::setting::{host_limit, list};
 use crate::table::RACK_AWARE_SELECTOR;
 
-pub(crate) fn quorum_config(read: &Read<'_, '_>, voters: Vec<Voter>) -> QuorumConfig {
+pub(crate) fn quorum_config(read: &SettingsReader<'_, '_>, voters: Vec<Voter>) -> QuorumConfig {
     QuorumConfig {
         voters,
         election_timeout: read.duration("controller.quorum.election.timeout.ms"),
@@ -24,11 +24,11 @@ pub(crate) fn quorum_config(read: &Read<'_, '_>, voters: Vec<Voter>) -> QuorumCo
         segment_ms: read.number("metadata.log.segment.ms"),
         record_bytes_between_snapshots_max: read
             .number("metadata.log.max.record.bytes.between.snapshots"),
-        snapshot_interval_max: read.positive("metadata.log.max.snapshot.interval.ms"),
+        snapshot_interval_max: read.positive_duration("metadata.log.max.snapshot.interval.ms"),
     }
 }
 
-pub(crate) fn network(read: &Read<'_, '_>) -> NetworkConfig {
+pub(crate) fn network(read: &SettingsReader<'_, '_>) -> NetworkConfig {
     let request_bytes_max: u32 = read.number("socket.request.max.bytes");
     let by_default = (u64::from(request_bytes_max) * 4)
         .min(256 << 20)
@@ -42,9 +42,9 @@ pub(crate) fn network(read: &Read<'_, '_>) -> NetworkConfig {
             .limit("queued.max.request.bytes")
             .filter(|&bytes: &u64| bytes > 0)
             .unwrap_or(by_default),
-        idle_max: read.positive("connections.max.idle.ms"),
-        login_bytes_max: read.number("sasl.server.max.receive.size"),
-        refused_login_delay: read.duration("connection.failed.authentication.delay.ms"),
+        idle_max: read.positive_duration("connections.max.idle.ms"),
+        unauthenticated_request_bytes_max: read.number("sasl.server.max.receive.size"),
+        failed_authentication_delay: read.duration("connection.failed.authentication.delay.ms"),
         connections_max: read.number("max.connections"),
         connections_per_ip_max: read.number("max.connections.per.ip"),
         connection_rate_max: read.number(CONNECTION_RATE),
@@ -61,7 +61,7 @@ impl BrokerConfig {
     /// Returns `max.connections.per.ip.overrides` by address or host name. The `dynamic` value
     /// takes precedence over the file.
     pub fn connections_per_ip_overrides(&self, dynamic: Option<&str>) -> BTreeMap<String, u32> {
-        let text = dynamic.or_else(|| self.set_value("max.connections.per.ip.overrides"));
+        let text = dynamic.or_else(|| self.static_value("max.connections.per.ip.overrides"));
         list(text.unwrap_or_default())
             .filter_map(host_limit)
             .map(|(host, limit)| (host.to_owned(), limit))
@@ -79,14 +79,14 @@ impl BrokerConfig {
         let rates = self.listeners.iter().filter_map(|listener| {
             let name = listener.name.to_lowercase();
             let key = format!("listener.name.{name}.{CONNECTION_RATE}");
-            let own = dynamic(&key).or_else(|| self.set_value(&key))?;
+            let own = dynamic(&key).or_else(|| self.static_value(&key))?;
             Some((listener.name.clone(), own.trim().parse().ok()?))
         });
         rates.collect()
     }
 }
 
-pub(crate) fn log(read: &Read<'_, '_>) -> LogConfig {
+pub(crate) fn log(read: &SettingsReader<'_, '_>) -> LogConfig {
     let scheduler: i64 = read.number("log.flush.scheduler.interval.ms");
     LogConfig {
         retention_check_interval: read.duration("log.retention.check.interval.ms"),
@@ -98,13 +98,13 @@ pub(crate) fn log(read: &Read<'_, '_>) -> LogConfig {
         flush_parallelism: read.number("highwater.flush.parallelism"),
         open_files_max: read.number("highwater.open.files.max"),
         stray_retention_ms: read.number("highwater.stray.retention.ms"),
-        scrub_interval: read.positive("highwater.scrub.interval.ms"),
+        scrub_interval: read.positive_duration("highwater.scrub.interval.ms"),
         scrub_bytes_per_second: read.number("highwater.scrub.bytes.per.second"),
         disk_reserve_bytes: read.number("highwater.disk.reserve.bytes"),
     }
 }
 
-pub(crate) fn replica(read: &Read<'_, '_>) -> ReplicaConfig {
+pub(crate) fn replica(read: &SettingsReader<'_, '_>) -> ReplicaConfig {
     let check_seconds: u64 = read.number("leader.imbalance.check.interval.seconds");
     ReplicaConfig {
         partitions: read.number("num.partitions"),
@@ -123,15 +123,15 @@ pub(crate) fn replica(read: &Read<'_, '_>) -> ReplicaConfig {
         fetch_backoff: read.duration("replica.fetch.backoff.ms"),
         high_watermark_checkpoint_interval: read
             .duration("replica.high.watermark.checkpoint.interval.ms"),
-        reads_by_rack: read.set_text("replica.selector.class") == Some(RACK_AWARE_SELECTOR),
+        reads_by_rack: read.static_text("replica.selector.class") == Some(RACK_AWARE_SELECTOR),
         socket_timeout: read.duration("replica.socket.timeout.ms"),
-        is_socket_timeout_set: read.set_text("replica.socket.timeout.ms").is_some(),
+        is_socket_timeout_set: read.static_text("replica.socket.timeout.ms").is_some(),
         leader_rate_max: read.number("leader.replication.throttled.rate"),
         follower_rate_max: read.number("follower.replication.throttled.rate"),
     }
 }
 
-pub(crate) fn group(read: &Read<'_, '_>) -> GroupConfig {
+pub(crate) fn group(read: &SettingsReader<'_, '_>) -> GroupConfig {
     GroupConfig {
         initial_rebalance_delay: read.duration("group.initial.rebalance.delay.ms"),
         session_timeout_min: read.duration("group.min.session.timeout.ms"),
@@ -140,7 +140,7 @@ pub(crate) fn group(read: &Read<'_, '_>) -> GroupConfig {
     }
 }
 
-pub(crate) fn offsets(read: &Read<'_, '_>) -> OffsetsConfig {
+pub(crate) fn offsets(read: &SettingsReader<'_, '_>) -> OffsetsConfig {
     let retention_minutes: i64 = read.number("offsets.retention.minutes");
     OffsetsConfig {
         metadata_bytes_max: read.number("offset.metadata.max.bytes"),

@@ -1,12 +1,12 @@
 //! Parses Java's `.properties` format: `=`, `:` or whitespace as the separator, `#` and `!`
 //! comments, escapes and line continuations.
 
-use crate::in_file::InFile;
+use crate::in_file::RawSettings;
 
 /// Key-value pairs. If a key appears twice, the last value wins.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Properties {
-    values: InFile,
+    values: RawSettings,
 }
 
 /// A syntax error in a properties file.

@@ -18,8 +18,7 @@ const STRIMZI_KUBERNETES: &str = "io.strimzi.kafka.Kubernetes";
 pub(crate) const ALLOWED_PROVIDERS: &str = "org.apache.kafka.automatic.config.providers";
 
 /// Access to the host's files and environment variables.
-// RENAME Elsewhere HostEnvironment
-pub trait Elsewhere {
+pub trait HostEnvironment {
     /// Reads a file, or returns the reason why it cannot be read.
     fn file(&self, path: &Path) -> Result<String, String>;
 
@@ -59,7 +58,7 @@ struct Provider {
 /// On failure, returns all unresolved references and invalid providers.
 pub fn resolve(
     properties: &Properties,
-    elsewhere: &dyn Elsewhere,
+    elsewhere: &dyn HostEnvironment,
 ) -> Result<Properties, Vec<ConfigError>> {
     let mut errors = Vec::new();
     let providers = providers(properties, &mut errors);
@@ -68,7 +67,7 @@ pub fn resolve(
         if key.starts_with(PROVIDERS) {
             continue;
         }
-        match follow(value, &providers, elsewhere) {
+        match expand_references(value, &providers, elsewhere) {
             Ok(text) if text == value => {}
             Ok(text) => resolved.set(key, text),
             Err(why) => {
@@ -142,11 +141,10 @@ fn allowlist(properties: &Properties, name: &str) -> Result<Option<Box<JavaPatte
 
 /// Replaces `${PROVIDER:PATH:KEY}` and `${PROVIDER:KEY}`. As in Kafka, a reference to an undefined
 /// provider is left unchanged.
-// RENAME follow expand_references
-fn follow(
+fn expand_references(
     value: &str,
     providers: &BTreeMap<String, Provider>,
-    elsewhere: &dyn Elsewhere,
+    elsewhere: &dyn HostEnvironment,
 ) -> Result<String, String> {
     let mut text = String::new();
     let mut rest = value;
@@ -173,9 +171,8 @@ fn follow(
 }
 
 impl Provider {
-    // RENAME asked reference
-    fn get(&self, asked: &str, elsewhere: &dyn Elsewhere) -> Result<String, String> {
-        let (path, key) = asked.rsplit_once(':').unwrap_or(("", asked));
+    fn get(&self, reference: &str, elsewhere: &dyn HostEnvironment) -> Result<String, String> {
+        let (path, key) = reference.rsplit_once(':').unwrap_or(("", reference));
         let path = Path::new(path);
         match &self.kind {
             Kind::Unavailable(why) => Err(why.clone()),
@@ -202,7 +199,11 @@ impl Provider {
     }
 
     /// Returns the path to read. It is compared with `param.allowed.paths` after resolving the symbolic links of both.
-    fn allowed_path(&self, path: &Path, elsewhere: &dyn Elsewhere) -> Result<PathBuf, String> {
+    fn allowed_path(
+        &self,
+        path: &Path,
+        elsewhere: &dyn HostEnvironment,
+    ) -> Result<PathBuf, String> {
         let Some(allowed) = &self.allowed else {
             return Ok(path.to_owned());
         };
@@ -219,10 +220,9 @@ impl Provider {
 mod tests {
     use super::*;
 
-    // RENAME Machine FakeHost
-    struct Machine;
+    struct FakeHost;
 
-    impl Elsewhere for Machine {
+    impl HostEnvironment for FakeHost {
         fn file(&self, path: &Path) -> Result<String, String> {
             match path.to_str() {
                 Some("/etc/secrets.properties" | "/etc/outside" | "/home/x" | "/volume/..1/a") => {
@@ -258,7 +258,7 @@ mod tests {
 
     fn resolved(text: &str) -> Result<Properties, Vec<String>> {
         let properties = Properties::parse(text).expect("properties");
-        resolve(&properties, &Machine)
+        resolve(&properties, &FakeHost)
             .map_err(|errors| errors.iter().map(ToString::to_string).collect())
     }
 

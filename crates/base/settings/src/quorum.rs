@@ -80,7 +80,7 @@ fn own_address(
     if listeners.is_none_or(|listeners| listeners.may_reach_controller(host, port)) {
         return Ok((host.to_owned(), port));
     }
-    let own = listeners.and_then(NodeListeners::of_controller);
+    let own = listeners.and_then(NodeListeners::controller_listener);
     let own = own.map_or_else(String::new, |own| {
         format!(
             ", or set this key to its own address {} to begin a new one",
@@ -168,7 +168,7 @@ pub(crate) fn voters(
     let (host, port) = match servers.first() {
         Some(server) => own_address(server, listeners)?,
         None => {
-            let own = listeners.and_then(NodeListeners::of_controller);
+            let own = listeners.and_then(NodeListeners::controller_listener);
             own.map_or((String::new(), 0), |own| (own.host.clone(), own.port))
         }
     };
@@ -196,8 +196,7 @@ mod tests {
         assert_eq!(controllers, [(-2, "one", 9093), (-3, "two", 9094)]);
     }
 
-    // RENAME started_with check_config
-    fn started_with(roles: &str, listener: &str, server: &str) -> Result<(), String> {
+    fn check_config(roles: &str, listener: &str, server: &str) -> Result<(), String> {
         let of_broker = match roles {
             "controller" => "",
             _ => "PLAINTEXT://:9092,",
@@ -223,7 +222,7 @@ mod tests {
                 ("10.0.0.1:9093", "10.0.0.1:9093"),
                 ("127.0.0.1:9093", "localhost:9093"),
             ] {
-                assert_eq!(started_with(roles, listener, server), Ok(()));
+                assert_eq!(check_config(roles, listener, server), Ok(()));
             }
             for (listener, server) in [
                 (":9093", "localhost:9094"),
@@ -231,7 +230,7 @@ mod tests {
                 ("10.0.0.2:9093", "10.0.0.1:9093"),
                 (":9093", "one:9093,two:9093"),
             ] {
-                let refused = started_with(roles, listener, server).expect_err(server);
+                let refused = check_config(roles, listener, server).expect_err(server);
                 assert!(refused.contains("id@host:port"), "{refused}");
             }
         }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::read::Read;
+use crate::read::SettingsReader;
 
 /// The sampling windows of one type of quota.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -23,7 +23,7 @@ pub struct QuotaConfig {
     pub replication: QuotaWindows,
 }
 
-pub(crate) fn quotas(read: &Read<'_, '_>) -> QuotaConfig {
+pub(crate) fn quotas(read: &SettingsReader<'_, '_>) -> QuotaConfig {
     let windows = |count: &str, seconds: &str| QuotaWindows {
         count: read.number(count),
         span: Duration::from_secs(read.number(seconds)),

@@ -7,16 +7,14 @@ use std::time::Duration;
 use crate::table::broker_setting;
 
 /// Reads broker settings. Every requested name must be in the table.
-// RENAME Read SettingsReader
-pub(crate) struct Read<'l, 'a> {
+pub(crate) struct SettingsReader<'l, 'a> {
     pub(crate) set: &'l BTreeMap<String, String>,
     pub(crate) dynamic: &'l dyn Fn(&str) -> Option<&'a str>,
 }
 
-impl Read<'_, '_> {
+impl SettingsReader<'_, '_> {
     /// Returns the value in the properties file, unless it is empty.
-    // RENAME set_text static_text
-    pub(crate) fn set_text(&self, name: &str) -> Option<&str> {
+    pub(crate) fn static_text(&self, name: &str) -> Option<&str> {
         self.set
             .get(name)
             .map(String::as_str)
@@ -35,7 +33,7 @@ impl Read<'_, '_> {
         (self.dynamic)(name)
             .map(str::trim)
             .filter(valid)
-            .or_else(|| self.set_text(name).filter(valid))
+            .or_else(|| self.static_text(name).filter(valid))
             .or(setting.default)
     }
 
@@ -77,8 +75,7 @@ impl Read<'_, '_> {
     }
 
     /// Reads a duration in milliseconds. Returns `None` unless it is positive.
-    // RENAME positive positive_duration
-    pub(crate) fn positive(&self, name: &str) -> Option<Duration> {
+    pub(crate) fn positive_duration(&self, name: &str) -> Option<Duration> {
         (self.long(name) > 0).then(|| self.duration(name))
     }
 }
@@ -105,8 +102,7 @@ mod tests {
     use crate::{BrokerConfig, Properties, broker_settings};
 
     /// Validation stops early if one of these settings is invalid.
-    // RENAME NEEDED PREREQUISITES
-    const NEEDED: [&str; 8] = [
+    const PREREQUISITES: [&str; 8] = [
         "advertised.listeners",
         "listener.security.protocol.map",
         "inter.broker.listener.name",
@@ -126,7 +122,9 @@ mod tests {
                 for setting in broker_settings() {
                     properties.set(setting.name, value);
                 }
-                NEEDED.into_iter().for_each(|key| properties.set(key, ""));
+                PREREQUISITES
+                    .into_iter()
+                    .for_each(|key| properties.set(key, ""));
                 properties.set("listeners", "PLAINTEXT://:9092");
                 properties.set("zookeeper.connect", zookeeper);
                 let errors =

@@ -9,8 +9,8 @@ use authentication::{Credentials, Mechanism, Secret};
 use crate::authorization_server::{self, TokenEndpoint};
 use crate::error::{ConfigError, Warning};
 use crate::jaas::LoginModule;
-use crate::of_listener::OfListener;
-use crate::read::Read;
+use crate::of_listener::ListenerReader;
+use crate::read::SettingsReader;
 use crate::setting::list;
 use crate::table::{broker_setting, listener_setting};
 use crate::tokens::{self, TokenConfig};
@@ -38,11 +38,9 @@ pub struct SaslUses {
     pub accepts: bool,
     /// The setting that selects the mechanism for connecting to this listener on other nodes.
     /// `None` if this node does not connect to it.
-    // RENAME connects_by client_mechanism_key
-    pub connects_by: Option<&'static str>,
+    pub client_mechanism_key: Option<&'static str>,
     /// For a controller listener, the setting that names the mechanism with which other nodes authenticate to it.
-    // RENAME accepts_nodes_by node_mechanism_key
-    pub accepts_nodes_by: Option<&'static str>,
+    pub node_mechanism_key: Option<&'static str>,
 }
 
 /// The SASL settings of one listener name.
@@ -56,29 +54,25 @@ pub struct SaslConfig {
     /// Token validation settings, if OAUTHBEARER is enabled.
     pub tokens: Option<TokenConfig>,
     /// `connections.max.reauth.ms` by mechanism. Mechanisms without a limit have no entry.
-    // RENAME valid_for session_lifetimes
-    pub valid_for: BTreeMap<Mechanism, Duration>,
+    pub session_lifetimes: BTreeMap<Mechanism, Duration>,
     /// The credentials for connecting to this listener on other nodes. For OAUTHBEARER the password
     /// is empty, because a token is used instead.
-    // RENAME own client_credentials
-    pub own: Option<Credentials>,
+    pub client_credentials: Option<Credentials>,
     /// The endpoint from which this node fetches its OAUTHBEARER tokens.
-    // RENAME own_tokens token_endpoint
-    pub own_tokens: Option<TokenEndpoint>,
+    pub token_endpoint: Option<TokenEndpoint>,
     /// The credentials that other nodes use on this listener. A SCRAM user named here needs no entry in the metadata.
     pub node_user: Option<Credentials>,
 }
 
 /// Reads the SASL settings of a listener. Returns `None` if they are invalid.
-// RENAME of_listener read_listener
-pub(crate) fn of_listener(
-    read: &Read<'_, '_>,
+pub(crate) fn read_listener(
+    read: &SettingsReader<'_, '_>,
     name: &str,
     uses: SaslUses,
     errors: &mut Vec<ConfigError>,
 ) -> Option<SaslConfig> {
-    let reading = Reading {
-        own: OfListener::new(read, name),
+    let reading = SaslReader {
+        own: ListenerReader::new(read, name),
         name,
     };
     let before = errors.len();
@@ -90,18 +84,18 @@ pub(crate) fn of_listener(
         mechanisms,
         users: BTreeMap::new(),
         tokens: None,
-        valid_for: BTreeMap::new(),
-        own: None,
-        own_tokens: None,
+        session_lifetimes: BTreeMap::new(),
+        client_credentials: None,
+        token_endpoint: None,
         node_user: None,
         uses,
     };
     for mechanism in config.mechanisms.clone() {
-        reading.refuse_java_class(mechanism, errors);
+        reading.reject_custom_handler(mechanism, errors);
         reading.check_allowed(mechanism, errors);
-        config.valid_for.extend(
+        config.session_lifetimes.extend(
             reading
-                .valid_for(mechanism, errors)
+                .session_lifetime(mechanism, errors)
                 .map(|limit| (mechanism, limit)),
         );
         match mechanism {
@@ -109,16 +103,16 @@ pub(crate) fn of_listener(
             Mechanism::Scram(_) => reading.check_module(mechanism, errors),
             Mechanism::OauthBearer => {
                 reading.check_module(mechanism, errors);
-                config.tokens = tokens::of_listener(&reading.own, errors);
+                config.tokens = tokens::read_listener(&reading.own, errors);
             }
         }
     }
-    if let Some(key) = config.uses.connects_by {
+    if let Some(key) = config.uses.client_mechanism_key {
         let credentials = reading.credentials(key, errors);
-        (config.own, config.own_tokens) =
+        (config.client_credentials, config.token_endpoint) =
             credentials.map_or((None, None), |(own, tokens)| (Some(own), tokens));
     }
-    if let (Some(own), Some(key)) = (&config.own, config.uses.connects_by)
+    if let (Some(own), Some(key)) = (&config.client_credentials, config.uses.client_mechanism_key)
         && config.uses.accepts
         && !config.mechanisms.contains(&own.mechanism)
     {
@@ -127,8 +121,11 @@ pub(crate) fn of_listener(
         errors.push(error.remedy(format!("Add it to {MECHANISMS}")));
     }
     // Credentials are optional on a controller listener that this node does not connect to.
-    let accepted = || reading.credentials(uses.accepts_nodes_by?, &mut Vec::new());
-    config.node_user = config.own.clone().or_else(|| Some(accepted()?.0));
+    let accepted = || reading.credentials(uses.node_mechanism_key?, &mut Vec::new());
+    config.node_user = config
+        .client_credentials
+        .clone()
+        .or_else(|| Some(accepted()?.0));
     (errors.len() == before).then_some(config)
 }
 
@@ -157,23 +154,24 @@ pub(crate) fn warnings(listeners: &BTreeMap<String, SaslConfig>) -> impl Iterato
     })
 }
 
-// RENAME Reading SaslReader
-struct Reading<'r, 'l, 'a> {
-    own: OfListener<'r, 'l, 'a>,
+struct SaslReader<'r, 'l, 'a> {
+    own: ListenerReader<'r, 'l, 'a>,
     name: &'r str,
 }
 
-impl Reading<'_, '_, '_> {
+impl SaslReader<'_, '_, '_> {
     fn mechanisms(&self, errors: &mut Vec<ConfigError>) -> Vec<Mechanism> {
         let set = self.own.text(MECHANISMS);
-        let key = self.own.named(MECHANISMS);
+        let key = self.own.effective_key(MECHANISMS);
         let mut mechanisms = Vec::new();
         // Kafka's default applies if the setting is missing.
         for name in list(set.unwrap_or("GSSAPI")) {
             match mechanism(name) {
                 Ok(mechanism) if mechanisms.contains(&mechanism) => {}
                 Ok(mechanism) => mechanisms.push(mechanism),
-                Err(why) => errors.push(refused(&key, name, set.is_some(), &why)),
+                Err(why) => {
+                    errors.push(unsupported_mechanism_error(&key, name, set.is_some(), &why))
+                }
             }
         }
         if set.is_some_and(|set| list(set).next().is_none()) {
@@ -229,7 +227,7 @@ impl Reading<'_, '_, '_> {
     }
 
     fn check_allowed(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) {
-        let setting = |key: &str| self.own.in_file().get(key).map(String::as_str);
+        let setting = |key: &str| self.own.static_values().get(key).map(String::as_str);
         if let Err(reason) = LoginModule::check_allowed(mechanism, setting) {
             errors.push(ConfigError::new(MECHANISMS, None, reason));
         }
@@ -267,14 +265,14 @@ impl Reading<'_, '_, '_> {
         let mechanism = match mechanism(name) {
             Ok(mechanism) => mechanism,
             Err(why) => {
-                errors.push(refused(key, name, set.is_some(), &why));
+                errors.push(unsupported_mechanism_error(key, name, set.is_some(), &why));
                 return None;
             }
         };
         self.check_allowed(mechanism, errors);
         let (key, module) = self.module(mechanism, errors)?;
         if mechanism == Mechanism::OauthBearer {
-            let reading = authorization_server::Reading(&self.own);
+            let reading = authorization_server::OauthReader(&self.own);
             let endpoint = reading.token_endpoint(&module, errors)?;
             let credentials = Credentials {
                 mechanism,
@@ -311,8 +309,7 @@ impl Reading<'_, '_, '_> {
 
     /// Rejects a custom callback handler. Ignoring it could admit clients that it would have
     /// rejected.
-    // RENAME refuse_java_class reject_custom_handler
-    fn refuse_java_class(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) {
+    fn reject_custom_handler(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) {
         let of_mechanism = self.key(mechanism, HANDLER);
         let of_listener = format!("{}{HANDLER}", self.own.prefix);
         for key in [&of_mechanism, &of_listener, HANDLER] {
@@ -327,13 +324,16 @@ impl Reading<'_, '_, '_> {
         }
     }
 
-    // RENAME valid_for session_lifetime
-    fn valid_for(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) -> Option<Duration> {
+    fn session_lifetime(
+        &self,
+        mechanism: Mechanism,
+        errors: &mut Vec<ConfigError>,
+    ) -> Option<Duration> {
         let of_mechanism = self.key(mechanism, REAUTHENTICATION);
         let (key, text) = match self.own.current(&of_mechanism) {
             Some(text) => (of_mechanism, text),
             None => (
-                self.own.named(REAUTHENTICATION),
+                self.own.effective_key(REAUTHENTICATION),
                 self.own.text(REAUTHENTICATION)?,
             ),
         };
@@ -353,7 +353,7 @@ impl Reading<'_, '_, '_> {
 /// Parses a mechanism name, or explains why it is not supported.
 fn mechanism(name: &str) -> Result<Mechanism, String> {
     let names = Mechanism::ALL.map(Mechanism::name).join(", ");
-    match Mechanism::of(name) {
+    match Mechanism::from_name(name) {
         Some(mechanism) => Ok(mechanism),
         None if name == "GSSAPI" => Err(format!(
             "Kerberos (GSSAPI) is not supported. Highwater has {names}"
@@ -362,8 +362,7 @@ fn mechanism(name: &str) -> Result<Mechanism, String> {
     }
 }
 
-// RENAME refused unsupported_mechanism_error
-fn refused(key: &str, name: &str, is_set: bool, why: &str) -> ConfigError {
+fn unsupported_mechanism_error(key: &str, name: &str, is_set: bool, why: &str) -> ConfigError {
     match is_set {
         true => ConfigError::new(key, Some(name), why),
         false => ConfigError::new(

@@ -57,13 +57,11 @@ pub enum Importance {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Treatment {
     /// The setting takes effect.
-    // RENAME Honoured Supported
-    Honoured,
+    Supported,
     /// A non-default value causes a warning with this reason, and has no effect.
     Ignored(&'static str),
     /// A non-default value causes an error with this reason.
-    // RENAME Refused Rejected
-    Refused(&'static str),
+    Rejected(&'static str),
 }
 
 /// A constraint on a setting's value, in addition to its type.
@@ -133,7 +131,7 @@ impl Setting {
             check: Check::Any,
             raised_from: None,
             importance: Importance::Medium,
-            treatment: Treatment::Honoured,
+            treatment: Treatment::Supported,
             internal: false,
             synonyms: &[],
             doc: "",
@@ -149,8 +147,11 @@ impl Setting {
     }
 
     /// Defines a setting that Kafka does not have.
-    // RENAME own highwater_only
-    pub(crate) const fn own(name: &'static str, kind: Kind, default: &'static str) -> Self {
+    pub(crate) const fn highwater_only(
+        name: &'static str,
+        kind: Kind,
+        default: &'static str,
+    ) -> Self {
         Self::new(name, kind, Some(default), Scope::Broker)
     }
 
@@ -165,8 +166,7 @@ impl Setting {
     }
 
     /// Overrides the default, and records the previous one as Kafka's.
-    // RENAME ours highwater_default
-    pub(crate) const fn ours(mut self, default: &'static str) -> Self {
+    pub(crate) const fn highwater_default(mut self, default: &'static str) -> Self {
         self.kafka_default = self.default;
         self.default = Some(default);
         self
@@ -233,9 +233,8 @@ impl Setting {
         self
     }
 
-    // RENAME refused rejected
-    pub(crate) const fn refused(mut self, why: &'static str) -> Self {
-        self.treatment = Treatment::Refused(why);
+    pub(crate) const fn rejected(mut self, why: &'static str) -> Self {
+        self.treatment = Treatment::Rejected(why);
         self
     }
 
@@ -299,8 +298,7 @@ impl Setting {
     }
 
     /// Formats a value as Kafka reports it, by parsing it and printing it again.
-    // RENAME shown normalize
-    pub(crate) fn shown(&self, value: &str) -> String {
+    pub(crate) fn normalize(&self, value: &str) -> String {
         let value = value.trim();
         let parsed = match self.kind {
             Kind::Boolean => Some(value.to_ascii_lowercase()),
@@ -316,8 +314,7 @@ impl Setting {
 
     /// Returns the current minimum if `value` is below it but is still accepted in a properties
     /// file.
-    // RENAME raised raised_minimum
-    pub(crate) fn raised(&self, value: &str) -> Option<i64> {
+    pub(crate) fn raised_minimum(&self, value: &str) -> Option<i64> {
         let (Check::AtLeast(least), Some(former)) = (self.check, self.raised_from) else {
             return None;
         };
@@ -326,8 +323,7 @@ impl Setting {
     }
 
     /// Returns the valid value closest to a stored one, or `None` if it cannot be corrected.
-    // RENAME nearest nearest_valid
-    pub(crate) fn nearest<'a>(&self, value: &'a str) -> Option<Cow<'a, str>> {
+    pub(crate) fn nearest_valid<'a>(&self, value: &'a str) -> Option<Cow<'a, str>> {
         let value = value.trim();
         if self.validate(value).is_ok() {
             return Some(Cow::Borrowed(value));

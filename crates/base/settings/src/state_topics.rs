@@ -37,7 +37,7 @@ impl BrokerConfig {
     fn number<T: FromStr>(&self, prefix: &str, name: &str) -> T {
         let key = format!("{prefix}.{name}");
         let default = || broker_setting(&key).and_then(|setting| setting.default);
-        let text = self.set_value(&key).or_else(default);
+        let text = self.static_value(&key).or_else(default);
         let number = text.and_then(|text| text.parse().ok());
         number.unwrap_or_else(|| panic!("{key} has no default"))
     }

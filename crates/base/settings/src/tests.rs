@@ -10,15 +10,13 @@ fn properties(text: &str) -> Properties {
     Properties::parse(text).expect("well formed")
 }
 
-// RENAME accepted expect_valid
-fn accepted(text: &str) -> (BrokerConfig, Vec<Warning>) {
+fn expect_valid(text: &str) -> (BrokerConfig, Vec<Warning>) {
     BrokerConfig::from_properties(&properties(text), "box").unwrap_or_else(|errors| {
         panic!("refused: {errors:?}");
     })
 }
 
-// RENAME refused expect_errors
-fn refused(text: &str) -> String {
+fn expect_errors(text: &str) -> String {
     let errors = BrokerConfig::from_properties(&properties(text), "box").expect_err("accepted");
     errors
         .iter()
@@ -39,7 +37,7 @@ const COMBINED: &str = "process.roles=broker,controller\nnode.id=7\n\
 
 #[test]
 fn kafka_sample_file_configures_combined_node() {
-    let (config, warnings) = accepted(COMBINED);
+    let (config, warnings) = expect_valid(COMBINED);
     assert_eq!(config.node_id, BrokerId(7));
     assert_eq!(
         config.roles,
@@ -63,7 +61,7 @@ fn kafka_sample_file_configures_combined_node() {
 
 #[test]
 fn empty_file_configures_single_node_cluster() {
-    let (config, warnings) = accepted("");
+    let (config, warnings) = expect_valid("");
     assert!(warnings.is_empty());
     assert_eq!(
         (config.node_id, config.node_id_is_set),
@@ -189,25 +187,25 @@ fn unsupported_configuration_is_rejected_with_remedy() {
         ),
     ];
     for (text, part) in cases {
-        let message = refused(text);
+        let message = expect_errors(text);
         assert!(message.contains(part), "{text}: {message}");
     }
 }
 
 #[test]
 fn all_errors_are_reported_at_once_without_passwords() {
-    let message = refused("num.partitions=0\nmin.insync.replicas=0");
+    let message = expect_errors("num.partitions=0\nmin.insync.replicas=0");
     assert_eq!(message.lines().count(), 2);
     let several =
         "listeners=SSL://:9\nnum.partitions=x\ncontroller.quorum.bootstrap.servers=a:1,b:2";
-    assert_eq!(refused(several).lines().count(), 3);
-    let (_, warnings) = accepted("sasl.oauthbearer.assertion.private.key.passphrase=hunter2");
+    assert_eq!(expect_errors(several).lines().count(), 3);
+    let (_, warnings) = expect_valid("sasl.oauthbearer.assertion.private.key.passphrase=hunter2");
     assert!(!warnings[0].to_string().contains("hunter2"));
 }
 
 #[test]
 fn topic_uses_value_with_highest_precedence() {
-    let (config, _) = accepted(
+    let (config, _) = expect_valid(
         "log.retention.hours=2\nlog.roll.ms=5000\nlog.roll.hours=1\nlog.segment.bytes=2097152",
     );
     let none = |_: &str| None;
@@ -318,14 +316,15 @@ fn only_valid_dynamic_settings_can_be_changed() {
     ] {
         assert!(validate_broker_dynamic(key, value, scope).is_err(), "{key}");
     }
-    let (config, _) = accepted("max.connections=5");
+    let (config, _) = expect_valid("max.connections=5");
     let changed = config.with_dynamic(|key| (key == "max.connections").then_some("9"));
     assert_eq!(changed.network.connections_max, 9);
 }
 
 #[test]
 fn description_reports_source_of_each_value() {
-    let (config, _) = accepted("log.retention.hours=2\nsome.plugin.key=1\nmin.insync.replicas=2");
+    let (config, _) =
+        expect_valid("log.retention.hours=2\nsome.plugin.key=1\nmin.insync.replicas=2");
     let none = |_: &str| None;
     let own = |key: &str| (key == "segment.bytes").then_some("1048576");
     let topic = describe_topic(&own, &none, &none, &config);
@@ -369,8 +368,8 @@ fn description_reports_source_of_each_value() {
 
 #[test]
 fn bound_port_updates_listeners_and_voter() {
-    let (mut config, _) = accepted("listeners=PLAINTEXT://127.0.0.1:0");
-    config.note_bound_port("PLAINTEXT", 4711);
+    let (mut config, _) = expect_valid("listeners=PLAINTEXT://127.0.0.1:0");
+    config.set_bound_port("PLAINTEXT", 4711);
     assert_eq!(config.listeners[0].port, 4711);
     assert_eq!(config.advertised_listeners[0].port, 4711);
     assert_eq!(config.quorum.voters[0].port, 4711);
@@ -378,14 +377,18 @@ fn bound_port_updates_listeners_and_voter() {
 
 #[test]
 fn metrics_listener_is_parsed_and_off_by_default() {
-    let of = |text: &str| accepted(&format!("{COMBINED}{text}")).0.metrics_listener;
+    let of = |text: &str| {
+        expect_valid(&format!("{COMBINED}{text}"))
+            .0
+            .metrics_listener
+    };
     assert_eq!(of(""), None);
     assert_eq!(of("highwater.metrics.listener=\n"), None);
     let reported = of("highwater.metrics.listener=127.0.0.1:9464\n");
     assert_eq!(reported, Some(("127.0.0.1".to_owned(), 9464)));
     let all = of("highwater.metrics.listener=[::]:0\n");
     assert_eq!(all, Some(("::".to_owned(), 0)));
-    let why = refused(&format!("{COMBINED}highwater.metrics.listener=9464\n"));
+    let why = expect_errors(&format!("{COMBINED}highwater.metrics.listener=9464\n"));
     assert!(
         why.contains("Expected HOST:PORT. Write highwater.metrics.listener="),
         "{why}"
@@ -398,7 +401,7 @@ fn kafka_3_sample_file_configures_zookeeper_mode() {
         log.dirs=/tmp/kafka-logs\nnum.partitions=1\noffsets.topic.replication.factor=1\n\
         zookeeper.connect=localhost:2181\nzookeeper.connection.timeout.ms=18000\n\
         group.initial.rebalance.delay.ms=0\n";
-    let (config, _) = accepted(text);
+    let (config, _) = expect_valid(text);
     assert_eq!(config.node_id, BrokerId(0));
     let zookeeper = config.zookeeper.expect("kept in ZooKeeper");
     assert_eq!(zookeeper.servers, [("localhost".to_owned(), 2181)]);
@@ -418,7 +421,7 @@ fn kafka_3_sample_file_configures_zookeeper_mode() {
 fn zookeeper_connect_is_parsed_into_servers_and_chroot() {
     let text =
         "node.id=3\nzookeeper.connect=a:1, [::1]:2,c/kafka/one/\nzookeeper.session.timeout.ms=9000";
-    let zookeeper = accepted(text).0.zookeeper.expect("kept in ZooKeeper");
+    let zookeeper = expect_valid(text).0.zookeeper.expect("kept in ZooKeeper");
     let servers = [("a", 1), ("::1", 2), ("c", 2181)];
     assert_eq!(
         zookeeper.servers,
@@ -432,7 +435,7 @@ fn zookeeper_connect_is_parsed_into_servers_and_chroot() {
 fn zookeeper_credentials_are_read_and_password_is_hidden() {
     let text = "broker.id=1\nzookeeper.connect=zk\nzookeeper.set.acl=true\n\
         highwater.zookeeper.sasl.username=kafka\nhighwater.zookeeper.sasl.password=hunter2";
-    let zookeeper = accepted(text).0.zookeeper.expect("kept in ZooKeeper");
+    let zookeeper = expect_valid(text).0.zookeeper.expect("kept in ZooKeeper");
     assert!(zookeeper.set_acl);
     let login = zookeeper.login.as_ref().expect("a name");
     assert_eq!(
@@ -447,7 +450,7 @@ fn zookeeper_tls_is_configured_by_kafka_settings() {
     let begin = "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.client.enable=true\n\
         zookeeper.ssl.truststore.location=/trust.pem\n";
     let tls = |more: &str| {
-        let zookeeper = accepted(&format!("{begin}{more}")).0.zookeeper;
+        let zookeeper = expect_valid(&format!("{begin}{more}")).0.zookeeper;
         zookeeper.and_then(|it| it.tls).expect("encrypted")
     };
     let plain = tls("");
@@ -474,9 +477,9 @@ fn zookeeper_store_without_pem_extension_needs_pem_type() {
         let text = format!(
             "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.client.enable=true\n{other}\n{key}.location=/file"
         );
-        let refused = refused(&text);
+        let refused = expect_errors(&text);
         assert!(refused.contains(&format!("{key}.type=PEM")), "{refused}");
-        accepted(&format!("{text}\n{key}.type=PEM"));
+        expect_valid(&format!("{text}\n{key}.type=PEM"));
     }
 }
 
@@ -491,15 +494,14 @@ fn removed_setting_warning_names_replacement() {
         ("advertised.host.name", "advertised.listeners"),
         ("some.plugin.key", "no setting has this name"),
     ] {
-        let (_, warnings) = accepted(&format!("{key}=1"));
+        let (_, warnings) = expect_valid(&format!("{key}=1"));
         let said: Vec<String> = warnings.iter().map(ToString::to_string).collect();
         assert!(said.len() == 1 && said[0].contains(replacement), "{said:?}");
     }
 }
 
 /// Returns a valid value other than the default.
-// RENAME another non_default_value
-fn another(setting: &Setting) -> Option<String> {
+fn non_default_value(setting: &Setting) -> Option<String> {
     let candidates: Vec<String> = match setting.check {
         Check::OneOf(words) | Check::EachOf(words) => {
             words.iter().map(|word| (*word).to_owned()).collect()
@@ -520,13 +522,13 @@ fn ignored_setting_warns_once_unless_at_default() {
         if !matches!(setting.treatment, Treatment::Ignored(_)) {
             continue;
         }
-        let value = another(setting).expect(setting.name);
-        let (_, warnings) = accepted(&format!("{}={value}", setting.name));
+        let value = non_default_value(setting).expect(setting.name);
+        let (_, warnings) = expect_valid(&format!("{}={value}", setting.name));
         let about: Vec<_> = warnings.iter().map(|it| it.key.as_str()).collect();
         assert_eq!(about, [setting.name], "{value}");
         let defaults = [setting.default, setting.kafka_default];
         for default in defaults.into_iter().flatten() {
-            let (_, warnings) = accepted(&format!("{}={default}", setting.name));
+            let (_, warnings) = expect_valid(&format!("{}={default}", setting.name));
             assert_eq!(warnings, [], "{}={default}", setting.name);
         }
         tried += 1;

@@ -6,8 +6,8 @@ use authentication::{NameRules, Secret};
 
 use crate::error::{ConfigError, Warning};
 use crate::jvm::{DEFAULT_TRUST_STORE, DEFAULT_TRUST_STORE_PASSWORD};
-use crate::of_listener::OfListener;
-use crate::read::Read;
+use crate::of_listener::ListenerReader;
+use crate::read::SettingsReader;
 use crate::setting::list;
 use crate::table::broker_setting;
 
@@ -58,8 +58,7 @@ pub enum ClientAuth {
 
 /// How a node uses a TLS listener name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-// RENAME Uses TlsUses
-pub struct Uses {
+pub struct TlsUses {
     /// Whether this node opens the listener.
     pub accepts: bool,
     /// Whether this node connects to the listener on other nodes.
@@ -81,7 +80,7 @@ pub struct AllowedChanges {
 /// The TLS settings of one listener name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TlsConfig {
-    pub uses: Uses,
+    pub uses: TlsUses,
     /// `ssl.keystore.*`. Always set if this node opens the listener.
     pub keys: Option<KeySource>,
     /// `ssl.keystore.password`.
@@ -112,14 +111,13 @@ pub struct TlsConfig {
 }
 
 /// Reads the TLS settings of a listener. Returns `None` if they are invalid.
-// RENAME of_listener read_listener
-pub(crate) fn of_listener(
-    read: &Read<'_, '_>,
+pub(crate) fn read_listener(
+    read: &SettingsReader<'_, '_>,
     name: &str,
-    uses: Uses,
+    uses: TlsUses,
     errors: &mut Vec<ConfigError>,
 ) -> Option<TlsConfig> {
-    let own = OfListener::new(read, name);
+    let own = ListenerReader::new(read, name);
     let before = errors.len();
     check_values(&own, errors);
     let keys = keys(&own, errors);
@@ -140,13 +138,13 @@ pub(crate) fn of_listener(
     if !allows_1_2 && !allows_1_3 {
         let reason = "Only TLSv1.2 and TLSv1.3 are supported";
         errors.push(
-            ConfigError::new(&own.named(VERSIONS), Some(versions), reason)
+            ConfigError::new(&own.effective_key(VERSIONS), Some(versions), reason)
                 .remedy(format!("Set {VERSIONS}=TLSv1.2,TLSv1.3")),
         );
     }
     let names = NameRules::parse(own.text(NAME_RULES).unwrap_or_default());
     let names = names.unwrap_or_else(|why| {
-        let error = ConfigError::new(&own.named(NAME_RULES), None, why.to_string());
+        let error = ConfigError::new(&own.effective_key(NAME_RULES), None, why.to_string());
         errors.push(error);
         NameRules::default()
     });
@@ -181,7 +179,7 @@ pub(crate) fn of_listener(
 
 /// Returns the client authentication of a listener without a trust store. The machine's CAs must not authenticate clients.
 fn without_trust_store(
-    own: &OfListener<'_, '_, '_>,
+    own: &ListenerReader<'_, '_, '_>,
     name: &str,
     configured: ClientAuth,
     errors: &mut Vec<ConfigError>,
@@ -195,10 +193,14 @@ fn without_trust_store(
 }
 
 /// Warns if `ssl.client.auth=requested` is ignored because the listener has no trust store.
-pub(crate) fn warning(read: &Read<'_, '_>, name: &str, config: &TlsConfig) -> Option<Warning> {
-    let own = OfListener::new(read, name);
+pub(crate) fn warning(
+    read: &SettingsReader<'_, '_>,
+    name: &str,
+    config: &TlsConfig,
+) -> Option<Warning> {
+    let own = ListenerReader::new(read, name);
     (client_auth(&own, config.uses) != config.client_auth).then(|| Warning {
-        key: own.named(CLIENT_AUTH),
+        key: own.effective_key(CLIENT_AUTH),
         effect: format!(
             "is ignored on listener {name}, which has no trust store: client certificates are not requested. {}",
             trust_store_remedy(&own)
@@ -206,16 +208,16 @@ pub(crate) fn warning(read: &Read<'_, '_>, name: &str, config: &TlsConfig) -> Op
     })
 }
 
-fn trust_store_remedy(own: &OfListener<'_, '_, '_>) -> String {
+fn trust_store_remedy(own: &ListenerReader<'_, '_, '_>) -> String {
     format!(
         "Set {TRUST_STORE} or {}{TRUST_STORE} to a file with the CAs of the clients",
         own.prefix
     )
 }
 
-fn check_values(own: &OfListener<'_, '_, '_>, errors: &mut Vec<ConfigError>) {
+fn check_values(own: &ListenerReader<'_, '_, '_>, errors: &mut Vec<ConfigError>) {
     // Unprefixed values were validated when the file was read, but per-listener values were not.
-    for (key, value) in own.in_file() {
+    for (key, value) in own.static_values() {
         let setting = key.strip_prefix(&own.prefix).and_then(broker_setting);
         if let Some(Err(error)) = setting.map(|setting| setting.validate(value)) {
             errors.push(ConfigError::new(key, None, error.reason));
@@ -226,16 +228,16 @@ fn check_values(own: &OfListener<'_, '_, '_>, errors: &mut Vec<ConfigError>) {
         if !TYPES.iter().any(|known| known.eq_ignore_ascii_case(named)) {
             let reason = format!("Only {} are supported", TYPES.join(", "));
             errors.push(
-                ConfigError::new(&own.named(key), Some(named), reason)
+                ConfigError::new(&own.effective_key(key), Some(named), reason)
                     .remedy("Convert the store with keytool -importkeystore -deststoretype PKCS12"),
             );
         }
     }
 }
 
-fn client_auth(own: &OfListener<'_, '_, '_>, uses: Uses) -> ClientAuth {
+fn client_auth(own: &ListenerReader<'_, '_, '_>, uses: TlsUses) -> ClientAuth {
     let set = match uses.has_sasl {
-        true => own.own(CLIENT_AUTH),
+        true => own.prefixed_value(CLIENT_AUTH),
         false => own.text(CLIENT_AUTH),
     };
     match set {
@@ -246,7 +248,7 @@ fn client_auth(own: &OfListener<'_, '_, '_>, uses: Uses) -> ClientAuth {
     }
 }
 
-fn keys(own: &OfListener<'_, '_, '_>, errors: &mut Vec<ConfigError>) -> Option<KeySource> {
+fn keys(own: &ListenerReader<'_, '_, '_>, errors: &mut Vec<ConfigError>) -> Option<KeySource> {
     match (own.text(KEY_STORE), own.text(KEY), own.text(CHAIN)) {
         (Some(path), None, None) => Some(KeySource::File(path.into())),
         (None, Some(key), Some(chain)) => Some(KeySource::Texts {
@@ -270,7 +272,7 @@ fn keys(own: &OfListener<'_, '_, '_>, errors: &mut Vec<ConfigError>) -> Option<K
 
 /// Returns the trust store and its password.
 fn trust(
-    own: &OfListener<'_, '_, '_>,
+    own: &ListenerReader<'_, '_, '_>,
     errors: &mut Vec<ConfigError>,
 ) -> (Option<TrustSource>, Option<Secret>) {
     let password = own.secret("ssl.truststore.password");
@@ -282,7 +284,11 @@ fn trust(
         }
         (None, Some(text)) => (Some(TrustSource::Text(text.to_owned())), password),
         (None, None) => {
-            let default = |key| own.in_file().get(key).filter(|value| !value.is_empty());
+            let default = |key| {
+                own.static_values()
+                    .get(key)
+                    .filter(|value| !value.is_empty())
+            };
             let Some(path) = default(DEFAULT_TRUST_STORE) else {
                 return (None, password);
             };
@@ -292,8 +298,8 @@ fn trust(
     }
 }
 
-fn conflict(own: &OfListener<'_, '_, '_>, location: &str, text: &str) -> ConfigError {
-    let (location, text) = (own.named(location), own.named(text));
+fn conflict(own: &ListenerReader<'_, '_, '_>, location: &str, text: &str) -> ConfigError {
+    let (location, text) = (own.effective_key(location), own.effective_key(text));
     let reason = format!("{location} and {text} must not both be set");
     ConfigError::new(&location, None, reason).remedy("Remove one of them")
 }

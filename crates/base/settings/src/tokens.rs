@@ -5,21 +5,19 @@ use std::time::Duration;
 
 use authentication::TokenRules;
 
-use crate::authorization_server::{AuthorizationServer, Reading};
+use crate::authorization_server::{AuthorizationServer, OauthReader};
 use crate::error::ConfigError;
-use crate::of_listener::OfListener;
+use crate::of_listener::ListenerReader;
 use crate::setting::list;
 
-// RENAME KEYS JWKS_URL
-const KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
+const JWKS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
 const REFRESH: &str = "sasl.oauthbearer.jwks.endpoint.refresh.ms";
 const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
 const ANY_AUDIENCE: &str = "sasl.oauthbearer.allow.unverified.audience";
 const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
 const ANY_ISSUER: &str = "sasl.oauthbearer.allow.unverified.issuer";
 const CLOCK_SKEW: &str = "sasl.oauthbearer.clock.skew.seconds";
-// RENAME NAME SUBJECT_CLAIM
-const NAME: &str = "sasl.oauthbearer.sub.claim.name";
+const SUBJECT_CLAIM: &str = "sasl.oauthbearer.sub.claim.name";
 pub(crate) const VALIDATOR: &str = "sasl.oauthbearer.jwt.validator.class";
 /// Kafka's built-in classes whose behavior Highwater implements.
 pub(crate) const VALIDATORS: [&str; 2] = [
@@ -53,12 +51,11 @@ pub struct TokenConfig {
 }
 
 /// Reads the token settings of a listener. Returns `None` if they are invalid.
-// RENAME of_listener read_listener
-pub(crate) fn of_listener(
-    own: &OfListener<'_, '_, '_>,
+pub(crate) fn read_listener(
+    own: &ListenerReader<'_, '_, '_>,
     errors: &mut Vec<ConfigError>,
 ) -> Option<TokenConfig> {
-    let reading = Reading(own);
+    let reading = OauthReader(own);
     let before = errors.len();
     let keys = reading.keys(errors);
     let audiences: Vec<String> = reading
@@ -66,19 +63,19 @@ pub(crate) fn of_listener(
         .map(|text| list(text).map(str::to_owned).collect())
         .unwrap_or_default();
     let issuer = reading.text(ISSUER).map(str::to_owned);
-    reading.needs(AUDIENCE, audiences.is_empty(), ANY_AUDIENCE, errors);
-    reading.needs(ISSUER, issuer.is_none(), ANY_ISSUER, errors);
+    reading.require_unless_opted_out(AUDIENCE, audiences.is_empty(), ANY_AUDIENCE, errors);
+    reading.require_unless_opted_out(ISSUER, issuer.is_none(), ANY_ISSUER, errors);
     let skew = reading.text(CLOCK_SKEW).unwrap_or("30");
     let skew = skew.parse().map(Duration::from_secs);
     if skew.is_err() {
-        let (key, text) = (reading.named(CLOCK_SKEW), reading.text(CLOCK_SKEW));
+        let (key, text) = (reading.effective_key(CLOCK_SKEW), reading.text(CLOCK_SKEW));
         errors.push(ConfigError::new(&key, text, "Expected seconds"));
     }
     if let Some(class) = reading
         .text(VALIDATOR)
         .filter(|it| !VALIDATORS.contains(it))
     {
-        let key = reading.named(VALIDATOR);
+        let key = reading.effective_key(VALIDATOR);
         let reason = "A Java class cannot decide which tokens are valid";
         let error = ConfigError::new(&key, Some(class), reason);
         errors.push(error.remedy(format!("Remove {key} to log in without it")));
@@ -89,16 +86,17 @@ pub(crate) fn of_listener(
             audiences,
             issuer,
             clock_skew: skew.unwrap_or_default(),
-            name_claim: reading.text(NAME).unwrap_or("sub").to_owned(),
+            name_claim: reading.text(SUBJECT_CLAIM).unwrap_or("sub").to_owned(),
         },
     })
 }
 
-impl Reading<'_, '_, '_, '_> {
+impl OauthReader<'_, '_, '_, '_> {
     fn keys(&self, errors: &mut Vec<ConfigError>) -> Option<SigningKeys> {
-        let Some(url) = self.text(KEYS) else {
-            let reason = format!("{KEYS} is missing: OAUTHBEARER needs the keys that sign tokens");
-            errors.push(ConfigError::new(KEYS, None, reason).remedy(
+        let Some(url) = self.text(JWKS_URL) else {
+            let reason =
+                format!("{JWKS_URL} is missing: OAUTHBEARER needs the keys that sign tokens");
+            errors.push(ConfigError::new(JWKS_URL, None, reason).remedy(
                 "Set it to the URL of the JSON Web Key Set of your authorization server, or to file:///PATH of a copy",
             ));
             return None;
@@ -112,15 +110,20 @@ impl Reading<'_, '_, '_, '_> {
             "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
         ];
         Some(SigningKeys::Endpoint(KeysEndpoint {
-            server: self.server((KEYS, url), backoff, errors)?,
+            server: self.server((JWKS_URL, url), backoff, errors)?,
             refresh: self.duration(REFRESH).unwrap_or_default(),
         }))
     }
 
     /// Requires `key` unless the `any` setting opts out. As in Kafka, this prevents a check from
     /// being disabled by accident.
-    // RENAME needs require_unless_opted_out
-    fn needs(&self, key: &str, is_missing: bool, any: &str, errors: &mut Vec<ConfigError>) {
+    fn require_unless_opted_out(
+        &self,
+        key: &str,
+        is_missing: bool,
+        any: &str,
+        errors: &mut Vec<ConfigError>,
+    ) {
         let allows_any = self
             .text(any)
             .is_some_and(|it| it.eq_ignore_ascii_case("true"));

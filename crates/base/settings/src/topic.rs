@@ -106,7 +106,7 @@ impl TopicConfig {
         dynamic: impl Fn(&str) -> Option<&'a str>,
         broker: &'a BrokerConfig,
     ) -> Self {
-        let levels = Levels {
+        let levels = TopicSources {
             topic: &topic,
             dynamic: &dynamic,
             broker,
@@ -152,20 +152,19 @@ impl TopicConfig {
 }
 
 /// The sources of a topic's settings, in order of precedence.
-// RENAME Levels TopicSources
-pub(crate) struct Levels<'l, 'a> {
+pub(crate) struct TopicSources<'l, 'a> {
     pub(crate) topic: &'l dyn Fn(&str) -> Option<&'a str>,
     pub(crate) dynamic: &'l dyn Fn(&str) -> Option<&'a str>,
     pub(crate) broker: &'a BrokerConfig,
 }
 
-impl<'a> Levels<'_, 'a> {
+impl<'a> TopicSources<'_, 'a> {
     /// Returns the effective value of a topic setting, in that setting's unit.
     pub(crate) fn effective(&self, setting: &Setting) -> Option<Cow<'a, str>> {
-        let own = (self.topic)(setting.name).and_then(|text| setting.nearest(text));
+        let own = (self.topic)(setting.name).and_then(|text| setting.nearest_valid(text));
         let of_broker = || {
             let mut names = setting.synonyms.iter();
-            names.find_map(|&(name, factor)| self.of_broker(setting, name, factor))
+            names.find_map(|&(name, factor)| self.broker_value(setting, name, factor))
         };
         own.or_else(of_broker)
             .or_else(|| setting.default.map(Cow::Borrowed))
@@ -173,21 +172,20 @@ impl<'a> Levels<'_, 'a> {
 
     /// Returns the broker setting `name` converted to the topic setting's unit, or `None` if it is
     /// unset.
-    // RENAME of_broker broker_value
-    fn of_broker(&self, setting: &Setting, name: &str, factor: i64) -> Option<Cow<'a, str>> {
+    fn broker_value(&self, setting: &Setting, name: &str, factor: i64) -> Option<Cow<'a, str>> {
         // An older version may have stored an invalid dynamic value.
         let valid = |text: &&str| {
             broker_setting(name).is_some_and(|setting| {
-                setting.validate(text).is_ok() || setting.raised(text).is_some()
+                setting.validate(text).is_ok() || setting.raised_minimum(text).is_some()
             })
         };
         let changed = (self.dynamic)(name).filter(valid);
-        let text = changed.or_else(|| self.broker.set_value(name))?;
+        let text = changed.or_else(|| self.broker.static_value(name))?;
         match text.trim().parse::<i64>() {
             Ok(count) if factor != 1 && count >= 0 => {
                 Some(Cow::Owned(count.saturating_mul(factor).to_string()))
             }
-            _ => setting.nearest(text),
+            _ => setting.nearest_valid(text),
         }
     }
 
@@ -242,8 +240,11 @@ mod tests {
 
     /// Resolves the topic settings twice: with `key` in the broker's file, and with `key` set
     /// dynamically.
-    // RENAME both_ways resolve_static_and_dynamic
-    fn both_ways(others: &str, key: &'static str, value: &'static str) -> [TopicConfig; 2] {
+    fn resolve_static_and_dynamic(
+        others: &str,
+        key: &'static str,
+        value: &'static str,
+    ) -> [TopicConfig; 2] {
         let (with, without) = (config(&format!("{others}\n{key}={value}")), config(others));
         let dynamic = |name: &str| (name == key).then_some(value);
         [
@@ -254,7 +255,7 @@ mod tests {
 
     #[test]
     fn empty_broker_cleanup_policy_keeps_all_records() {
-        for config in both_ways("", "log.cleanup.policy", "") {
+        for config in resolve_static_and_dynamic("", "log.cleanup.policy", "") {
             let policy = config.cleanup_policy;
             assert!(!policy.delete && !policy.compact);
         }
@@ -263,10 +264,14 @@ mod tests {
     #[test]
     fn negative_retention_means_unlimited() {
         for value in ["-1", "-5"] {
-            for config in both_ways("log.retention.hours=1", "log.retention.ms", value) {
+            for config in
+                resolve_static_and_dynamic("log.retention.hours=1", "log.retention.ms", value)
+            {
                 assert_eq!(config.retention_ms, None, "{value}");
             }
-            for config in both_ways("log.retention.bytes=1", "log.retention.bytes", value) {
+            for config in
+                resolve_static_and_dynamic("log.retention.bytes=1", "log.retention.bytes", value)
+            {
                 assert_eq!(config.retention_bytes, None, "{value}");
             }
         }
@@ -274,7 +279,7 @@ mod tests {
 
     #[test]
     fn segment_size_below_minimum_is_raised() {
-        for config in both_ways("", "log.segment.bytes", "102400") {
+        for config in resolve_static_and_dynamic("", "log.segment.bytes", "102400") {
             assert_eq!(config.segment_bytes, 1_048_576);
         }
         let own = |key: &str| (key == "segment.bytes").then_some("102400");

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::read::Read;
+use crate::read::SettingsReader;
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct TransactionsConfig {
@@ -24,7 +24,7 @@ pub struct TransactionsConfig {
     pub add_partitions_retry_backoff_max: Duration,
 }
 
-pub(crate) fn transactions(read: &Read<'_, '_>) -> TransactionsConfig {
+pub(crate) fn transactions(read: &SettingsReader<'_, '_>) -> TransactionsConfig {
     TransactionsConfig {
         timeout_ms_max: read.number("transaction.max.timeout.ms"),
         timeout_check_interval: read

@@ -3,12 +3,11 @@
 use crate::error::{ConfigError, Warning};
 use crate::properties::Properties;
 use crate::setting::Treatment;
-use crate::table::{broker_settings, listener_setting, why_removed};
+use crate::table::{broker_settings, listener_setting, removal_reason};
 
 /// If one of these is misspelled, the node would start a new cluster or store its data in a
 /// temporary directory.
-// RENAME NEEDED CRITICAL_KEYS
-const NEEDED: [&str; 5] = [
+const CRITICAL_KEYS: [&str; 5] = [
     "controller.quorum.bootstrap.servers",
     "controller.quorum.voters",
     "log.dirs",
@@ -36,12 +35,12 @@ pub(crate) fn report(
     if key.starts_with("config.providers.") {
         return;
     }
-    if let Some(why) = why_removed(key) {
+    if let Some(why) = removal_reason(key) {
         return warnings.push(Warning::no_effect(key, why));
     }
     let mut names = broker_settings().map(|setting| setting.name);
     match names.find(|name| is_similar(name, key)) {
-        Some(meant) if NEEDED.contains(&meant) && properties.get(meant).is_none() => {
+        Some(meant) if CRITICAL_KEYS.contains(&meant) && properties.get(meant).is_none() => {
             let reason = format!("There is no setting {key}, and {meant} is missing");
             let remedy = format!("Did you mean {meant}?");
             errors.push(ConfigError::new(key, None, reason).remedy(remedy));

@@ -17,13 +17,13 @@ pub fn validate_topic(key: &str, value: &str) -> Result<(), ConfigError> {
         ));
     };
     setting.validate(value)?;
-    refuse_unsupported(setting, value)
+    reject_unsupported(setting, value)
 }
 
 /// Returns the nearest valid value if a stored topic override is out of range. An older version of
 /// Kafka or Highwater may have accepted it.
 pub fn corrected_topic_value(key: &str, value: &str) -> Option<String> {
-    match topic_setting(key)?.nearest(value)? {
+    match topic_setting(key)?.nearest_valid(value)? {
         Cow::Owned(corrected) => Some(corrected),
         Cow::Borrowed(_) => None,
     }
@@ -80,13 +80,13 @@ pub fn validate_broker_dynamic(
                 Err(needs_restart(key))
             }
             Some(setting) => {
-                refuse_ignored(setting, key)?;
+                reject_ignored(setting, key)?;
                 setting.validate(value)
             }
             None => Ok(()),
         };
     };
-    refuse_ignored(setting, key)?;
+    reject_ignored(setting, key)?;
     match setting.update {
         UpdateMode::ReadOnly => return Err(needs_restart(key)),
         UpdateMode::PerBroker if scope == DynamicScope::AllBrokers => {
@@ -96,7 +96,7 @@ pub fn validate_broker_dynamic(
         _ => {}
     }
     setting.validate(value)?;
-    refuse_unsupported(setting, value)
+    reject_unsupported(setting, value)
 }
 
 fn needs_restart(key: &str) -> ConfigError {
@@ -142,8 +142,7 @@ impl Setting {
 }
 
 /// Rejects ignored per-broker settings, such as security settings that would never be used.
-// RENAME refuse_ignored reject_ignored
-fn refuse_ignored(setting: &Setting, key: &str) -> Result<(), ConfigError> {
+fn reject_ignored(setting: &Setting, key: &str) -> Result<(), ConfigError> {
     match (setting.update, setting.treatment) {
         (UpdateMode::PerBroker, Treatment::Ignored(why)) => {
             let reason = format!("Cannot set {key}: {why}");
@@ -153,10 +152,9 @@ fn refuse_ignored(setting: &Setting, key: &str) -> Result<(), ConfigError> {
     }
 }
 
-// RENAME refuse_unsupported reject_unsupported
-fn refuse_unsupported(setting: &Setting, value: &str) -> Result<(), ConfigError> {
+fn reject_unsupported(setting: &Setting, value: &str) -> Result<(), ConfigError> {
     match setting.treatment {
-        Treatment::Refused(why) if !setting.is_default(value) => {
+        Treatment::Rejected(why) if !setting.is_default(value) => {
             Err(ConfigError::new(setting.name, Some(value), why))
         }
         _ => Ok(()),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::error::{ConfigError, Warning};
 use crate::listeners::split_address;
-use crate::read::Read;
+use crate::read::SettingsReader;
 use crate::setting::list;
 use crate::zookeeper_tls::{IDENTITY, ZookeeperTls, tls};
 
@@ -18,8 +18,7 @@ const RESERVED: &str = "reserved.broker.max.id";
 /// The port used if an address has none, as in ZooKeeper's own clients.
 const DEFAULT_PORT: u16 = 2181;
 /// KRaft settings, which cannot be combined with `zookeeper.connect`.
-// RENAME OF_A_QUORUM KRAFT_ONLY_KEYS
-const OF_A_QUORUM: [&str; 4] = [
+const KRAFT_ONLY_KEYS: [&str; 4] = [
     "process.roles",
     "controller.quorum.voters",
     "controller.quorum.bootstrap.servers",
@@ -66,12 +65,12 @@ impl fmt::Debug for ZookeeperLogin {
     }
 }
 
-fn login(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> Option<ZookeeperLogin> {
+fn login(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Option<ZookeeperLogin> {
     let missing = |key: &str, other: &str| {
         let reason = format!("{key} is missing: {other} is of no use without it");
         ConfigError::new(key, None, reason).remedy(format!("Set {key}, or remove {other}"))
     };
-    match (read.set_text(USER), read.set_text(PASSWORD)) {
+    match (read.static_text(USER), read.static_text(PASSWORD)) {
         (Some(user), Some(password)) => {
             return Some(ZookeeperLogin {
                 user: user.to_owned(),
@@ -85,7 +84,7 @@ fn login(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> Option<Zookeeper
     None
 }
 
-fn set_acl(read: &Read<'_, '_>, has_name: bool, errors: &mut Vec<ConfigError>) -> bool {
+fn set_acl(read: &SettingsReader<'_, '_>, has_name: bool, errors: &mut Vec<ConfigError>) -> bool {
     let set = read.boolean(SET_ACL);
     if set && !has_name {
         let reason = "ZooKeeper has to know who creates a znode before nobody else may change it";
@@ -99,12 +98,12 @@ fn set_acl(read: &Read<'_, '_>, has_name: bool, errors: &mut Vec<ConfigError>) -
 
 /// Reads the ZooKeeper settings. Returns `None` if `zookeeper.connect` is not set.
 pub(crate) fn zookeeper(
-    read: &Read<'_, '_>,
+    read: &SettingsReader<'_, '_>,
     errors: &mut Vec<ConfigError>,
 ) -> Option<ZookeeperConfig> {
-    let connect = read.set_text(CONNECT)?;
-    for key in OF_A_QUORUM {
-        if let Some(value) = read.set_text(key) {
+    let connect = read.static_text(CONNECT)?;
+    for key in KRAFT_ONLY_KEYS {
+        if let Some(value) = read.static_text(key) {
             let reason = "It belongs to a quorum of controllers, and zookeeper.connect keeps the cluster in ZooKeeper";
             errors.push(
                 ConfigError::new(key, Some(value), reason)
@@ -170,9 +169,11 @@ pub(crate) fn zookeeper(
 /// Warns if `broker.id` is in the range that ZooKeeper generates IDs from. Kafka rejects this, but
 /// the first Highwater release accepted it. A generated ID is stored in the log directories as
 /// `node.id`, so it does not trigger the warning.
-// RENAME may_be_generated generated_id_warning
-pub(crate) fn may_be_generated(config: &ZookeeperConfig, read: &Read<'_, '_>) -> Option<Warning> {
-    let id = read.set_text("broker.id")?.parse::<i32>().ok()?;
+pub(crate) fn generated_id_warning(
+    config: &ZookeeperConfig,
+    read: &SettingsReader<'_, '_>,
+) -> Option<Warning> {
+    let id = read.static_text("broker.id")?.parse::<i32>().ok()?;
     let max = config.reserved_id_max;
     (config.generates_ids && id > max).then(|| Warning {
         key: "broker.id".to_owned(),
@@ -185,9 +186,8 @@ pub(crate) fn may_be_generated(config: &ZookeeperConfig, read: &Read<'_, '_>) ->
 
 /// Requires an explicit ID in ZooKeeper mode, because the default ID could collide with another
 /// broker's.
-// RENAME known uses_zookeeper
-pub(crate) fn require_id(is_set: bool, known: bool, errors: &mut Vec<ConfigError>) {
-    if known && !is_set {
+pub(crate) fn require_id(is_set: bool, uses_zookeeper: bool, errors: &mut Vec<ConfigError>) {
+    if uses_zookeeper && !is_set {
         let reason = "broker.id is missing: ZooKeeper knows a broker by it";
         errors.push(ConfigError::new("broker.id", None, reason).remedy(
             "Set broker.id (or node.id) to a number that no other broker of the cluster has",

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::error::ConfigError;
-use crate::read::Read;
+use crate::read::SettingsReader;
 use crate::setting::list;
 
 const ENABLE: &str = "zookeeper.ssl.client.enable";
@@ -30,20 +30,23 @@ pub struct ZookeeperTls {
 }
 
 /// Reads the TLS settings. Returns `None` if TLS is disabled or the trust store is unusable.
-pub(crate) fn tls(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> Option<ZookeeperTls> {
+pub(crate) fn tls(
+    read: &SettingsReader<'_, '_>,
+    errors: &mut Vec<ConfigError>,
+) -> Option<ZookeeperTls> {
     if !read.boolean(ENABLE) {
         return None;
     }
-    let trust = pem(read, TRUST, TRUST_TYPE, errors);
-    if read.set_text(TRUST).is_none() {
+    let trust = pem_path(read, TRUST, TRUST_TYPE, errors);
+    if read.static_text(TRUST).is_none() {
         let reason = format!("{TRUST} is missing: {ENABLE}=true trusts nobody without it");
         let error = ConfigError::new(TRUST, None, reason);
         errors.push(error.remedy(
             "Name a PEM file with the certificates that sign those of the ZooKeeper servers",
         ));
     }
-    let identity = pem(read, IDENTITY, IDENTITY_TYPE, errors);
-    let versions = read.set_text(VERSIONS).unwrap_or_default();
+    let identity = pem_path(read, IDENTITY, IDENTITY_TYPE, errors);
+    let versions = read.static_text(VERSIONS).unwrap_or_default();
     let allows = |version: &str| {
         let mut all = list(versions).peekable();
         all.peek().is_none() || all.any(|it| it == version)
@@ -63,24 +66,23 @@ pub(crate) fn tls(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> Option<
 
 /// Returns the path of a store, which must be PEM. As in Kafka, the file extension decides if no
 /// type is set.
-// RENAME pem pem_path
-fn pem(
-    read: &Read<'_, '_>,
+fn pem_path(
+    read: &SettingsReader<'_, '_>,
     location: &str,
     kind: &str,
     errors: &mut Vec<ConfigError>,
 ) -> Option<PathBuf> {
-    let path = read.set_text(location)?;
+    let path = read.static_text(location)?;
     let extension = Path::new(path).extension().and_then(|it| it.to_str());
     let named_so = extension.is_some_and(|it| it.eq_ignore_ascii_case("pem"));
-    let is_pem = match read.set_text(kind) {
+    let is_pem = match read.static_text(kind) {
         Some(kind) => kind.eq_ignore_ascii_case("PEM"),
         None => named_so,
     };
     if is_pem {
         return Some(path.into());
     }
-    let (key, value, reason) = match read.set_text(kind) {
+    let (key, value, reason) = match read.static_text(kind) {
         Some(set) => (kind, set, "Only PEM files are served"),
         None => (
             location,

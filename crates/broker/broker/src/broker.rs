@@ -19,10 +19,10 @@ use replica_core::AckOutcome;
 use replicas::disks::jobs::DiskJob;
 use replicas::monitoring::counters::Counters;
 use replicas::partitions::HostedPartition;
-use replicas::runtime::calls::CallNumbers;
+use replicas::runtime::calls::CallIds;
 use replicas::runtime::context::Context;
 use replicas::runtime::controllers::{Controllers, Voter};
-use replicas::runtime::deadlines::{Deadlines, Due, Task};
+use replicas::runtime::deadlines::{Deadlines, Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Swap;
 use replicas::waiting::Waiter;
@@ -34,7 +34,7 @@ use crate::admin::forwarding::Forwarding;
 use crate::api::access;
 use crate::api::quotas::ClientQuotas;
 use crate::background::{self, Background};
-use crate::cluster::lifecycle::{Lifecycle, LifecycleListener, Run};
+use crate::cluster::lifecycle::{Lifecycle, LifecycleListener, Registration};
 use crate::cluster::metadata_log::MetadataFetcher;
 use crate::coordinator::Coordinators;
 use crate::discovery::{Discovery, leader_queries, topic_creation};
@@ -45,7 +45,7 @@ use crate::records::{delete_records, produce};
 use crate::security::listeners::stored::ListenerSettingsUpdater;
 use crate::security::listeners::{ListenerSecurity, SecurityPlatform};
 use crate::startup_gate::StartupGate;
-use crate::transactions::availability::RefusedTransactions;
+use crate::transactions::availability::RejectedTransactions;
 use crate::transactions::hanging::HangingTransactions;
 use crate::transactions::markers::MarkerSender;
 use crate::transactions::producer_ids::{ProducerIdAllocator, ProducerIds};
@@ -101,8 +101,7 @@ pub struct Broker {
     pub(crate) group_coordinator: Arc<GroupCoordinator>,
     pub(crate) txn_coordinator: Arc<TransactionCoordinator>,
     pub(crate) producer_ids: ProducerIdAllocator,
-    // RENAME refused_transactions rejected_transactions
-    pub(crate) refused_transactions: RefusedTransactions,
+    pub(crate) rejected_transactions: RejectedTransactions,
     pub(crate) verifications: Verifications,
     pub(crate) markers: MarkerSender,
     pub(crate) hanging_transactions: HangingTransactions,
@@ -154,14 +153,14 @@ impl Broker {
             directory.set_reserve(config.log.disk_reserve_bytes);
         }
         let incarnation = new_incarnation(&*parts.entropy);
-        let run = Run::of(incarnation, &config, parts.endpoints, &directories);
+        let run = Registration::new(incarnation, &config, parts.endpoints, &directories);
         let controller_epoch = directories
             .iter()
             .map(LogDirectory::controller_epoch)
             .max()
             .unwrap_or(ControllerEpoch::NONE);
 
-        let calls = CallNumbers::default();
+        let calls = CallIds::default();
         let offline = parts.offline_directories;
         let replicas = Arc::new(Replicas::new(
             Arc::clone(&shared),
@@ -193,7 +192,7 @@ impl Broker {
             discovery: Discovery::new(&shared, &replicas, &calls),
             fetches: FetchHandler::new(&shared, &replicas, &quotas),
             producer_ids: ProducerIdAllocator::new(&shared, &ids, &transactions, &calls),
-            refused_transactions: RefusedTransactions::default(),
+            rejected_transactions: RejectedTransactions::default(),
             verifications: Verifications::new(&shared, &replicas, &calls),
             markers: MarkerSender::new(&shared, &transactions, &calls),
             hanging_transactions: HangingTransactions::new(&shared, &replicas, &groups, &calls),
@@ -210,14 +209,13 @@ impl Broker {
 
     /// Runs the effects collected in `cx`, including any that they produce in turn. The caller must
     /// not hold a lock.
-    // RENAME carry_out run_effects
-    pub(crate) fn carry_out(&self, cx: &mut Context<'_>) {
+    pub(crate) fn run_effects(&self, cx: &mut Context<'_>) {
         while !cx.effects.is_empty() {
             let round = std::mem::take(&mut cx.effects);
-            for (waiter, partition, outcome, until) in round.settled {
+            for (waiter, partition, outcome, until) in round.completed_waits {
                 self.on_settled(cx, waiter, &partition, outcome, until);
             }
-            for session in round.woken {
+            for session in round.woken_sessions {
                 self.fetches.resume(cx, &session);
             }
             for (partition, proposal) in round.proposals {
@@ -227,9 +225,9 @@ impl Broker {
                 let work = DiskJob::Flush(partition, flush.up_to, durability);
                 self.replicas.begin_disk_job(cx, work, flush.files);
             }
-            for partition in round.damaged {
+            for partition in round.corrupt_replicas {
                 self.background.defer(cx, move |broker, cx| {
-                    broker.replicas.on_damaged(cx, &partition);
+                    broker.replicas.on_corruption(cx, &partition);
                 });
             }
             for loss in round.losses {
@@ -247,7 +245,7 @@ impl Broker {
                 self.markers.send(cx);
             }
             if round.leader_is_back {
-                leader_queries::review(&self.discovery, cx);
+                leader_queries::recheck(&self.discovery, cx);
             }
         }
     }
@@ -272,34 +270,39 @@ impl Broker {
             Waiter::Markers(pending, slot) => {
                 write_txn_markers::settle(&pending, slot, partition, outcome, cx.out);
             }
-            Waiter::Coordinator => self.coordinators.settled(cx, partition, outcome, until),
+            Waiter::Coordinator => self
+                .coordinators
+                .on_append_settled(cx, partition, outcome, until),
         }
     }
 
-    // RENAME on_due on_deadline
-    fn on_due(&self, cx: &mut Context<'_>, due: Due) {
+    fn on_deadline(&self, cx: &mut Context<'_>, due: TimerEvent) {
         match due {
-            Due::Fetch(session, serial) => self.fetches.expire(cx, &session, serial),
-            Due::WatermarkUpdate(session) => self.fetches.send_watermark_update(cx, &session),
-            Due::Produce(pending) => produce::expire(&self.shared, &pending, cx.out),
-            Due::Delete(pending) => delete_records::expire(&pending, cx.out),
-            Due::Markers(pending) => write_txn_markers::expire(&pending, cx.out),
-            Due::Verification(number) => self.verifications.resume(cx, number),
-            Due::Following(session) => self.replicas.fetch_due(cx, session),
-            Due::Metadata(parked) => topic_creation::expire(&self.discovery, cx, parked),
-            Due::DeletedLogs => self.replicas.remove_deleted_logs(cx.now),
-            Due::Task(Task::Lifecycle) => self.lifecycle.advance(self, cx),
-            Due::Task(Task::Forward) => self.forwarding.resend(cx),
-            Due::Task(Task::Retention) => self.replicas.enforce_retention(cx),
-            Due::Task(Task::Creation) => topic_creation::resume(&self.discovery, cx),
-            Due::Task(Task::LeaderQueries) => leader_queries::review(&self.discovery, cx),
-            Due::Task(Task::Flush) => self.replicas.flush_due(cx),
-            Due::Task(Task::Checkpoint) => self.replicas.checkpoint(cx),
-            Due::Task(Task::Proposals) => self.replicas.send_proposals(cx),
-            Due::Task(Task::DirectoryAssignments) => self.replicas.send_directory_assignments(cx),
-            Due::Task(Task::Lag) => {
+            TimerEvent::Fetch(session, serial) => self.fetches.expire(cx, &session, serial),
+            TimerEvent::WatermarkUpdate(session) => {
+                self.fetches.send_watermark_update(cx, &session)
+            }
+            TimerEvent::Produce(pending) => produce::expire(&self.shared, &pending, cx.out),
+            TimerEvent::Delete(pending) => delete_records::expire(&pending, cx.out),
+            TimerEvent::Markers(pending) => write_txn_markers::expire(&pending, cx.out),
+            TimerEvent::Verification(number) => self.verifications.resume(cx, number),
+            TimerEvent::FetcherBackoff(session) => self.replicas.on_fetch_timer(cx, session),
+            TimerEvent::Metadata(parked) => topic_creation::expire(&self.discovery, cx, parked),
+            TimerEvent::DeletedLogs => self.replicas.remove_deleted_logs(cx.now),
+            TimerEvent::Task(Task::Lifecycle) => self.lifecycle.advance(self, cx),
+            TimerEvent::Task(Task::Forward) => self.forwarding.resend(cx),
+            TimerEvent::Task(Task::Retention) => self.replicas.enforce_retention(cx),
+            TimerEvent::Task(Task::Creation) => topic_creation::resume(&self.discovery, cx),
+            TimerEvent::Task(Task::LeaderQueries) => leader_queries::recheck(&self.discovery, cx),
+            TimerEvent::Task(Task::Flush) => self.replicas.on_flush_timer(cx),
+            TimerEvent::Task(Task::Checkpoint) => self.replicas.checkpoint(cx),
+            TimerEvent::Task(Task::Proposals) => self.replicas.send_proposals(cx),
+            TimerEvent::Task(Task::DirectoryAssignments) => {
+                self.replicas.send_directory_assignments(cx)
+            }
+            TimerEvent::Task(Task::Lag) => {
                 self.replicas.review_contact(cx);
-                self.replicas.review_in_sync_sets(cx);
+                self.replicas.review_isrs(cx);
                 if self.replicas.check_for_hangs() {
                     self.lifecycle.heartbeat_now(self, cx);
                 }
@@ -312,13 +315,15 @@ impl Broker {
                     broker.replicas.send_directory_assignments(cx);
                 });
             }
-            Due::Task(Task::FreeSpace) => self.replicas.sample_free_space(cx),
-            Due::Task(Task::Scrub) => self.replicas.scrub_due(cx),
-            Due::Task(Task::Compact) => self.replicas.compact_due(cx),
-            Due::Task(Task::CompactStep) => self.replicas.compact_step_due(cx),
-            Due::Task(Task::Repair) => self.replicas.repair_due(cx),
-            Due::Task(Task::Transactions) => self.hanging_transactions.look(cx),
-            Due::Task(Task::Coordinators) => {
+            TimerEvent::Task(Task::FreeSpace) => self.replicas.sample_free_space(cx),
+            TimerEvent::Task(Task::Scrub) => self.replicas.on_scrub_timer(cx),
+            TimerEvent::Task(Task::Compact) => self.replicas.on_compaction_timer(cx),
+            TimerEvent::Task(Task::CompactStep) => self.replicas.on_compaction_step_timer(cx),
+            TimerEvent::Task(Task::Repair) => self.replicas.on_repair_timer(cx),
+            TimerEvent::Task(Task::Transactions) => {
+                self.hanging_transactions.check_open_transactions(cx)
+            }
+            TimerEvent::Task(Task::Coordinators) => {
                 self.coordinators.tick(cx);
                 self.producer_ids.refill(cx);
             }
@@ -336,7 +341,7 @@ impl Broker {
     ) -> Reply {
         let mut cx = Context::new(now, out);
         let reply = dispatch(self, &mut cx, from, id, request);
-        self.carry_out(&mut cx);
+        self.run_effects(&mut cx);
         reply
     }
 }
@@ -365,7 +370,7 @@ impl Broker {
     pub fn note_active_controller(&self, now: Now, active: Voter, out: &mut Vec<Output>) {
         let mut cx = Context::new(now, out);
         self.lifecycle.note_active_controller(self, &mut cx, active);
-        self.carry_out(&mut cx);
+        self.run_effects(&mut cx);
     }
 
     /// Returns the TLS and SASL settings that are in effect.
@@ -392,14 +397,13 @@ impl Broker {
 }
 
 /// Handles an expired deadline.
-// RENAME fire fire_deadline
-pub(crate) fn fire(broker: &Broker, cx: &mut Context<'_>, due: Due) {
+pub(crate) fn fire_deadline(broker: &Broker, cx: &mut Context<'_>, due: TimerEvent) {
     if due.is_background() {
         broker
             .background
-            .defer(cx, |broker, cx| broker.on_due(cx, due));
+            .defer(cx, |broker, cx| broker.on_deadline(cx, due));
     } else {
-        broker.on_due(cx, due);
+        broker.on_deadline(cx, due);
     }
 }
 
@@ -455,10 +459,10 @@ fn complete_job(broker: &Broker, cx: &mut Context<'_>, job: JobId, result: io::R
     match broker.replicas.take_disk_job(cx.now.instant, job) {
         Some(work) if work.completes_in_background(&result) => {
             broker.background.run(broker, cx, |broker, cx| {
-                broker.replicas.on_ran(cx, work, result);
+                broker.replicas.on_disk_job_done(cx, work, result);
             });
         }
-        Some(work) => broker.replicas.on_ran(cx, work, result),
+        Some(work) => broker.replicas.on_disk_job_done(cx, work, result),
         None => broker.replicas.run_offloaded(cx, job),
     }
 }
@@ -471,14 +475,15 @@ impl LifecycleListener for Broker {
     fn on_registered(&self, cx: &mut Context<'_>, epoch: BrokerEpoch) {
         self.background.defer(cx, move |broker, cx| {
             broker.replicas.write_broker_epoch(epoch);
-            broker.lifecycle.note_applied(broker, cx);
+            broker.lifecycle.check_own_registration(broker, cx);
         });
     }
 
     fn on_started(&self, cx: &mut Context<'_>) {
-        self.startup_gate.admit(cx, |now, from, id, request, out| {
-            self.serve(now, from, id, request, out)
-        });
+        self.startup_gate
+            .drain_and_open(cx, |now, from, id, request, out| {
+                self.serve(now, from, id, request, out)
+            });
     }
 
     fn on_stopped(&self, cx: &mut Context<'_>) {
@@ -507,7 +512,7 @@ impl Node for Broker {
         if has_controller && request.starts_with(&ApiKey::ApiVersions.code().to_be_bytes()) {
             return self.serve(now, from, id, request, out);
         }
-        match self.startup_gate.keep(from, id, request) {
+        match self.startup_gate.hold_if_closed(from, id, request) {
             Some(request) => self.serve(now, from, id, request, out),
             None => Reply::Later,
         }
@@ -516,9 +521,9 @@ impl Node for Broker {
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         let mut cx = Context::new(now, out);
         match event {
-            Event::Called(call, response) => complete_call(self, &mut cx, call, response),
-            Event::Ran(background::HANDOVER, _) => self.background.resume(self, &mut cx),
-            Event::Ran(job, result) => complete_job(self, &mut cx, job, result),
+            Event::CallCompleted(call, response) => complete_call(self, &mut cx, call, response),
+            Event::JobCompleted(background::HANDOVER, _) => self.background.resume(self, &mut cx),
+            Event::JobCompleted(job, result) => complete_job(self, &mut cx, job, result),
             Event::Disconnected(connection) => {
                 self.startup_gate.forget(connection);
                 self.forwarding.forget(connection);
@@ -527,19 +532,19 @@ impl Node for Broker {
                 self.fetches.end_follower_sessions(connection);
             }
             // Only the controller uses ZooKeeper.
-            Event::Ensemble(_) => {}
-            Event::Stop => self.lifecycle.begin_stop(self, &mut cx),
+            Event::Zookeeper(_) => {}
+            Event::Stop => self.lifecycle.begin_shutdown(self, &mut cx),
         }
-        self.carry_out(&mut cx);
+        self.run_effects(&mut cx);
     }
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
         let mut cx = Context::new(now, out);
         self.lifecycle.begin_once(self, &mut cx);
         for due in self.shared.deadlines.take_due(now.instant) {
-            fire(self, &mut cx, due);
+            fire_deadline(self, &mut cx, due);
         }
-        self.carry_out(&mut cx);
-        self.shared.deadlines.announce(out);
+        self.run_effects(&mut cx);
+        self.shared.deadlines.request_wakeup(out);
     }
 }

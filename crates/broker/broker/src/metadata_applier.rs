@@ -6,7 +6,7 @@ use metadata::{Delta, Image};
 use replicas::runtime::context::Context;
 
 use crate::broker::Broker;
-use crate::cluster::metadata_log::{Acting, MetadataFetcher, MetadataListener};
+use crate::cluster::metadata_log::{CatchUp, MetadataFetcher, MetadataListener};
 use crate::discovery::{leader_queries, topic_creation};
 use crate::transactions::verification;
 
@@ -28,7 +28,7 @@ impl MetadataListener for Broker {
     }
 
     fn on_fetch_completed(&self, cx: &mut Context<'_>) {
-        self.lifecycle.note_applied(self, cx);
+        self.lifecycle.check_own_registration(self, cx);
         self.lifecycle.advance(self, cx);
     }
 }
@@ -41,10 +41,10 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
         .discovery
         .leader_queries
         .fenced
-        .note(cx.now.instant, delta);
+        .record(cx.now.instant, delta);
     // Update the listeners first. Publishing the image releases the response to the config change,
     // and the change must be in effect by then.
-    if broker.metadata_log.is_acting() {
+    if broker.metadata_log.is_caught_up() {
         broker.listener_settings.update(&image, delta);
     }
     let image = Arc::new(image);
@@ -60,22 +60,23 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
         return;
     }
     broker.replicas.losses.note_elections(delta);
-    // RENAME since_nothing full_delta
-    let since_nothing;
+    let full_delta;
     let acting = broker
         .metadata_log
-        .begin_to_act(broker.lifecycle.incarnation(), &image, delta);
-    let is_first = matches!(acting, Acting::FromNow(_));
+        .update_catch_up(broker.lifecycle.incarnation(), &image, delta);
+    let is_first = matches!(acting, CatchUp::JustCompleted(_));
     let delta = match acting {
-        Acting::NotYet => return,
-        Acting::Already => delta,
-        Acting::FromNow(removed) => {
+        CatchUp::InProgress => return,
+        CatchUp::Completed => delta,
+        CatchUp::JustCompleted(removed) => {
             broker.listener_settings.initialize(cx, &image);
-            removed
-                .iter()
-                .for_each(|topic| broker.replicas.remove_leftovers(cx, &image, topic));
-            since_nothing = Delta::between(&Image::empty(), &image);
-            &since_nothing
+            removed.iter().for_each(|topic| {
+                broker
+                    .replicas
+                    .delete_logs_of_removed_topic(cx, &image, topic)
+            });
+            full_delta = Delta::between(&Image::empty(), &image);
+            &full_delta
         }
     };
     broker.replicas.apply(cx, &image, delta);
@@ -87,7 +88,7 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
     verification::disconnect_former_coordinators(delta, cx.out);
     topic_creation::apply(&broker.discovery, cx, delta);
     broker.replicas.send_directory_assignments(cx);
-    leader_queries::answer_ready(&broker.discovery, cx);
+    leader_queries::respond_to_ready(&broker.discovery, cx);
     let is_transferring = |id| {
         let broker = image.broker(id);
         broker.is_some_and(|broker| broker.in_controlled_shutdown && !broker.fenced)

@@ -43,7 +43,7 @@ fn expose_groups(broker: &Broker, text: &mut Exposition) {
     // The counts are incomplete while a partition is loading.
     let _ = broker
         .group_coordinator
-        .see_all(|groups| states.extend(groups.list().map(|it| it.state)));
+        .read_all(|groups| states.extend(groups.list().map(|it| it.state)));
     text.value(&metric::GROUPS, states.len());
     for (metric, state) in [
         (&metric::GROUPS_PREPARING, GroupState::PreparingRebalance),
@@ -61,13 +61,13 @@ fn expose_transactions(broker: &Broker, text: &mut Exposition) {
     let (mut open, mut oldest) = (0, None);
     let (mut waiting, mut unrecorded) = (0, 0);
     // The counts are incomplete while a partition is loading.
-    let _ = broker.txn_coordinator.see_all(|transactions| {
+    let _ = broker.txn_coordinator.read_all(|transactions| {
         for transaction in transactions.open() {
             open += 1;
             let started = transaction.started.0 / 1000;
             oldest = Some(oldest.map_or(started, |oldest: i64| oldest.min(started)));
         }
-        let late = transactions.late_endings();
+        let late = transactions.completion_backlog();
         waiting += late.partitions;
         unrecorded += late.unrecorded;
     });

@@ -19,15 +19,13 @@ struct HeldRequest {
 #[derive(Debug, Default)]
 pub(crate) struct StartupGate {
     open: AtomicBool,
-    // RENAME early held
-    early: Mutex<Vec<HeldRequest>>,
+    held: Mutex<Vec<HeldRequest>>,
 }
 
 impl StartupGate {
     /// Queues the request and returns `None` if the gate is closed. Otherwise hands the request
     /// back.
-    // RENAME keep hold_if_closed
-    pub(crate) fn keep(
+    pub(crate) fn hold_if_closed(
         &self,
         from: &ConnectionInfo,
         id: RequestId,
@@ -36,7 +34,7 @@ impl StartupGate {
         if self.open.load(Ordering::Acquire) {
             return Some(request);
         }
-        let mut early = locked(&self.early);
+        let mut early = locked(&self.held);
         if self.open.load(Ordering::Acquire) {
             return Some(request);
         }
@@ -48,14 +46,13 @@ impl StartupGate {
     /// Drops the queued requests of a closed connection.
     pub(crate) fn forget(&self, connection: ConnectionId) {
         if !self.open.load(Ordering::Acquire) {
-            locked(&self.early).retain(|early| early.from.id != connection);
+            locked(&self.held).retain(|early| early.from.id != connection);
         }
     }
 
     /// Takes the queued requests, or opens the gate if there are none.
-    // RENAME take take_or_open
-    fn take(&self) -> Vec<HeldRequest> {
-        let mut early = locked(&self.early);
+    fn take_or_open(&self) -> Vec<HeldRequest> {
+        let mut early = locked(&self.held);
         if early.is_empty() {
             self.open.store(true, Ordering::Release);
         }
@@ -64,14 +61,13 @@ impl StartupGate {
 
     /// Serves the queued requests in arrival order. The gate opens only once the queue is empty, so
     /// no request overtakes an earlier one on its connection. Called once.
-    // RENAME admit drain_and_open
-    pub(crate) fn admit(
+    pub(crate) fn drain_and_open(
         &self,
         cx: &mut Context<'_>,
         serve: impl Fn(Now, &ConnectionInfo, RequestId, Bytes, &mut Vec<Output>) -> Reply,
     ) {
         while !self.open.load(Ordering::Acquire) {
-            for HeldRequest { from, id, request } in self.take() {
+            for HeldRequest { from, id, request } in self.take_or_open() {
                 let reply = serve(cx.now, &from, id, request, cx.out);
                 if !matches!(reply, Reply::Later) {
                     cx.out.push(Output::Reply(id, reply));

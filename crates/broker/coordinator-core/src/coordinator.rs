@@ -4,18 +4,17 @@ use std::time::Duration;
 
 use types::{Instant, Now, Offset};
 
-use crate::step::Pending;
-use crate::writes::{Batch, Content, Writes};
-use crate::{Log, NotCommitted, Shard, Step, Ticket};
+use crate::step::PendingResponse;
+use crate::writes::{Batch, Content, PendingWrites};
+use crate::{Log, Shard, Step, Ticket, WriteFailure};
 
 /// Responses that are ready to be sent, in order. Each request gets at most one response.
-// RENAME Answers Responses
-pub type Answers<S> = Vec<(Ticket, <S as Shard>::Answer)>;
+pub type Responses<S> = Vec<(Ticket, <S as Shard>::Response)>;
 
 /// The coordinator of one partition. It exists only while this broker leads the partition.
 pub struct Coordinator<S: Shard> {
     shard: S,
-    writes: Writes<S>,
+    writes: PendingWrites<S>,
 }
 
 impl<S: Shard> Coordinator<S> {
@@ -25,7 +24,7 @@ impl<S: Shard> Coordinator<S> {
     pub fn new(shard: S, commit_timeout: Duration) -> Self {
         Self {
             shard,
-            writes: Writes::new(commit_timeout),
+            writes: PendingWrites::new(commit_timeout),
         }
     }
 
@@ -35,13 +34,12 @@ impl<S: Shard> Coordinator<S> {
     }
 
     /// Runs an operation on the shard and appends the resulting records to the log.
-    // RENAME act execute
-    pub fn act(
+    pub fn execute(
         &mut self,
         now: Now,
         log: &mut impl Log<S>,
         act: impl FnOnce(&mut S, &mut Step<'_, S>),
-    ) -> Answers<S> {
+    ) -> Responses<S> {
         let mut answers = Vec::new();
         self.step(now, &mut answers, act);
         self.write(now, log, &mut answers);
@@ -54,10 +52,10 @@ impl<S: Shard> Coordinator<S> {
     }
 
     /// Fails writes that have timed out and runs the shard's expired timers.
-    pub fn tick(&mut self, now: Now, log: &mut impl Log<S>) -> Answers<S> {
+    pub fn tick(&mut self, now: Now, log: &mut impl Log<S>) -> Responses<S> {
         let mut answers = Vec::new();
         for batch in self.writes.expire(now.instant) {
-            self.fail(now, batch, NotCommitted::TimedOut, &mut answers);
+            self.fail_batch(now, batch, WriteFailure::TimedOut, &mut answers);
         }
         self.step(now, &mut answers, S::tick);
         self.write(now, log, &mut answers);
@@ -65,13 +63,12 @@ impl<S: Shard> Coordinator<S> {
     }
 
     /// Handles an advance of the partition's high watermark.
-    // RENAME committed on_high_watermark
-    pub fn committed(
+    pub fn on_high_watermark(
         &mut self,
         now: Now,
         high_watermark: Offset,
         log: &mut impl Log<S>,
-    ) -> Answers<S> {
+    ) -> Responses<S> {
         let mut answers = Vec::new();
         self.commit(now, high_watermark, &mut answers);
         self.write(now, log, &mut answers);
@@ -80,10 +77,10 @@ impl<S: Shard> Coordinator<S> {
 
     /// Handles the loss of leadership by failing all pending requests, so that their clients look
     /// up the new coordinator.
-    pub fn resign(mut self, now: Now) -> Answers<S> {
+    pub fn resign(mut self, now: Now) -> Responses<S> {
         let waiting = self.writes.abandon();
         let mut answers = Vec::new();
-        self.refuse(waiting, NotCommitted::NotCoordinator, &mut answers);
+        self.fail_responses(waiting, WriteFailure::NotCoordinator, &mut answers);
         self.step(now, &mut answers, S::resign);
         answers
     }
@@ -91,7 +88,7 @@ impl<S: Shard> Coordinator<S> {
     fn step(
         &mut self,
         now: Now,
-        answers: &mut Answers<S>,
+        answers: &mut Responses<S>,
         act: impl FnOnce(&mut S, &mut Step<'_, S>),
     ) {
         let mut step = Step::new(now, &mut self.writes);
@@ -101,20 +98,20 @@ impl<S: Shard> Coordinator<S> {
     }
 
     /// Appends all unwritten batches, including any that the shard's callbacks add meanwhile.
-    fn write(&mut self, now: Now, log: &mut impl Log<S>, answers: &mut Answers<S>) {
+    fn write(&mut self, now: Now, log: &mut impl Log<S>, answers: &mut Responses<S>) {
         while let Some(content) = self.writes.unwritten() {
             let appended = match &content {
                 Content::Records(records) => log.append(records),
                 Content::InTransaction(by, records) => log.append_in_transaction(*by, records),
-                Content::End(end) => log.append_end(end),
+                Content::End(end) => log.append_marker(end),
             };
             match appended {
                 Ok(written) => {
-                    self.writes.written(written);
+                    self.writes.mark_written(written);
                     match &content {
-                        Content::Records(records) => self.shard.written(records),
+                        Content::Records(records) => self.shard.on_written(records),
                         Content::InTransaction(_, records) => {
-                            self.shard.written_in_transaction(records);
+                            self.shard.on_written_in_transaction(records);
                         }
                         Content::End(_) => {}
                     }
@@ -123,43 +120,52 @@ impl<S: Shard> Coordinator<S> {
                     }
                 }
                 Err(why) => {
-                    if let Some(batch) = self.writes.refuse() {
-                        self.fail(now, batch, why, answers);
+                    if let Some(batch) = self.writes.remove_unwritten() {
+                        self.fail_batch(now, batch, why, answers);
                     }
                 }
             }
         }
     }
 
-    fn commit(&mut self, now: Now, high_watermark: Offset, answers: &mut Answers<S>) {
+    fn commit(&mut self, now: Now, high_watermark: Offset, answers: &mut Responses<S>) {
         while let Some(batch) = self.writes.pop_committed(high_watermark) {
             self.step(now, answers, |shard, step| match &batch.content {
-                Content::Records(records) => shard.committed(records, step),
+                Content::Records(records) => shard.on_committed(records, step),
                 Content::InTransaction(by, records) => {
-                    shard.committed_in_transaction(by.id, records, step);
+                    shard.on_committed_in_transaction(by.id, records, step);
                 }
-                Content::End(end) => shard.transaction_ended(end.producer.id, end.committed),
+                Content::End(end) => shard.on_transaction_end(end.producer.id, end.committed),
             });
             let waiting = batch.waiting.into_iter();
             answers.extend(waiting.map(|answer| answer.resolve(&self.shard)));
         }
     }
 
-    // RENAME fail fail_batch
-    fn fail(&mut self, now: Now, batch: Batch<S>, why: NotCommitted, answers: &mut Answers<S>) {
+    fn fail_batch(
+        &mut self,
+        now: Now,
+        batch: Batch<S>,
+        why: WriteFailure,
+        answers: &mut Responses<S>,
+    ) {
         if let Content::Records(records) = &batch.content {
             self.step(now, answers, |shard, step| {
-                shard.not_committed(records, why, step);
+                shard.on_write_failed(records, why, step);
             });
         }
-        self.refuse(batch.waiting, why, answers);
+        self.fail_responses(batch.waiting, why, answers);
     }
 
-    // RENAME refuse fail_responses
-    fn refuse(&self, waiting: Vec<Pending<S>>, why: NotCommitted, answers: &mut Answers<S>) {
+    fn fail_responses(
+        &self,
+        waiting: Vec<PendingResponse<S>>,
+        why: WriteFailure,
+        answers: &mut Responses<S>,
+    ) {
         answers.extend(waiting.into_iter().map(|answer| {
             let (ticket, answer) = answer.resolve(&self.shard);
-            (ticket, S::failed(&answer, why))
+            (ticket, S::error_response(&answer, why))
         }));
     }
 }

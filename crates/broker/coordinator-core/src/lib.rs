@@ -16,6 +16,6 @@ mod writes;
 #[cfg(test)]
 mod tests;
 
-pub use coordinator::{Answers, Coordinator};
-pub use shard::{Log, NotCommitted, Producer, Shard, TransactionEnd, Written};
+pub use coordinator::{Coordinator, Responses};
+pub use shard::{AppendedBatch, Log, Producer, Shard, TransactionEnd, WriteFailure};
 pub use step::{Step, Ticket};

@@ -31,20 +31,17 @@ pub struct TransactionEnd {
 pub trait Shard: Sized + Send + 'static {
     /// A decoded log record.
     type Record: Send + Sync;
-    // RENAME Answer Response
-    type Answer: Send;
+    type Response: Send;
 
     /// Applies one record, in log order. A transactional record takes effect only when its
     /// producer's transaction commits.
     fn replay(&mut self, record: &Self::Record, transaction: Option<ProducerId>);
 
     /// Called when the commit or abort marker of a producer's transaction has been replicated.
-    // RENAME transaction_ended on_transaction_end
-    fn transaction_ended(&mut self, _producer: ProducerId, _is_committed: bool) {}
+    fn on_transaction_end(&mut self, _producer: ProducerId, _is_committed: bool) {}
 
     /// Called after the whole log has been replayed and before the first request.
-    // RENAME loaded on_loaded
-    fn loaded(&mut self, _step: &mut Step<'_, Self>) {}
+    fn on_loaded(&mut self, _step: &mut Step<'_, Self>) {}
 
     /// Returns the earliest time at which [`Shard::tick`] may have work to do.
     fn next_deadline(&self) -> Instant {
@@ -55,21 +52,18 @@ pub trait Shard: Sized + Send + 'static {
     fn tick(&mut self, _step: &mut Step<'_, Self>) {}
 
     /// Called when a batch has been appended but is not committed yet.
-    // RENAME written on_written
-    fn written(&mut self, records: &[Self::Record]) {
+    fn on_written(&mut self, records: &[Self::Record]) {
         for record in records {
             self.replay(record, None);
         }
     }
 
     /// Called when a transactional batch has been appended but is not committed yet.
-    // RENAME written_in_transaction on_written_in_transaction
-    fn written_in_transaction(&mut self, _records: &[Self::Record]) {}
+    fn on_written_in_transaction(&mut self, _records: &[Self::Record]) {}
 
     /// Called when a transactional batch has been replicated. Its records take effect only when the
     /// transaction commits; see [`Shard::on_transaction_end`].
-    // RENAME committed_in_transaction on_committed_in_transaction
-    fn committed_in_transaction(
+    fn on_committed_in_transaction(
         &mut self,
         producer: ProducerId,
         records: &[Self::Record],
@@ -81,17 +75,15 @@ pub trait Shard: Sized + Send + 'static {
     }
 
     /// Called when a batch is committed. Its effects must not be visible externally before this.
-    // RENAME committed on_committed
-    fn committed(&mut self, _records: &[Self::Record], _step: &mut Step<'_, Self>) {}
+    fn on_committed(&mut self, _records: &[Self::Record], _step: &mut Step<'_, Self>) {}
 
     /// Called when a batch could not be appended or was not committed in time. After
     /// [`WriteFailure::TimedOut`] it may still be committed later. The coordinator itself fails the
     /// responses that wait for the batch.
-    // RENAME not_committed on_write_failed
-    fn not_committed(
+    fn on_write_failed(
         &mut self,
         _records: &[Self::Record],
-        _why: NotCommitted,
+        _why: WriteFailure,
         _step: &mut Step<'_, Self>,
     ) {
     }
@@ -100,14 +92,13 @@ pub trait Shard: Sized + Send + 'static {
     fn resign(&mut self, _step: &mut Step<'_, Self>) {}
 
     /// Returns the error response that replaces a response whose records were not committed.
-    // RENAME failed error_response
-    fn failed(answer: &Self::Answer, why: NotCommitted) -> Self::Answer;
+    fn error_response(answer: &Self::Response, why: WriteFailure) -> Self::Response;
 }
 
 /// The partition log that stores a coordinator's records.
 pub trait Log<S: Shard> {
     /// Appends records as one batch. After an error, the records are definitely not in the log.
-    fn append(&mut self, records: &[S::Record]) -> Result<Written, NotCommitted>;
+    fn append(&mut self, records: &[S::Record]) -> Result<AppendedBatch, WriteFailure>;
 
     /// Appends records as one batch of a producer's transaction. Fails by default, for logs that do
     /// not support transactions.
@@ -115,21 +106,19 @@ pub trait Log<S: Shard> {
         &mut self,
         _producer: Producer,
         _records: &[S::Record],
-    ) -> Result<Written, NotCommitted> {
-        Err(NotCommitted::Refused)
+    ) -> Result<AppendedBatch, WriteFailure> {
+        Err(WriteFailure::Rejected)
     }
 
     /// Appends a transaction marker. Fails by default, like [`Log::append_in_transaction`].
-    // RENAME append_end append_marker
-    fn append_end(&mut self, _end: &TransactionEnd) -> Result<Written, NotCommitted> {
-        Err(NotCommitted::Refused)
+    fn append_marker(&mut self, _end: &TransactionEnd) -> Result<AppendedBatch, WriteFailure> {
+        Err(WriteFailure::Rejected)
     }
 }
 
 /// The result of a successful append.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Written AppendedBatch
-pub struct Written {
+pub struct AppendedBatch {
     /// Offset that follows the batch's last record.
     pub end: Offset,
     /// Whether the batch is already committed.
@@ -138,8 +127,7 @@ pub struct Written {
 
 /// The reason why records were not committed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME NotCommitted WriteFailure
-pub enum NotCommitted {
+pub enum WriteFailure {
     /// Too few replicas are in sync. A retry may succeed.
     NotAvailable,
     /// Replication timed out. The records may still be committed later.
@@ -147,8 +135,7 @@ pub enum NotCommitted {
     /// This broker no longer leads the partition.
     NotCoordinator,
     /// The log rejected the records, for example because they are too large.
-    // RENAME Refused Rejected
-    Refused,
+    Rejected,
     /// The log already has records from a newer producer epoch.
     ProducerFenced,
     /// The partition is not part of an open transaction of the producer.

@@ -2,7 +2,7 @@
 
 use types::Now;
 
-use crate::writes::{Content, Writes};
+use crate::writes::{Content, PendingWrites};
 use crate::{Producer, Shard, TransactionEnd};
 
 /// Caller-assigned ID that matches a response to its request.
@@ -10,19 +10,17 @@ use crate::{Producer, Shard, TransactionEnd};
 pub struct Ticket(pub u64);
 
 /// Computes a response from the shard's state.
-// RENAME Read ReadResponse
-type Read<S> = Box<dyn FnOnce(&S) -> <S as Shard>::Answer + Send>;
+type ReadResponse<S> = Box<dyn FnOnce(&S) -> <S as Shard>::Response + Send>;
 
 /// A response that has not been sent yet.
-// RENAME Pending PendingResponse
-pub(crate) enum Pending<S: Shard> {
-    Answer(Ticket, S::Answer),
+pub(crate) enum PendingResponse<S: Shard> {
+    Answer(Ticket, S::Response),
     /// The response is computed from the shard's state when it is released.
-    Read(Ticket, Read<S>),
+    Read(Ticket, ReadResponse<S>),
 }
 
-impl<S: Shard> Pending<S> {
-    pub(crate) fn resolve(self, shard: &S) -> (Ticket, S::Answer) {
+impl<S: Shard> PendingResponse<S> {
+    pub(crate) fn resolve(self, shard: &S) -> (Ticket, S::Response) {
         match self {
             Self::Answer(ticket, answer) => (ticket, answer),
             Self::Read(ticket, read) => (ticket, read(shard)),
@@ -33,13 +31,13 @@ impl<S: Shard> Pending<S> {
 /// Collects the records and responses of one shard operation.
 pub struct Step<'a, S: Shard> {
     pub now: Now,
-    writes: &'a mut Writes<S>,
-    due: Vec<Pending<S>>,
+    writes: &'a mut PendingWrites<S>,
+    due: Vec<PendingResponse<S>>,
     has_appended: bool,
 }
 
 impl<'a, S: Shard> Step<'a, S> {
-    pub(crate) fn new(now: Now, writes: &'a mut Writes<S>) -> Self {
+    pub(crate) fn new(now: Now, writes: &'a mut PendingWrites<S>) -> Self {
         Self {
             now,
             writes,
@@ -49,7 +47,7 @@ impl<'a, S: Shard> Step<'a, S> {
     }
 
     /// Returns the responses that can be sent immediately.
-    pub(crate) fn into_due(self) -> Vec<Pending<S>> {
+    pub(crate) fn into_due(self) -> Vec<PendingResponse<S>> {
         self.due
     }
 
@@ -85,29 +83,25 @@ impl<'a, S: Shard> Step<'a, S> {
     }
 
     /// Responds once all writes queued so far, including those of this step, are committed.
-    // RENAME answer respond
-    pub fn answer(&mut self, ticket: Ticket, answer: S::Answer) {
-        self.wait(Pending::Answer(ticket, answer));
+    pub fn respond(&mut self, ticket: Ticket, answer: S::Response) {
+        self.respond_after_commit(PendingResponse::Answer(ticket, answer));
     }
 
     /// Like [`Step::respond`], but computes the response from the state at the time of release.
-    // RENAME answer_with respond_with
-    pub fn answer_with(
+    pub fn respond_with(
         &mut self,
         ticket: Ticket,
-        read: impl FnOnce(&S) -> S::Answer + Send + 'static,
+        read: impl FnOnce(&S) -> S::Response + Send + 'static,
     ) {
-        self.wait(Pending::Read(ticket, Box::new(read)));
+        self.respond_after_commit(PendingResponse::Read(ticket, Box::new(read)));
     }
 
     /// Responds immediately. The response must not depend on uncommitted state.
-    // RENAME answer_now respond_now
-    pub fn answer_now(&mut self, ticket: Ticket, answer: S::Answer) {
-        self.due.push(Pending::Answer(ticket, answer));
+    pub fn respond_now(&mut self, ticket: Ticket, answer: S::Response) {
+        self.due.push(PendingResponse::Answer(ticket, answer));
     }
 
-    // RENAME wait respond_after_commit
-    fn wait(&mut self, answer: Pending<S>) {
+    fn respond_after_commit(&mut self, answer: PendingResponse<S>) {
         match self.writes.last_waiting() {
             Some(waiting) => waiting.push(answer),
             None => self.due.push(answer),

@@ -8,8 +8,7 @@ use types::{Instant, Now, Offset, ProducerId, Timestamp};
 use crate::*;
 
 /// A counter's name and new value.
-// RENAME Counted CounterRecord
-type Counted = (&'static str, u32);
+type CounterRecord = (&'static str, u32);
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -17,15 +16,14 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 struct Counters {
     values: BTreeMap<&'static str, u32>,
     /// Every record that was committed (`None`) or failed (`Some`), in order.
-    // RENAME seen outcomes
-    seen: Vec<(Counted, Option<NotCommitted>)>,
+    outcomes: Vec<(CounterRecord, Option<WriteFailure>)>,
 }
 
 impl Counters {
     fn count(&mut self, ticket: u64, name: &'static str, step: &mut Step<'_, Self>) {
         let value = self.value(name) + 1;
         step.append(vec![(name, value)]);
-        step.answer(Ticket(ticket), Ok(value));
+        step.respond(Ticket(ticket), Ok(value));
     }
 
     fn value(&self, name: &str) -> u32 {
@@ -34,51 +32,54 @@ impl Counters {
 }
 
 impl Shard for Counters {
-    type Record = Counted;
-    type Answer = Result<u32, NotCommitted>;
+    type Record = CounterRecord;
+    type Response = Result<u32, WriteFailure>;
 
-    fn replay(&mut self, (name, value): &Counted, _: Option<ProducerId>) {
+    fn replay(&mut self, (name, value): &CounterRecord, _: Option<ProducerId>) {
         self.values.insert(name, *value);
     }
 
     /// Appends a follow-up record when counter `a` reaches three.
-    fn committed(&mut self, records: &[Counted], step: &mut Step<'_, Self>) {
+    fn on_committed(&mut self, records: &[CounterRecord], step: &mut Step<'_, Self>) {
         for record in records {
-            self.seen.push((*record, None));
+            self.outcomes.push((*record, None));
             if *record == ("a", 3) {
                 step.append(vec![("prizes", self.value("prizes") + 1)]);
             }
         }
     }
 
-    fn not_committed(&mut self, records: &[Counted], why: NotCommitted, _: &mut Step<'_, Self>) {
+    fn on_write_failed(
+        &mut self,
+        records: &[CounterRecord],
+        why: WriteFailure,
+        _: &mut Step<'_, Self>,
+    ) {
         let seen = records.iter().map(|record| (*record, Some(why)));
-        self.seen.extend(seen);
+        self.outcomes.extend(seen);
     }
 
-    fn failed(_: &Self::Answer, why: NotCommitted) -> Self::Answer {
+    fn error_response(_: &Self::Response, why: WriteFailure) -> Self::Response {
         Err(why)
     }
 }
 
 #[derive(Default)]
 struct MemoryLog {
-    records: Vec<Counted>,
-    // RENAME refuses append_error
-    refuses: Option<NotCommitted>,
-    // RENAME commits_at_once auto_commit
-    commits_at_once: bool,
+    records: Vec<CounterRecord>,
+    append_error: Option<WriteFailure>,
+    auto_commit: bool,
 }
 
 impl Log<Counters> for MemoryLog {
-    fn append(&mut self, records: &[Counted]) -> Result<Written, NotCommitted> {
-        if let Some(why) = self.refuses {
+    fn append(&mut self, records: &[CounterRecord]) -> Result<AppendedBatch, WriteFailure> {
+        if let Some(why) = self.append_error {
             return Err(why);
         }
         self.records.extend_from_slice(records);
-        Ok(Written {
+        Ok(AppendedBatch {
             end: offset(self.records.len()),
-            is_committed: self.commits_at_once,
+            is_committed: self.auto_commit,
         })
     }
 }
@@ -94,13 +95,12 @@ fn at(seconds: u64) -> Now {
     }
 }
 
-// RENAME Running Fixture
-struct Running {
+struct Fixture {
     coordinator: Coordinator<Counters>,
     log: MemoryLog,
 }
 
-impl Running {
+impl Fixture {
     fn new() -> Self {
         Self {
             coordinator: Coordinator::new(Counters::default(), TIMEOUT),
@@ -108,70 +108,70 @@ impl Running {
         }
     }
 
-    fn count(&mut self, ticket: u64, name: &'static str) -> Answers<Counters> {
+    fn count(&mut self, ticket: u64, name: &'static str) -> Responses<Counters> {
         let count =
             |counters: &mut Counters, step: &mut Step<'_, _>| counters.count(ticket, name, step);
-        self.coordinator.act(at(0), &mut self.log, count)
+        self.coordinator.execute(at(0), &mut self.log, count)
     }
 
-    fn commit(&mut self, end: usize) -> Answers<Counters> {
+    fn commit(&mut self, end: usize) -> Responses<Counters> {
         self.coordinator
-            .committed(at(1), offset(end), &mut self.log)
+            .on_high_watermark(at(1), offset(end), &mut self.log)
     }
 }
 
 #[test]
 fn writes_are_visible_immediately_but_responses_wait_for_commit() {
-    let mut running = Running::new();
+    let mut running = Fixture::new();
     assert_eq!(running.count(1, "a"), []);
     assert_eq!(running.count(2, "a"), []);
     assert_eq!(running.log.records, [("a", 1), ("a", 2)]);
     assert_eq!(running.commit(1), [(Ticket(1), Ok(1))]);
     assert_eq!(running.commit(1), []);
     assert_eq!(running.commit(2), [(Ticket(2), Ok(2))]);
-    running.log.commits_at_once = true;
+    running.log.auto_commit = true;
     assert_eq!(running.count(3, "b"), [(Ticket(3), Ok(1))]);
 }
 
 #[test]
 fn rejected_records_leave_state_unchanged() {
-    let mut running = Running::new();
-    running.log.refuses = Some(NotCommitted::Refused);
-    let refused = [(Ticket(1), Err(NotCommitted::Refused))];
+    let mut running = Fixture::new();
+    running.log.append_error = Some(WriteFailure::Rejected);
+    let refused = [(Ticket(1), Err(WriteFailure::Rejected))];
     assert_eq!(running.count(1, "a"), refused);
     assert_eq!(running.coordinator.shard().value("a"), 0);
     assert_eq!(
-        running.coordinator.shard().seen,
-        [(("a", 1), Some(NotCommitted::Refused))]
+        running.coordinator.shard().outcomes,
+        [(("a", 1), Some(WriteFailure::Rejected))]
     );
 }
 
 #[test]
 fn timed_out_write_fails_once_and_can_still_commit() {
-    let mut running = Running::new();
+    let mut running = Fixture::new();
     running.count(1, "a");
     assert_eq!(running.coordinator.next_deadline(), at(5).instant);
     assert_eq!(running.coordinator.tick(at(4), &mut running.log), []);
-    let late = [(Ticket(1), Err(NotCommitted::TimedOut))];
+    let late = [(Ticket(1), Err(WriteFailure::TimedOut))];
     assert_eq!(running.coordinator.tick(at(5), &mut running.log), late);
     assert_eq!(running.coordinator.next_deadline(), Instant::NEVER);
     assert_eq!(running.coordinator.tick(at(6), &mut running.log), []);
     assert_eq!(running.commit(1), []);
     assert_eq!(running.coordinator.shard().value("a"), 1);
-    let seen = [(("a", 1), Some(NotCommitted::TimedOut)), (("a", 1), None)];
-    assert_eq!(running.coordinator.shard().seen, seen);
+    let seen = [(("a", 1), Some(WriteFailure::TimedOut)), (("a", 1), None)];
+    assert_eq!(running.coordinator.shard().outcomes, seen);
 }
 
 #[test]
 fn deferred_read_sees_state_at_release_time() {
-    let mut running = Running::new();
+    let mut running = Fixture::new();
     let read = |_: &mut Counters, step: &mut Step<'_, Counters>| {
-        step.answer_with(Ticket(9), |counters| Ok(counters.value("a")));
+        step.respond_with(Ticket(9), |counters| Ok(counters.value("a")));
     };
-    let answers = running.coordinator.act(at(0), &mut running.log, read);
+    let answers = running.coordinator.execute(at(0), &mut running.log, read);
     assert_eq!(answers, [(Ticket(9), Ok(0))], "no write is in flight");
     running.count(1, "a");
-    let answers = running.coordinator.act(at(0), &mut running.log, read);
+    let answers = running.coordinator.execute(at(0), &mut running.log, read);
     assert_eq!(answers, []);
     running.count(2, "a");
     assert_eq!(running.commit(1), [(Ticket(1), Ok(1)), (Ticket(9), Ok(2))]);
@@ -179,8 +179,8 @@ fn deferred_read_sees_state_at_release_time() {
 
 #[test]
 fn records_appended_by_commit_callback_are_written() {
-    let mut running = Running::new();
-    running.log.commits_at_once = true;
+    let mut running = Fixture::new();
+    running.log.auto_commit = true;
     for ticket in 1..=3 {
         running.count(ticket, "a");
     }
@@ -202,7 +202,7 @@ fn below(state: &mut u64, limit: u64) -> u64 {
 fn failover_keeps_acked_writes_and_responds_exactly_once() {
     for seed in 0..200 {
         let mut random = seed;
-        let mut running = Running::new();
+        let mut running = Fixture::new();
         let (mut asked, mut committed) = (0, 0);
         let mut answers = BTreeMap::new();
         let mut highest = 0;
@@ -230,7 +230,7 @@ fn failover_keeps_acked_writes_and_responds_exactly_once() {
                     running.commit(committed)
                 }
                 doing => {
-                    running.log.refuses = (doing == 4).then_some(NotCommitted::NotAvailable);
+                    running.log.append_error = (doing == 4).then_some(WriteFailure::NotAvailable);
                     asked += 1;
                     running.count(asked as u64, "a")
                 }

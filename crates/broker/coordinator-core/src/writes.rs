@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use types::{Instant, Offset};
 
-use crate::step::Pending;
-use crate::{Producer, Shard, TransactionEnd, Written};
+use crate::step::PendingResponse;
+use crate::{AppendedBatch, Producer, Shard, TransactionEnd};
 
 /// The payload of one batch.
 pub(crate) enum Content<R> {
@@ -30,7 +30,7 @@ impl<R> Clone for Content<R> {
 
 pub(crate) struct Batch<S: Shard> {
     pub(crate) content: Content<S::Record>,
-    pub(crate) waiting: Vec<Pending<S>>,
+    pub(crate) waiting: Vec<PendingResponse<S>>,
     /// Time at which the waiting responses fail with a timeout.
     deadline: Instant,
     /// Offset that follows the batch, or `None` until it has been appended.
@@ -38,13 +38,12 @@ pub(crate) struct Batch<S: Shard> {
 }
 
 /// All uncommitted batches, in log order.
-// RENAME Writes PendingWrites
-pub(crate) struct Writes<S: Shard> {
+pub(crate) struct PendingWrites<S: Shard> {
     timeout: Duration,
     batches: VecDeque<Batch<S>>,
 }
 
-impl<S: Shard> Writes<S> {
+impl<S: Shard> PendingWrites<S> {
     pub(crate) fn new(timeout: Duration) -> Self {
         Self {
             timeout,
@@ -62,7 +61,7 @@ impl<S: Shard> Writes<S> {
     }
 
     /// Returns the responses that wait for the newest batch, or `None` if everything is committed.
-    pub(crate) fn last_waiting(&mut self) -> Option<&mut Vec<Pending<S>>> {
+    pub(crate) fn last_waiting(&mut self) -> Option<&mut Vec<PendingResponse<S>>> {
         self.batches.back_mut().map(|batch| &mut batch.waiting)
     }
 
@@ -77,8 +76,7 @@ impl<S: Shard> Writes<S> {
     }
 
     /// Records the end offset of the batch that [`PendingWrites::unwritten`] returned.
-    // RENAME written mark_written
-    pub(crate) fn written(&mut self, written: Written) {
+    pub(crate) fn mark_written(&mut self, written: AppendedBatch) {
         let place = self.first_unwritten();
         let before = place.checked_sub(1);
         let before = before.and_then(|before| self.batches.get(before)?.end);
@@ -93,8 +91,7 @@ impl<S: Shard> Writes<S> {
     }
 
     /// Removes the first unwritten batch after its append has failed.
-    // RENAME refuse remove_unwritten
-    pub(crate) fn refuse(&mut self) -> Option<Batch<S>> {
+    pub(crate) fn remove_unwritten(&mut self) -> Option<Batch<S>> {
         self.batches.remove(self.first_unwritten())
     }
 
@@ -121,7 +118,7 @@ impl<S: Shard> Writes<S> {
     }
 
     /// Drops all batches after a loss of leadership and returns the waiting responses.
-    pub(crate) fn abandon(&mut self) -> Vec<Pending<S>> {
+    pub(crate) fn abandon(&mut self) -> Vec<PendingResponse<S>> {
         let batches = std::mem::take(&mut self.batches).into_iter();
         batches.flat_map(|batch| batch.waiting).collect()
     }

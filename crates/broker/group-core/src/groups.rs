@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use coordinator_core::{NotCommitted, Shard, Step, Ticket};
+use coordinator_core::{Shard, Step, Ticket, WriteFailure};
 use types::{Instant, ProducerId, Timestamp};
 
-use crate::classic::{Group, GroupStep, Timer, Timers, nobody_left, refuse_join};
+use crate::classic::{Group, GroupStep, Timer, Timers, reject_join, unknown_group_outcomes};
 use crate::offsets::{Offsets, RecordOrigin, tombstones};
 use crate::records::append_in_batches;
 use crate::settings::milliseconds;
 use crate::{
-    Answer, DescribedGroup, DescribedMember, Generation, GroupError, GroupId, GroupRecord,
+    DescribedGroup, DescribedMember, Generation, GroupError, GroupId, GroupRecord, GroupResponse,
     GroupSettings, GroupState, Heartbeat, Join, Leave, ListedGroup, Sync,
 };
 
@@ -53,7 +53,7 @@ impl Groups {
     /// Handles a JoinGroup request, creating the group if necessary.
     pub fn join(&mut self, ticket: Ticket, request: Join, step: &mut Step<'_, Self>) {
         if let Err(error) = self.check_join(&request) {
-            return refuse_join(step, ticket, request.member, error);
+            return reject_join(step, ticket, request.member, error);
         }
         let id = request.group.clone();
         let is_new = !self.groups.contains_key(&id);
@@ -98,11 +98,11 @@ impl Groups {
     /// Handles a SyncGroup request.
     pub fn sync(&mut self, ticket: Ticket, request: Sync, step: &mut Step<'_, Self>) {
         if request.group.is_empty() {
-            return step.answer_now(ticket, Answer::Sync(Err(GroupError::InvalidGroupId)));
+            return step.respond_now(ticket, GroupResponse::Sync(Err(GroupError::InvalidGroupId)));
         }
         match self.group(&request.group, step) {
             Some(mut group) => group.sync(ticket, request),
-            None => step.answer_now(ticket, Answer::Sync(Err(GroupError::UnknownMember))),
+            None => step.respond_now(ticket, GroupResponse::Sync(Err(GroupError::UnknownMember))),
         }
     }
 
@@ -116,19 +116,22 @@ impl Groups {
                 group.heartbeat(request)
             })
         };
-        step.answer_now(ticket, Answer::Heartbeat(outcome));
+        step.respond_now(ticket, GroupResponse::Heartbeat(outcome));
     }
 
     /// Handles a LeaveGroup request.
     pub fn leave(&mut self, ticket: Ticket, request: &Leave, step: &mut Step<'_, Self>) {
         if request.group.is_empty() {
-            return step.answer_now(ticket, Answer::Leave(Err(GroupError::InvalidGroupId)));
+            return step.respond_now(
+                ticket,
+                GroupResponse::Leave(Err(GroupError::InvalidGroupId)),
+            );
         }
         let outcomes = match self.group(&request.group, step) {
             Some(mut group) => group.leave(request),
-            None => nobody_left(request),
+            None => unknown_group_outcomes(request),
         };
-        answer_after_records(ticket, Answer::Leave(Ok(outcomes)), step);
+        respond_after_own_writes(ticket, GroupResponse::Leave(Ok(outcomes)), step);
     }
 
     /// Deletes an empty group and its offsets.
@@ -138,19 +141,25 @@ impl Groups {
             .get_mut(group)
             .filter(|found| found.state != GroupState::Dead);
         let Some(found) = found else {
-            return step.answer_now(ticket, Answer::DeleteGroup(Err(GroupError::GroupNotFound)));
+            return step.respond_now(
+                ticket,
+                GroupResponse::DeleteGroup(Err(GroupError::GroupNotFound)),
+            );
         };
         if found.state != GroupState::Empty {
-            return step.answer_now(ticket, Answer::DeleteGroup(Err(GroupError::NonEmptyGroup)));
+            return step.respond_now(
+                ticket,
+                GroupResponse::DeleteGroup(Err(GroupError::NonEmptyGroup)),
+            );
         }
-        found.enter(GroupState::Dead, step.now.wall);
-        let mut records = tombstones(group, self.offsets.of(group));
+        found.transition_to(GroupState::Dead, step.now.wall);
+        let mut records = tombstones(group, self.offsets.of_group(group));
         records.push(GroupRecord::Group {
             group: group.clone(),
             value: None,
         });
         append_in_batches(records, step);
-        step.answer(ticket, Answer::DeleteGroup(Ok(())));
+        step.respond(ticket, GroupResponse::DeleteGroup(Ok(())));
     }
 
     /// Lists all groups, sorted by ID.
@@ -161,7 +170,7 @@ impl Groups {
             .map(|group| ListedGroup {
                 group: group.id.clone(),
                 protocol_type: group.protocol_type.clone().unwrap_or_default(),
-                state: shown(group.state),
+                state: visible_state(group.state),
             })
     }
 
@@ -186,7 +195,7 @@ impl Groups {
         });
         let members = members.collect();
         Some(DescribedGroup {
-            state: shown(group.state),
+            state: visible_state(group.state),
             protocol_type: group.protocol_type.clone().unwrap_or_default(),
             protocol: protocol.unwrap_or_default(),
             members,
@@ -194,15 +203,13 @@ impl Groups {
     }
 
     /// Returns the group if it is being deleted.
-    // RENAME dead dead_group
-    fn dead(&mut self, group: &GroupId) -> Option<&mut Group> {
+    fn dead_group(&mut self, group: &GroupId) -> Option<&mut Group> {
         let group = self.groups.get_mut(group);
         group.filter(|group| group.state == GroupState::Dead)
     }
 
     /// Creates the group of an offset commit record if it does not exist yet.
-    // RENAME note_group ensure_group_exists
-    fn note_group(&mut self, record: &GroupRecord, now: Option<Timestamp>) {
+    fn ensure_group_exists(&mut self, record: &GroupRecord, now: Option<Timestamp>) {
         if let GroupRecord::Offset {
             group,
             value: Some(_),
@@ -219,7 +226,7 @@ impl Groups {
     fn replay_committed(&mut self, record: &GroupRecord) {
         match record {
             GroupRecord::Offset { .. } => {
-                self.note_group(record, None);
+                self.ensure_group_exists(record, None);
                 self.offsets.replay(record, RecordOrigin::Log);
             }
             GroupRecord::Group {
@@ -238,41 +245,42 @@ impl Groups {
 
 impl Shard for Groups {
     type Record = GroupRecord;
-    type Answer = Answer;
+    type Response = GroupResponse;
 
     fn replay(&mut self, record: &GroupRecord, transaction: Option<ProducerId>) {
         match transaction {
             Some(producer) => {
-                self.note_group(record, None);
-                self.offsets.hold(producer, record, RecordOrigin::Log);
+                self.ensure_group_exists(record, None);
+                self.offsets
+                    .add_transactional(producer, record, RecordOrigin::Log);
             }
             None => self.replay_committed(record),
         }
     }
 
-    fn transaction_ended(&mut self, producer: ProducerId, is_committed: bool) {
-        self.offsets.release(producer, is_committed);
+    fn on_transaction_end(&mut self, producer: ProducerId, is_committed: bool) {
+        self.offsets.complete_transaction(producer, is_committed);
     }
 
-    fn written_in_transaction(&mut self, records: &[GroupRecord]) {
-        self.offsets.begin(records);
+    fn on_written_in_transaction(&mut self, records: &[GroupRecord]) {
+        self.offsets.mark_pending(records);
     }
 
-    fn committed_in_transaction(
+    fn on_committed_in_transaction(
         &mut self,
         producer: ProducerId,
         records: &[GroupRecord],
         step: &mut Step<'_, Self>,
     ) {
         for record in records {
-            self.note_group(record, Some(step.now.wall));
+            self.ensure_group_exists(record, Some(step.now.wall));
             self.offsets
-                .hold(producer, record, RecordOrigin::PendingWrite);
+                .add_transactional(producer, record, RecordOrigin::PendingWrite);
         }
     }
 
     /// Restarts all sessions and rebalances groups that exceed `group.max.size`.
-    fn loaded(&mut self, step: &mut Step<'_, Self>) {
+    fn on_loaded(&mut self, step: &mut Step<'_, Self>) {
         self.next_sweep = step.now.instant + self.settings.offsets_retention_check_interval;
         let ids: Vec<GroupId> = self.groups.keys().cloned().collect();
         for id in ids {
@@ -310,25 +318,25 @@ impl Shard for Groups {
     }
 
     /// Only marks the offsets as pending, because readers must see committed state only.
-    fn written(&mut self, records: &[GroupRecord]) {
-        self.offsets.begin(records);
+    fn on_written(&mut self, records: &[GroupRecord]) {
+        self.offsets.mark_pending(records);
     }
 
-    fn committed(&mut self, records: &[GroupRecord], step: &mut Step<'_, Self>) {
+    fn on_committed(&mut self, records: &[GroupRecord], step: &mut Step<'_, Self>) {
         for record in records {
             match record {
-                GroupRecord::Offset { .. } => self.note_group(record, Some(step.now.wall)),
+                GroupRecord::Offset { .. } => self.ensure_group_exists(record, Some(step.now.wall)),
                 GroupRecord::Group {
                     group,
                     value: Some(value),
                 } => {
                     if let Some(mut group) = self.group(group, step) {
                         group.group.is_durable = true;
-                        group.committed(value);
+                        group.on_committed(value);
                     }
                 }
                 GroupRecord::Group { group, value: None } => {
-                    if self.dead(group).is_some() {
+                    if self.dead_group(group).is_some() {
                         self.groups.remove(group);
                     }
                 }
@@ -337,13 +345,13 @@ impl Shard for Groups {
         }
     }
 
-    fn not_committed(
+    fn on_write_failed(
         &mut self,
         records: &[GroupRecord],
-        why: NotCommitted,
+        why: WriteFailure,
         step: &mut Step<'_, Self>,
     ) {
-        let is_refused = why != NotCommitted::TimedOut;
+        let is_refused = why != WriteFailure::TimedOut;
         for record in records {
             let GroupRecord::Group { group: id, value } = record else {
                 continue;
@@ -351,20 +359,20 @@ impl Shard for Groups {
             match value {
                 // The deletion failed, so the group still exists.
                 None if is_refused => {
-                    if let Some(group) = self.dead(id) {
+                    if let Some(group) = self.dead_group(id) {
                         group.state = GroupState::Empty;
                     }
                 }
                 // The group's first record failed, so undo its creation.
                 Some(value) if value.generation == Generation(0) && is_refused => {
                     if let Some(mut group) = self.group(id, step) {
-                        group.fail_everybody(why.into());
+                        group.fail_all_members(why.into());
                     }
                     self.groups.remove(id);
                 }
                 Some(value) if value.generation > Generation(0) => {
                     if let Some(mut group) = self.group(id, step) {
-                        group.not_committed(value, why.into());
+                        group.on_write_failed(value, why.into());
                     }
                 }
                 // A write that timed out may still be committed.
@@ -377,30 +385,32 @@ impl Shard for Groups {
         let ids: Vec<GroupId> = self.groups.keys().cloned().collect();
         for id in ids {
             if let Some(mut group) = self.group(&id, step) {
-                group.fail_everybody(GroupError::NotCoordinator);
+                group.fail_all_members(GroupError::NotCoordinator);
             }
         }
     }
 
-    fn failed(answer: &Answer, why: NotCommitted) -> Answer {
-        answer.failed(why.into())
+    fn error_response(answer: &GroupResponse, why: WriteFailure) -> GroupResponse {
+        answer.with_error(why.into())
     }
 }
 
 /// Responds once this step's records are committed, or immediately if it has none. Membership is
 /// soft state, so the response does not depend on earlier writes.
-// RENAME answer_after_records respond_after_own_writes
-pub(crate) fn answer_after_records(ticket: Ticket, answer: Answer, step: &mut Step<'_, Groups>) {
+pub(crate) fn respond_after_own_writes(
+    ticket: Ticket,
+    answer: GroupResponse,
+    step: &mut Step<'_, Groups>,
+) {
     if step.has_appended() {
-        step.answer(ticket, answer);
+        step.respond(ticket, answer);
     } else {
-        step.answer_now(ticket, answer);
+        step.respond_now(ticket, answer);
     }
 }
 
 /// Returns the state to report to clients. A group appears empty until its deletion is committed.
-// RENAME shown visible_state
-fn shown(state: GroupState) -> GroupState {
+fn visible_state(state: GroupState) -> GroupState {
     if state == GroupState::Dead {
         GroupState::Empty
     } else {

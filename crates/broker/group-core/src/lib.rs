@@ -9,23 +9,18 @@
 //! [`types::Uuid`] that the caller supplies. KIP-848 consumer groups and share groups are not
 //! implemented yet, so the caller must skip their records.
 
-// RENAME answers responses
-mod answers;
 mod classic;
 mod groups;
 mod ids;
 mod offsets;
 mod records;
 mod requests;
+mod responses;
 mod settings;
 
 #[cfg(test)]
 mod tests;
 
-pub use answers::{
-    Answer, DescribedGroup, DescribedMember, FetchedOffset, FetchedTopic, GroupError, JoinRefused,
-    Joined, JoinedMember, LeaveOutcome, ListedGroup, PartitionOutcome, SyncedMember,
-};
 pub use classic::GroupState;
 pub use groups::Groups;
 pub use ids::{Generation, GroupId, InstanceId, MemberId};
@@ -33,5 +28,10 @@ pub use records::{CommittedOffset, GroupMetadata, GroupRecord, MemberMetadata};
 pub use requests::{
     Commit, DeleteOffsets, FetchOffsets, Heartbeat, Join, JoinProtocol, Leave, LeavingMember,
     OffsetToCommit, Sync, TopicToFetch,
+};
+pub use responses::{
+    DescribedGroup, DescribedMember, FetchedOffset, FetchedTopic, GroupError, GroupResponse,
+    JoinFailure, JoinSuccess, JoinedMember, LeaveOutcome, ListedGroup, PartitionOutcome,
+    SyncedMember,
 };
 pub use settings::GroupSettings;

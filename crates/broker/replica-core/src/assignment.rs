@@ -35,12 +35,11 @@ pub struct Assignment {
 pub trait BrokerView {
     /// Returns the broker's epoch if it is eligible for the ISR, which means registered, not fenced
     /// and not shutting down (KIP-841).
-    // RENAME eligible eligible_epoch
-    fn eligible(&self, broker: BrokerId) -> Option<BrokerEpoch>;
+    fn eligible_epoch(&self, broker: BrokerId) -> Option<BrokerEpoch>;
 }
 
 impl<F: Fn(BrokerId) -> Option<BrokerEpoch>> BrokerView for F {
-    fn eligible(&self, broker: BrokerId) -> Option<BrokerEpoch> {
+    fn eligible_epoch(&self, broker: BrokerId) -> Option<BrokerEpoch> {
         self(broker)
     }
 }

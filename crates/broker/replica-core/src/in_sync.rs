@@ -49,8 +49,7 @@ pub struct IsrProposal {
 
 /// The result of submitting an [`IsrProposal`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME ProposalAnswer ProposalOutcome
-pub enum ProposalAnswer {
+pub enum ProposalOutcome {
     /// The controller committed the change. The fields are the new partition state.
     Committed {
         in_sync: Vec<BrokerId>,
@@ -59,8 +58,7 @@ pub enum ProposalAnswer {
     },
     /// The change was not applied and never will be, because a member is ineligible or the
     /// controller did not attempt it.
-    // RENAME Refused Rejected
-    Refused,
+    Rejected,
     /// The controller has newer partition state, so the leader must wait for a metadata update.
     AwaitMetadata,
     /// The change may or may not have been applied, so the leader must resend it.
@@ -69,8 +67,7 @@ pub enum ProposalAnswer {
 
 /// The committed ISR and the pending proposal, if any.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME InSync IsrState
-pub enum InSync {
+pub enum IsrState {
     /// No proposal is pending.
     Committed(CommittedIsr),
     /// Adding the given broker has been proposed.
@@ -79,7 +76,7 @@ pub enum InSync {
     PendingShrink(CommittedIsr, Vec<BrokerId>, IsrProposal),
 }
 
-impl InSync {
+impl IsrState {
     #[must_use]
     pub fn committed(&self) -> &CommittedIsr {
         match self {

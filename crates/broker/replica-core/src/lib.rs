@@ -25,11 +25,11 @@ mod replica;
 mod scenarios;
 
 pub use assignment::{Assignment, BrokerView, LeaderRecovery};
-pub use follower::{DivergingEpoch, FetchRefusal, Follower, NextStep};
-pub use in_sync::{CommittedIsr, InSync, IsrProposal, ProposalAnswer};
+pub use follower::{DivergingEpoch, FetchRejection, Follower, FollowerAction};
+pub use in_sync::{CommittedIsr, IsrProposal, IsrState, ProposalOutcome};
 pub use leader::{
-    AckOutcome, Acks, AppendRefusal, AppendTerms, FollowerFetch, FollowerProgress, Leader,
+    AckCondition, AckOutcome, Acks, AppendRejection, FollowerFetch, FollowerProgress, Leader,
     ReplicaSelector,
 };
 pub use offsets::{Durability, ReplicaOffsets};
-pub use replica::{Consequences, EpochCheck, Isolation, Replica, ReplicaSettings, Role};
+pub use replica::{EpochCheck, Isolation, Replica, ReplicaEffects, ReplicaSettings, Role};

@@ -49,8 +49,7 @@ impl ReplicaOffsets {
     /// Returns the end offset used for replication: the log end offset or, with
     /// [`Durability::Flushed`], the end of the flushed records.
     #[must_use]
-    // RENAME counted_end effective_end
-    pub fn counted_end(&self, durability: Durability) -> Offset {
+    pub fn effective_end(&self, durability: Durability) -> Offset {
         match durability {
             Durability::PageCache => self.log_end,
             Durability::Flushed => self.flushed_end.max(self.log_start),

@@ -30,8 +30,7 @@ pub enum Role {
 /// The results of a state change that the caller must act on after releasing the partition lock.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[must_use]
-// RENAME Consequences ReplicaEffects
-pub struct Consequences {
+pub struct ReplicaEffects {
     /// The new high watermark, if it has changed.
     pub high_watermark: Option<Offset>,
     /// An ISR change to send to the controller.
@@ -72,8 +71,7 @@ pub struct Replica {
     /// Whether the metadata lists this replica in the ISR.
     is_in_isr: bool,
     /// See [`Replica::set_lost_contact`].
-    // RENAME is_cut_off has_lost_contact
-    pub(crate) is_cut_off: bool,
+    pub(crate) has_lost_contact: bool,
 }
 
 impl Replica {
@@ -99,7 +97,7 @@ impl Replica {
             partition_epoch,
             role: Role::Leaderless,
             is_in_isr: false,
-            is_cut_off: false,
+            has_lost_contact: false,
         }
     }
 
@@ -110,9 +108,8 @@ impl Replica {
 
     /// See [`ReplicaOffsets::effective_end`].
     #[must_use]
-    // RENAME counted_end effective_end
-    pub fn counted_end(&self) -> Offset {
-        self.offsets.counted_end(self.settings.durability)
+    pub fn effective_end(&self) -> Offset {
+        self.offsets.effective_end(self.settings.durability)
     }
 
     #[must_use]
@@ -150,16 +147,14 @@ impl Replica {
 
     /// Records whether a follower has lost contact with its leader, or a leader with both the
     /// controllers and its followers. A new leader epoch clears the flag.
-    // RENAME set_cut_off set_lost_contact
-    // RENAME is_cut_off has_lost_contact
-    pub fn set_cut_off(&mut self, is_cut_off: bool) {
-        self.is_cut_off = is_cut_off;
+    pub fn set_lost_contact(&mut self, has_lost_contact: bool) {
+        self.has_lost_contact = has_lost_contact;
     }
 
     /// Returns whether records could be committed without this replica learning of them.
     #[must_use]
     pub fn may_be_stale(&self) -> bool {
-        self.is_cut_off || (self.follower().is_some() && !self.is_in_isr)
+        self.has_lost_contact || (self.follower().is_some() && !self.is_in_isr)
     }
 
     #[must_use]
@@ -173,7 +168,7 @@ impl Replica {
         now: Instant,
         settings: ReplicaSettings,
         brokers: &dyn BrokerView,
-    ) -> Consequences {
+    ) -> ReplicaEffects {
         self.settings = settings;
         self.advance_high_watermark(now, brokers)
     }
@@ -189,44 +184,42 @@ impl Replica {
         now: Instant,
         assignment: &Assignment,
         brokers: &dyn BrokerView,
-    ) -> Consequences {
+    ) -> ReplicaEffects {
         if assignment.partition_epoch < self.partition_epoch
             || assignment.leader_epoch < self.leader_epoch
         {
-            return Consequences::default();
+            return ReplicaEffects::default();
         }
         let new_leadership = assignment.leader_epoch > self.leader_epoch;
         let is_known = !new_leadership && assignment.partition_epoch == self.partition_epoch;
         self.leader_epoch = assignment.leader_epoch;
         self.partition_epoch = assignment.partition_epoch;
         self.is_in_isr = assignment.in_sync.contains(&self.local);
-        self.is_cut_off &= !new_leadership;
+        self.has_lost_contact &= !new_leadership;
         match assignment.leader {
             Some(leader) if leader == self.local => {
-                self.lead(now, assignment, new_leadership, is_known)
+                self.become_leader(now, assignment, new_leadership, is_known)
             }
-            Some(leader) => self.follow(leader, new_leadership),
+            Some(leader) => self.become_follower(leader, new_leadership),
             None => self.role = Role::Leaderless,
         }
         let moved = self.advance_high_watermark(now, brokers);
-        Consequences {
+        ReplicaEffects {
             proposal: self.decide_join(now, brokers).proposal,
             ..moved
         }
     }
 
-    // RENAME lead become_leader
-    fn lead(
+    fn become_leader(
         &mut self,
         now: Instant,
         assignment: &Assignment,
-        // RENAME new_leadership is_new_epoch
-        new_leadership: bool,
+        is_new_epoch: bool,
         is_known: bool,
     ) {
         match &mut self.role {
             Role::Leader(leader) => {
-                leader.apply(now, self.local, assignment, new_leadership, is_known);
+                leader.apply(now, self.local, assignment, is_new_epoch, is_known);
             }
             Role::Leaderless | Role::Follower(_) => {
                 self.role = Role::Leader(Leader::new(
@@ -239,11 +232,8 @@ impl Replica {
         }
     }
 
-    // RENAME follow become_follower
-    // RENAME new_leadership is_new_epoch
-    fn follow(&mut self, leader: BrokerId, new_leadership: bool) {
-        let same =
-            matches!(&self.role, Role::Follower(f) if f.leader() == leader && !new_leadership);
+    fn become_follower(&mut self, leader: BrokerId, is_new_epoch: bool) {
+        let same = matches!(&self.role, Role::Follower(f) if f.leader() == leader && !is_new_epoch);
         if !same {
             self.role = Role::Follower(Follower::new(leader));
         }
@@ -265,7 +255,7 @@ impl Replica {
     #[must_use]
     pub fn readable_end(&self, isolation: Isolation, first_unstable: Option<Offset>) -> Offset {
         match isolation {
-            Isolation::Replica => self.counted_end(),
+            Isolation::Replica => self.effective_end(),
             Isolation::ReadUncommitted => self.offsets.high_watermark,
             Isolation::ReadCommitted => self.last_stable_offset(first_unstable),
         }
@@ -296,23 +286,22 @@ impl Replica {
         now: Instant,
         log_end: Offset,
         brokers: &dyn BrokerView,
-    ) -> Consequences {
+    ) -> ReplicaEffects {
         assert!(
             log_end >= self.offsets.log_end,
             "an append cannot shorten the log"
         );
-        self.move_end(now, |offsets| offsets.log_end = log_end);
+        self.advance_end(now, |offsets| offsets.log_end = log_end);
         self.advance_high_watermark(now, brokers)
     }
 
     /// Applies `change` to the offsets. If the effective end advances, followers at the previous
     /// end are marked as caught up until now: their fetches were waiting at the leader, so they
     /// only start to lag at this point.
-    // RENAME move_end advance_end
-    fn move_end(&mut self, now: Instant, change: impl FnOnce(&mut ReplicaOffsets)) {
-        let before = self.counted_end();
+    fn advance_end(&mut self, now: Instant, change: impl FnOnce(&mut ReplicaOffsets)) {
+        let before = self.effective_end();
         change(&mut self.offsets);
-        if self.counted_end() > before
+        if self.effective_end() > before
             && let Role::Leader(leader) = &mut self.role
         {
             leader.note_caught_up(now, before);
@@ -325,8 +314,8 @@ impl Replica {
         now: Instant,
         flushed_end: Offset,
         brokers: &dyn BrokerView,
-    ) -> Consequences {
-        self.move_end(now, |offsets| {
+    ) -> ReplicaEffects {
+        self.advance_end(now, |offsets| {
             offsets.flushed_end = offsets.flushed_end.max(flushed_end.min(offsets.log_end));
         });
         self.advance_high_watermark(now, brokers)
@@ -363,20 +352,20 @@ impl Replica {
         &mut self,
         now: Instant,
         brokers: &dyn BrokerView,
-    ) -> Consequences {
-        let own_end = self.counted_end();
+    ) -> ReplicaEffects {
+        let own_end = self.effective_end();
         let Role::Leader(leader) = &self.role else {
-            return Consequences::default();
+            return ReplicaEffects::default();
         };
         let Some(offset) = leader.committed_end(now, own_end, self.settings, brokers) else {
-            return Consequences::default();
+            return ReplicaEffects::default();
         };
         if offset <= self.offsets.high_watermark {
-            return Consequences::default();
+            return ReplicaEffects::default();
         }
         self.offsets.high_watermark = offset;
         self.offsets.assert_ordered();
-        Consequences {
+        ReplicaEffects {
             high_watermark: Some(offset),
             proposal: None,
         }

@@ -27,8 +27,7 @@ struct Fixture {
 }
 
 impl Fixture {
-    // RENAME led leader
-    fn led(in_sync: &[i32], log_end: i64, min_in_sync: usize) -> Self {
+    fn leader(in_sync: &[i32], log_end: i64, min_in_sync: usize) -> Self {
         let end = Offset(log_end);
         let offsets = ReplicaOffsets {
             log_end: end,
@@ -68,18 +67,18 @@ impl Fixture {
             .apply_assignment(self.now, &assignment, &|id| alive.get(&id).copied());
     }
 
-    fn append(&mut self, log_end: i64) -> Consequences {
+    fn append(&mut self, log_end: i64) -> ReplicaEffects {
         let alive = self.alive.clone();
         self.replica
             .on_appended(self.now, Offset(log_end), &|id| alive.get(&id).copied())
     }
 
-    fn fetch(&mut self, broker: i32, offset: i64) -> Option<Consequences> {
+    fn fetch(&mut self, broker: i32, offset: i64) -> Option<ReplicaEffects> {
         self.fetch_with_epoch(broker, offset, 10 + i64::from(broker))
     }
 
-    fn fetch_with_epoch(&mut self, broker: i32, offset: i64, epoch: i64) -> Option<Consequences> {
-        self.take(&FollowerFetch {
+    fn fetch_with_epoch(&mut self, broker: i32, offset: i64, epoch: i64) -> Option<ReplicaEffects> {
+        self.handle_fetch(&FollowerFetch {
             broker: BrokerId(broker),
             broker_epoch: BrokerEpoch(epoch),
             offset: Offset(offset),
@@ -88,8 +87,8 @@ impl Fixture {
     }
 
     /// Handles a fetch from a follower with the given log start offset.
-    fn fetch_from(&mut self, broker: i32, offset: i64, log_start: i64) -> Option<Consequences> {
-        self.take(&FollowerFetch {
+    fn fetch_from(&mut self, broker: i32, offset: i64, log_start: i64) -> Option<ReplicaEffects> {
+        self.handle_fetch(&FollowerFetch {
             broker: BrokerId(broker),
             broker_epoch: BrokerEpoch(10 + i64::from(broker)),
             offset: Offset(offset),
@@ -97,32 +96,32 @@ impl Fixture {
         })
     }
 
-    // RENAME take handle_fetch
-    fn take(&mut self, fetch: &FollowerFetch) -> Option<Consequences> {
+    fn handle_fetch(&mut self, fetch: &FollowerFetch) -> Option<ReplicaEffects> {
         let alive = self.alive.clone();
         self.replica
             .on_follower_fetch(self.now, fetch, &|id| alive.get(&id).copied())
     }
 
-    // RENAME answer resolve_proposal
-    fn answer(&mut self, proposal: &IsrProposal, answer: ProposalAnswer) -> Consequences {
+    fn resolve_proposal(
+        &mut self,
+        proposal: &IsrProposal,
+        answer: ProposalOutcome,
+    ) -> ReplicaEffects {
         let alive = self.alive.clone();
         self.replica
-            .on_proposal_answer(self.now, proposal, answer, &|id| alive.get(&id).copied())
+            .on_proposal_outcome(self.now, proposal, answer, &|id| alive.get(&id).copied())
     }
 
-    // RENAME committed commit_proposal
-    fn committed(&mut self, proposal: &IsrProposal) -> Consequences {
-        let answer = ProposalAnswer::Committed {
+    fn commit_proposal(&mut self, proposal: &IsrProposal) -> ReplicaEffects {
+        let answer = ProposalOutcome::Committed {
             in_sync: proposal.members.iter().map(|(id, _)| *id).collect(),
             leader_epoch: proposal.leader_epoch,
             partition_epoch: proposal.partition_epoch.next(),
         };
-        self.answer(proposal, answer)
+        self.resolve_proposal(proposal, answer)
     }
 
-    // RENAME set change_settings
-    fn set(&mut self, change: impl FnOnce(&mut ReplicaSettings)) {
+    fn change_settings(&mut self, change: impl FnOnce(&mut ReplicaSettings)) {
         let mut settings = self.replica.settings();
         change(&mut settings);
         let alive = self.alive.clone();
@@ -137,7 +136,7 @@ impl Fixture {
 
 #[test]
 fn record_commits_when_all_isr_members_have_it() {
-    let mut fixture = Fixture::led(&[1, 2, 3], 0, 2);
+    let mut fixture = Fixture::leader(&[1, 2, 3], 0, 2);
     let _ = fixture.append(10);
     assert_eq!(fixture.watermark(), 0);
     let _ = fixture.fetch(2, 10);
@@ -150,32 +149,32 @@ fn record_commits_when_all_isr_members_have_it() {
 
 #[test]
 fn under_min_isr_commits_nothing_and_rejects_acks_all() {
-    let mut fixture = Fixture::led(&[1], 0, 2);
+    let mut fixture = Fixture::leader(&[1], 0, 2);
     let _ = fixture.append(10);
     assert_eq!(fixture.watermark(), 0, "not even for acks=1");
-    let refusal = AppendRefusal::NotEnoughInSync {
+    let refusal = AppendRejection::NotEnoughReplicas {
         in_sync: 1,
         required: 2,
     };
     assert_eq!(fixture.replica.decide_append(Acks::AllInSync), Err(refusal));
     assert_eq!(
         fixture.replica.decide_append(Acks::Leader),
-        Ok(AppendTerms::Written)
+        Ok(AckCondition::Written)
     );
 }
 
 #[test]
 fn min_isr_is_capped_at_replica_count() {
-    let fixture = Fixture::led(&[1, 2, 3], 0, 9);
+    let fixture = Fixture::leader(&[1, 2, 3], 0, 9);
     assert_eq!(
         fixture.replica.decide_append(Acks::AllInSync),
-        Ok(AppendTerms::Committed)
+        Ok(AckCondition::Committed)
     );
 }
 
 #[test]
 fn follower_joins_isr_only_after_reaching_epoch_start() {
-    let mut fixture = Fixture::led(&[1], 10, 1);
+    let mut fixture = Fixture::leader(&[1], 10, 1);
     let _ = fixture.append(20);
     let joined = fixture.fetch(2, 9).expect("a replica");
     assert_eq!(
@@ -193,7 +192,7 @@ fn follower_joins_isr_only_after_reaching_epoch_start() {
 
 #[test]
 fn pending_isr_member_limits_high_watermark() {
-    let mut fixture = Fixture::led(&[1], 0, 1);
+    let mut fixture = Fixture::leader(&[1], 0, 1);
     let _ = fixture.append(10);
     assert_eq!(fixture.watermark(), 10);
     let proposal = fixture
@@ -206,16 +205,16 @@ fn pending_isr_member_limits_high_watermark() {
         10,
         "broker 2 may already be in the ISR"
     );
-    let _ = fixture.answer(&proposal, ProposalAnswer::Refused);
+    let _ = fixture.resolve_proposal(&proposal, ProposalOutcome::Rejected);
     assert!(matches!(
         fixture.replica.leader().unwrap().in_sync(),
-        InSync::Committed(_)
+        IsrState::Committed(_)
     ));
 }
 
 #[test]
 fn isr_shrink_advances_high_watermark_only_after_metadata_update() {
-    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.append(10);
     fixture.now = second(12);
     let proposal = fixture
@@ -225,7 +224,7 @@ fn isr_shrink_advances_high_watermark_only_after_metadata_update() {
         .expect("broker 2 lags");
     assert_eq!(proposal.members, vec![(BrokerId(1), BrokerEpoch::NONE)]);
     assert_eq!(fixture.watermark(), 0);
-    assert_eq!(fixture.committed(&proposal).high_watermark, None);
+    assert_eq!(fixture.commit_proposal(&proposal).high_watermark, None);
     let reported = fixture.replica.partition_epoch().0;
     fixture.assign(&[1], 1, 5, reported);
     assert_eq!(fixture.watermark(), 10);
@@ -235,20 +234,20 @@ fn isr_shrink_advances_high_watermark_only_after_metadata_update() {
 /// in the ELR.
 #[test]
 fn min_isr_raised_during_shrink_blocks_high_watermark() {
-    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.append(10);
     fixture.now = second(12);
     let proposal = fixture.replica.decide_shrink(fixture.now).proposal;
-    let _ = fixture.committed(&proposal.expect("broker 2 lags"));
+    let _ = fixture.commit_proposal(&proposal.expect("broker 2 lags"));
     let reported = fixture.replica.partition_epoch().0;
-    fixture.set(|settings| settings.min_in_sync = 2);
+    fixture.change_settings(|settings| settings.min_in_sync = 2);
     fixture.assign(&[1], 1, 5, reported);
     assert_eq!(fixture.watermark(), 0);
 }
 
 #[test]
 fn idle_follower_at_log_end_stays_in_isr() {
-    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.fetch(2, 0);
     fixture.now = second(100);
     assert_eq!(fixture.replica.decide_shrink(fixture.now).proposal, None);
@@ -256,7 +255,7 @@ fn idle_follower_at_log_end_stays_in_isr() {
 
 #[test]
 fn lag_of_idle_follower_is_measured_from_next_append() {
-    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.fetch(2, 0);
     fixture.now = second(1000);
     let _ = fixture.append(10);
@@ -273,12 +272,12 @@ fn lag_of_idle_follower_is_measured_from_next_append() {
 
 #[test]
 fn preferred_read_replica_is_nearby_in_sync_and_has_offset() {
-    let mut fixture = Fixture::led(&[1, 2], 10, 1);
+    let mut fixture = Fixture::leader(&[1, 2], 10, 1);
     let preferred = |fixture: &Fixture, offset, near: &[i32]| {
         let near = ids(near);
         let reader = fixture
             .replica
-            .preferred_reader(Offset(offset), &|id| near.contains(&id));
+            .preferred_read_replica(Offset(offset), &|id| near.contains(&id));
         reader.map(|id| id.0)
     };
     assert_eq!(preferred(&fixture, 5, &[2]), None, "it has not fetched yet");
@@ -314,17 +313,20 @@ fn preferred_read_replica_is_nearby_in_sync_and_has_offset() {
 
 #[test]
 fn only_one_isr_change_is_pending_at_a_time() {
-    let mut fixture = Fixture::led(&[1], 0, 1);
+    let mut fixture = Fixture::leader(&[1], 0, 1);
     let first = fixture.fetch(2, 0).and_then(|c| c.proposal).expect("joins");
     assert_eq!(fixture.fetch(3, 0).and_then(|c| c.proposal), None);
-    let next = fixture.committed(&first).proposal.expect("the other joins");
+    let next = fixture
+        .commit_proposal(&first)
+        .proposal
+        .expect("the other joins");
     let members: Vec<_> = next.members.iter().map(|(id, _)| *id).collect();
     assert_eq!(members, ids(&[1, 2, 3]));
 }
 
 #[test]
 fn fenced_follower_joins_after_unfencing_without_new_fetch() {
-    let mut fixture = Fixture::led(&[1], 0, 2);
+    let mut fixture = Fixture::leader(&[1], 0, 2);
     let epoch = fixture.alive.remove(&BrokerId(2)).expect("alive");
     assert_eq!(fixture.fetch(2, 0).and_then(|c| c.proposal), None);
     let join = |fixture: &mut Fixture| {
@@ -335,11 +337,11 @@ fn fenced_follower_joins_after_unfencing_without_new_fetch() {
     assert_eq!(join(&mut fixture), None, "still fenced");
     fixture.alive.insert(BrokerId(2), epoch);
     let proposal = join(&mut fixture).expect("joins without another fetch");
-    let refused = fixture.answer(&proposal, ProposalAnswer::Refused);
+    let refused = fixture.resolve_proposal(&proposal, ProposalOutcome::Rejected);
     assert_eq!(refused.proposal, None);
     assert!(join(&mut fixture).is_some(), "a rejected change is retried");
 
-    let _ = fixture.answer(&proposal, ProposalAnswer::Refused);
+    let _ = fixture.resolve_proposal(&proposal, ProposalOutcome::Rejected);
     let _ = fixture.append(10);
     fixture.now = second(12);
     assert_eq!(join(&mut fixture), None, "broker 2 has stopped fetching");
@@ -348,10 +350,10 @@ fn fenced_follower_joins_after_unfencing_without_new_fetch() {
 /// An AlterPartition response can deliver a partition state before the metadata log does.
 #[test]
 fn already_known_metadata_keeps_pending_proposal() {
-    let mut fixture = Fixture::led(&[1], 0, 2);
+    let mut fixture = Fixture::leader(&[1], 0, 2);
     let _ = fixture.append(10);
     let first = fixture.fetch(2, 4).and_then(|c| c.proposal).expect("joins");
-    let _ = fixture.committed(&first);
+    let _ = fixture.commit_proposal(&first);
     assert_eq!(fixture.watermark(), 4);
     let open = fixture.fetch(3, 4).and_then(|c| c.proposal).expect("joins");
     fixture.assign(&[1, 2], 1, 5, 21);
@@ -370,7 +372,7 @@ fn already_known_metadata_keeps_pending_proposal() {
 /// serve them if it became the leader.
 #[test]
 fn follower_joins_isr_only_after_adopting_log_start_offset() {
-    let mut fixture = Fixture::led(&[1], 10, 1);
+    let mut fixture = Fixture::leader(&[1], 10, 1);
     let _ = fixture.append(12);
     let _ = fixture.replica.on_log_start(Offset(11));
     let refused = fixture.fetch_from(2, 12, 3).expect("counts");
@@ -381,7 +383,7 @@ fn follower_joins_isr_only_after_adopting_log_start_offset() {
 
 #[test]
 fn last_stable_offset_is_never_below_log_start_offset() {
-    let mut fixture = Fixture::led(&[1], 10, 1);
+    let mut fixture = Fixture::leader(&[1], 10, 1);
     let _ = fixture.append(12);
     let stable = |fixture: &Fixture, first| fixture.replica.last_stable_offset(Some(Offset(first)));
     assert_eq!(stable(&fixture, 5), Offset(5));
@@ -396,12 +398,12 @@ fn last_stable_offset_is_never_below_log_start_offset() {
 
 #[test]
 fn delete_records_completes_when_all_isr_members_have_deleted() {
-    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.append(10);
     let _ = fixture.fetch(2, 10);
     let _ = fixture.replica.on_log_start(Offset(7));
     let outcome = |fixture: &Fixture| {
-        let terms = AppendTerms::Deleted;
+        let terms = AckCondition::Deleted;
         fixture
             .replica
             .ack_outcome(terms, Offset(7), LeaderEpoch(5))
@@ -421,7 +423,7 @@ fn delete_records_completes_when_all_isr_members_have_deleted() {
 
 #[test]
 fn pending_append_survives_epoch_bump_of_same_leader() {
-    let mut fixture = Fixture::led(&[1, 2, 3], 0, 1);
+    let mut fixture = Fixture::leader(&[1, 2, 3], 0, 1);
     let _ = fixture.append(10);
     let outcome = |fixture: &Fixture, terms| {
         let written_under = LeaderEpoch(5);
@@ -431,17 +433,17 @@ fn pending_append_survives_epoch_bump_of_same_leader() {
     };
     fixture.assign(&[1, 2], 1, 6, 30);
     assert_eq!(
-        outcome(&fixture, AppendTerms::Committed),
+        outcome(&fixture, AckCondition::Committed),
         AckOutcome::Waiting
     );
-    assert_eq!(outcome(&fixture, AppendTerms::Written), AckOutcome::Done);
+    assert_eq!(outcome(&fixture, AckCondition::Written), AckOutcome::Done);
     let _ = fixture.fetch(2, 10);
-    assert_eq!(outcome(&fixture, AppendTerms::Committed), AckOutcome::Done);
+    assert_eq!(outcome(&fixture, AckCondition::Committed), AckOutcome::Done);
     fixture.assign(&[1, 2], 2, 7, 31);
     fixture.assign(&[1, 2], 1, 8, 32);
     let ended = AckOutcome::LeadershipEnded;
     assert_eq!(
-        outcome(&fixture, AppendTerms::Committed),
+        outcome(&fixture, AckCondition::Committed),
         ended,
         "broker 2 was the leader in between"
     );
@@ -449,19 +451,21 @@ fn pending_append_survives_epoch_bump_of_same_leader() {
 
 #[test]
 fn unknown_outcome_resends_proposal_and_stale_outcome_is_ignored() {
-    let mut fixture = Fixture::led(&[1], 0, 1);
+    let mut fixture = Fixture::leader(&[1], 0, 1);
     let proposal = fixture.fetch(2, 0).and_then(|c| c.proposal).expect("joins");
-    let again = fixture.answer(&proposal, ProposalAnswer::Unknown).proposal;
+    let again = fixture
+        .resolve_proposal(&proposal, ProposalOutcome::Unknown)
+        .proposal;
     assert_eq!(again.as_ref(), Some(&proposal));
     fixture.assign(&[1, 2], 1, 6, 30);
     let before = fixture.replica.leader().unwrap().in_sync().clone();
-    let _ = fixture.committed(&proposal);
+    let _ = fixture.commit_proposal(&proposal);
     assert_eq!(fixture.replica.leader().unwrap().in_sync(), &before);
 }
 
 #[test]
 fn fetch_with_stale_broker_epoch_is_ignored() {
-    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.append(10);
     assert_eq!(fixture.fetch_with_epoch(2, 10, 3), None, "KIP-903");
     assert_eq!(fixture.watermark(), 0);
@@ -469,7 +473,7 @@ fn fetch_with_stale_broker_epoch_is_ignored() {
 
 #[test]
 fn fenced_or_restarted_broker_is_not_proposed_for_isr() {
-    let mut fixture = Fixture::led(&[1], 0, 1);
+    let mut fixture = Fixture::leader(&[1], 0, 1);
     fixture.alive.remove(&BrokerId(2));
     assert_eq!(
         fixture.fetch(2, 0).and_then(|c| c.proposal),
@@ -485,12 +489,12 @@ fn fenced_or_restarted_broker_is_not_proposed_for_isr() {
 
 #[test]
 fn append_is_acknowledged_only_by_leader_that_wrote_it() {
-    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.append(10);
     let outcome = |fixture: &Fixture| {
         fixture
             .replica
-            .ack_outcome(AppendTerms::Committed, Offset(10), LeaderEpoch(5))
+            .ack_outcome(AckCondition::Committed, Offset(10), LeaderEpoch(5))
     };
     assert_eq!(outcome(&fixture), AckOutcome::Waiting);
     let _ = fixture.fetch(2, 10);
@@ -501,13 +505,13 @@ fn append_is_acknowledged_only_by_leader_that_wrote_it() {
 
 #[test]
 fn flushed_durability_commits_only_flushed_records() {
-    let mut fixture = Fixture::led(&[1], 0, 1);
-    fixture.set(|settings| settings.durability = Durability::Flushed);
+    let mut fixture = Fixture::leader(&[1], 0, 1);
+    fixture.change_settings(|settings| settings.durability = Durability::Flushed);
     let _ = fixture.append(10);
     assert_eq!(fixture.watermark(), 0);
     assert_eq!(
         fixture.replica.decide_append(Acks::Leader),
-        Ok(AppendTerms::Flushed)
+        Ok(AckCondition::Flushed)
     );
     let none = |_: BrokerId| None;
     let flushed = fixture.replica.on_flushed(fixture.now, Offset(10), &none);
@@ -516,7 +520,7 @@ fn flushed_durability_commits_only_flushed_records() {
 
 #[test]
 fn new_leader_hides_latest_offset_until_epoch_start_commits() {
-    let mut fixture = Fixture::led(&[1, 2], 10, 1);
+    let mut fixture = Fixture::leader(&[1, 2], 10, 1);
     assert!(!fixture.replica.may_report_end());
     let _ = fixture.fetch(2, 10);
     assert!(fixture.replica.may_report_end());
@@ -524,7 +528,7 @@ fn new_leader_hides_latest_offset_until_epoch_start_commits() {
 
 #[test]
 fn older_metadata_is_ignored() {
-    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     fixture.assign(&[1], 2, 4, 19);
     assert!(fixture.replica.leader().is_some());
     assert_eq!(fixture.replica.leader_epoch(), LeaderEpoch(5));
@@ -533,8 +537,8 @@ fn older_metadata_is_ignored() {
 #[test]
 fn follower_leaves_isr_early_only_if_enough_members_remain() {
     for (min_in_sync, leaves) in [(2, true), (3, false)] {
-        let mut fixture = Fixture::led(&[1, 2, 3], 0, min_in_sync);
-        fixture.set(|settings| settings.commit_delay_max = LAG / 2);
+        let mut fixture = Fixture::leader(&[1, 2, 3], 0, min_in_sync);
+        fixture.change_settings(|settings| settings.commit_delay_max = LAG / 2);
         fixture.fetch(3, 0);
         let _ = fixture.append(10);
         fixture.now = fixture.now + LAG * 3 / 4;
@@ -542,7 +546,7 @@ fn follower_leaves_isr_early_only_if_enough_members_remain() {
         let proposal = fixture.replica.decide_shrink(fixture.now).proposal;
         assert_eq!(proposal.is_some(), leaves);
         if let Some(proposal) = proposal {
-            let answered = fixture.committed(&proposal);
+            let answered = fixture.commit_proposal(&proposal);
             let fetched = fixture.fetch(3, 0).expect("a follower");
             assert_eq!((answered.proposal, fetched.proposal), (None, None));
             fixture.assign(&[1, 2], 1, 5, 21);

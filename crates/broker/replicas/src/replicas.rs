@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use partition_log::{DirectoryHandle, FileCache, LogDirectory, OfflineDirectory};
 
-use crate::disks::compaction::Compacting;
-use crate::disks::directories::{Offline, RequestedDirectories};
+use crate::disks::compaction::LogCleaner;
+use crate::disks::directories::{OfflineDirectories, RequestedDirectories};
 use crate::disks::free_space::FreeSpace;
 use crate::disks::hung_disks::HungDisks;
 use crate::disks::jobs::DiskJobs;
 use crate::disks::repair::Repairs;
-use crate::disks::scrubbing::Scrubbing;
+use crate::disks::scrubbing::Scrubber;
 use crate::disks::slow_appends::SlowAppends;
 use crate::fetcher::ReplicaFetcher;
 use crate::fetcher::throttles::ReplicationThrottles;
@@ -18,13 +18,13 @@ use crate::fetcher::unreachable_leaders::UnreachableLeaders;
 use crate::monitoring::elr_ages::ElrAges;
 use crate::monitoring::losses::Losses;
 use crate::partitions::leader_isolation::LeaderIsolation;
-use crate::partitions::{Proposals, Table};
+use crate::partitions::{PartitionTable, Proposals};
 use crate::reports::directory_assignments::DirectoryAssignments;
 use crate::reports::leader_probes::LeaderProbes;
 use crate::reports::log_reports::LogReports;
 use crate::reports::withdrawals::ImpairedDirectories;
-use crate::runtime::calls::{CallNumbers, Calls};
-use crate::runtime::offload::Offloaded;
+use crate::runtime::calls::{CallIds, Calls};
+use crate::runtime::offload::OffloadedTasks;
 use crate::runtime::shared::Shared;
 use crate::runtime::sync::Mutex;
 use crate::runtime::watched_lock::WatchedLock;
@@ -34,7 +34,7 @@ use crate::runtime::watched_lock::WatchedLock;
 #[derive(Debug)]
 pub struct Replicas {
     pub(crate) shared: Arc<Shared>,
-    pub partitions: Table,
+    pub partitions: PartitionTable,
     /// In the order of `log.dirs`; `None` for one that failed or is closed. The lock is held during
     /// disk I/O, so requests and timers use [`Self::online_directories`] instead.
     pub directories: WatchedLock<Vec<Option<LogDirectory>>>,
@@ -42,7 +42,7 @@ pub struct Replicas {
     pub(crate) directory_handles: Mutex<Vec<Option<DirectoryHandle>>>,
     file_cache: Option<Arc<FileCache>>,
     /// Unusable log directories and their replicas.
-    pub offline: Offline,
+    pub offline: OfflineDirectories,
     /// Log directories requested for replicas that do not exist yet.
     pub requested_directories: RequestedDirectories,
     pub(crate) directory_assignments: DirectoryAssignments,
@@ -73,11 +73,9 @@ pub struct Replicas {
     /// How long each partition has had a non-empty ELR.
     pub elr_ages: ElrAges,
     pub(crate) disk_jobs: DiskJobs,
-    pub(crate) offloaded: Offloaded,
-    // RENAME scrubbing scrubber
-    pub(crate) scrubbing: Scrubbing,
-    // RENAME compacting log_cleaner
-    pub(crate) compacting: Compacting,
+    pub(crate) offloaded: OffloadedTasks,
+    pub(crate) scrubber: Scrubber,
+    pub(crate) log_cleaner: LogCleaner,
     pub(crate) repairs: Repairs,
     /// In-flight requests to other brokers and to controllers.
     pub calls: Calls<Self>,
@@ -89,16 +87,16 @@ impl Replicas {
         shared: Arc<Shared>,
         directories: Vec<LogDirectory>,
         offline: Vec<OfflineDirectory>,
-        calls: CallNumbers,
+        calls: CallIds,
     ) -> Self {
         let calls = Calls::new(calls, Arc::clone(&shared));
         Self {
             shared,
-            partitions: Table::default(),
+            partitions: PartitionTable::default(),
             file_cache: directories.first().map(LogDirectory::file_cache),
             directory_handles: Mutex::new(directories.iter().map(|it| Some(it.handle())).collect()),
             directories: WatchedLock::new(directories.into_iter().map(Some).collect()),
-            offline: Offline::new(offline),
+            offline: OfflineDirectories::new(offline),
             requested_directories: RequestedDirectories::default(),
             directory_assignments: DirectoryAssignments::default(),
             slow_disks: ImpairedDirectories::default(),
@@ -118,9 +116,9 @@ impl Replicas {
             log_reports: LogReports::default(),
             elr_ages: ElrAges::default(),
             disk_jobs: DiskJobs::default(),
-            offloaded: Offloaded::default(),
-            scrubbing: Scrubbing::default(),
-            compacting: Compacting::default(),
+            offloaded: OffloadedTasks::default(),
+            scrubber: Scrubber::default(),
+            log_cleaner: LogCleaner::default(),
             repairs: Repairs::default(),
             calls,
         }

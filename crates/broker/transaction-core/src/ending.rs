@@ -8,10 +8,8 @@ use types::{Instant, TopicPartition};
 use crate::{Producer, State, Transaction, TransactionVersion, TransactionalId};
 
 /// Initial backoff before a failed marker is resent. It doubles with each attempt.
-// RENAME PAUSE_MIN BACKOFF_MIN
-const PAUSE_MIN: Duration = Duration::from_millis(20);
-// RENAME PAUSE_MAX BACKOFF_MAX
-const PAUSE_MAX: Duration = Duration::from_secs(1);
+const BACKOFF_MIN: Duration = Duration::from_millis(20);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
 /// A commit or abort marker that partition leaders must write.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -31,8 +29,7 @@ pub enum MarkerOutcome {
     /// The marker was written or is not needed.
     Written,
     /// The write failed and must be retried later with the then-current leader.
-    // RENAME Repeat Retry
-    Repeat,
+    Retry,
 }
 
 /// The per-partition results for one marker.
@@ -46,8 +43,7 @@ pub struct MarkerResult {
 
 /// Counts of transaction completions that failed and await a retry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-// RENAME LateEndings CompletionBacklog
-pub struct LateEndings {
+pub struct CompletionBacklog {
     /// Number of partitions whose markers must be resent.
     pub partitions: usize,
     /// Number of transactions whose markers are written but whose completion record is not.
@@ -55,37 +51,30 @@ pub struct LateEndings {
 }
 
 #[derive(Debug)]
-// RENAME Ending PendingCompletion
-struct Ending {
+struct PendingCompletion {
     marker: Marker,
     /// Partitions whose marker has not been written yet.
-    // RENAME left remaining
-    left: BTreeSet<TopicPartition>,
+    remaining: BTreeSet<TopicPartition>,
     /// The remaining partitions whose marker must be resent at `retry_at`.
-    // RENAME again to_retry
-    again: Vec<TopicPartition>,
-    // RENAME again_at retry_at
-    again_at: Instant,
-    // RENAME pause backoff
-    pause: Duration,
+    to_retry: Vec<TopicPartition>,
+    retry_at: Instant,
+    backoff: Duration,
 }
 
 /// All transactions whose outcome is committed but that are not complete yet.
 #[derive(Debug, Default)]
-// RENAME Endings PendingCompletions
-pub(crate) struct Endings {
-    open: BTreeMap<TransactionalId, Ending>,
+pub(crate) struct PendingCompletions {
+    open: BTreeMap<TransactionalId, PendingCompletion>,
     /// Markers that are ready to be sent.
     due: Vec<Marker>,
     /// Transactions whose completion record could not be appended, with the time of the next
     /// attempt.
     unrecorded: BTreeMap<TransactionalId, Instant>,
     /// Earliest retry time.
-    // RENAME next next_retry
-    next: Option<Instant>,
+    next_retry: Option<Instant>,
 }
 
-impl Endings {
+impl PendingCompletions {
     /// Queues a transaction's markers. Returns `false` if it has no partitions and can complete
     /// immediately.
     pub(crate) fn begin(&mut self, id: &TransactionalId, transaction: &Transaction) -> bool {
@@ -100,12 +89,12 @@ impl Endings {
             return false;
         }
         self.due.push(marker.clone());
-        let ending = Ending {
+        let ending = PendingCompletion {
             marker,
-            left: transaction.partitions.clone(),
-            again: Vec::new(),
-            again_at: Instant::NEVER,
-            pause: PAUSE_MIN,
+            remaining: transaction.partitions.clone(),
+            to_retry: Vec::new(),
+            retry_at: Instant::NEVER,
+            backoff: BACKOFF_MIN,
         };
         self.open.insert(id.clone(), ending);
         true
@@ -115,10 +104,9 @@ impl Endings {
         self.open.keys()
     }
 
-    // RENAME late backlog
-    pub(crate) fn late(&self) -> LateEndings {
-        LateEndings {
-            partitions: self.open.values().map(|ending| ending.again.len()).sum(),
+    pub(crate) fn backlog(&self) -> CompletionBacklog {
+        CompletionBacklog {
+            partitions: self.open.values().map(|ending| ending.to_retry.len()).sum(),
             unrecorded: self.unrecorded.len(),
         }
     }
@@ -132,8 +120,7 @@ impl Endings {
     }
 
     /// Applies a marker result. Returns `true` if all markers of the transaction are now written.
-    // RENAME note apply_result
-    pub(crate) fn note(&mut self, now: Instant, result: &MarkerResult) -> bool {
+    pub(crate) fn apply_result(&mut self, now: Instant, result: &MarkerResult) -> bool {
         let Some(ending) = self.open.get_mut(&result.id) else {
             return false;
         };
@@ -143,18 +130,18 @@ impl Endings {
         for (partition, outcome) in &result.outcomes {
             match outcome {
                 MarkerOutcome::Written => {
-                    ending.left.remove(partition);
+                    ending.remaining.remove(partition);
                 }
-                MarkerOutcome::Repeat => ending.again.push(partition.clone()),
+                MarkerOutcome::Retry => ending.to_retry.push(partition.clone()),
             }
         }
-        if !ending.again.is_empty() && ending.again_at == Instant::NEVER {
-            let at = now + ending.pause;
-            ending.again_at = at;
-            ending.pause = (ending.pause * 2).min(PAUSE_MAX);
-            self.next = Some(self.next.map_or(at, |next| next.min(at)));
+        if !ending.to_retry.is_empty() && ending.retry_at == Instant::NEVER {
+            let at = now + ending.backoff;
+            ending.retry_at = at;
+            ending.backoff = (ending.backoff * 2).min(BACKOFF_MAX);
+            self.next_retry = Some(self.next_retry.map_or(at, |next| next.min(at)));
         }
-        let is_complete = ending.left.is_empty();
+        let is_complete = ending.remaining.is_empty();
         if is_complete {
             self.open.remove(&result.id);
         }
@@ -163,23 +150,22 @@ impl Endings {
 
     /// Schedules another attempt to append a transaction's completion record.
     pub(crate) fn record_later(&mut self, now: Instant, id: &TransactionalId) {
-        let at = now + PAUSE_MAX;
+        let at = now + BACKOFF_MAX;
         self.unrecorded.insert(id.clone(), at);
-        self.next = Some(self.next.map_or(at, |next| next.min(at)));
+        self.next_retry = Some(self.next_retry.map_or(at, |next| next.min(at)));
     }
 
     /// Requeues markers whose backoff has expired, and returns the transactions whose completion
     /// record is due for a retry.
-    // RENAME review poll_retries
-    pub(crate) fn review(&mut self, now: Instant) -> Vec<TransactionalId> {
-        if self.next.is_none_or(|next| now < next) {
+    pub(crate) fn poll_retries(&mut self, now: Instant) -> Vec<TransactionalId> {
+        if self.next_retry.is_none_or(|next| now < next) {
             return Vec::new();
         }
         for ending in self.open.values_mut() {
-            if ending.again_at <= now {
-                ending.again_at = Instant::NEVER;
+            if ending.retry_at <= now {
+                ending.retry_at = Instant::NEVER;
                 self.due.push(Marker {
-                    partitions: std::mem::take(&mut ending.again),
+                    partitions: std::mem::take(&mut ending.to_retry),
                     ..ending.marker.clone()
                 });
             }
@@ -192,13 +178,13 @@ impl Endings {
             }
             waits
         });
-        let again = self.open.values().map(|ending| ending.again_at);
+        let again = self.open.values().map(|ending| ending.retry_at);
         let all = again.chain(self.unrecorded.values().copied());
-        self.next = all.min().filter(|next| *next != Instant::NEVER);
+        self.next_retry = all.min().filter(|next| *next != Instant::NEVER);
         ready
     }
 
     pub(crate) fn next_deadline(&self) -> Instant {
-        self.next.unwrap_or(Instant::NEVER)
+        self.next_retry.unwrap_or(Instant::NEVER)
     }
 }

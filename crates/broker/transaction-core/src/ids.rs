@@ -83,13 +83,11 @@ impl TransactionVersion {
     /// Transaction log records have tagged fields.
     pub const TAGGED: Self = Self(1);
     /// The epoch is bumped after every transaction (KIP-890).
-    // RENAME RISING_EPOCH EPOCH_BUMP
-    pub const RISING_EPOCH: Self = Self(2);
+    pub const EPOCH_BUMP: Self = Self(2);
 
     /// Returns whether the epoch is bumped after every transaction.
     #[must_use]
-    // RENAME raises_epoch bumps_epoch
-    pub fn raises_epoch(self) -> bool {
-        self >= Self::RISING_EPOCH
+    pub fn bumps_epoch(self) -> bool {
+        self >= Self::EPOCH_BUMP
     }
 }

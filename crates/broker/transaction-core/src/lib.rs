@@ -10,13 +10,12 @@
 //! This crate contains no serialization, networking or clock access. The broker sends the markers
 //! and supplies producer IDs.
 
-// RENAME answers responses
-mod answers;
 mod ending;
 mod ids;
 mod invariants;
 mod parked;
 mod requests;
+mod responses;
 mod settings;
 mod state;
 mod transaction;
@@ -25,10 +24,10 @@ mod transactions;
 #[cfg(test)]
 mod tests;
 
-pub use answers::{Granted, TransactionError};
-pub use ending::{LateEndings, Marker, MarkerOutcome, MarkerResult};
+pub use ending::{CompletionBacklog, Marker, MarkerOutcome, MarkerResult};
 pub use ids::{Producer, ProducerIds, TransactionVersion, TransactionalId};
 pub use requests::{AddPartitions, EndTransaction, InitProducer, VerifyPartitions};
+pub use responses::{TransactionError, TransactionSuccess};
 pub use settings::TransactionSettings;
 pub use state::State;
 pub use transaction::{Transaction, TransactionRecord};

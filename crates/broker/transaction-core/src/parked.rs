@@ -11,43 +11,40 @@ use crate::{AddPartitions, InitProducer, TransactionalId};
 
 /// Maximum wait. It is short because responses on a connection are sent in order, so a parked
 /// request delays later ones.
-// RENAME PATIENCE PARK_TIMEOUT
-const PATIENCE: Duration = Duration::from_millis(50);
+const PARK_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// A request that resumes when the previous transaction completes.
 #[derive(Debug)]
-// RENAME Waiting ParkedRequest
-pub(crate) enum Waiting {
+pub(crate) enum ParkedRequest {
     Init(InitProducer),
     Add(AddPartitions),
 }
 
 #[derive(Debug, Default)]
-// RENAME Parked ParkedRequests
-pub(crate) struct Parked {
-    requests: BTreeMap<TransactionalId, Vec<(Ticket, Waiting)>>,
+pub(crate) struct ParkedRequests {
+    requests: BTreeMap<TransactionalId, Vec<(Ticket, ParkedRequest)>>,
     /// Request deadlines in ascending order. May include requests that have already resumed.
-    // RENAME until deadlines
-    until: VecDeque<(Instant, TransactionalId, Ticket)>,
+    deadlines: VecDeque<(Instant, TransactionalId, Ticket)>,
 }
 
-impl Parked {
+impl ParkedRequests {
     pub(crate) fn park(
         &mut self,
         now: Instant,
         id: TransactionalId,
         ticket: Ticket,
-        request: Waiting,
+        request: ParkedRequest,
     ) {
-        self.until.push_back((now + PATIENCE, id.clone(), ticket));
+        self.deadlines
+            .push_back((now + PARK_TIMEOUT, id.clone(), ticket));
         self.requests.entry(id).or_default().push((ticket, request));
     }
 
     /// Removes and returns the requests parked for this transactional ID.
-    pub(crate) fn take(&mut self, id: &TransactionalId) -> Vec<(Ticket, Waiting)> {
+    pub(crate) fn take(&mut self, id: &TransactionalId) -> Vec<(Ticket, ParkedRequest)> {
         let taken = self.requests.remove(id).unwrap_or_default();
         if self.requests.is_empty() {
-            self.until.clear();
+            self.deadlines.clear();
         }
         taken
     }
@@ -55,7 +52,7 @@ impl Parked {
     /// Removes and returns the requests that have timed out.
     pub(crate) fn expire(&mut self, now: Instant) -> Vec<Ticket> {
         let mut expired = Vec::new();
-        while let Some((_, id, ticket)) = self.until.pop_front_if(|(until, ..)| *until <= now) {
+        while let Some((_, id, ticket)) = self.deadlines.pop_front_if(|(until, ..)| *until <= now) {
             let Some(waiting) = self.requests.get_mut(&id) else {
                 continue;
             };
@@ -72,13 +69,13 @@ impl Parked {
 
     /// Removes and returns all requests.
     pub(crate) fn abandon(&mut self) -> Vec<Ticket> {
-        self.until.clear();
+        self.deadlines.clear();
         let all = std::mem::take(&mut self.requests).into_values().flatten();
         all.map(|(ticket, _)| ticket).collect()
     }
 
     pub(crate) fn next_deadline(&self) -> Instant {
-        let first = self.until.front();
+        let first = self.deadlines.front();
         first.map_or(Instant::NEVER, |(until, ..)| *until)
     }
 }

@@ -27,8 +27,7 @@ const STATES: [(State, i8, &str); 6] = [
     (State::CompleteAbort, 5, "CompleteAbort"),
 ];
 /// Kafka state names that this coordinator never reports.
-// RENAME NEVER_SEEN UNUSED_STATE_NAMES
-const NEVER_SEEN: [&str; 2] = ["Dead", "PrepareEpochFence"];
+const UNUSED_STATE_NAMES: [&str; 2] = ["Dead", "PrepareEpochFence"];
 
 impl State {
     /// Returns the state's code in the log.
@@ -57,7 +56,10 @@ impl State {
 
     /// Returns the names of all Kafka transaction states.
     pub fn names() -> impl Iterator<Item = &'static str> {
-        STATES.iter().map(|(.., name)| *name).chain(NEVER_SEEN)
+        STATES
+            .iter()
+            .map(|(.., name)| *name)
+            .chain(UNUSED_STATE_NAMES)
     }
 
     /// Returns whether `name` is a Kafka transaction state.

@@ -65,8 +65,7 @@ impl Transaction {
     }
 
     /// Returns a copy with the fields updated that every transition changes.
-    // RENAME next transition_to
-    fn next(&self, state: State, now: Timestamp) -> Self {
+    fn transition_to(&self, state: State, now: Timestamp) -> Self {
         Self {
             previous_id: self.producer.id,
             state,
@@ -76,8 +75,7 @@ impl Transaction {
     }
 
     /// Returns whether a producer that claims this ID and epoch may reinitialize.
-    // RENAME is_of accepts_producer
-    pub(crate) fn is_of(&self, expected: Producer) -> bool {
+    pub(crate) fn accepts_producer(&self, expected: Producer) -> bool {
         let is_retry_of_last_epoch = expected.id == self.previous_id && expected.is_exhausted();
         self.producer.epoch == ProducerEpoch::NONE
             || expected.id == self.producer.id
@@ -113,7 +111,7 @@ impl Transaction {
         } else if expected
             .is_none_or(|expected| expected == current || current == ProducerEpoch::NONE)
         {
-            producer.epoch = raised(current);
+            producer.epoch = bump_epoch(current);
         } else if expected == Some(self.last_epoch) {
             // This is a retry of a request whose response was lost.
             last_epoch = self.last_epoch;
@@ -126,7 +124,7 @@ impl Transaction {
             timeout_ms: request.timeout_ms,
             partitions: BTreeSet::new(),
             started: Timestamp::NONE,
-            ..self.next(State::Empty, now)
+            ..self.transition_to(State::Empty, now)
         })
     }
 
@@ -136,7 +134,7 @@ impl Transaction {
         client_version: TransactionVersion,
         now: Timestamp,
     ) -> Self {
-        let mut next = self.next(State::Ongoing, now);
+        let mut next = self.transition_to(State::Ongoing, now);
         next.partitions.extend(added.iter().cloned());
         next.client_version = client_version;
         if self.state != State::Ongoing {
@@ -147,19 +145,18 @@ impl Transaction {
 
     /// Moves to `PrepareCommit` or `PrepareAbort`. `next_id` is the producer ID to use
     /// afterwards if the epochs are exhausted.
-    // RENAME ending prepared
-    pub(crate) fn ending(
+    pub(crate) fn prepared(
         &self,
         state: State,
         client_version: TransactionVersion,
         next_id: Option<ProducerId>,
         now: Timestamp,
     ) -> Self {
-        let mut next = self.next(state, now);
+        let mut next = self.transition_to(state, now);
         next.client_version = client_version;
         next.next_id = next_id.unwrap_or(ProducerId::NONE);
-        if client_version.raises_epoch() {
-            next.producer.epoch = raised(self.producer.epoch);
+        if client_version.bumps_epoch() {
+            next.producer.epoch = bump_epoch(self.producer.epoch);
             next.last_epoch = self.producer.epoch;
         }
         if self.state != State::Ongoing {
@@ -176,11 +173,11 @@ impl Transaction {
         next_id: Option<ProducerId>,
         now: Timestamp,
     ) -> Self {
-        if version.raises_epoch() {
-            return self.ending(State::PrepareAbort, version, next_id, now);
+        if version.bumps_epoch() {
+            return self.prepared(State::PrepareAbort, version, next_id, now);
         }
-        let mut next = self.ending(State::PrepareAbort, TransactionVersion::FIRST, None, now);
-        next.producer.epoch = raised(self.producer.epoch);
+        let mut next = self.prepared(State::PrepareAbort, TransactionVersion::FIRST, None, now);
+        next.producer.epoch = bump_epoch(self.producer.epoch);
         next.last_epoch = ProducerEpoch::NONE;
         next
     }
@@ -195,13 +192,13 @@ impl Transaction {
             producer: self.producer_after_end(),
             next_id: ProducerId::NONE,
             partitions: BTreeSet::new(),
-            ..self.next(state, now)
+            ..self.transition_to(state, now)
         }
     }
 
     /// Returns the producer ID and epoch that apply once the prepared transaction completes.
     pub(crate) fn producer_after_end(&self) -> Producer {
-        if self.client_version.raises_epoch() && self.next_id != ProducerId::NONE {
+        if self.client_version.bumps_epoch() && self.next_id != ProducerId::NONE {
             Producer {
                 id: self.next_id,
                 epoch: ProducerEpoch(0),
@@ -219,7 +216,6 @@ impl Transaction {
 }
 
 /// Returns the next epoch, saturating at the maximum.
-// RENAME raised bump_epoch
-fn raised(epoch: ProducerEpoch) -> ProducerEpoch {
+fn bump_epoch(epoch: ProducerEpoch) -> ProducerEpoch {
     ProducerEpoch(epoch.0.saturating_add(1))
 }

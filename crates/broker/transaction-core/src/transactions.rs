@@ -3,24 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use coordinator_core::{NotCommitted, Shard, Step, Ticket};
+use coordinator_core::{Shard, Step, Ticket, WriteFailure};
 use types::{Instant, ProducerId, Timestamp};
 
-use crate::ending::{Endings, LateEndings};
+use crate::ending::{CompletionBacklog, PendingCompletions};
 use crate::invariants::assert_transition;
-use crate::parked::{Parked, Waiting};
+use crate::parked::{ParkedRequest, ParkedRequests};
 use crate::{
-    AddPartitions, EndTransaction, Granted, InitProducer, Marker, MarkerResult, Producer,
-    ProducerIds, State, Transaction, TransactionError, TransactionRecord, TransactionSettings,
-    TransactionVersion, TransactionalId, VerifyPartitions,
+    AddPartitions, EndTransaction, InitProducer, Marker, MarkerResult, Producer, ProducerIds,
+    State, Transaction, TransactionError, TransactionRecord, TransactionSettings,
+    TransactionSuccess, TransactionVersion, TransactionalId, VerifyPartitions,
 };
 
 /// Maximum number of transactional IDs expired per batch.
-// RENAME EXPIRED_AT_ONCE EXPIRATIONS_PER_BATCH_MAX
-const EXPIRED_AT_ONCE: usize = 500;
+const EXPIRATIONS_PER_BATCH_MAX: usize = 500;
 
-// RENAME Answer TransactionResult
-type Answer = Result<Granted, TransactionError>;
+type TransactionResult = Result<TransactionSuccess, TransactionError>;
 
 /// The state of one partition of `__transaction_state`.
 #[derive(Debug)]
@@ -28,13 +26,11 @@ pub struct Transactions {
     settings: TransactionSettings,
     /// The cluster's `transaction.version`.
     version: TransactionVersion,
-    // RENAME all by_id
-    all: BTreeMap<TransactionalId, Arc<Transaction>>,
+    by_id: BTreeMap<TransactionalId, Arc<Transaction>>,
     /// Transactional IDs in the `Ongoing` state.
     ongoing: BTreeSet<TransactionalId>,
-    // RENAME endings completions
-    endings: Endings,
-    parked: Parked,
+    completions: PendingCompletions,
+    parked: ParkedRequests,
     ids: Box<dyn ProducerIds>,
     next_timeout_check: Instant,
     next_expiration_check: Instant,
@@ -47,10 +43,10 @@ impl Transactions {
         Self {
             settings,
             version: TransactionVersion::FIRST,
-            all: BTreeMap::new(),
+            by_id: BTreeMap::new(),
             ongoing: BTreeSet::new(),
-            endings: Endings::default(),
-            parked: Parked::default(),
+            completions: PendingCompletions::default(),
+            parked: ParkedRequests::default(),
             ids,
             next_timeout_check: Instant(0),
             next_expiration_check: Instant(0),
@@ -64,36 +60,35 @@ impl Transactions {
     /// Returns whether any markers are ready to be sent.
     #[must_use]
     pub fn has_markers(&self) -> bool {
-        self.endings.has_due()
+        self.completions.has_due()
     }
 
     /// Removes and returns the markers that are ready to be sent.
     pub fn take_markers(&mut self) -> Vec<Marker> {
-        self.endings.take_due()
+        self.completions.take_due()
     }
 
     /// Iterates over all transactional IDs in sorted order.
     pub fn iter(&self) -> impl Iterator<Item = (&TransactionalId, &Transaction)> {
-        self.all.iter().map(|(id, value)| (id, &**value))
+        self.by_id.iter().map(|(id, value)| (id, &**value))
     }
 
     /// Iterates over the transactions that are ongoing or waiting for markers.
     pub fn open(&self) -> impl Iterator<Item = &Transaction> {
-        let ongoing = self.ongoing.iter().chain(self.endings.ids());
+        let ongoing = self.ongoing.iter().chain(self.completions.ids());
         ongoing.filter_map(|id| self.get(id.as_str()))
     }
 
     /// Returns how many markers and completion records await a retry.
     #[must_use]
-    // RENAME late_endings completion_backlog
-    pub fn late_endings(&self) -> LateEndings {
-        self.endings.late()
+    pub fn completion_backlog(&self) -> CompletionBacklog {
+        self.completions.backlog()
     }
 
     /// Returns the metadata of a transactional ID.
     #[must_use]
     pub fn get(&self, id: &str) -> Option<&Transaction> {
-        self.all.get(id).map(|value| &**value)
+        self.by_id.get(id).map(|value| &**value)
     }
 }
 
@@ -106,25 +101,25 @@ impl Transactions {
         step: &mut Step<'_, Self>,
     ) {
         if request.timeout_ms <= 0 || request.timeout_ms > self.settings.timeout_ms_max {
-            return step.answer_now(ticket, Err(TransactionError::InvalidTimeout));
+            return step.respond_now(ticket, Err(TransactionError::InvalidTimeout));
         }
-        let state = self.all.get(&request.id).map(|known| known.state);
+        let state = self.by_id.get(&request.id).map(|known| known.state);
         if state.is_some_and(State::is_ending) {
             let id = request.id.clone();
-            let waiting = Waiting::Init(request);
+            let waiting = ParkedRequest::Init(request);
             return self.parked.park(step.now.instant, id, ticket, waiting);
         }
         match self.decide_init(&request, step.now.wall) {
             Ok(next) => {
                 // If an open transaction has to be aborted first, the client must retry.
                 let answer = match next.state {
-                    State::Empty => Ok(Granted::to(next.producer)),
+                    State::Empty => Ok(TransactionSuccess::with_producer(next.producer)),
                     _ => Err(TransactionError::ConcurrentTransactions),
                 };
                 step.append(vec![self.record(&request.id, Some(next))]);
-                step.answer(ticket, answer);
+                step.respond(ticket, answer);
             }
-            Err(error) => step.answer(ticket, Err(error)),
+            Err(error) => step.respond(ticket, Err(error)),
         }
     }
 
@@ -133,13 +128,13 @@ impl Transactions {
         request: &InitProducer,
         now: Timestamp,
     ) -> Result<Transaction, TransactionError> {
-        let Some(known) = self.all.get(&request.id).cloned() else {
+        let Some(known) = self.by_id.get(&request.id).cloned() else {
             let unused = Transaction::unused(self.take_id()?);
             return unused.initialized(request, None, now);
         };
         if request
             .expected
-            .is_some_and(|expected| !known.is_of(expected))
+            .is_some_and(|expected| !known.accepts_producer(expected))
         {
             return Err(TransactionError::ProducerFenced);
         }
@@ -164,10 +159,10 @@ impl Transactions {
     ) {
         // Park before validating the producer: the request may already carry the ID and epoch that
         // follow the completing transaction.
-        let known = self.all.get(&request.id);
+        let known = self.by_id.get(&request.id);
         if known.is_some_and(|known| known.state.is_ending()) {
             let id = request.id.clone();
-            let waiting = Waiting::Add(request);
+            let waiting = ParkedRequest::Add(request);
             return self.parked.park(step.now.instant, id, ticket, waiting);
         }
         self.add_for_all(&[ticket], &request, step);
@@ -181,10 +176,10 @@ impl Transactions {
     ) {
         let answer = self.decide_add(request, step.now.wall).map(|record| {
             step.append(record.into_iter().collect());
-            Granted::AS_ASKED
+            TransactionSuccess::UNCHANGED
         });
         for ticket in tickets {
-            step.answer(*ticket, answer.clone());
+            step.respond(*ticket, answer.clone());
         }
     }
 
@@ -194,7 +189,7 @@ impl Transactions {
         request: &AddPartitions,
         now: Timestamp,
     ) -> Result<Option<TransactionRecord>, TransactionError> {
-        let known = self.all.get(&request.id);
+        let known = self.by_id.get(&request.id);
         let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
         check_producer(known, request.producer)?;
         let mut partitions = request.partitions.iter();
@@ -213,11 +208,11 @@ impl Transactions {
         request: &VerifyPartitions,
         step: &mut Step<'_, Self>,
     ) {
-        step.answer(ticket, self.verify(request));
+        step.respond(ticket, self.verify(request));
     }
 
-    fn verify(&self, request: &VerifyPartitions) -> Answer {
-        let known = self.all.get(&request.id);
+    fn verify(&self, request: &VerifyPartitions) -> TransactionResult {
+        let known = self.by_id.get(&request.id);
         let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
         check_producer(known, request.producer)?;
         if known.state.is_ending() {
@@ -225,7 +220,7 @@ impl Transactions {
         }
         let partitions = request.partitions.iter();
         let missing = partitions.filter(|partition| !known.partitions.contains(partition));
-        Ok(Granted {
+        Ok(TransactionSuccess {
             producer: Producer::NONE,
             missing: missing.cloned().collect(),
         })
@@ -233,14 +228,14 @@ impl Transactions {
 
     /// Handles EndTxn, responding once the outcome is committed to the log.
     pub fn end(&mut self, ticket: Ticket, request: &EndTransaction, step: &mut Step<'_, Self>) {
-        let decided = match request.version.raises_epoch() {
+        let decided = match request.version.bumps_epoch() {
             true => self.decide_end(request),
-            false => self.decide_end_of_first_version(request),
+            false => self.decide_end_without_epoch_bump(request),
         };
         let answer = decided.and_then(|decided| match decided {
-            End::Done(producer) => Ok(Granted::to(producer)),
-            End::Now { next_id } => {
-                let known = self.all.get(&request.id);
+            EndAction::AlreadyComplete(producer) => Ok(TransactionSuccess::with_producer(producer)),
+            EndAction::Prepare { next_id } => {
+                let known = self.by_id.get(&request.id);
                 let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
                 let version = request.version;
                 let state = if request.is_commit {
@@ -248,35 +243,34 @@ impl Transactions {
                 } else {
                     State::PrepareAbort
                 };
-                let next = known.ending(state, version, next_id, step.now.wall);
-                let producer = match version.raises_epoch() {
+                let next = known.prepared(state, version, next_id, step.now.wall);
+                let producer = match version.bumps_epoch() {
                     true => next.producer_after_end(),
                     false => Producer::NONE,
                 };
                 step.append(vec![self.record(&request.id, Some(next))]);
-                Ok(Granted::to(producer))
+                Ok(TransactionSuccess::with_producer(producer))
             }
         });
-        step.answer(ticket, answer);
+        step.respond(ticket, answer);
     }
 
     /// Validates EndTxn for clients without epoch bumps. Consecutive transactions share an epoch,
     /// so only the state can identify a retry.
-    // RENAME decide_end_of_first_version decide_end_without_epoch_bump
-    fn decide_end_of_first_version(
+    fn decide_end_without_epoch_bump(
         &self,
         request: &EndTransaction,
-    ) -> Result<End, TransactionError> {
-        let known = self.all.get(&request.id);
+    ) -> Result<EndAction, TransactionError> {
+        let known = self.by_id.get(&request.id);
         let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
         check_producer(known, request.producer)?;
         match (known.state, request.is_commit) {
-            (State::Ongoing, _) => Ok(End::Now { next_id: None }),
+            (State::Ongoing, _) => Ok(EndAction::Prepare { next_id: None }),
             (State::PrepareCommit | State::PrepareAbort, _) => {
                 Err(TransactionError::ConcurrentTransactions)
             }
             (State::CompleteCommit, true) | (State::CompleteAbort, false) => {
-                Ok(End::Done(Producer::NONE))
+                Ok(EndAction::AlreadyComplete(Producer::NONE))
             }
             _ => Err(TransactionError::InvalidState),
         }
@@ -284,8 +278,8 @@ impl Transactions {
 
     /// Validates EndTxn for clients whose epoch is bumped after every transaction. A request with
     /// the previous epoch is a retry.
-    fn decide_end(&mut self, request: &EndTransaction) -> Result<End, TransactionError> {
-        let known = self.all.get(&request.id).cloned();
+    fn decide_end(&mut self, request: &EndTransaction) -> Result<EndAction, TransactionError> {
+        let known = self.by_id.get(&request.id).cloned();
         let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
         if known.state.is_ending() {
             return Err(TransactionError::ConcurrentTransactions);
@@ -298,7 +292,7 @@ impl Transactions {
         }
         // If the last transaction did not bump the epoch, the current epoch belongs to a different
         // producer.
-        let is_repeated = known.client_version.raises_epoch()
+        let is_repeated = known.client_version.bumps_epoch()
             && (is_repeated_after_new_id
                 || i32::from(current.epoch.0) == i32::from(asked.epoch.0) + 1);
         if asked.epoch != current.epoch && !(is_repeated && known.state.has_ended()) {
@@ -306,13 +300,13 @@ impl Transactions {
         }
         match (known.state, request.is_commit, is_repeated) {
             (State::CompleteCommit, true, true) | (State::CompleteAbort, false, true) => {
-                Ok(End::Done(current))
+                Ok(EndAction::AlreadyComplete(current))
             }
             // A client that is unsure whether it has a transaction may abort anyway.
             (State::Ongoing, ..) | (_, false, false) => {
                 let needs_id = current.is_exhausted();
                 let next_id = needs_id.then(|| self.take_id()).transpose()?;
-                Ok(End::Now { next_id })
+                Ok(EndAction::Prepare { next_id })
             }
             _ => Err(TransactionError::InvalidState),
         }
@@ -320,22 +314,21 @@ impl Transactions {
 }
 
 /// Fails parked requests with a retriable error.
-// RENAME refuse reject_parked
-fn refuse(waiting: impl Iterator<Item = (Ticket, Waiting)>, step: &mut Step<'_, Transactions>) {
+fn reject_parked(
+    waiting: impl Iterator<Item = (Ticket, ParkedRequest)>,
+    step: &mut Step<'_, Transactions>,
+) {
     for (ticket, _) in waiting {
-        step.answer_now(ticket, Err(TransactionError::ConcurrentTransactions));
+        step.respond_now(ticket, Err(TransactionError::ConcurrentTransactions));
     }
 }
 
 /// The action that a valid EndTxn request requires.
-// RENAME End EndAction
-enum End {
+enum EndAction {
     /// The request is a retry, and the transaction has already ended with this outcome.
-    // RENAME Done AlreadyComplete
-    Done(Producer),
+    AlreadyComplete(Producer),
     /// The outcome must be appended to the log.
-    // RENAME Now Prepare
-    Now { next_id: Option<ProducerId> },
+    Prepare { next_id: Option<ProducerId> },
 }
 
 fn check_producer(known: &Transaction, asked: Producer) -> Result<(), TransactionError> {
@@ -354,7 +347,7 @@ impl Transactions {
         let now = step.now.instant;
         let complete = results
             .iter()
-            .filter(|result| self.endings.note(now, result));
+            .filter(|result| self.completions.apply_result(now, result));
         let complete: Vec<_> = complete.map(|result| result.id.clone()).collect();
         self.complete(complete.iter(), step);
     }
@@ -366,24 +359,23 @@ impl Transactions {
     ) {
         let now = step.now.wall;
         let ending = ids.filter_map(|id| {
-            let known = self.all.get(id).filter(|known| known.state.is_ending())?;
+            let known = self.by_id.get(id).filter(|known| known.state.is_ending())?;
             Some(self.record(id, Some(known.completed(now))))
         });
         step.append(ending.collect());
     }
 
     /// Queues the markers of transactions whose outcome is committed.
-    // RENAME begin_endings queue_markers
-    fn begin_endings<'a>(
+    fn queue_markers<'a>(
         &mut self,
         ids: impl Iterator<Item = &'a TransactionalId>,
         step: &mut Step<'_, Self>,
     ) {
         let mut without_partitions = Vec::new();
         for id in ids {
-            let known = self.all.get(id).filter(|known| known.state.is_ending());
+            let known = self.by_id.get(id).filter(|known| known.state.is_ending());
             if let Some(known) = known
-                && !self.endings.begin(id, known)
+                && !self.completions.begin(id, known)
             {
                 without_partitions.push(id);
             }
@@ -396,22 +388,22 @@ impl Transactions {
     /// built in the same step would overwrite each other. All other requests must retry.
     fn resume(&mut self, id: &TransactionalId, step: &mut Step<'_, Self>) {
         // The next transaction may already be ending. Its completion resumes the requests.
-        if self.all.get(id).is_some_and(|it| it.state.is_ending()) {
+        if self.by_id.get(id).is_some_and(|it| it.state.is_ending()) {
             return;
         }
         let mut waiting = self.parked.take(id).into_iter();
         let (mut tickets, mut merged) = match waiting.next() {
             None => return,
-            Some((ticket, Waiting::Init(request))) => {
+            Some((ticket, ParkedRequest::Init(request))) => {
                 self.init_producer(ticket, request, step);
-                return refuse(waiting, step);
+                return reject_parked(waiting, step);
             }
-            Some((ticket, Waiting::Add(request))) => (vec![ticket], request),
+            Some((ticket, ParkedRequest::Add(request))) => (vec![ticket], request),
         };
         let mut others = Vec::new();
         for (ticket, request) in waiting {
             match request {
-                Waiting::Add(same) if merged.is_same_transaction(&same) => {
+                ParkedRequest::Add(same) if merged.is_same_transaction(&same) => {
                     tickets.push(ticket);
                     merged.partitions.extend(same.partitions);
                 }
@@ -419,7 +411,7 @@ impl Transactions {
             }
         }
         self.add_for_all(&tickets, &merged, step);
-        refuse(others.into_iter(), step);
+        reject_parked(others.into_iter(), step);
     }
 
     /// Aborts transactions that have exceeded their timeout.
@@ -427,7 +419,7 @@ impl Transactions {
         let now = step.now.wall;
         let ongoing = self.ongoing.iter();
         let overdue = ongoing.filter_map(|id| {
-            let known = self.all.get(id).filter(|known| known.is_overdue(now))?;
+            let known = self.by_id.get(id).filter(|known| known.is_overdue(now))?;
             Some((id.clone(), Arc::clone(known)))
         });
         let overdue: Vec<_> = overdue.collect();
@@ -435,7 +427,7 @@ impl Transactions {
             // If no producer ID is available, try again at the next check.
             if let Ok(next) = self.fence(&known, now) {
                 // A parked request could otherwise resume before this record is written.
-                refuse(self.parked.take(&id).into_iter(), step);
+                reject_parked(self.parked.take(&id).into_iter(), step);
                 // One batch each, because these records list all partitions and can be large.
                 step.append(vec![self.record(&id, Some(next))]);
             }
@@ -447,7 +439,7 @@ impl Transactions {
         known: &Transaction,
         now: Timestamp,
     ) -> Result<Transaction, TransactionError> {
-        let needs_id = self.version.raises_epoch() && known.producer.is_exhausted();
+        let needs_id = self.version.bumps_epoch() && known.producer.is_exhausted();
         let next_id = needs_id.then(|| self.take_id()).transpose()?;
         Ok(known.fenced(self.version, next_id, now))
     }
@@ -460,12 +452,12 @@ impl Transactions {
             let is_open = known.state == State::Ongoing || known.state.is_ending();
             !is_open && known.updated.0 <= unused_since
         };
-        let expired = self.all.iter().filter(|(_, known)| is_expired(known));
+        let expired = self.by_id.iter().filter(|(_, known)| is_expired(known));
         let expired: Vec<_> = expired.map(|(id, _)| self.record(id, None)).collect();
         for record in &expired {
-            refuse(self.parked.take(&record.id).into_iter(), step);
+            reject_parked(self.parked.take(&record.id).into_iter(), step);
         }
-        for records in expired.chunks(EXPIRED_AT_ONCE) {
+        for records in expired.chunks(EXPIRATIONS_PER_BATCH_MAX) {
             step.append(records.to_vec());
         }
     }
@@ -485,11 +477,11 @@ impl Transactions {
 
 impl Shard for Transactions {
     type Record = TransactionRecord;
-    type Answer = Answer;
+    type Response = TransactionResult;
 
     fn replay(&mut self, record: &TransactionRecord, _: Option<ProducerId>) {
         let Some(value) = &record.value else {
-            self.all.remove(&record.id);
+            self.by_id.remove(&record.id);
             self.ongoing.remove(&record.id);
             return;
         };
@@ -498,38 +490,38 @@ impl Shard for Transactions {
         } else {
             self.ongoing.remove(&record.id);
         }
-        self.all.insert(record.id.clone(), Arc::clone(value));
+        self.by_id.insert(record.id.clone(), Arc::clone(value));
     }
 
-    fn written(&mut self, records: &[TransactionRecord]) {
+    fn on_written(&mut self, records: &[TransactionRecord]) {
         for record in records {
             assert_transition(self.get(record.id.as_str()), record);
             self.replay(record, None);
         }
     }
 
-    fn loaded(&mut self, step: &mut Step<'_, Self>) {
+    fn on_loaded(&mut self, step: &mut Step<'_, Self>) {
         let now = step.now.instant;
         self.next_timeout_check = now + self.settings.timeout_check_interval;
         self.next_expiration_check = now + self.settings.expiration_check_interval;
-        let all: Vec<_> = self.all.keys().cloned().collect();
-        self.begin_endings(all.iter(), step);
+        let all: Vec<_> = self.by_id.keys().cloned().collect();
+        self.queue_markers(all.iter(), step);
     }
 
     fn next_deadline(&self) -> Instant {
         let never = |is_needed: bool, at| if is_needed { at } else { Instant::NEVER };
         never(!self.ongoing.is_empty(), self.next_timeout_check)
-            .min(never(!self.all.is_empty(), self.next_expiration_check))
-            .min(self.endings.next_deadline())
+            .min(never(!self.by_id.is_empty(), self.next_expiration_check))
+            .min(self.completions.next_deadline())
             .min(self.parked.next_deadline())
     }
 
     fn tick(&mut self, step: &mut Step<'_, Self>) {
         let now = step.now.instant;
-        let unrecorded = self.endings.review(now);
+        let unrecorded = self.completions.poll_retries(now);
         self.complete(unrecorded.iter(), step);
         for ticket in self.parked.expire(now) {
-            step.answer_now(ticket, Err(TransactionError::ConcurrentTransactions));
+            step.respond_now(ticket, Err(TransactionError::ConcurrentTransactions));
         }
         if self.next_timeout_check <= now {
             self.next_timeout_check = now + self.settings.timeout_check_interval;
@@ -541,11 +533,11 @@ impl Shard for Transactions {
         }
     }
 
-    fn committed(&mut self, records: &[TransactionRecord], step: &mut Step<'_, Self>) {
+    fn on_committed(&mut self, records: &[TransactionRecord], step: &mut Step<'_, Self>) {
         let state = |record: &TransactionRecord| record.value.as_ref().map(|value| value.state);
         let ending = records.iter();
         let ending = ending.filter(|record| state(record).is_some_and(State::is_ending));
-        self.begin_endings(ending.map(|record| &record.id), step);
+        self.queue_markers(ending.map(|record| &record.id), step);
         for record in records {
             if state(record).is_some_and(State::has_ended) {
                 self.resume(&record.id, step);
@@ -553,18 +545,18 @@ impl Shard for Transactions {
         }
     }
 
-    fn not_committed(
+    fn on_write_failed(
         &mut self,
         records: &[TransactionRecord],
-        why: NotCommitted,
+        why: WriteFailure,
         step: &mut Step<'_, Self>,
     ) {
-        if why == NotCommitted::TimedOut {
+        if why == WriteFailure::TimedOut {
             return;
         }
         // The batch may exceed `max.message.bytes`. Its records belong to different transactional
         // ids, so they need not be written atomically.
-        if why == NotCommitted::Refused && records.len() > 1 {
+        if why == WriteFailure::Rejected && records.len() > 1 {
             for half in records.chunks(records.len().div_ceil(2)) {
                 step.append(half.to_vec());
             }
@@ -573,22 +565,22 @@ impl Shard for Transactions {
         for record in records {
             // The markers are already written, so the completion must be recorded eventually.
             if self
-                .all
+                .by_id
                 .get(&record.id)
                 .is_some_and(|known| known.state.is_ending())
             {
-                self.endings.record_later(step.now.instant, &record.id);
+                self.completions.record_later(step.now.instant, &record.id);
             }
         }
     }
 
     fn resign(&mut self, step: &mut Step<'_, Self>) {
         for ticket in self.parked.abandon() {
-            step.answer_now(ticket, Err(TransactionError::NotCoordinator));
+            step.respond_now(ticket, Err(TransactionError::NotCoordinator));
         }
     }
 
-    fn failed(_: &Answer, why: NotCommitted) -> Answer {
+    fn error_response(_: &TransactionResult, why: WriteFailure) -> TransactionResult {
         Err(why.into())
     }
 }

@@ -69,8 +69,7 @@ pub enum AlterConfigError {
     /// The request lists the resource more than once.
     DuplicateResource,
     /// The request lists this key more than once for the resource.
-    // RENAME NamedTwice DuplicateKey
-    NamedTwice(String),
+    DuplicateKey(String),
     /// The request has a null value for these keys.
     NullValue(String),
     /// The key is unknown or its value is invalid.
@@ -80,11 +79,9 @@ pub enum AlterConfigError {
     /// The key or value exceeds [`VALUE_BYTES_MAX`].
     ValueTooLong(String),
     /// `min.insync.replicas` cannot be set per broker while ELR is enabled.
-    // RENAME MinimumOfOneBroker BrokerLevelMinIsr
-    MinimumOfOneBroker,
+    BrokerLevelMinIsr,
     /// The cluster-wide `min.insync.replicas` cannot be removed while ELR is enabled.
-    // RENAME MinimumOfClusterRemoved ClusterMinIsrRemoved
-    MinimumOfClusterRemoved,
+    ClusterMinIsrRemoved,
     /// The named broker has not validated a change to its TLS or SASL settings. The name is empty
     /// for the cluster-wide default.
     UnvalidatedSecurity(String),
@@ -107,7 +104,7 @@ impl fmt::Display for AlterConfigError {
                  empty for all brokers."
             ),
             Self::DuplicateResource => f.write_str("Each resource must appear at most once."),
-            Self::NamedTwice(what) => write!(f, "Error due to duplicate config keys: {what}"),
+            Self::DuplicateKey(what) => write!(f, "Error due to duplicate config keys: {what}"),
             Self::NullValue(keys) => write!(f, "Null value not supported for : {keys}"),
             Self::Invalid(error) => error.fmt(f),
             Self::NotAList(key) => {
@@ -122,12 +119,12 @@ impl fmt::Display for AlterConfigError {
                  value size of \
                  {VALUE_BYTES_MAX} bytes."
             ),
-            Self::MinimumOfOneBroker => f.write_str(
+            Self::BrokerLevelMinIsr => f.write_str(
                 "Broker-level min.insync.replicas cannot be altered while ELR is enabled. Set it \
                  for the topic, or for all \
                  brokers.",
             ),
-            Self::MinimumOfClusterRemoved => f.write_str(
+            Self::ClusterMinIsrRemoved => f.write_str(
                 "Cluster-level min.insync.replicas cannot be removed while ELR is enabled. Set it \
                  to another value.",
             ),
@@ -148,15 +145,14 @@ impl fmt::Display for AlterConfigError {
 impl std::error::Error for AlterConfigError {}
 
 /// One result per resource, in request order.
-// RENAME AlterConfigAnswers AlterConfigResults
-pub type AlterConfigAnswers = Vec<Result<(), AlterConfigError>>;
+pub type AlterConfigResults = Vec<Result<(), AlterConfigError>>;
 
 /// Handles IncrementalAlterConfigs (KIP-339). The changes to each resource are atomic.
 pub fn decide_incremental_alter_configs(
     cluster: Cluster<'_>,
     alterations: &[ConfigAlteration<ConfigOperation>],
     options: AlterOptions,
-) -> Decision<AlterConfigAnswers> {
+) -> Decision<AlterConfigResults> {
     decide(cluster, alterations, options, incremental_values)
 }
 
@@ -166,7 +162,7 @@ pub fn decide_alter_configs(
     cluster: Cluster<'_>,
     alterations: &[ConfigAlteration<Option<String>>],
     options: AlterOptions,
-) -> Decision<AlterConfigAnswers> {
+) -> Decision<AlterConfigResults> {
     decide(cluster, alterations, options, |_, current, keys| {
         replacing_values(current, keys)
     })
@@ -225,7 +221,7 @@ fn decide<Operation>(
         &Config,
         &[(String, Operation)],
     ) -> Result<NewValues, AlterConfigError>,
-) -> Decision<AlterConfigAnswers> {
+) -> Decision<AlterConfigResults> {
     let mut records = Vec::new();
     let mut minimum = Vec::new();
     let none = Config::new();
@@ -291,7 +287,7 @@ fn check_keys<Operation>(keys: &[(String, Operation)]) -> Result<(), AlterConfig
         .zip(sorted.iter().skip(1))
         .find(|(left, right)| left == right)
     {
-        Some((key, _)) => Err(AlterConfigError::NamedTwice((*key).clone())),
+        Some((key, _)) => Err(AlterConfigError::DuplicateKey((*key).clone())),
         None => Ok(()),
     }
 }
@@ -372,8 +368,8 @@ fn check_values(
     // Like Kafka, check this only after all values have been validated.
     let minimum = values.get(MIN_IN_SYNC_REPLICAS);
     match minimum.filter(|_| !is_topic && image.eligible_leader_replicas_enabled()) {
-        Some(_) if !all_brokers => return Err(AlterConfigError::MinimumOfOneBroker),
-        Some(None) => return Err(AlterConfigError::MinimumOfClusterRemoved),
+        Some(_) if !all_brokers => return Err(AlterConfigError::BrokerLevelMinIsr),
+        Some(None) => return Err(AlterConfigError::ClusterMinIsrRemoved),
         _ => {}
     }
     if is_topic {

@@ -14,8 +14,7 @@ pub struct Decision<T> {
     /// The response, sent once the records are committed, or immediately if there are none.
     pub outcome: T,
     /// Whether it is safe to commit only a prefix of the records.
-    // RENAME may_be_cut is_splittable
-    pub may_be_cut: bool,
+    pub is_splittable: bool,
 }
 
 impl<T> Decision<T> {
@@ -24,23 +23,21 @@ impl<T> Decision<T> {
         Self {
             records,
             outcome,
-            may_be_cut: false,
+            is_splittable: false,
         }
     }
 
     /// Creates a decision of which any prefix may be committed on its own.
-    // RENAME in_parts splittable
-    pub fn in_parts(records: Vec<Record>, outcome: T) -> Self {
+    pub fn splittable(records: Vec<Record>, outcome: T) -> Self {
         Self {
             records,
             outcome,
-            may_be_cut: true,
+            is_splittable: true,
         }
     }
 
     /// Creates a decision without records.
-    // RENAME nothing no_change
-    pub fn nothing(outcome: T) -> Self {
+    pub fn no_change(outcome: T) -> Self {
         Self::atomic(Vec::new(), outcome)
     }
 }

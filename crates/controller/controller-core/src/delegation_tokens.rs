@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use authentication::DelegationTokenKey;
 use metadata::records::{DelegationTokenRecord, RemoveDelegationTokenRecord};
-use metadata::{Level, Record};
+use metadata::{MetadataVersion, Record};
 use settings::DelegationTokensConfig;
 use types::{Principal, Timestamp};
 
@@ -51,13 +51,12 @@ pub enum DelegationTokenError {
     NotRenewer,
 }
 
-// RENAME enabled require_enabled
-fn enabled<'c>(
+fn require_enabled<'c>(
     cluster: Cluster<'_>,
     config: Option<&'c DelegationTokensConfig>,
 ) -> Result<&'c DelegationTokensConfig, DelegationTokenError> {
     let config = config.ok_or(DelegationTokenError::Disabled)?;
-    match cluster.image.level() < Level::DELEGATION_TOKENS {
+    match cluster.image.level() < MetadataVersion::DELEGATION_TOKENS {
         true => Err(DelegationTokenError::MetadataVersion),
         false => Ok(config),
     }
@@ -67,27 +66,26 @@ fn enabled<'c>(
 pub fn decide_create_delegation_token(
     cluster: Cluster<'_>,
     config: Option<&DelegationTokensConfig>,
-    // RENAME asked request
-    asked: NewDelegationToken,
+    request: NewDelegationToken,
     now: Timestamp,
 ) -> Decision<Result<DelegationTokenRecord, DelegationTokenError>> {
-    let mut users = asked.renewers.iter().chain([&asked.owner]);
+    let mut users = request.renewers.iter().chain([&request.owner]);
     if users.any(|user| &*user.kind != USER) {
-        return Decision::nothing(Err(DelegationTokenError::NotUser));
+        return Decision::no_change(Err(DelegationTokenError::NotUser));
     }
-    let config = match enabled(cluster, config) {
+    let config = match require_enabled(cluster, config) {
         Ok(config) => config,
-        Err(error) => return Decision::nothing(Err(error)),
+        Err(error) => return Decision::no_change(Err(error)),
     };
-    let lifetime_ms = match asked.lifetime_ms {
+    let lifetime_ms = match request.lifetime_ms {
         ..=0 => config.lifetime_ms_max,
         wanted => wanted.min(config.lifetime_ms_max),
     };
     let max_timestamp = now.0.saturating_add(lifetime_ms);
     let token = DelegationTokenRecord {
-        owner: asked.owner.to_string().into(),
-        requester: asked.requester.to_string().into(),
-        renewers: asked
+        owner: request.owner.to_string().into(),
+        requester: request.requester.to_string().into(),
+        renewers: request
             .renewers
             .iter()
             .map(|it| it.to_string().into())
@@ -98,21 +96,20 @@ pub fn decide_create_delegation_token(
             .0
             .saturating_add(config.expiry_time_ms)
             .min(max_timestamp),
-        token_id: asked.id.into(),
+        token_id: request.id.into(),
     };
     Decision::atomic(vec![token.clone().into()], Ok(token))
 }
 
 /// Finds the token with this HMAC and checks that `user` may change it. Also returns the configured
 /// expiry time in milliseconds.
-// RENAME find find_renewable_token
-fn find<'a>(
+fn find_renewable_token<'a>(
     cluster: Cluster<'a>,
     config: Option<&DelegationTokensConfig>,
     hmac: &[u8],
     user: &Principal,
 ) -> Result<(&'a Arc<DelegationTokenRecord>, i64), DelegationTokenError> {
-    let config = enabled(cluster, config)?;
+    let config = require_enabled(cluster, config)?;
     let key = DelegationTokenKey::new(&config.secret);
     let tokens = &cluster.image.security_and_quotas().delegation_tokens;
     let mut tokens = tokens.values();
@@ -133,8 +130,10 @@ pub fn is_expired(token: &DelegationTokenRecord, now: Timestamp) -> bool {
 }
 
 /// Sets a token's expiry time, capped at its maximum lifetime.
-// RENAME until set_expiry
-fn until(token: &DelegationTokenRecord, end: i64) -> Decision<Result<i64, DelegationTokenError>> {
+fn set_expiry(
+    token: &DelegationTokenRecord,
+    end: i64,
+) -> Decision<Result<i64, DelegationTokenError>> {
     let end = end.min(token.max_timestamp);
     let changed = DelegationTokenRecord {
         expiration_timestamp: end,
@@ -152,10 +151,10 @@ pub fn decide_renew_delegation_token(
     period_ms: i64,
     now: Timestamp,
 ) -> Decision<Result<i64, DelegationTokenError>> {
-    match find(cluster, config, hmac, user) {
-        Err(error) => Decision::nothing(Err(error)),
+    match find_renewable_token(cluster, config, hmac, user) {
+        Err(error) => Decision::no_change(Err(error)),
         Ok((token, _)) if is_expired(token, now) => {
-            Decision::nothing(Err(DelegationTokenError::Expired))
+            Decision::no_change(Err(DelegationTokenError::Expired))
         }
         Ok((token, most)) => {
             let period_ms = if period_ms > 0 {
@@ -163,7 +162,7 @@ pub fn decide_renew_delegation_token(
             } else {
                 most
             };
-            until(token, now.0.saturating_add(period_ms))
+            set_expiry(token, now.0.saturating_add(period_ms))
         }
     }
 }
@@ -177,18 +176,17 @@ pub fn decide_expire_delegation_token(
     period_ms: i64,
     now: Timestamp,
 ) -> Decision<Result<i64, DelegationTokenError>> {
-    match find(cluster, config, hmac, user) {
-        Err(error) => Decision::nothing(Err(error)),
-        Ok((token, _)) if period_ms < 0 => Decision::atomic(vec![removed(token)], Ok(now.0)),
+    match find_renewable_token(cluster, config, hmac, user) {
+        Err(error) => Decision::no_change(Err(error)),
+        Ok((token, _)) if period_ms < 0 => Decision::atomic(vec![removal_record(token)], Ok(now.0)),
         Ok((token, _)) if is_expired(token, now) => {
-            Decision::nothing(Err(DelegationTokenError::Expired))
+            Decision::no_change(Err(DelegationTokenError::Expired))
         }
-        Ok((token, _)) => until(token, now.0.saturating_add(period_ms)),
+        Ok((token, _)) => set_expiry(token, now.0.saturating_add(period_ms)),
     }
 }
 
-// RENAME removed removal_record
-fn removed(token: &DelegationTokenRecord) -> Record {
+fn removal_record(token: &DelegationTokenRecord) -> Record {
     let token_id = token.token_id.clone();
     RemoveDelegationTokenRecord { token_id }.into()
 }
@@ -200,7 +198,7 @@ pub fn decide_remove_expired_delegation_tokens(
 ) -> Decision<usize> {
     let tokens = &cluster.image.security_and_quotas().delegation_tokens;
     let expired = tokens.values().filter(|token| is_expired(token, now));
-    let records: Vec<Record> = expired.map(|token| removed(token)).collect();
+    let records: Vec<Record> = expired.map(|token| removal_record(token)).collect();
     let count = records.len();
-    Decision::in_parts(records, count)
+    Decision::splittable(records, count)
 }

@@ -9,8 +9,8 @@ use metadata::records::{
     BeginTransactionRecord, ConfigRecord, EndTransactionRecord, FeatureLevelRecord,
 };
 use metadata::{
-    ConfigResource, ConfigResourceType, ELIGIBLE_LEADER_REPLICAS_VERSION, FeatureRange, Level,
-    METADATA_VERSION, Record, TRANSACTION_VERSION,
+    ConfigResource, ConfigResourceType, ELIGIBLE_LEADER_REPLICAS_VERSION, FeatureRange,
+    METADATA_VERSION, MetadataVersion, Record, TRANSACTION_VERSION,
 };
 
 use crate::decision::Decision;
@@ -36,12 +36,11 @@ pub fn supported_features() -> BTreeMap<Arc<str>, FeatureRange> {
 
 /// Returns a new cluster's feature levels, `metadata.version` first. These are the levels chosen
 /// when the log directories were formatted, limited to the supported ranges, or else the latest.
-// RENAME first_levels initial_levels
-fn first_levels(settings: &ClusterSettings) -> Vec<(&str, i16)> {
+fn initial_levels(settings: &ClusterSettings) -> Vec<(&str, i16)> {
     let formatted = &settings.formatted_features;
     let Some(&metadata_version) = formatted.get(METADATA_VERSION) else {
         return vec![
-            (METADATA_VERSION, Level::LATEST.0),
+            (METADATA_VERSION, MetadataVersion::LATEST.0),
             (ELIGIBLE_LEADER_REPLICAS_VERSION, 1),
             (TRANSACTION_VERSION, 2),
         ];
@@ -54,7 +53,8 @@ fn first_levels(settings: &ClusterSettings) -> Vec<(&str, i16)> {
         let highest = supported.get(name.as_str())?.max;
         Some((name.as_str(), (*level).min(highest))).filter(|(_, level)| *level > 0)
     });
-    let metadata_version = metadata_version.clamp(Level::OLDEST.0, Level::LATEST.0);
+    let metadata_version =
+        metadata_version.clamp(MetadataVersion::OLDEST.0, MetadataVersion::LATEST.0);
     std::iter::once((METADATA_VERSION, metadata_version))
         .chain(others)
         .collect()
@@ -66,7 +66,7 @@ fn first_levels(settings: &ClusterSettings) -> Vec<(&str, i16)> {
 ///
 /// An existing `min.insync.replicas`, such as one in ZooKeeper data taken over from Kafka, is kept.
 pub(crate) fn bootstrap_records(cluster: Cluster<'_>) -> Vec<Record> {
-    let levels = first_levels(cluster.settings);
+    let levels = initial_levels(cluster.settings);
     let level_of = |feature: &str| {
         let found = levels.iter().find(|(name, _)| *name == feature);
         found.map_or(0, |(_, level)| *level)
@@ -74,7 +74,8 @@ pub(crate) fn bootstrap_records(cluster: Cluster<'_>) -> Vec<Record> {
     let configured = cluster.image.config(&ConfigResource::all_brokers());
     let is_set = configured.is_some_and(|config| config.contains_key(MIN_IN_SYNC_REPLICAS));
     let needs_minimum = level_of(ELIGIBLE_LEADER_REPLICAS_VERSION) > 0 && !is_set;
-    let in_transaction = Level(level_of(METADATA_VERSION)) >= Level::TRANSACTIONS;
+    let in_transaction =
+        MetadataVersion(level_of(METADATA_VERSION)) >= MetadataVersion::TRANSACTIONS;
     let mut records: Vec<Record> = Vec::new();
     if in_transaction {
         let name = Some("Bootstrap records".into());
@@ -87,7 +88,7 @@ pub(crate) fn bootstrap_records(cluster: Cluster<'_>) -> Vec<Record> {
             feature_level,
         })
     }));
-    records.extend(needs_minimum.then(|| minimum_record(cluster.settings)));
+    records.extend(needs_minimum.then(|| min_isr_record(cluster.settings)));
     let users = cluster.settings.formatted_users.iter();
     records.extend(users.cloned().map(Record::from));
     if in_transaction {
@@ -96,8 +97,7 @@ pub(crate) fn bootstrap_records(cluster: Cluster<'_>) -> Vec<Record> {
     records
 }
 
-// RENAME minimum_record min_isr_record
-fn minimum_record(settings: &ClusterSettings) -> Record {
+fn min_isr_record(settings: &ClusterSettings) -> Record {
     let minimum = match settings.min_in_sync_replicas {
         Some(minimum) => minimum.to_string(),
         None => MIN_IN_SYNC_REPLICAS_DEFAULT.to_string(),
@@ -140,8 +140,7 @@ pub enum UpdateFeaturesError {
         feature: String,
         level: i16,
         /// Names the node that lacks support, and its supported range.
-        // RENAME why reason
-        why: String,
+        reason: String,
     },
     /// The upgrade type does not allow a change in this direction.
     WrongDirection {
@@ -151,20 +150,19 @@ pub enum UpdateFeaturesError {
     },
     /// The downgrade would lose metadata.
     LosesMetadata {
-        current: Level,
-        level: Level,
+        current: MetadataVersion,
+        level: MetadataVersion,
     },
     /// The feature requires a higher `metadata.version`.
     NeedsMetadataVersion {
         feature: String,
         level: i16,
         /// The lowest `metadata.version` that supports the level.
-        needs: Level,
+        needs: MetadataVersion,
     },
     Negative(String, i16),
     /// The request lists a feature more than once.
-    // RENAME NamedTwice DuplicateFeature
-    NamedTwice(String),
+    DuplicateFeature(String),
 }
 
 impl fmt::Display for UpdateFeaturesError {
@@ -173,7 +171,7 @@ impl fmt::Display for UpdateFeaturesError {
             Self::Unsupported {
                 feature,
                 level,
-                why,
+                reason: why,
             } => {
                 write!(
                     f,
@@ -218,7 +216,7 @@ impl fmt::Display for UpdateFeaturesError {
                 "Invalid update version {level} for feature {feature}. A feature version cannot be \
                  less than 0."
             ),
-            Self::NamedTwice(feature) => {
+            Self::DuplicateFeature(feature) => {
                 write!(f, "Feature {feature} is in the request more than once.")
             }
         }
@@ -240,7 +238,9 @@ pub fn decide_update_features(
             .take(place)
             .any(|earlier| earlier.feature == update.feature)
         {
-            return Err(UpdateFeaturesError::NamedTwice(update.feature.clone()));
+            return Err(UpdateFeaturesError::DuplicateFeature(
+                update.feature.clone(),
+            ));
         }
         check_update(cluster, update)?;
         check_metadata_version(cluster, update, updates)?;
@@ -259,7 +259,7 @@ pub fn decide_update_features(
         let has_minimum =
             all_brokers.is_some_and(|config| config.contains_key(MIN_IN_SYNC_REPLICAS));
         if update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION && update.level > 0 && !has_minimum {
-            records.push(minimum_record(cluster.settings));
+            records.push(min_isr_record(cluster.settings));
         }
     }
     if validate_only {
@@ -277,21 +277,24 @@ fn check_metadata_version(
 ) -> Result<(), UpdateFeaturesError> {
     let current = cluster.image.level();
     if update.feature == METADATA_VERSION {
-        let level = Level(update.level);
-        return match current.loses_metadata_at(level) {
+        let level = MetadataVersion(update.level);
+        return match current.is_lossy_downgrade_to(level) {
             true => Err(UpdateFeaturesError::LosesMetadata { current, level }),
             false => Ok(()),
         };
     }
     let mut together = updates.iter();
     let together = together.find(|it| it.feature == METADATA_VERSION);
-    let metadata_version = together.map_or(current, |it| Level(it.level));
+    let metadata_version = together.map_or(current, |it| MetadataVersion(it.level));
     let is_eligible_leaders = update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION;
-    if is_eligible_leaders && update.level > 0 && metadata_version < Level::ELIGIBLE_LEADERS {
+    if is_eligible_leaders
+        && update.level > 0
+        && metadata_version < MetadataVersion::ELIGIBLE_LEADERS
+    {
         return Err(UpdateFeaturesError::NeedsMetadataVersion {
             feature: update.feature.clone(),
             level: update.level,
-            needs: Level::ELIGIBLE_LEADERS,
+            needs: MetadataVersion::ELIGIBLE_LEADERS,
         });
     }
     Ok(())
@@ -333,7 +336,7 @@ fn check_update(cluster: Cluster<'_>, update: &FeatureUpdate) -> Result<(), Upda
             return Err(UpdateFeaturesError::Unsupported {
                 feature,
                 level,
-                why,
+                reason: why,
             });
         }
     }
@@ -344,7 +347,7 @@ fn check_update(cluster: Cluster<'_>, update: &FeatureUpdate) -> Result<(), Upda
         Some(id) => Err(UpdateFeaturesError::Unsupported {
             feature,
             level,
-            why: format!("Controller {id} has not registered, and may not support this feature"),
+            reason: format!("Controller {id} has not registered, and may not support this feature"),
         }),
         None => Ok(()),
     }

@@ -29,18 +29,18 @@ pub use brokers::controllers::{
 pub use brokers::directories::{
     AssignDirectoryError, DirectoryAssignment, decide_assign_replicas_to_directories,
 };
-pub use brokers::fence::{Fenced, decide_fence};
+pub use brokers::fence::{FenceOutcome, decide_fence};
 pub use brokers::heartbeat::{
     BrokerState, Heartbeat, HeartbeatOutcome, Liveness, decide_heartbeat,
 };
 pub use brokers::register::{
-    BrokerRegistrationRequest, Registered, RegisteredProcess, RegistrationError, RegistrationTerms,
-    decide_register_broker,
+    BrokerRegistrationRequest, RegisteredProcess, RegistrationContext, RegistrationError,
+    RegistrationOutcome, decide_register_broker,
 };
 pub use brokers::unregister::{UnknownBroker, decide_unregister_broker};
 pub use brokers::{StaleBrokerEpoch, check_broker_epoch};
 pub use configs::{
-    AlterConfigAnswers, AlterConfigError, AlterOptions, ConfigAlteration, ConfigOperation,
+    AlterConfigError, AlterConfigResults, AlterOptions, ConfigAlteration, ConfigOperation,
     NewValues, VALUE_BYTES_MAX, decide_alter_configs, decide_incremental_alter_configs,
     incremental_values, needs_broker_validation, replacing_values,
 };
@@ -54,28 +54,30 @@ pub use features::{
     FeatureUpdate, UpdateFeaturesError, UpgradeType, decide_update_features, supported_features,
 };
 pub use partitions::connectivity::{
-    Connectivity, Rerouted, Suspicion, decide_unreachable_leaders, needs_silent_brokers,
+    Connectivity, ConnectivityChanges, Suspicion, decide_unreachable_leaders, needs_silent_brokers,
 };
 pub use partitions::elect::{
     ElectLeaderError, ElectionTarget, ElectionType, PartitionsToElect, decide_elect_leaders,
 };
 pub use partitions::isr::{AlterPartitionError, IsrProposal, decide_alter_partitions};
 pub use partitions::reassignment::{
-    OngoingReassignment, ReassignAnswers, ReassignError, ReassignmentTarget,
+    OngoingReassignment, ReassignError, ReassignResults, ReassignmentTarget,
     decide_alter_reassignments, list_reassignments,
 };
 pub use partitions::recovery::{LogReport, RECOVERY_TIMEOUT, Recoveries, decide_recoveries};
-pub use partitions::sweep::{Swept, decide_leaders_for_leaderless, decide_preferred_leaders};
+pub use partitions::sweep::{
+    SweepOutcome, decide_leaders_for_leaderless, decide_preferred_leaders,
+};
 pub use policy::{Cluster, ClusterSettings};
 pub use producer_ids::{
     AllocateProducerIdsError, PRODUCER_ID_BLOCK, ProducerIdBlock, decide_allocate_producer_ids,
 };
 pub use scram::{
-    AlterScramAnswers, AlterScramError, SaltedPassword, ScramAlteration,
+    AlterScramError, AlterScramResults, SaltedPassword, ScramAlteration,
     decide_alter_scram_credentials,
 };
 pub use topics::create::{
-    CreateTopicAnswers, CreateTopicError, CreatedTopic, NewTopic, PARTITIONS_PER_REQUEST_MAX,
+    CreateTopicError, CreateTopicResults, CreatedTopic, NewTopic, PARTITIONS_PER_REQUEST_MAX,
     decide_create_topics,
 };
 pub use topics::create_partitions::{

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use authentication::{Hash, ITERATIONS_MAX, ITERATIONS_MIN, ScramKeys};
 use metadata::records::{RemoveUserScramCredentialRecord, UserScramCredentialRecord};
-use metadata::{Level, Record};
+use metadata::{MetadataVersion, Record};
 
 use crate::decision::Decision;
 use crate::policy::Cluster;
@@ -34,14 +34,12 @@ pub struct SaltedPassword {
 pub enum AlterScramError {
     /// The request lists the user more than once.
     #[error("A user credential cannot be altered twice in the same request")]
-    // RENAME Twice DuplicateUser
-    Twice,
+    DuplicateUser,
     /// The `metadata.version` does not support SCRAM.
     #[error("The current metadata.version does not support SCRAM")]
     MetadataVersion,
     #[error("Username must not be empty")]
-    // RENAME NoName EmptyUserName
-    NoName,
+    EmptyUserName,
     #[error("Unknown SCRAM mechanism")]
     UnknownMechanism,
     /// The iteration count would make brute-force attacks too cheap.
@@ -56,21 +54,20 @@ pub enum AlterScramError {
 }
 
 /// The result for each user name.
-// RENAME AlterScramAnswers AlterScramResults
-pub type AlterScramAnswers = BTreeMap<String, Result<(), AlterScramError>>;
+pub type AlterScramResults = BTreeMap<String, Result<(), AlterScramError>>;
 
 /// Handles AlterUserScramCredentials. All changes for a user are rejected if the user is listed
 /// more than once.
 pub fn decide_alter_scram_credentials(
     cluster: Cluster<'_>,
     alterations: &[ScramAlteration],
-) -> Decision<AlterScramAnswers> {
+) -> Decision<AlterScramResults> {
     let mut decided: BTreeMap<String, Result<Record, AlterScramError>> = BTreeMap::new();
     for alteration in alterations {
         let record = match decided.get(&alteration.user) {
             // Report the user's first error.
             Some(Err(_)) => continue,
-            Some(Ok(_)) => Err(AlterScramError::Twice),
+            Some(Ok(_)) => Err(AlterScramError::DuplicateUser),
             None => record(cluster, alteration),
         };
         decided.insert(alteration.user.clone(), record);
@@ -90,13 +87,13 @@ fn record(cluster: Cluster<'_>, alteration: &ScramAlteration) -> Result<Record, 
         mechanism,
         password,
     } = alteration;
-    if cluster.image.level() < Level::SCRAM {
+    if cluster.image.level() < MetadataVersion::SCRAM {
         return Err(AlterScramError::MetadataVersion);
     }
     if user.is_empty() {
-        return Err(AlterScramError::NoName);
+        return Err(AlterScramError::EmptyUserName);
     }
-    let hash = Hash::of(*mechanism).ok_or(AlterScramError::UnknownMechanism)?;
+    let hash = Hash::from_number(*mechanism).ok_or(AlterScramError::UnknownMechanism)?;
     let Some(password) = password else {
         let known = &cluster.image.security_and_quotas().scram_credentials;
         let key: (Arc<str>, i8) = (user.as_str().into(), *mechanism);
@@ -116,7 +113,8 @@ fn record(cluster: Cluster<'_>, alteration: &ScramAlteration) -> Result<Record, 
     if iterations > ITERATIONS_MAX {
         return Err(AlterScramError::TooManyIterations);
     }
-    let keys = ScramKeys::of_salted(hash, &password.salted, password.salt.clone(), iterations);
+    let keys =
+        ScramKeys::from_salted_password(hash, &password.salted, password.salt.clone(), iterations);
     Ok(UserScramCredentialRecord {
         name: user.as_str().into(),
         mechanism: *mechanism,

@@ -194,7 +194,8 @@ fn acl(action: &'static str, entry: &AccessControlEntryRecord) -> Change {
 }
 
 fn credential(action: &'static str, user: &str, mechanism: i8) -> Change {
-    let mechanism = Hash::of(mechanism).map_or(UNKNOWN, |hash| Mechanism::Scram(hash).name());
+    let mechanism =
+        Hash::from_number(mechanism).map_or(UNKNOWN, |hash| Mechanism::Scram(hash).name());
     Change::of(action, Resource::user(user)).with("mechanism", mechanism)
 }
 

@@ -17,8 +17,7 @@ pub(crate) struct ConnectionLimits([Option<String>; 3]);
 
 impl ConnectionLimits {
     /// Sends the limits to the driver if they have changed.
-    // RENAME follow update
-    pub(crate) fn follow(
+    pub(crate) fn update(
         &mut self,
         node: BrokerId,
         config: &BrokerConfig,

@@ -14,28 +14,26 @@ use quota_core::MutationQuota;
 use types::{ControllerEpoch, Instant, Now, Offset};
 
 use crate::changes::PendingChanges;
-use crate::job::{After, Decided, DecisionContext, DecisionInputs, Job, Taken};
+use crate::job::{DecisionContext, DecisionInputs, FollowUp, Job, JobResult, QuotaCharge};
 
 /// A batch is closed once it has this many records. A single decision may exceed the limit.
 const RECORDS_PER_BATCH: usize = 5_000;
 
 #[derive(Debug)]
-// RENAME Waiting QueuedJob
-struct Waiting {
+struct QueuedJob {
     job: Box<dyn Job>,
     since: Instant,
 }
 
 /// One decision of the in-flight batch.
-// RENAME Part BatchEntry
-struct Part {
-    waiting: Waiting,
+struct BatchEntry {
+    waiting: QueuedJob,
     records: usize,
-    decided: Decided,
+    decided: JobResult,
     changes: Option<PendingChanges>,
 }
 
-impl Part {
+impl BatchEntry {
     /// Records the administrative changes among the first `records` records, which are committed.
     fn record_changes(&mut self, records: usize) {
         if let Some(changes) = self.changes.take() {
@@ -44,7 +42,7 @@ impl Part {
     }
 }
 
-impl std::fmt::Debug for Part {
+impl std::fmt::Debug for BatchEntry {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Part")
             .field("job", &self.waiting.job)
@@ -54,8 +52,7 @@ impl std::fmt::Debug for Part {
 }
 
 #[derive(Debug)]
-// RENAME Foreseen ExpectedImage
-struct Foreseen {
+struct ExpectedImage {
     epoch: ControllerEpoch,
     base_offset: Offset,
     last_offset: Offset,
@@ -64,28 +61,26 @@ struct Foreseen {
 
 #[derive(Debug, Default)]
 pub(crate) struct StoreDriver {
-    queue: VecDeque<Waiting>,
-    // RENAME under_way in_flight
-    under_way: Option<(Ticket, Vec<Part>)>,
+    queue: VecDeque<QueuedJob>,
+    in_flight: Option<(Ticket, Vec<BatchEntry>)>,
     /// The image that will result from the in-flight batch.
-    // RENAME foreseen expected_image
-    foreseen: Option<Foreseen>,
+    expected_image: Option<ExpectedImage>,
     next_ticket: u64,
 }
 
 impl StoreDriver {
     pub(crate) fn push(&mut self, job: Box<dyn Job>, now: Instant) {
-        self.queue.push_back(Waiting { job, since: now });
+        self.queue.push_back(QueuedJob { job, since: now });
     }
 
     /// Queues a job ahead of all others. Used to activate a new controller.
     pub(crate) fn push_first(&mut self, job: Box<dyn Job>, now: Instant) {
-        self.queue.push_front(Waiting { job, since: now });
+        self.queue.push_front(QueuedJob { job, since: now });
     }
 
     /// Returns whether a job is queued and no commit is in flight.
     pub(crate) fn is_ready(&self) -> bool {
-        !self.queue.is_empty() && self.under_way.is_none()
+        !self.queue.is_empty() && self.in_flight.is_none()
     }
 
     /// Decides the queued jobs and commits their records, unless a commit is in flight. Returns the
@@ -98,9 +93,9 @@ impl StoreDriver {
         inputs: DecisionInputs<'_>,
         mutations: &mut MutationQuota,
         effects: &mut Effects,
-    ) -> Vec<(After, Offset)> {
+    ) -> Vec<(FollowUp, Offset)> {
         let mut done = Vec::new();
-        if self.under_way.is_some() || self.queue.is_empty() {
+        if self.in_flight.is_some() || self.queue.is_empty() {
             return done;
         }
         let base = store.next_offset();
@@ -112,13 +107,13 @@ impl StoreDriver {
         {
             let next_offset = base + i64::try_from(records.len()).expect("a batch fits in memory");
             let context = DecisionContext::new(inputs, &image, next_offset, &*store);
-            let mut decided = waiting.job.decide(&context.within(mutations));
-            Taken::take_from(mutations, decided.taken.take(), now.instant);
+            let mut decided = waiting.job.decide(&context.with_quota(mutations));
+            QuotaCharge::apply(mutations, decided.quota_charge.take(), now.instant);
             let own = mem::take(&mut decided.records);
             let own = image.level().restrict_all(own);
             if own.is_empty() && records.is_empty() {
                 // The response does not depend on any uncommitted record.
-                answer(&waiting, decided.reply, effects);
+                send_reply(&waiting, decided.reply, effects);
                 done.push((decided.after, image.position().offset));
                 continue;
             }
@@ -136,7 +131,7 @@ impl StoreDriver {
                     }
                 }
             }
-            parts.push(Part {
+            parts.push(BatchEntry {
                 waiting,
                 records: own.len(),
                 decided,
@@ -147,9 +142,9 @@ impl StoreDriver {
         if !records.is_empty() {
             let ticket = Ticket(self.next_ticket);
             self.next_ticket += 1;
-            self.under_way = Some((ticket, parts));
+            self.in_flight = Some((ticket, parts));
             let last_offset = image.position().offset;
-            self.foreseen = Some(Foreseen {
+            self.expected_image = Some(ExpectedImage {
                 epoch,
                 base_offset: base,
                 last_offset,
@@ -161,9 +156,8 @@ impl StoreDriver {
     }
 
     /// Returns the image after `batch` if this node decided it, which avoids a second replay.
-    // RENAME foreseen take_expected_image
-    pub(crate) fn foreseen(&mut self, batch: &CommittedBatch) -> Option<Image> {
-        let foreseen = self.foreseen.take()?;
+    pub(crate) fn take_expected_image(&mut self, batch: &CommittedBatch) -> Option<Image> {
+        let foreseen = self.expected_image.take()?;
         let same = foreseen.epoch == batch.epoch
             && foreseen.base_offset == batch.base_offset
             && foreseen.last_offset == batch.last_offset;
@@ -176,29 +170,28 @@ impl StoreDriver {
         ticket: Ticket,
         last_offset: Offset,
         effects: &mut Effects,
-    ) -> Vec<(After, Offset)> {
-        let Some(parts) = self.take(ticket) else {
+    ) -> Vec<(FollowUp, Offset)> {
+        let Some(parts) = self.take_in_flight(ticket) else {
             return Vec::new();
         };
         let mut done = Vec::new();
         for mut part in parts {
             part.record_changes(part.records);
-            answer(&part.waiting, part.decided.reply, effects);
+            send_reply(&part.waiting, part.decided.reply, effects);
             done.push((part.decided.after, last_offset));
         }
         done
     }
 
     /// Handles a commit of only the first `kept` records. Incomplete jobs are queued again.
-    // RENAME on_cut on_partial_commit
-    pub(crate) fn on_cut(
+    pub(crate) fn on_partial_commit(
         &mut self,
         ticket: Ticket,
         mut kept: usize,
         last_offset: Offset,
         effects: &mut Effects,
-    ) -> Vec<(After, Offset)> {
-        let Some(parts) = self.take(ticket) else {
+    ) -> Vec<(FollowUp, Offset)> {
+        let Some(parts) = self.take_in_flight(ticket) else {
             return Vec::new();
         };
         let mut done = Vec::new();
@@ -209,7 +202,7 @@ impl StoreDriver {
             }
             if again.is_empty() && part.records <= kept {
                 kept -= part.records;
-                answer(&part.waiting, part.decided.reply, effects);
+                send_reply(&part.waiting, part.decided.reply, effects);
                 done.push((part.decided.after, last_offset));
             } else {
                 again.push(part.waiting);
@@ -223,10 +216,9 @@ impl StoreDriver {
 
     /// Handles a commit with an unknown outcome. Clients get `NOT_CONTROLLER` and must check the
     /// result themselves. Internal jobs are queued again and decided on the then current metadata.
-    // RENAME on_unknown on_unknown_outcome
-    pub(crate) fn on_unknown(&mut self, ticket: Ticket, effects: &mut Effects) {
+    pub(crate) fn on_unknown_outcome(&mut self, ticket: Ticket, effects: &mut Effects) {
         let mut again = Vec::new();
-        for part in self.take(ticket).unwrap_or_default() {
+        for part in self.take_in_flight(ticket).unwrap_or_default() {
             if let Some(changes) = part.changes {
                 changes.record_unconfirmed();
             }
@@ -235,7 +227,7 @@ impl StoreDriver {
                 continue;
             }
             let refusal = part.waiting.job.error_reply(ErrorCode::NotController);
-            answer(&part.waiting, refusal, effects);
+            send_reply(&part.waiting, refusal, effects);
         }
         for waiting in again.into_iter().rev() {
             self.queue.push_front(waiting);
@@ -243,17 +235,15 @@ impl StoreDriver {
     }
 
     /// Rejects all queued jobs with `error`.
-    // RENAME refuse_all reject_all
-    pub(crate) fn refuse_all(&mut self, error: ErrorCode, effects: &mut Effects) {
+    pub(crate) fn reject_all(&mut self, error: ErrorCode, effects: &mut Effects) {
         for waiting in mem::take(&mut self.queue) {
             let refusal = waiting.job.error_reply(error);
-            answer(&waiting, refusal, effects);
+            send_reply(&waiting, refusal, effects);
         }
     }
 
     /// Rejects the jobs that were queued at or before `moment`.
-    // RENAME refuse_older reject_older_than
-    pub(crate) fn refuse_older(
+    pub(crate) fn reject_older_than(
         &mut self,
         moment: Instant,
         error: ErrorCode,
@@ -266,7 +256,7 @@ impl StoreDriver {
         {
             if let Some(waiting) = self.queue.pop_front() {
                 let refusal = waiting.job.error_reply(error);
-                answer(&waiting, refusal, effects);
+                send_reply(&waiting, refusal, effects);
             }
         }
     }
@@ -276,12 +266,11 @@ impl StoreDriver {
         self.queue.front().map(|waiting| waiting.since)
     }
 
-    // RENAME take take_in_flight
-    fn take(&mut self, ticket: Ticket) -> Option<Vec<Part>> {
-        match self.under_way.take() {
+    fn take_in_flight(&mut self, ticket: Ticket) -> Option<Vec<BatchEntry>> {
+        match self.in_flight.take() {
             Some((known, parts)) if known == ticket => Some(parts),
             other => {
-                self.under_way = other;
+                self.in_flight = other;
                 None
             }
         }
@@ -289,17 +278,16 @@ impl StoreDriver {
 }
 
 /// Rejects a job whose records cannot be replayed.
-fn reject_contradiction(waiting: &Waiting, error: &ReplayError, effects: &mut Effects) {
+fn reject_contradiction(waiting: &QueuedJob, error: &ReplayError, effects: &mut Effects) {
     tracing::error!(
         "a decision contradicts the metadata: {error}. This is a bug in Highwater; the request was {:?}",
         waiting.job
     );
     let refusal = waiting.job.error_reply(ErrorCode::UnknownServerError);
-    answer(waiting, refusal, effects);
+    send_reply(waiting, refusal, effects);
 }
 
-// RENAME answer send_reply
-fn answer(waiting: &Waiting, reply: Option<environment::Reply>, effects: &mut Effects) {
+fn send_reply(waiting: &QueuedJob, reply: Option<environment::Reply>, effects: &mut Effects) {
     if let (Some(to), Some(reply)) = (waiting.job.reply_to(), reply) {
         let output: Output = to.output(reply);
         effects.outputs.push(output);

@@ -45,10 +45,10 @@ impl ToErrorCode for AlterPartitionError {
             Self::FencedLeaderEpoch { .. } => ErrorCode::FencedLeaderEpoch,
             Self::StalePartitionEpoch { .. } => ErrorCode::InvalidUpdateVersion,
             Self::NotLeader { .. }
-            | Self::NotReplicas
-            | Self::WithoutLeader
+            | Self::InvalidIsrMembers
+            | Self::LeaderNotInIsr
             | Self::RecoveringWithOthers
-            | Self::RecoveryTakenBack => ErrorCode::InvalidRequest,
+            | Self::RecoveryStateRegressed => ErrorCode::InvalidRequest,
             Self::IneligibleReplicas(_) => ErrorCode::IneligibleReplica,
             Self::NewLeaderElected { .. } => ErrorCode::NewLeaderElected,
         }
@@ -88,9 +88,9 @@ impl ToErrorCode for CreateTopicError {
         match self {
             Self::InvalidName(_) | Self::NameCollides { .. } => ErrorCode::InvalidTopicException,
             Self::AlreadyExists(_) => ErrorCode::TopicAlreadyExists,
-            Self::NamedTwice(_) | Self::AssignmentsAndNumber(_) => ErrorCode::InvalidRequest,
+            Self::DuplicateTopic(_) | Self::AssignmentWithCount(_) => ErrorCode::InvalidRequest,
             Self::PartitionsNotConsecutive
-            | Self::PartitionTwice(_)
+            | Self::DuplicatePartition(_)
             | Self::InvalidAssignment(_)
             | Self::AssignedBrokersFenced(_) => ErrorCode::InvalidReplicaAssignment,
             Self::InvalidPartitionCount(_) => ErrorCode::InvalidPartitions,
@@ -107,7 +107,7 @@ impl ToErrorCode for CreatePartitionsError {
     fn error_code(&self) -> ErrorCode {
         match self {
             Self::UnknownTopic(_) => ErrorCode::UnknownTopicOrPartition,
-            Self::NamedTwice(_) => ErrorCode::InvalidRequest,
+            Self::DuplicateTopic(_) => ErrorCode::InvalidRequest,
             Self::NothingToAdd(_) | Self::NotAnIncrease { .. } => ErrorCode::InvalidPartitions,
             Self::TooManyPartitions(_) | Self::TooLarge { .. } => ErrorCode::PolicyViolation,
             Self::AssignmentCount { .. }
@@ -125,14 +125,14 @@ impl ToErrorCode for AlterConfigError {
             Self::UnsupportedResource(_)
             | Self::NotABrokerId(_)
             | Self::DuplicateResource
-            | Self::NamedTwice(_)
+            | Self::DuplicateKey(_)
             | Self::UnvalidatedSecurity(_)
             | Self::NullValue(_) => ErrorCode::InvalidRequest,
             Self::Invalid(_)
             | Self::NotAList(_)
             | Self::ValueTooLong(_)
-            | Self::MinimumOfOneBroker
-            | Self::MinimumOfClusterRemoved => ErrorCode::InvalidConfig,
+            | Self::BrokerLevelMinIsr
+            | Self::ClusterMinIsrRemoved => ErrorCode::InvalidConfig,
         }
     }
 }
@@ -171,7 +171,7 @@ impl ToErrorCode for UpdateFeaturesError {
             | Self::LosesMetadata { .. }
             | Self::NeedsMetadataVersion { .. }
             | Self::Negative(..) => ErrorCode::InvalidUpdateVersion,
-            Self::NamedTwice(_) => ErrorCode::InvalidRequest,
+            Self::DuplicateFeature(_) => ErrorCode::InvalidRequest,
         }
     }
 }

@@ -13,14 +13,13 @@ use quota_core::{ClientName, Enforcement, MutationQuota};
 use settings::BrokerConfig;
 use types::{BrokerId, Instant, Now, Offset, Principal};
 
-use crate::handlers::Incoming;
-use crate::mutations::RefusedTopics;
+use crate::handlers::IncomingRequest;
+use crate::mutations::ThrottledTopics;
 use crate::reply::ReplyTo;
 use crate::sessions::BrokerSessions;
 
 /// The principal of internal jobs.
-// RENAME NOBODY ANONYMOUS
-static NOBODY: LazyLock<Principal> = LazyLock::new(Principal::anonymous);
+static ANONYMOUS: LazyLock<Principal> = LazyLock::new(Principal::anonymous);
 
 /// Inputs shared by all decisions of one batch.
 #[derive(Clone, Copy)]
@@ -83,7 +82,7 @@ impl<'a> DecisionContext<'a> {
             authorizer: inputs.authorizer,
             access: Access::trusted(&image.security_and_quotas().access_control),
             mutations: None,
-            principal: &NOBODY,
+            principal: &ANONYMOUS,
             is_forwarded: false,
             store,
             entropy: inputs.entropy,
@@ -95,8 +94,7 @@ impl<'a> DecisionContext<'a> {
 
 impl<'a> DecisionContext<'a> {
     /// Returns this context with the mutation quota enforced.
-    // RENAME within with_quota
-    pub(crate) fn within(self, mutations: &'a MutationQuota) -> Self {
+    pub(crate) fn with_quota(self, mutations: &'a MutationQuota) -> Self {
         let mutations = Some(mutations);
         Self { mutations, ..self }
     }
@@ -127,22 +125,17 @@ impl<'a> DecisionContext<'a> {
 
 /// An update of the controller's in-memory state, applied once a decision is committed.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME After FollowUp
-pub(crate) enum After {
+pub(crate) enum FollowUp {
     Nothing,
     Registered(BrokerId),
-    // RENAME RegistrationRefused RegistrationRejected
-    RegistrationRefused(BrokerId, RegistrationError),
+    RegistrationRejected(BrokerId, RegistrationError),
     /// The broker was told that it may shut down.
-    // RENAME MayStop ShutdownApproved
-    MayStop(BrokerId),
+    ShutdownApproved(BrokerId),
     /// The broker's leaderships were transferred for a controlled shutdown.
-    // RENAME HandedOver LeadershipTransferred
-    HandedOver(BrokerId),
+    LeadershipTransferred(BrokerId),
     Fenced(Vec<BrokerId>),
     /// The sweep has more partitions to process.
-    // RENAME Again ContinueSweep
-    Again(Sweep),
+    ContinueSweep(Sweep),
     /// The controller's activation records are committed.
     Activated,
 }
@@ -156,28 +149,24 @@ pub(crate) enum Sweep {
 }
 
 /// The records of a job, and the response to send once they are committed.
-// RENAME Decided JobResult
-pub(crate) struct Decided {
+pub(crate) struct JobResult {
     pub(crate) records: Vec<Record>,
     pub(crate) reply: Option<Reply>,
-    pub(crate) after: After,
+    pub(crate) after: FollowUp,
     /// The charge against the client's mutation quota.
-    // RENAME taken quota_charge
-    pub(crate) taken: Option<Taken>,
+    pub(crate) quota_charge: Option<QuotaCharge>,
 }
 
 /// The number of partitions that a client created or deleted.
-// RENAME Taken QuotaCharge
-pub(crate) struct Taken {
+pub(crate) struct QuotaCharge {
     pub(crate) client: QuotaClient,
     pub(crate) count: f64,
 }
 
-impl Taken {
+impl QuotaCharge {
     /// Charges the quota. A job that is decided again after a partial commit is charged twice,
     /// which is rare and only slows the client down.
-    // RENAME take_from apply
-    pub(crate) fn take_from(quota: &mut MutationQuota, taken: Option<Self>, now: Instant) {
+    pub(crate) fn apply(quota: &mut MutationQuota, taken: Option<Self>, now: Instant) {
         if let Some(Self { client, count }) = taken {
             quota.take(client.name(), count, now);
         }
@@ -189,7 +178,7 @@ impl Taken {
 pub(crate) struct QuotaClient(pub(crate) Arc<Principal>, pub(crate) Option<Text>);
 
 impl QuotaClient {
-    pub(crate) fn of(incoming: &Incoming<'_>) -> Self {
+    pub(crate) fn of(incoming: &IncomingRequest<'_>) -> Self {
         let principal = incoming.from.principal.clone();
         Self(principal, incoming.header.client_id.clone())
     }
@@ -202,22 +191,21 @@ impl QuotaClient {
     }
 }
 
-impl Decided {
+impl JobResult {
     /// Creates a result without a response.
-    // RENAME silent without_reply
-    pub(crate) fn silent(records: Vec<Record>, after: After) -> Self {
+    pub(crate) fn without_reply(records: Vec<Record>, after: FollowUp) -> Self {
         Self {
             records,
             reply: None,
             after,
-            taken: None,
+            quota_charge: None,
         }
     }
 }
 
 /// Work that needs a decision. A job may be decided more than once, such as after a partial commit.
 pub(crate) trait Job: Send + Debug {
-    fn decide(&self, context: &DecisionContext<'_>) -> Decided;
+    fn decide(&self, context: &DecisionContext<'_>) -> JobResult;
 
     /// The administrative request that the job's records are attributed to. `None` for the cluster's own work.
     fn origin(&self) -> Option<&Origin> {
@@ -235,7 +223,7 @@ pub(crate) trait Job: Send + Debug {
 pub(crate) struct Outcome<R> {
     pub(crate) records: Vec<Record>,
     pub(crate) response: R,
-    pub(crate) after: After,
+    pub(crate) after: FollowUp,
 }
 
 impl<R> Outcome<R> {
@@ -243,20 +231,18 @@ impl<R> Outcome<R> {
         Self {
             records,
             response,
-            after: After::Nothing,
+            after: FollowUp::Nothing,
         }
     }
 
-    // RENAME answer without_records
-    pub(crate) fn answer(response: R) -> Self {
+    pub(crate) fn without_records(response: R) -> Self {
         Self::new(Vec::new(), response)
     }
 }
 
 /// The permission that a request requires.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Needs RequiredPermission
-pub(crate) enum Needs {
+pub(crate) enum RequiredPermission {
     /// A single operation on the cluster resource.
     Cluster(Operation),
     /// One permission per resource in the request, checked by the decision itself.
@@ -266,20 +252,18 @@ pub(crate) enum Needs {
 /// A request that needs a decision by the active controller.
 pub(crate) trait Decide: Request + Send + Debug {
     /// The permission that the requester must have. Defaults to `ALTER` on the cluster.
-    const NEEDS: Needs = Needs::Cluster(Operation::Alter);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(&self, version: i16, context: &DecisionContext<'_>) -> Outcome<Self::Response>;
 
     /// First version that supports `THROTTLING_QUOTA_EXCEEDED`. `None` if the mutation quota does
     /// not apply to the API.
-    // RENAME QUOTA_REFUSES_SINCE STRICT_QUOTA_VERSION
-    const QUOTA_REFUSES_SINCE: Option<i16> = None;
+    const STRICT_QUOTA_VERSION: Option<i16> = None;
 
     /// Adds the topics rejected by the quota, and the throttle time, to the response.
-    // RENAME note_quota add_quota_result
-    fn note_quota(
+    fn add_quota_result(
         _response: &mut Self::Response,
-        _refused: &RefusedTopics,
+        _refused: &ThrottledTopics,
         _throttle_time_ms: i32,
     ) {
     }
@@ -290,8 +274,7 @@ pub(crate) trait Decide: Request + Send + Debug {
 
 /// The job for a [`Decide`] request.
 #[derive(Debug)]
-// RENAME Requested RequestJob
-pub(crate) struct Requested<R> {
+pub(crate) struct RequestJob<R> {
     pub(crate) request: R,
     pub(crate) to: ReplyTo,
     pub(crate) requester: Requester,
@@ -299,15 +282,14 @@ pub(crate) struct Requested<R> {
     pub(crate) client: QuotaClient,
 }
 
-impl<R: Decide> Requested<R> {
+impl<R: Decide> RequestJob<R> {
     /// Drops topics that exceed the client's mutation quota.
-    // RENAME keep_to_quota enforce_quota
-    fn keep_to_quota(
+    fn enforce_quota(
         &self,
         context: &DecisionContext<'_>,
         outcome: &mut Outcome<R::Response>,
-    ) -> Option<Taken> {
-        let (since, quota) = (R::QUOTA_REFUSES_SINCE?, context.mutations?);
+    ) -> Option<QuotaCharge> {
+        let (since, quota) = (R::STRICT_QUOTA_VERSION?, context.mutations?);
         let enforcement = if self.to.version >= since {
             Enforcement::Strict
         } else {
@@ -315,36 +297,37 @@ impl<R: Decide> Requested<R> {
         };
         let client = self.client.clone();
         let mut allowance = quota.allowance(client.name(), enforcement, context.now.instant);
-        let refused = RefusedTopics::take_out(context.image, &mut outcome.records, &mut allowance);
+        let refused =
+            ThrottledTopics::remove_over_quota(context.image, &mut outcome.records, &mut allowance);
         let time = allowance.throttle_time().as_millis();
         let time = i32::try_from(time).unwrap_or(i32::MAX);
-        R::note_quota(&mut outcome.response, &refused, time);
+        R::add_quota_result(&mut outcome.response, &refused, time);
         let count = allowance.taken();
-        Some(Taken { client, count })
+        Some(QuotaCharge { client, count })
     }
 
     /// Checks the ACLs as of the decision, so an ACL deleted by an earlier job no longer applies.
     fn is_allowed(&self, access: Access<'_>) -> bool {
-        let Needs::Cluster(operation) = R::NEEDS else {
+        let RequiredPermission::Cluster(operation) = R::NEEDS else {
             return true;
         };
         access.check(operation, Resource::CLUSTER).is_ok()
     }
 }
 
-impl<R: Decide> Job for Requested<R> {
-    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+impl<R: Decide> Job for RequestJob<R> {
+    fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let entries = &context.image.security_and_quotas().access_control;
         let access = Access::new(context.authorizer, &self.requester, entries);
         if !self.is_allowed(access) {
             let refusal = self
                 .request
                 .error_response(ErrorCode::ClusterAuthorizationFailed);
-            return Decided {
+            return JobResult {
                 records: Vec::new(),
                 reply: Some(self.to.reply(&refusal)),
-                after: After::Nothing,
-                taken: None,
+                after: FollowUp::Nothing,
+                quota_charge: None,
             };
         }
         let context = DecisionContext {
@@ -354,32 +337,32 @@ impl<R: Decide> Job for Requested<R> {
             ..*context
         };
         let mut outcome = self.request.decide(self.to.version, &context);
-        let taken = self.keep_to_quota(&context, &mut outcome);
+        let taken = self.enforce_quota(&context, &mut outcome);
         let Outcome {
             records,
             response,
             after,
         } = outcome;
-        if let Some(why) = context.store.cannot_store(&records) {
+        if let Some(why) = context.store.rejection_reason(&records) {
             tracing::error!("{} cannot be carried out: {why}", R::KEY);
             let refusal = self.request.error_response(ErrorCode::UnknownServerError);
-            return Decided {
+            return JobResult {
                 records: Vec::new(),
                 reply: Some(self.to.reply(&refusal)),
-                after: After::Nothing,
-                taken: None,
+                after: FollowUp::Nothing,
+                quota_charge: None,
             };
         }
-        Decided {
+        JobResult {
             records,
             reply: Some(self.to.reply(&response)),
             after,
-            taken,
+            quota_charge: taken,
         }
     }
 
     fn origin(&self) -> Option<&Origin> {
-        (R::NEEDS != Needs::Cluster(Operation::ClusterAction)).then_some(&self.origin)
+        (R::NEEDS != RequiredPermission::Cluster(Operation::ClusterAction)).then_some(&self.origin)
     }
 
     fn reply_to(&self) -> Option<ReplyTo> {

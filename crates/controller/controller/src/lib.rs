@@ -12,12 +12,9 @@
 //! - A response that reports a change is sent only after the change is committed and replayed.
 //! - A heartbeat renews its broker's session on arrival, not when it leaves the job queue.
 
-// RENAME asked routing
-mod asked;
 mod changes;
 mod connections;
-// RENAME counting controller_metrics
-mod counting;
+mod controller_metrics;
 mod driver;
 mod error_map;
 mod handlers;
@@ -27,6 +24,7 @@ mod node;
 mod publisher;
 mod refusal_probes;
 mod reply;
+mod routing;
 mod sessions;
 mod settings;
 mod state;
@@ -34,6 +32,6 @@ mod state;
 #[cfg(test)]
 mod tests;
 
-pub use asked::{creates_topics, is_for_controller};
 pub use node::Controller;
+pub use routing::{creates_topics, is_for_controller};
 pub use settings::{ControllerError, ControllerSettings, ControllerStore};

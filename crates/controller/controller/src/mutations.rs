@@ -11,15 +11,13 @@ use types::TopicId;
 
 /// The configured mutation quotas and each client's usage.
 #[derive(Debug, Default)]
-// RENAME Mutations MutationQuotas
-pub(crate) struct Mutations {
+pub(crate) struct MutationQuotas {
     pub(crate) quota: MutationQuota,
     /// The quota metadata that the current limits were built from.
-    // RENAME known applied_quotas
-    known: SortedMap<(QuotaEntity, Arc<str>), f64>,
+    applied_quotas: SortedMap<(QuotaEntity, Arc<str>), f64>,
 }
 
-impl Mutations {
+impl MutationQuotas {
     pub(crate) fn new(node: Option<&BrokerConfig>) -> Self {
         let windows = node.map_or_else(Windows::default, |node| Windows {
             count: node.quotas.mutations.count,
@@ -32,45 +30,41 @@ impl Mutations {
     }
 
     /// Updates the limits if the quotas in `image` have changed.
-    // RENAME follow update
-    pub(crate) fn follow(&mut self, image: &Image) {
+    pub(crate) fn update(&mut self, image: &Image) {
         let quotas = image.security_and_quotas();
-        if quotas.client_quotas.is_same(&self.known) {
+        if quotas.client_quotas.ptr_eq(&self.applied_quotas) {
             return;
         }
-        let limits = ClientLimits::of(quotas, QuotaType::ControllerMutation);
+        let limits = ClientLimits::from_metadata(quotas, QuotaType::ControllerMutation);
         self.quota.set_limits(limits);
-        self.known = quotas.client_quotas.clone();
+        self.applied_quotas = quotas.client_quotas.clone();
     }
 }
 
 /// Topics whose changes were rejected because the client exceeded its quota.
 #[derive(Debug, Default)]
-// RENAME RefusedTopics ThrottledTopics
-pub(crate) struct RefusedTopics {
+pub(crate) struct ThrottledTopics {
     ids: BTreeSet<TopicId>,
     names: BTreeSet<String>,
 }
 
 /// The number of partitions that a decision creates or deletes in one topic.
-// RENAME Change TopicMutation
-struct Change {
+struct TopicMutation {
     id: TopicId,
     name: String,
     partitions: usize,
 }
 
-impl RefusedTopics {
+impl ThrottledTopics {
     /// Charges `allowance` for each changed topic and removes the records of the topics that exceed
     /// it. This is safe because the decisions about different topics are independent.
-    // RENAME take_out remove_over_quota
-    pub(crate) fn take_out(
+    pub(crate) fn remove_over_quota(
         image: &Image,
         records: &mut Vec<Record>,
         allowance: &mut Allowance,
     ) -> Self {
         let mut refused = Self::default();
-        for change in changes(image, records) {
+        for change in topic_mutations(image, records) {
             if !allowance.take(change.partitions) {
                 refused.ids.insert(change.id);
                 refused.names.insert(change.name);
@@ -105,23 +99,22 @@ impl RefusedTopics {
 }
 
 /// Groups `records` by topic. The records of one topic must be adjacent.
-// RENAME changes topic_mutations
-fn changes(image: &Image, records: &[Record]) -> Vec<Change> {
+fn topic_mutations(image: &Image, records: &[Record]) -> Vec<TopicMutation> {
     let name = |id: TopicId| {
         let topic = image.topics().by_id(id);
         topic.map_or_else(String::new, |topic| topic.name.to_string())
     };
-    let mut changes: Vec<Change> = Vec::new();
+    let mut changes: Vec<TopicMutation> = Vec::new();
     for record in records {
         match record {
-            Record::Topic(record) => changes.push(Change {
+            Record::Topic(record) => changes.push(TopicMutation {
                 id: record.topic_id,
                 name: record.name.to_string(),
                 partitions: 0,
             }),
             Record::Partition(record) => match changes.last_mut() {
                 Some(last) if last.id == record.topic_id => last.partitions += 1,
-                _ => changes.push(Change {
+                _ => changes.push(TopicMutation {
                     id: record.topic_id,
                     name: name(record.topic_id),
                     partitions: 1,
@@ -129,7 +122,7 @@ fn changes(image: &Image, records: &[Record]) -> Vec<Change> {
             },
             Record::RemoveTopic(record) => {
                 let topic = image.topics().by_id(record.topic_id);
-                changes.push(Change {
+                changes.push(TopicMutation {
                     id: record.topic_id,
                     name: name(record.topic_id),
                     partitions: topic.map_or(0, |topic| topic.partition_count()),

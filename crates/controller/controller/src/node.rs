@@ -47,7 +47,7 @@ impl Controller {
             fetch_snapshot_bytes_max: settings.quorum_fetch_snapshot_bytes_max,
             retry_backoff: settings.quorum_retry_backoff,
             directory: settings.metadata_log_directory.clone(),
-            partition: settings.partition_directory.clone(),
+            existing_partition_dir: settings.partition_directory.clone(),
             scrub_interval: settings.scrub_interval,
             seed: settings.seed,
         };
@@ -109,8 +109,7 @@ impl Controller {
 
     /// Runs `call` on the locked state, then updates the driver's connection limits. If a broker
     /// shares the listeners, it updates the limits instead.
-    // RENAME enter with_state
-    fn enter<T>(
+    fn with_state<T>(
         &self,
         out: &mut Vec<Output>,
         call: impl FnOnce(&mut State, &mut Vec<Output>) -> T,
@@ -120,17 +119,16 @@ impl Controller {
         let shares = matches!(state.store, ControllerStore::Zookeeper(_));
         if let Some(config) = state.settings.node.as_deref().filter(|_| !shares) {
             let mut limits = self.limits.lock().unwrap_or_else(PoisonError::into_inner);
-            limits.follow(state.settings.node_id, config, state.image(), out);
+            limits.update(state.settings.node_id, config, state.image(), out);
         }
         result
     }
 
     /// Persists this node's ZooKeeper sessions in its log directories. Must be called before the
     /// first tick.
-    // RENAME keep_sessions persist_sessions
-    pub fn keep_sessions(&self, disk: Arc<dyn Disk>, directories: Vec<PathBuf>) {
+    pub fn persist_sessions(&self, disk: Arc<dyn Disk>, directories: Vec<PathBuf>) {
         if let Some(store) = self.lock().store.zookeeper() {
-            store.keep_sessions(disk, directories);
+            store.enable_session_files(disk, directories);
         }
     }
 
@@ -154,16 +152,14 @@ impl Controller {
 
     /// Returns whether a broker with a session uses `listener` as its inter-broker listener.
     #[must_use]
-    // RENAME is_for_brokers is_inter_broker_listener
-    pub fn is_for_brokers(&self, listener: &str) -> bool {
-        self.lock().is_for_brokers(listener)
+    pub fn is_inter_broker_listener(&self, listener: &str) -> bool {
+        self.lock().is_inter_broker_listener(listener)
     }
 
     /// Returns whether a call was made by the controller rather than by a broker that shares its
     /// listeners. Controllers whose store makes its own calls never share listeners.
     #[must_use]
-    // RENAME made owns_call
-    pub fn made(call: CallId) -> bool {
+    pub fn owns_call(call: CallId) -> bool {
         call >= CallId(registration::FIRST_CALL)
     }
 
@@ -219,14 +215,14 @@ impl Node for Controller {
         request: Bytes,
         out: &mut Vec<Output>,
     ) -> Reply {
-        self.enter(out, |state, out| state.handle(now, from, id, request, out))
+        self.with_state(out, |state, out| state.handle(now, from, id, request, out))
     }
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
-        self.enter(out, |state, out| state.on(now, event, out));
+        self.with_state(out, |state, out| state.on(now, event, out));
     }
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
-        self.enter(out, |state, out| state.tick(now, out));
+        self.with_state(out, |state, out| state.tick(now, out));
     }
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use environment::{ConnectionId, Endpoint, RequestId};
 use metadata_store::FetchedLog;
-use metadata_store::wire::{AskedLog, fetch_response};
+use metadata_store::wire::{MetadataFetchRequest, fetch_response};
 use protocol::messages::fetch::FetchResponse;
-use quorum_core::{EpochRefusal, FetchAnswer};
+use quorum_core::{FetchPlan, QuorumError};
 use types::{BrokerId, Instant, Offset};
 
 use crate::reply::ReplyTo;
@@ -15,20 +15,18 @@ use crate::reply::ReplyTo;
 const PARKED_MAX: usize = 10_000;
 
 #[derive(Clone, Debug)]
-// RENAME Parked ParkedFetch
-pub(crate) struct Parked {
+pub(crate) struct ParkedFetch {
     pub(crate) to: ReplyTo,
-    // RENAME asked request
-    pub(crate) asked: AskedLog,
+    pub(crate) request: MetadataFetchRequest,
     deadline: Instant,
 }
 
-impl Parked {
-    pub(crate) fn new(to: ReplyTo, asked: AskedLog, now: Instant) -> Self {
-        let deadline = now + asked.wait;
+impl ParkedFetch {
+    pub(crate) fn new(to: ReplyTo, asked: MetadataFetchRequest, now: Instant) -> Self {
+        let deadline = now + asked.max_wait;
         Self {
             to,
-            asked,
+            request: asked,
             deadline,
         }
     }
@@ -36,43 +34,42 @@ impl Parked {
 
 #[derive(Debug, Default)]
 pub(crate) struct Publisher {
-    parked: BTreeMap<RequestId, Parked>,
+    parked: BTreeMap<RequestId, ParkedFetch>,
     /// The high watermark that was last sent to each replica.
     reported: BTreeMap<BrokerId, Offset>,
 }
 
 impl Publisher {
     /// Returns whether to respond now instead of waiting for more records.
-    pub(crate) fn is_due(&self, parked: &Parked, fetched: &FetchedLog, now: Instant) -> bool {
-        match fetched.answer {
-            FetchAnswer::Read { .. } => {
+    pub(crate) fn is_due(&self, parked: &ParkedFetch, fetched: &FetchedLog, now: Instant) -> bool {
+        match fetched.outcome {
+            FetchPlan::Read { .. } => {
                 !fetched.records.is_empty()
                     || parked.deadline <= now
-                    || self.has_news(parked, fetched)
+                    || self.has_new_high_watermark(parked, fetched)
             }
             // A leader will be known soon, and an immediate retry would not find it any sooner.
-            FetchAnswer::Refused(EpochRefusal::NotLeader) if fetched.leader.is_none() => {
+            FetchPlan::Rejected(QuorumError::NotLeader) if fetched.leader.is_none() => {
                 parked.deadline <= now
             }
-            FetchAnswer::Refused(_) | FetchAnswer::Diverging(_) | FetchAnswer::Snapshot(_) => true,
+            FetchPlan::Rejected(_) | FetchPlan::Diverging(_) | FetchPlan::Snapshot(_) => true,
         }
     }
 
     /// Returns whether the replica has not yet been sent the current high watermark for its
     /// records.
-    // RENAME has_news has_new_high_watermark
-    fn has_news(&self, parked: &Parked, fetched: &FetchedLog) -> bool {
-        let Some(replica) = parked.asked.fetch.request.replica else {
+    fn has_new_high_watermark(&self, parked: &ParkedFetch, fetched: &FetchedLog) -> bool {
+        let Some(replica) = parked.request.fetch.request.replica else {
             return false;
         };
         let reported = self.reported.get(&replica).copied();
-        let reaches = parked.asked.fetch.request.log_end.offset;
+        let reaches = parked.request.fetch.request.log_end.offset;
         fetched
             .high_watermark
             .is_some_and(|mark| Some(mark) > reported && reported < Some(reaches))
     }
 
-    pub(crate) fn park(&mut self, parked: Parked) {
+    pub(crate) fn park(&mut self, parked: ParkedFetch) {
         self.parked.insert(parked.to.request, parked);
     }
 
@@ -80,7 +77,7 @@ impl Publisher {
         self.parked.len() >= PARKED_MAX
     }
 
-    pub(crate) fn take_all(&mut self) -> BTreeMap<RequestId, Parked> {
+    pub(crate) fn take_all(&mut self) -> BTreeMap<RequestId, ParkedFetch> {
         std::mem::take(&mut self.parked)
     }
 
@@ -103,20 +100,19 @@ impl Publisher {
 
     pub(crate) fn respond(
         &mut self,
-        parked: &Parked,
+        parked: &ParkedFetch,
         fetched: FetchedLog,
         voters: &BTreeMap<BrokerId, Endpoint>,
     ) -> FetchResponse {
-        let replica = parked.asked.fetch.request.replica;
+        let replica = parked.request.fetch.request.replica;
         if let (Some(replica), Some(mark)) = (replica, fetched.high_watermark) {
             self.reported.insert(replica, mark);
         }
-        fetch_response(&parked.asked, fetched, voters)
+        fetch_response(&parked.request, fetched, voters)
     }
 
     /// Forgets the high watermarks that were sent. Called when a new epoch starts.
-    // RENAME forget reset_high_watermarks
-    pub(crate) fn forget(&mut self) {
+    pub(crate) fn reset_high_watermarks(&mut self) {
         self.reported.clear();
     }
 }

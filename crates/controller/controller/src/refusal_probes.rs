@@ -17,8 +17,7 @@ use protocol::messages::api_versions::ApiVersionsRequest;
 use types::{BrokerEpoch, BrokerId, Instant};
 
 /// Time of each probe, relative to the start of the round.
-// RENAME PROBES_AT PROBE_SCHEDULE
-const PROBES_AT: [Duration; 6] = [
+const PROBE_SCHEDULE: [Duration; 6] = [
     Duration::ZERO,
     Duration::from_millis(2),
     Duration::from_millis(5),
@@ -27,15 +26,12 @@ const PROBES_AT: [Duration; 6] = [
     Duration::from_millis(50),
 ];
 /// Timeout of a single probe.
-// RENAME PATIENCE PROBE_TIMEOUT
-const PATIENCE: Duration = Duration::from_millis(200);
+const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
 /// Maximum number of retries per round for connections that are closed without a response.
 const CLOSED_MAX: u32 = 10;
-// RENAME CLOSED_AGAIN_AFTER CLOSED_RETRY_BACKOFF
-const CLOSED_AGAIN_AFTER: Duration = Duration::from_millis(5);
+const CLOSED_RETRY_BACKOFF: Duration = Duration::from_millis(5);
 /// Delay between an inconclusive round and the next.
-// RENAME NEXT_ROUND_AFTER ROUND_BACKOFF
-const NEXT_ROUND_AFTER: Duration = Duration::from_millis(100);
+const ROUND_BACKOFF: Duration = Duration::from_millis(100);
 /// Maximum number of rounds. An inconclusive one can take as long as `PROBE_TIMEOUT`.
 const ROUNDS_MAX: u32 = 10;
 /// First call ID for probes, far above the store's IDs, which start at zero.
@@ -45,27 +41,25 @@ const FIRST_CALL: u64 = 1 << 62;
 struct Probe {
     epoch: BrokerEpoch,
     endpoint: Endpoint,
-    // RENAME began round_start
-    began: Instant,
+    round_start: Instant,
     refused: usize,
     closed: u32,
     rounds: u32,
     next_at: Instant,
-    // RENAME under_way in_flight
-    under_way: Option<CallId>,
+    in_flight: Option<CallId>,
 }
 
 impl Probe {
     /// Schedules a new round to start at `at`.
     fn begin_round(&mut self, at: Instant) {
-        self.began = at;
+        self.round_start = at;
         self.next_at = at;
         self.refused = 0;
         self.closed = 0;
     }
 
     fn is_between_rounds(&self) -> bool {
-        self.under_way.is_none() && self.refused == 0 && self.closed == 0
+        self.in_flight.is_none() && self.refused == 0 && self.closed == 0
     }
 }
 
@@ -77,8 +71,7 @@ pub(crate) struct RefusalProbes {
     next_call: u64,
     /// The quorum leader whose failure triggered an election, if it was proven dead before the
     /// election ended.
-    // RENAME fallen_leader dead_leader
-    fallen_leader: Option<(BrokerId, BrokerEpoch)>,
+    dead_leader: Option<(BrokerId, BrokerEpoch)>,
 }
 
 impl RefusalProbes {
@@ -94,12 +87,12 @@ impl RefusalProbes {
         let probe = Probe {
             epoch,
             endpoint,
-            began: now,
+            round_start: now,
             refused: 0,
             closed: 0,
             rounds: 1,
             next_at: now,
-            under_way: None,
+            in_flight: None,
         };
         match self.probes.get(&broker) {
             Some(known) if known.epoch == epoch && !known.is_between_rounds() => {}
@@ -116,24 +109,22 @@ impl RefusalProbes {
 
     pub(crate) fn cancel_all(&mut self) {
         self.probes.clear();
-        self.fallen_leader = None;
+        self.dead_leader = None;
     }
 
     /// Saves a proof of death that arrived while there was no active controller to act on it.
-    // RENAME keep_for_the_next_controller save_dead_leader
-    pub(crate) fn keep_for_the_next_controller(&mut self, broker: BrokerId, epoch: BrokerEpoch) {
-        self.fallen_leader = Some((broker, epoch));
+    pub(crate) fn save_dead_leader(&mut self, broker: BrokerId, epoch: BrokerEpoch) {
+        self.dead_leader = Some((broker, epoch));
     }
 
-    // RENAME take_kept take_dead_leader
-    pub(crate) fn take_kept(&mut self) -> Option<(BrokerId, BrokerEpoch)> {
-        self.fallen_leader.take()
+    pub(crate) fn take_dead_leader(&mut self) -> Option<(BrokerId, BrokerEpoch)> {
+        self.dead_leader.take()
     }
 
     /// Sends the probes that are due.
     pub(crate) fn probe(&mut self, now: Instant, outputs: &mut Vec<Output>) {
         for (&broker, probe) in &mut self.probes {
-            if probe.under_way.is_some() || probe.next_at > now {
+            if probe.in_flight.is_some() || probe.next_at > now {
                 continue;
             }
             let id = CallId(FIRST_CALL + self.next_call);
@@ -143,7 +134,7 @@ impl RefusalProbes {
             let Ok(frame) = encode_request(0, correlation, Some("controller"), &request) else {
                 continue;
             };
-            probe.under_way = Some(id);
+            probe.in_flight = Some(id);
             self.calls.insert(id, broker);
             outputs.push(Output::Call(Call {
                 id,
@@ -151,22 +142,20 @@ impl RefusalProbes {
                 endpoint: probe.endpoint.clone(),
                 role: environment::Role::Broker,
                 lane: Lane::Probe,
-                question: Arc::new(frame),
-                deadline: now + PATIENCE,
+                request: Arc::new(frame),
+                deadline: now + PROBE_TIMEOUT,
             }));
         }
     }
 
-    // RENAME probed probe_target
-    pub(crate) fn probed(&self, call: CallId) -> Option<(BrokerId, BrokerEpoch)> {
+    pub(crate) fn probe_target(&self, call: CallId) -> Option<(BrokerId, BrokerEpoch)> {
         let broker = self.calls.get(&call)?;
         let probe = self.probes.get(broker)?;
-        (probe.under_way == Some(call)).then_some((*broker, probe.epoch))
+        (probe.in_flight == Some(call)).then_some((*broker, probe.epoch))
     }
 
     /// Handles the result of a probe. Returns the broker and its epoch if it is now proven dead.
-    // RENAME on_called on_probe_result
-    pub(crate) fn on_called(
+    pub(crate) fn on_probe_result(
         &mut self,
         call: CallId,
         result: &Result<Response, CallError>,
@@ -176,13 +165,13 @@ impl RefusalProbes {
         let probe = self
             .probes
             .get_mut(&broker)
-            .filter(|probe| probe.under_way == Some(call))?;
-        probe.under_way = None;
+            .filter(|probe| probe.in_flight == Some(call))?;
+        probe.in_flight = None;
         match result {
             Err(CallError::Refused) => {
                 probe.refused += 1;
-                match PROBES_AT.get(probe.refused) {
-                    Some(after) => probe.next_at = (probe.began + *after).max(now),
+                match PROBE_SCHEDULE.get(probe.refused) {
+                    Some(after) => probe.next_at = (probe.round_start + *after).max(now),
                     None => {
                         let epoch = probe.epoch;
                         self.probes.remove(&broker);
@@ -192,14 +181,14 @@ impl RefusalProbes {
             }
             Err(CallError::Disconnected) if probe.closed < CLOSED_MAX => {
                 probe.closed += 1;
-                probe.next_at = now + CLOSED_AGAIN_AFTER;
+                probe.next_at = now + CLOSED_RETRY_BACKOFF;
             }
             Ok(_) | Err(CallError::Disconnected | CallError::TimedOut | CallError::Unsupported) => {
                 if probe.rounds == ROUNDS_MAX {
                     self.probes.remove(&broker);
                 } else {
                     probe.rounds += 1;
-                    probe.begin_round(now + NEXT_ROUND_AFTER);
+                    probe.begin_round(now + ROUND_BACKOFF);
                 }
             }
         }
@@ -210,7 +199,7 @@ impl RefusalProbes {
         let waiting = self
             .probes
             .values()
-            .filter(|probe| probe.under_way.is_none());
+            .filter(|probe| probe.in_flight.is_none());
         waiting
             .map(|probe| probe.next_at)
             .min()
@@ -227,21 +216,19 @@ mod tests {
     const BROKER: BrokerId = BrokerId(4);
     const EPOCH: BrokerEpoch = BrokerEpoch(9);
 
-    // RENAME answer response
-    fn answer() -> Response {
+    fn response() -> Response {
         Response {
             version: 0,
             frame: Bytes::new(),
         }
     }
 
-    // RENAME Dialling Fixture
-    struct Dialling {
+    struct Fixture {
         probes: RefusalProbes,
         now: Instant,
     }
 
-    impl Dialling {
+    impl Fixture {
         fn begin() -> Self {
             let mut probes = RefusalProbes::default();
             let endpoint = Endpoint {
@@ -257,8 +244,7 @@ mod tests {
 
         /// Sends the next probe and completes it with `result`. Returns when it was sent and
         /// whether it proved the broker dead.
-        // RENAME ends complete_probe
-        fn ends(&mut self, result: Result<Response, CallError>) -> (Duration, bool) {
+        fn complete_probe(&mut self, result: Result<Response, CallError>) -> (Duration, bool) {
             self.now = self.now.max(self.probes.next_deadline());
             let mut outputs = Vec::new();
             self.probes.probe(self.now, &mut outputs);
@@ -268,16 +254,16 @@ mod tests {
             let at = self.now.since(Instant(0));
             (
                 at,
-                self.probes.on_called(call.id, &result, self.now) == Some((BROKER, EPOCH)),
+                self.probes.on_probe_result(call.id, &result, self.now) == Some((BROKER, EPOCH)),
             )
         }
     }
 
     #[test]
     fn six_refused_probes_in_50_ms_prove_broker_dead() {
-        let mut probing = Dialling::begin();
+        let mut probing = Fixture::begin();
         let ends: Vec<_> = (0..6)
-            .map(|_| probing.ends(Err(CallError::Refused)))
+            .map(|_| probing.complete_probe(Err(CallError::Refused)))
             .collect();
         let at: Vec<_> = ends.iter().map(|(at, _)| at.as_millis()).collect();
         assert_eq!(at, [0, 2, 5, 10, 20, 50]);
@@ -288,11 +274,11 @@ mod tests {
 
     #[test]
     fn response_or_timeout_proves_nothing_and_probing_stops() {
-        for end in [Ok(answer()), Err(CallError::TimedOut)] {
-            let mut probing = Dialling::begin();
+        for end in [Ok(response()), Err(CallError::TimedOut)] {
+            let mut probing = Fixture::begin();
             for _ in 0..ROUNDS_MAX {
-                assert!(!probing.ends(Err(CallError::Refused)).1);
-                assert!(!probing.ends(end.clone()).1);
+                assert!(!probing.complete_probe(Err(CallError::Refused)).1);
+                assert!(!probing.complete_probe(end.clone()).1);
             }
             assert_eq!(probing.probes.next_deadline(), Instant::NEVER);
         }
@@ -300,14 +286,14 @@ mod tests {
 
     #[test]
     fn next_round_proves_broker_dead_after_probe_timeout() {
-        let mut probing = Dialling::begin();
+        let mut probing = Fixture::begin();
         for _ in 0..5 {
-            assert!(!probing.ends(Err(CallError::Refused)).1);
+            assert!(!probing.complete_probe(Err(CallError::Refused)).1);
         }
         // Every probe of a round must be refused.
-        assert!(!probing.ends(Err(CallError::TimedOut)).1);
+        assert!(!probing.complete_probe(Err(CallError::TimedOut)).1);
         let ends: Vec<_> = (0..6)
-            .map(|_| probing.ends(Err(CallError::Refused)))
+            .map(|_| probing.complete_probe(Err(CallError::Refused)))
             .collect();
         let at: Vec<_> = ends.iter().map(|(at, _)| at.as_millis()).collect();
         assert_eq!(at, [150, 152, 155, 160, 170, 200]);
@@ -317,12 +303,9 @@ mod tests {
 
     #[test]
     fn new_trigger_starts_probing_without_backoff() {
-        let mut probing = Dialling::begin();
-        assert!(!probing.ends(Ok(answer())).1);
-        assert_eq!(
-            probing.probes.next_deadline(),
-            Instant(0) + NEXT_ROUND_AFTER
-        );
+        let mut probing = Fixture::begin();
+        assert!(!probing.complete_probe(Ok(response())).1);
+        assert_eq!(probing.probes.next_deadline(), Instant(0) + ROUND_BACKOFF);
         let endpoint = Endpoint {
             host: "localhost".to_owned(),
             port: 9092,
@@ -334,10 +317,10 @@ mod tests {
 
     #[test]
     fn closed_connection_is_retried_up_to_limit() {
-        let mut probing = Dialling::begin();
+        let mut probing = Fixture::begin();
         for _ in 0..ROUNDS_MAX {
             for _ in 0..=CLOSED_MAX {
-                assert!(!probing.ends(Err(CallError::Disconnected)).1);
+                assert!(!probing.complete_probe(Err(CallError::Disconnected)).1);
             }
         }
         assert_eq!(probing.probes.next_deadline(), Instant::NEVER);

@@ -10,8 +10,7 @@ use protocol::{ApiKey, ErrorCode, RequestHeader, encode_response, raise_throttle
 
 /// The header fields of the Envelope request that carried a forwarded request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Wrapped EnvelopeHeader
-pub(crate) struct Wrapped {
+pub(crate) struct EnvelopeHeader {
     pub(crate) version: i16,
     pub(crate) correlation_id: i32,
 }
@@ -23,7 +22,7 @@ pub(crate) struct ReplyTo {
     pub(crate) api: ApiKey,
     pub(crate) version: i16,
     pub(crate) correlation_id: i32,
-    pub(crate) envelope: Option<Wrapped>,
+    pub(crate) envelope: Option<EnvelopeHeader>,
 }
 
 impl ReplyTo {
@@ -97,7 +96,7 @@ impl ReplyTo {
     }
 }
 
-impl Wrapped {
+impl EnvelopeHeader {
     pub(crate) fn reply(self, response: &EnvelopeResponse) -> Reply {
         match encode_response(
             ApiKey::Envelope,

@@ -13,21 +13,17 @@ use metadata::Image;
 use types::{BrokerEpoch, BrokerId, Instant, Offset};
 
 /// A session lasts at least this many heartbeat intervals.
-// RENAME INTERVALS MIN_HEARTBEAT_INTERVALS
-const INTERVALS: u32 = 3;
+const MIN_HEARTBEAT_INTERVALS: u32 = 3;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Session {
     epoch: BrokerEpoch,
     /// Time of the last heartbeat, or of the last extension of the session.
-    // RENAME touched renewed_at
-    touched: Instant,
+    renewed_at: Instant,
     /// Whether this controller has received a heartbeat with this broker epoch.
-    // RENAME heard has_heartbeat
-    heard: bool,
+    has_heartbeat: bool,
     /// Time of the last heartbeat or the session start. Unlike `renewed_at`, it is never extended.
-    // RENAME heard_at last_heartbeat
-    heard_at: Instant,
+    last_heartbeat: Instant,
     /// The brokers that this one reports as unreachable, each with the time of the first report.
     unreachable: BTreeMap<BrokerId, Instant>,
     /// Whether several brokers have reported this one as unreachable. Only matters before its first
@@ -67,9 +63,9 @@ impl Session {
     fn new(epoch: BrokerEpoch, now: Instant) -> Self {
         Self {
             epoch,
-            touched: now,
-            heard: false,
-            heard_at: now,
+            renewed_at: now,
+            has_heartbeat: false,
+            last_heartbeat: now,
             unreachable: BTreeMap::new(),
             is_suspected: false,
             metadata_stalled_since: None,
@@ -88,15 +84,14 @@ impl Session {
         }
     }
 
-    // RENAME ends expires_at
-    fn ends(&self, timeout: Duration) -> Instant {
-        self.touched + self.length(timeout)
+    fn expires_at(&self, timeout: Duration) -> Instant {
+        self.renewed_at + self.length(timeout)
     }
 
     fn length(&self, timeout: Duration) -> Duration {
-        match self.is_suspected && !self.heard {
+        match self.is_suspected && !self.has_heartbeat {
             true => timeout / 3,
-            false => timeout.max(self.interval * INTERVALS),
+            false => timeout.max(self.interval * MIN_HEARTBEAT_INTERVALS),
         }
     }
 }
@@ -120,8 +115,7 @@ pub(crate) struct BrokerSessions {
 
 /// A period in which the active controller receives no heartbeats from other nodes.
 #[derive(Clone, Copy, Debug)]
-// RENAME Silence HeartbeatGap
-pub(crate) struct Silence {
+pub(crate) struct HeartbeatGap {
     /// Time of the last heartbeat, or of this controller's activation.
     pub(crate) since: Instant,
     /// Whether this controller has ever received a heartbeat from another node.
@@ -168,10 +162,10 @@ impl BrokerSessions {
             *session = Session::new(epoch, now);
         }
         // A single late heartbeat ends an outage, which must not delay the detection of the next one.
-        let is_late = session.ends(self.timeout) <= now;
+        let is_late = session.expires_at(self.timeout) <= now;
         let ends_outage = !std::mem::replace(&mut session.was_late, is_late) && is_late;
-        if session.heard && !ends_outage {
-            let interval = now.since(session.touched);
+        if session.has_heartbeat && !ends_outage {
+            let interval = now.since(session.renewed_at);
             // A moving average, so that one delayed heartbeat barely extends the session.
             session.interval = session.interval - session.interval / 8 + interval / 8;
         }
@@ -184,9 +178,9 @@ impl BrokerSessions {
         }
         session.has_ended = false;
         session.has_expired = false;
-        session.heard = true;
-        session.heard_at = now;
-        session.touched = now;
+        session.has_heartbeat = true;
+        session.last_heartbeat = now;
+        session.renewed_at = now;
         session.metadata_offset = session.metadata_offset.max(metadata_offset);
         session.connection = Some(connection);
     }
@@ -229,12 +223,13 @@ impl BrokerSessions {
         let Some(session) = self.sessions.get(&broker) else {
             return false;
         };
-        let has_lasted = |since| session.heard_at.since(since) >= self.timeout;
+        let has_lasted = |since| session.last_heartbeat.since(since) >= self.timeout;
         if !session.metadata_stalled_since.is_some_and(has_lasted) {
             return false;
         }
         let active = || image.brokers().values().filter(|it| it.is_active());
-        let ahead = active().filter(|it| self.applied(it.id) > Some(session.metadata_offset));
+        let ahead =
+            active().filter(|it| self.applied_offset(it.id) > Some(session.metadata_offset));
         ahead.count() > active().count() / 2
     }
 
@@ -242,9 +237,10 @@ impl BrokerSessions {
     /// confirmed once it has lasted that long, so a dead broker drops out before any report about
     /// it is confirmed.
     pub(crate) fn connectivity(&self, window: Duration, now: Instant) -> Connectivity {
-        let is_alive = |session: &Session| session.heard && now.since(session.heard_at) < window;
+        let is_alive =
+            |session: &Session| session.has_heartbeat && now.since(session.last_heartbeat) < window;
         let reports = |session: &Session| {
-            let suspicion = |since| match session.heard_at.since(since) >= window {
+            let suspicion = |since| match session.last_heartbeat.since(since) >= window {
                 true => Suspicion::Confirmed,
                 false => Suspicion::Recent,
             };
@@ -259,7 +255,7 @@ impl BrokerSessions {
             .filter(|(_, session)| is_alive(session));
         let yielding = alive.clone().filter(|(_, session)| session.yields_to_elr);
         Connectivity {
-            yielding_to_elr: yielding.map(|(id, _)| *id).collect(),
+            replaceable_by_elr: yielding.map(|(id, _)| *id).collect(),
             reports: alive.map(|(id, session)| (*id, reports(session))).collect(),
         }
     }
@@ -278,8 +274,7 @@ impl BrokerSessions {
     }
 
     /// Returns whether refused probes may currently prove this broker dead.
-    // RENAME heeds_refusals may_probe
-    pub(crate) fn heeds_refusals(&self, broker: BrokerId, now: Instant) -> bool {
+    pub(crate) fn may_probe(&self, broker: BrokerId, now: Instant) -> bool {
         self.sessions.get(&broker).is_some_and(|session| {
             session.connection.is_none()
                 && !session.fencing
@@ -303,8 +298,7 @@ impl BrokerSessions {
     }
 
     /// Records a refused probe. It counts only if the heartbeat connection has closed too.
-    // RENAME refuses on_probe_refused
-    pub(crate) fn refuses(&mut self, broker: BrokerId, epoch: BrokerEpoch) {
+    pub(crate) fn on_probe_refused(&mut self, broker: BrokerId, epoch: BrokerEpoch) {
         if let Some(session) = self.sessions.get_mut(&broker)
             && session.epoch == epoch
             && session.connection.is_none()
@@ -314,8 +308,7 @@ impl BrokerSessions {
     }
 
     /// Records that a broker was told that it may shut down.
-    // RENAME may_stop on_shutdown_approved
-    pub(crate) fn may_stop(&mut self, broker: BrokerId) {
+    pub(crate) fn on_shutdown_approved(&mut self, broker: BrokerId) {
         if let Some(session) = self.sessions.get_mut(&broker) {
             session.has_ended = true;
         }
@@ -325,24 +318,24 @@ impl BrokerSessions {
     /// broker ID.
     pub(crate) fn registered_process(&self, broker: BrokerId, now: Instant) -> RegisteredProcess {
         match self.sessions.get(&broker) {
-            Some(session) if session.ends(self.timeout) <= now => RegisteredProcess::WithoutSession,
-            Some(session) if session.has_ended => RegisteredProcess::HasEnded,
-            Some(_) => RegisteredProcess::MayRun,
+            Some(session) if session.expires_at(self.timeout) <= now => {
+                RegisteredProcess::WithoutSession
+            }
+            Some(session) if session.has_ended => RegisteredProcess::Exited,
+            Some(_) => RegisteredProcess::PossiblyRunning,
             None => RegisteredProcess::WithoutSession,
         }
     }
 
     /// Returns whether this controller has received a heartbeat from the registered process.
-    // RENAME has_heard has_heartbeat
-    pub(crate) fn has_heard(&self, broker: BrokerId) -> bool {
+    pub(crate) fn has_heartbeat(&self, broker: BrokerId) -> bool {
         self.sessions
             .get(&broker)
-            .is_some_and(|session| session.heard)
+            .is_some_and(|session| session.has_heartbeat)
     }
 
     /// Starts the session of a committed registration, replacing that of the previous epoch.
-    // RENAME registered on_registered
-    pub(crate) fn registered(&mut self, broker: BrokerId, epoch: BrokerEpoch, now: Instant) {
+    pub(crate) fn on_registered(&mut self, broker: BrokerId, epoch: BrokerEpoch, now: Instant) {
         match self.sessions.get(&broker) {
             Some(session) if session.epoch == epoch => {}
             _ => {
@@ -351,15 +344,13 @@ impl BrokerSessions {
         }
     }
 
-    // RENAME handed_over set_shutdown_offset
-    pub(crate) fn handed_over(&mut self, broker: BrokerId, offset: Offset) {
+    pub(crate) fn set_shutdown_offset(&mut self, broker: BrokerId, offset: Offset) {
         if let Some(session) = self.sessions.get_mut(&broker) {
             session.shutdown_offset = Some(offset);
         }
     }
 
-    // RENAME fenced on_fenced
-    pub(crate) fn fenced(&mut self, broker: BrokerId) {
+    pub(crate) fn on_fenced(&mut self, broker: BrokerId) {
         if let Some(session) = self.sessions.get_mut(&broker) {
             session.fencing = false;
         }
@@ -370,9 +361,8 @@ impl BrokerSessions {
     }
 
     /// Returns the metadata offset that a broker last reported.
-    // RENAME applied applied_offset
-    pub(crate) fn applied(&self, broker: BrokerId) -> Option<Offset> {
-        let session = self.sessions.get(&broker).filter(|it| it.heard)?;
+    pub(crate) fn applied_offset(&self, broker: BrokerId) -> Option<Offset> {
+        let session = self.sessions.get(&broker).filter(|it| it.has_heartbeat)?;
         Some(session.metadata_offset)
     }
 
@@ -392,25 +382,28 @@ impl BrokerSessions {
 
     /// Extends every session to last `at_least` from now. Used after this controller has stalled,
     /// when heartbeats may be waiting unread.
-    // RENAME grant extend_all
-    pub(crate) fn grant(&mut self, at_least: Duration, now: Instant) {
+    pub(crate) fn extend_all(&mut self, at_least: Duration, now: Instant) {
         for session in self.sessions.values_mut() {
             let timeout = session.length(self.timeout);
-            session.touched = session.touched.max(now + at_least - timeout);
+            session.renewed_at = session.renewed_at.max(now + at_least - timeout);
         }
     }
 
     /// Returns `Some` if at least two brokers other than `own` are unfenced, and no broker other
     /// than `own` has sent a heartbeat for half a session.
-    // RENAME silence heartbeat_gap
-    pub(crate) fn silence(&self, image: &Image, own: BrokerId, now: Instant) -> Option<Silence> {
+    pub(crate) fn heartbeat_gap(
+        &self,
+        image: &Image,
+        own: BrokerId,
+        now: Instant,
+    ) -> Option<HeartbeatGap> {
         let others = || self.sessions.iter().filter(|(id, _)| **id != own);
         let is_unfenced = |id| image.broker(id).is_some_and(|broker| !broker.fenced);
         let may_run = others().filter(|(id, session)| is_unfenced(**id) && !session.fencing);
-        let since = others().map(|(_, session)| session.heard_at).max()?;
-        let had_contact = others().any(|(_, session)| session.heard);
+        let since = others().map(|(_, session)| session.last_heartbeat).max()?;
+        let had_contact = others().any(|(_, session)| session.has_heartbeat);
         let is_silent = may_run.count() >= 2 && now.since(since) >= self.timeout / 2;
-        is_silent.then_some(Silence { since, had_contact })
+        is_silent.then_some(HeartbeatGap { since, had_contact })
     }
 
     /// Delays [`Self::next_deadline`]. Sessions still expire, so a restarted broker can register.
@@ -423,7 +416,7 @@ impl BrokerSessions {
         let mut expired = Vec::new();
         for (&broker, session) in &mut self.sessions {
             let in_service = image.broker(broker).is_some_and(|broker| !broker.fenced);
-            if in_service && !session.fencing && session.ends(self.timeout) <= now {
+            if in_service && !session.fencing && session.expires_at(self.timeout) <= now {
                 session.fencing = true;
                 session.has_expired = true;
                 expired.push(broker);
@@ -433,8 +426,7 @@ impl BrokerSessions {
     }
 
     /// Returns the brokers that this controller fenced only because their heartbeats stopped.
-    // RENAME fenced_for_silence fenced_by_timeout
-    pub(crate) fn fenced_for_silence(&self) -> Vec<BrokerId> {
+    pub(crate) fn fenced_by_timeout(&self) -> Vec<BrokerId> {
         let sessions = self.sessions.iter();
         let silent = sessions.filter(|(_, it)| it.has_expired && !it.fencing && !it.has_ended);
         silent.map(|(id, _)| *id).collect()
@@ -454,7 +446,7 @@ impl BrokerSessions {
             .sessions
             .iter()
             .filter(|(id, session)| !session.fencing && in_service(id))
-            .map(|(_, session)| session.ends(self.timeout));
+            .map(|(_, session)| session.expires_at(self.timeout));
         let first = ends.min().unwrap_or(Instant::NEVER);
         first.max(self.fence_not_before)
     }
@@ -475,7 +467,9 @@ mod tests {
             now = now + Duration::from_millis(interval);
             sessions.touch(BROKER, EPOCH, Offset(0), ConnectionId(1), now);
         }
-        sessions.sessions[&BROKER].ends(sessions.timeout).since(now)
+        sessions.sessions[&BROKER]
+            .expires_at(sessions.timeout)
+            .since(now)
     }
 
     #[test]
@@ -490,7 +484,7 @@ mod tests {
         let (begin, timeout) = (Instant(0), Duration::from_secs(3));
         let mut sessions = BrokerSessions::new(timeout);
         for broker in [BROKER, BrokerId(5), BrokerId(6)] {
-            sessions.registered(broker, EPOCH, begin);
+            sessions.on_registered(broker, EPOCH, begin);
         }
         let report = BrokerReport {
             unreachable: vec![BROKER],
@@ -511,20 +505,20 @@ mod tests {
         let mut sessions = BrokerSessions::new(Duration::from_secs(3));
         let process = |sessions: &BrokerSessions| sessions.registered_process(BROKER, begin);
         assert_eq!(process(&sessions), RegisteredProcess::WithoutSession);
-        sessions.registered(BROKER, EPOCH, begin);
+        sessions.on_registered(BROKER, EPOCH, begin);
         sessions.touch(BROKER, EPOCH, Offset(0), connection, begin);
-        sessions.refuses(BROKER, EPOCH);
-        assert_eq!(process(&sessions), RegisteredProcess::MayRun);
+        sessions.on_probe_refused(BROKER, EPOCH);
+        assert_eq!(process(&sessions), RegisteredProcess::PossiblyRunning);
         sessions.disconnected(connection);
-        assert_eq!(process(&sessions), RegisteredProcess::MayRun);
-        sessions.refuses(BROKER, BrokerEpoch(8));
-        assert_eq!(process(&sessions), RegisteredProcess::MayRun);
-        sessions.refuses(BROKER, EPOCH);
-        assert_eq!(process(&sessions), RegisteredProcess::HasEnded);
+        assert_eq!(process(&sessions), RegisteredProcess::PossiblyRunning);
+        sessions.on_probe_refused(BROKER, BrokerEpoch(8));
+        assert_eq!(process(&sessions), RegisteredProcess::PossiblyRunning);
+        sessions.on_probe_refused(BROKER, EPOCH);
+        assert_eq!(process(&sessions), RegisteredProcess::Exited);
         sessions.touch(BROKER, EPOCH, Offset(0), connection, begin);
-        assert_eq!(process(&sessions), RegisteredProcess::MayRun);
-        sessions.may_stop(BROKER);
-        assert_eq!(process(&sessions), RegisteredProcess::HasEnded);
+        assert_eq!(process(&sessions), RegisteredProcess::PossiblyRunning);
+        sessions.on_shutdown_approved(BROKER);
+        assert_eq!(process(&sessions), RegisteredProcess::Exited);
         let end = begin + Duration::from_secs(3);
         let after = sessions.registered_process(BROKER, end);
         assert_eq!(after, RegisteredProcess::WithoutSession);

@@ -146,8 +146,7 @@ pub enum ControllerStore {
 }
 
 impl ControllerStore {
-    // RENAME port as_store_mut
-    pub(crate) fn port(&mut self) -> &mut dyn Store {
+    pub(crate) fn as_store_mut(&mut self) -> &mut dyn Store {
         match self {
             Self::Embedded(store) => &mut **store,
             Self::Zookeeper(store) => &mut **store,
@@ -155,8 +154,7 @@ impl ControllerStore {
         }
     }
 
-    // RENAME view as_store
-    pub(crate) fn view(&self) -> &dyn Store {
+    pub(crate) fn as_store(&self) -> &dyn Store {
         match self {
             Self::Embedded(store) => &**store,
             Self::Zookeeper(store) => &**store,

@@ -37,8 +37,7 @@ use crate::{Controller, ControllerSettings};
 
 const CLUSTER: &str = "abcdefghijklmnopqrstuv";
 
-// RENAME Bench Fixture
-struct Bench {
+struct Fixture {
     controller: Controller,
     now: Now,
     out: Vec<Output>,
@@ -55,7 +54,7 @@ fn bytes(reply: Reply) -> Bytes {
     }
 }
 
-impl Bench {
+impl Fixture {
     fn start(path: &Path, at_ms: u64) -> Self {
         Self::start_with(path, at_ms, |_| {})
     }
@@ -107,24 +106,29 @@ impl Bench {
             _directory: directory,
         };
         bench.controller.tick(bench.now, &mut bench.out);
-        bench.carry_out();
+        bench.process_outputs();
         bench
     }
 
     /// Runs disk jobs and collects responses until no output is left.
-    // RENAME carry_out process_outputs
-    fn carry_out(&mut self) {
+    fn process_outputs(&mut self) {
         while !self.out.is_empty() {
             for output in std::mem::take(&mut self.out) {
                 match output {
                     Output::Flush(ticket, files) => {
                         let flushed = files.iter().try_for_each(|file| file.sync_data());
-                        self.controller
-                            .on(self.now, Event::Ran(ticket, flushed), &mut self.out);
+                        self.controller.on(
+                            self.now,
+                            Event::JobCompleted(ticket, flushed),
+                            &mut self.out,
+                        );
                     }
                     Output::Run(id, job) => {
-                        self.controller
-                            .on(self.now, Event::Ran(id, job.run()), &mut self.out);
+                        self.controller.on(
+                            self.now,
+                            Event::JobCompleted(id, job.run()),
+                            &mut self.out,
+                        );
                     }
                     Output::Reply(id, reply) => {
                         self.replies.insert(id.sequence, bytes(reply));
@@ -136,11 +140,10 @@ impl Bench {
         }
     }
 
-    // RENAME pass advance
-    fn pass(&mut self, time: Duration) {
+    fn advance(&mut self, time: Duration) {
         self.now.instant = self.now.instant + time;
         self.controller.tick(self.now, &mut self.out);
-        self.carry_out();
+        self.process_outputs();
     }
 
     /// Sends a request and returns its sequence number. The response may arrive later.
@@ -168,22 +171,20 @@ impl Bench {
                 self.replies.insert(sequence, bytes(reply));
             }
         }
-        self.carry_out();
+        self.process_outputs();
         sequence
     }
 
-    // RENAME answer take_response
-    fn answer<R: Request>(&mut self, version: i16, sequence: u64) -> Option<R::Response> {
+    fn take_response<R: Request>(&mut self, version: i16, sequence: u64) -> Option<R::Response> {
         let frame = self.replies.remove(&sequence)?;
         let (correlation, response) = decode_response::<R>(version, frame).expect("a response");
         assert_eq!(correlation, 5);
         Some(response)
     }
 
-    // RENAME ask call
-    fn ask<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
+    fn call<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
         let sequence = self.send(version, request);
-        self.answer::<R>(version, sequence)
+        self.take_response::<R>(version, sequence)
             .expect("an answer at once")
     }
 
@@ -193,7 +194,7 @@ impl Bench {
             min_supported_version: min,
             max_supported_version: max,
         };
-        self.ask(
+        self.call(
             4,
             &BrokerRegistrationRequest {
                 broker_id: 1,
@@ -206,7 +207,7 @@ impl Bench {
                     security_protocol: 0,
                 }],
                 features: vec![
-                    feature("metadata.version", 7, metadata::Level::LATEST.0),
+                    feature("metadata.version", 7, metadata::MetadataVersion::LATEST.0),
                     feature("eligible.leader.replicas.version", 0, 1),
                     feature("transaction.version", 0, 2),
                 ],
@@ -219,7 +220,7 @@ impl Bench {
 
     fn heartbeat(&mut self, broker_epoch: i64) -> BrokerHeartbeatResponse {
         let offset = self.controller.image().position().offset.0;
-        self.ask(
+        self.call(
             1,
             &BrokerHeartbeatRequest {
                 broker_id: 1,
@@ -259,9 +260,8 @@ impl Bench {
         )
     }
 
-    // RENAME fetched take_fetch_response
-    fn fetched(&mut self, sequence: u64) -> Option<FetchResponse> {
-        self.answer::<FetchRequest>(17, sequence)
+    fn take_fetch_response(&mut self, sequence: u64) -> Option<FetchResponse> {
+        self.take_response::<FetchRequest>(17, sequence)
     }
 
     fn create(&mut self, name: &str) -> protocol::messages::create_topics::CreateTopicsResponse {
@@ -275,7 +275,7 @@ impl Bench {
             topics: vec![topic],
             ..CreateTopicsRequest::default()
         };
-        self.ask(7, &request)
+        self.call(7, &request)
     }
 }
 
@@ -294,7 +294,7 @@ fn end_of(response: &FetchResponse) -> (i64, i64) {
 #[test]
 fn single_voter_becomes_active_on_first_tick() {
     let directory = tempfile::tempdir().expect("a directory");
-    let bench = Bench::start(directory.path(), 0);
+    let bench = Fixture::start(directory.path(), 0);
     assert!(bench.controller.is_active());
     assert_eq!(bench.controller.cluster_id().as_deref(), Some(CLUSTER));
     assert_eq!(
@@ -306,7 +306,7 @@ fn single_voter_becomes_active_on_first_tick() {
 #[test]
 fn registered_broker_is_unfenced_and_leads_new_topic() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Bench::start(directory.path(), 0);
+    let mut bench = Fixture::start(directory.path(), 0);
     let registered = bench.register(3);
     assert_eq!(registered.error_code, 0);
     assert!(
@@ -341,27 +341,37 @@ fn registered_broker_is_unfenced_and_leads_new_topic() {
 #[test]
 fn metadata_fetch_stops_at_high_watermark_and_wakes_on_commit() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Bench::start(directory.path(), 0);
+    let mut bench = Fixture::start(directory.path(), 0);
     let sequence = bench.fetch(0, 0);
-    let fenced = bench.fetched(sequence).expect("an answer");
+    let fenced = bench.take_fetch_response(sequence).expect("an answer");
     let partition = &fenced.responses[0].partitions[0];
     assert_eq!(partition.error_code, ErrorCode::FencedLeaderEpoch.code());
     let leader = &partition.current_leader;
     assert_eq!((leader.leader_id, leader.leader_epoch), (1, 1));
     let sequence = bench.fetch(0, 1);
-    let first = bench.fetched(sequence).expect("an answer");
+    let first = bench.take_fetch_response(sequence).expect("an answer");
     let (end, high_watermark) = end_of(&first);
     assert_eq!(end, high_watermark);
     assert!(end > 5);
     let waiting = bench.fetch(end, 1);
-    assert!(bench.fetched(waiting).is_none(), "there is nothing yet");
+    assert!(
+        bench.take_fetch_response(waiting).is_none(),
+        "there is nothing yet"
+    );
     bench.register(3);
-    let news = bench.fetched(waiting).expect("woken by the commit");
+    let news = bench
+        .take_fetch_response(waiting)
+        .expect("woken by the commit");
     assert_eq!(end_of(&news).0, end_of(&news).1);
     let waiting = bench.fetch(end_of(&news).0, 1);
-    bench.pass(Duration::from_millis(500));
+    bench.advance(Duration::from_millis(500));
     assert_eq!(
-        end_of(&bench.fetched(waiting).expect("the fetch has timed out")).0,
+        end_of(
+            &bench
+                .take_fetch_response(waiting)
+                .expect("the fetch has timed out")
+        )
+        .0,
         -1
     );
 }
@@ -369,14 +379,14 @@ fn metadata_fetch_stops_at_high_watermark_and_wakes_on_commit() {
 #[test]
 fn expired_session_fences_broker_and_heartbeat_unfences_it() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Bench::start(directory.path(), 0);
+    let mut bench = Fixture::start(directory.path(), 0);
     let epoch = bench.register(3).broker_epoch;
     bench.heartbeat(epoch);
     bench.create("orders");
-    bench.pass(Duration::from_millis(2_999));
-    let in_service = |bench: &Bench| bench.controller.image().is_active(BrokerId(1));
+    bench.advance(Duration::from_millis(2_999));
+    let in_service = |bench: &Fixture| bench.controller.image().is_active(BrokerId(1));
     assert!(in_service(&bench));
-    bench.pass(Duration::from_millis(1));
+    bench.advance(Duration::from_millis(1));
     assert!(!in_service(&bench));
     let image = bench.controller.image();
     let partition = image
@@ -398,15 +408,15 @@ fn expired_session_fences_broker_and_heartbeat_unfences_it() {
 #[test]
 fn stalled_controller_extends_sessions_before_fencing() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Bench::start(directory.path(), 0);
+    let mut bench = Fixture::start(directory.path(), 0);
     let epoch = bench.register(3).broker_epoch;
     bench.heartbeat(epoch);
-    bench.pass(Duration::from_secs(10));
-    let in_service = |bench: &Bench| bench.controller.image().is_active(BrokerId(1));
+    bench.advance(Duration::from_secs(10));
+    let in_service = |bench: &Fixture| bench.controller.image().is_active(BrokerId(1));
     assert!(in_service(&bench), "heartbeats may be waiting unread");
-    bench.pass(Duration::from_millis(999));
+    bench.advance(Duration::from_millis(999));
     assert!(in_service(&bench));
-    bench.pass(Duration::from_millis(1));
+    bench.advance(Duration::from_millis(1));
     assert!(!in_service(&bench), "no heartbeat arrived");
 }
 
@@ -414,12 +424,12 @@ fn stalled_controller_extends_sessions_before_fencing() {
 fn restart_keeps_metadata_and_local_broker_registers_immediately() {
     let directory = tempfile::tempdir().expect("a directory");
     let id = {
-        let mut bench = Bench::start(directory.path(), 0);
+        let mut bench = Fixture::start(directory.path(), 0);
         let epoch = bench.register(3).broker_epoch;
         bench.heartbeat(epoch);
         bench.create("orders").topics[0].topic_id
     };
-    let mut bench = Bench::start(directory.path(), 10_000);
+    let mut bench = Fixture::start(directory.path(), 10_000);
     assert!(bench.controller.is_active());
     assert_eq!(bench.controller.leader().0.0, 2);
     assert_eq!(
@@ -443,7 +453,7 @@ fn restart_keeps_metadata_and_local_broker_registers_immediately() {
 #[test]
 fn forwarded_request_gets_envelope_response() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Bench::start(directory.path(), 0);
+    let mut bench = Fixture::start(directory.path(), 0);
     let request = DescribeQuorumRequest {
         topics: vec![TopicData {
             topic_name: "__cluster_metadata".into(),
@@ -457,7 +467,7 @@ fn forwarded_request_gets_envelope_response() {
             request_principal: Some(encode_principal(&Principal::anonymous()).expect("short")),
             client_host_address: Bytes::from_static(&[127, 0, 0, 1]),
         };
-        let answer = bench.ask(0, &envelope);
+        let answer = bench.call(0, &envelope);
         assert_eq!(answer.error_code, 0);
         let described = answer.response_data.expect("an answer");
         let (correlation, described) =
@@ -476,14 +486,14 @@ fn forwarded_request_gets_envelope_response() {
         request_principal: Some(encode_principal(&Principal::user("alice")).expect("short")),
         client_host_address: Bytes::from_static(&[127, 0, 0, 1]),
     };
-    let refused = bench.ask(0, &envelope);
+    let refused = bench.call(0, &envelope);
     assert_eq!(refused.error_code, ErrorCode::InvalidRequest.code());
     for principal in [None, Some(Bytes::from_static(b"alice"))] {
         let nobody = EnvelopeRequest {
             request_principal: principal,
             ..envelope.clone()
         };
-        let refused = bench.ask(0, &nobody);
+        let refused = bench.call(0, &nobody);
         let error = ErrorCode::PrincipalDeserializationFailure;
         assert_eq!(refused.error_code, error.code());
     }
@@ -492,7 +502,7 @@ fn forwarded_request_gets_envelope_response() {
 #[test]
 fn batched_requests_get_separate_responses() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Bench::start(directory.path(), 0);
+    let mut bench = Fixture::start(directory.path(), 0);
     let epoch = bench.register(3).broker_epoch;
     bench.heartbeat(epoch);
     let before = bench.controller.image().position().offset;
@@ -526,11 +536,11 @@ fn batched_requests_get_separate_responses() {
             .handle(bench.now, &from, id, frame, &mut bench.out);
         assert!(matches!(reply, Reply::Later));
     }
-    bench.carry_out();
+    bench.process_outputs();
     let codes: Vec<_> = (first..first + 3)
         .map(|sequence| {
             let answer = bench
-                .answer::<CreateTopicsRequest>(7, sequence)
+                .take_response::<CreateTopicsRequest>(7, sequence)
                 .expect("an answer");
             answer.topics[0].error_code
         })
@@ -539,7 +549,7 @@ fn batched_requests_get_separate_responses() {
     let image = bench.controller.image();
     assert_eq!(image.position().offset - before, 4);
     let request = AlterConfigsRequest::default();
-    assert!(bench.ask(2, &request).responses.is_empty());
+    assert!(bench.call(2, &request).responses.is_empty());
 }
 
 /// Set `HIGHWATER_METADATA_DIR` to keep the directory for inspection with Kafka's tools.
@@ -548,11 +558,11 @@ fn log_and_snapshot_use_kafka_file_names() {
     let temporary = tempfile::tempdir().expect("a directory");
     let named = std::env::var_os("HIGHWATER_METADATA_DIR");
     let path = named.map_or_else(|| temporary.path().to_owned(), std::path::PathBuf::from);
-    let mut bench = Bench::start(&path, 0);
+    let mut bench = Fixture::start(&path, 0);
     let epoch = bench.register(3).broker_epoch;
     bench.heartbeat(epoch);
     bench.create("orders");
-    bench.pass(Duration::from_secs(4_000));
+    bench.advance(Duration::from_secs(4_000));
     bench.heartbeat(epoch);
     bench.create("payments");
     let entries = std::fs::read_dir(path.join("__cluster_metadata-0")).expect("a directory");

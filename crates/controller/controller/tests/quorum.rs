@@ -12,8 +12,7 @@ fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
-// RENAME running start_cluster
-fn running(seed: u64) -> Cluster {
+fn start_cluster(seed: u64) -> Cluster {
     let mut cluster = Cluster::new(seed);
     cluster.start_all();
     cluster.run_until("topics are created", ms(5_000), |cluster| {
@@ -29,7 +28,7 @@ fn in_service(cluster: &Cluster, broker: BrokerId) -> bool {
 
 #[test]
 fn controller_failover_is_fast_and_keeps_acknowledged_topics() {
-    let mut cluster = running(1);
+    let mut cluster = start_cluster(1);
     let active = cluster.active().expect("one");
     cluster.run_until("brokers are in service", ms(2_000), |cluster| {
         broker_ids()
@@ -52,7 +51,7 @@ fn controller_failover_is_fast_and_keeps_acknowledged_topics() {
         "none was fenced"
     );
     cluster.start(active);
-    cluster.run_until("all agree", ms(5_000), Cluster::agrees);
+    cluster.run_until("all agree", ms(5_000), Cluster::has_converged);
     cluster.run_until("all controllers are registered", ms(2_000), |cluster| {
         let image = cluster.controller(active).image();
         controller_ids()
@@ -63,7 +62,7 @@ fn controller_failover_is_fast_and_keeps_acknowledged_topics() {
 
 #[test]
 fn crashed_broker_is_fenced_immediately_and_hung_broker_after_timeout() {
-    let mut cluster = running(2);
+    let mut cluster = start_cluster(2);
     let [_, dies, hangs] = broker_ids();
     cluster.run_until("brokers are in service", ms(2_000), |cluster| {
         broker_ids()
@@ -87,7 +86,7 @@ fn crashed_broker_is_fenced_immediately_and_hung_broker_after_timeout() {
 
 #[test]
 fn new_controller_fences_broker_that_crashed_with_its_predecessor() {
-    let mut cluster = running(3);
+    let mut cluster = start_cluster(3);
     let dies = broker_ids()[2];
     cluster.run_until("it is in service", ms(2_000), |cluster| {
         in_service(cluster, dies)
@@ -106,7 +105,7 @@ fn new_controller_fences_broker_that_crashed_with_its_predecessor() {
 
 #[test]
 fn active_controller_transfers_leadership_on_shutdown() {
-    let mut cluster = running(4);
+    let mut cluster = start_cluster(4);
     let active = cluster.active().expect("one");
     let process = cluster.process(active);
     cluster.simulation.stop(process, 0);
@@ -139,8 +138,8 @@ fn history(seed: u64) {
             4 => {
                 let other = cluster.process(controller_ids()[(at + 1) % 3]);
                 let process = cluster.process(controller);
-                cluster.simulation.cut(process, other);
-                cluster.simulation.cut(other, process);
+                cluster.simulation.partition_one_way(process, other);
+                cluster.simulation.partition_one_way(other, process);
             }
             5 => cluster.simulation.heal(),
             6 | 7 => cluster.start_all(),
@@ -157,7 +156,7 @@ fn history(seed: u64) {
         ms(20_000),
         |cluster| cluster.acknowledged() > before,
     );
-    cluster.run_until("all agree", ms(20_000), Cluster::agrees);
+    cluster.run_until("all agree", ms(20_000), Cluster::has_converged);
 }
 
 #[test]

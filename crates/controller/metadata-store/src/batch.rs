@@ -11,8 +11,7 @@ use crate::CommittedBatch;
 
 /// Maximum decompressed size of a batch. Highwater does not compress metadata batches, but other
 /// writers may.
-// RENAME INFLATED_BYTES_MAX DECOMPRESSED_BYTES_MAX
-const INFLATED_BYTES_MAX: u64 = 64 << 20;
+const DECOMPRESSED_BYTES_MAX: u64 = 64 << 20;
 
 /// The error returned when a metadata batch cannot be decoded.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -56,7 +55,7 @@ pub fn decode_batch(batch: &Batch) -> Result<CommittedBatch, BatchDecodeError> {
     let mut records = Vec::new();
     if !header.is_control() {
         for record in batch
-            .records(INFLATED_BYTES_MAX)
+            .records(DECOMPRESSED_BYTES_MAX)
             .map_err(|error| at(&error))?
         {
             let record = record.map_err(|error| at(&error))?;

@@ -12,8 +12,7 @@
 mod batch;
 mod embedded;
 mod memory;
-// RENAME port store
-mod port;
+mod store;
 mod zookeeper;
 
 // The contract tests name this crate, because another crate includes them too.
@@ -25,15 +24,15 @@ mod tests;
 pub use batch::{BatchDecodeError, decode_batch, encode_batch};
 pub use embedded::wire;
 pub use embedded::{
-    Embedded, EmbeddedError, EmbeddedSettings, Formatted, SnapshotPart, stored_voters,
+    BootstrapMetadata, Embedded, EmbeddedError, EmbeddedSettings, SnapshotPart, stored_voters,
 };
 pub use memory::{Memory, MemoryFaults};
-pub use port::{
+pub use store::{
     CommittedBatch, Effects, FetchedLog, LogFetch, SessionEpoch, Store, StoreEvent, Ticket,
     TrackedReplica,
 };
 pub use zookeeper::TOPIC_BYTES_MAX;
 pub use zookeeper::{
-    BrokerAddress, LeftBehind, Obstacle, Survey, Tree, Zookeeper, ZookeeperSettings, secure_access,
-    survey,
+    BrokerAddress, ImportBlocker, ImportPlan, SkippedZnodes, ZnodeTree, Zookeeper,
+    ZookeeperSettings, plan_import, secure_access,
 };

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use codec::{Piece, Records};
 use metadata::Record;
-use quorum_core::{EpochRefusal, FetchAnswer, LogPosition};
+use quorum_core::{FetchPlan, LogPosition, QuorumError};
 use types::{BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
 
 use crate::{
@@ -18,8 +18,7 @@ use crate::{
 };
 
 /// Interval at which a member polls for changes made by other members.
-// RENAME LOOK_EVERY POLL_INTERVAL
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Fault injection settings. The default injects no faults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -28,8 +27,7 @@ pub struct MemoryFaults {
     pub delay_max: Duration,
     /// On average, one in this many commits stores only a prefix of its records. Zero disables the
     /// fault.
-    // RENAME cut_one_in partial_one_in
-    pub cut_one_in: u64,
+    pub partial_one_in: u64,
     /// On average, one in this many commits has an unknown outcome, whether or not it succeeded.
     /// Zero disables the fault.
     pub unknown_one_in: u64,
@@ -37,17 +35,14 @@ pub struct MemoryFaults {
 
 /// State shared by all members.
 #[derive(Debug)]
-// RENAME Shared SharedState
-struct Shared {
+struct SharedState {
     faults: MemoryFaults,
     random: u64,
     log: Vec<CommittedBatch>,
     end: Offset,
     epoch: ControllerEpoch,
-    // RENAME holder leader
-    holder: Option<BrokerId>,
-    // RENAME contenders candidates
-    contenders: VecDeque<BrokerId>,
+    leader: Option<BrokerId>,
+    candidates: VecDeque<BrokerId>,
     members: BTreeMap<BrokerId, Member>,
 }
 
@@ -56,19 +51,16 @@ struct Member {
     /// Undelivered events with their delivery times, in order.
     events: VecDeque<(Instant, StoreEvent)>,
     /// Number of log batches already queued for this member.
-    // RENAME reported batches_sent
-    reported: usize,
+    batches_sent: usize,
     /// Time of the last poll.
-    // RENAME looked polled_at
-    looked: Instant,
+    polled_at: Instant,
     /// End offset of the batches delivered so far. The member serves fetches only up to this
     /// offset.
     end: Offset,
 }
 
-impl Shared {
-    // RENAME next next_random
-    fn next(&mut self) -> u64 {
+impl SharedState {
+    fn next_random(&mut self) -> u64 {
         self.random = self
             .random
             .wrapping_mul(6_364_136_223_846_793_005)
@@ -77,13 +69,16 @@ impl Shared {
     }
 
     fn one_in(&mut self, count: u64) -> bool {
-        count > 0 && self.next().is_multiple_of(count)
+        count > 0 && self.next_random().is_multiple_of(count)
     }
 
-    // RENAME tell queue_event
-    fn tell(&mut self, now: Instant, to: BrokerId, event: StoreEvent) {
+    fn queue_event(&mut self, now: Instant, to: BrokerId, event: StoreEvent) {
         let limit = u64::try_from(self.faults.delay_max.as_nanos()).unwrap_or(u64::MAX);
-        let delay = if limit == 0 { 0 } else { self.next() % limit };
+        let delay = if limit == 0 {
+            0
+        } else {
+            self.next_random() % limit
+        };
         let Some(member) = self.members.get_mut(&to) else {
             return;
         };
@@ -94,32 +89,35 @@ impl Shared {
     }
 
     fn report_log(&mut self, now: Instant, to: BrokerId) {
-        let from = self.members.get(&to).map_or(0, |member| member.reported);
+        let from = self
+            .members
+            .get(&to)
+            .map_or(0, |member| member.batches_sent);
         let batches: Vec<_> = self.log.get(from..).unwrap_or_default().to_vec();
         for batch in batches {
-            self.tell(now, to, StoreEvent::Batch(batch));
+            self.queue_event(now, to, StoreEvent::Batch(batch));
         }
         let reported = self.log.len();
         if let Some(member) = self.members.get_mut(&to) {
-            member.reported = reported;
+            member.batches_sent = reported;
         }
     }
 
     fn elect(&mut self, now: Instant) {
-        if self.holder.is_some() {
+        if self.leader.is_some() {
             return;
         }
-        let Some(winner) = self.contenders.pop_front() else {
+        let Some(winner) = self.candidates.pop_front() else {
             return;
         };
         self.epoch = self.epoch.next();
-        self.holder = Some(winner);
+        self.leader = Some(winner);
         let epoch = self.epoch;
         self.report_log(now, winner);
-        self.tell(now, winner, StoreEvent::Won { epoch });
+        self.queue_event(now, winner, StoreEvent::Elected { epoch });
         let everyone: Vec<_> = self.members.keys().copied().collect();
         for member in everyone {
-            self.tell(
+            self.queue_event(
                 now,
                 member,
                 StoreEvent::LeaderChanged {
@@ -131,10 +129,10 @@ impl Shared {
     }
 
     fn depose(&mut self, now: Instant) {
-        if let Some(holder) = self.holder.take() {
+        if let Some(holder) = self.leader.take() {
             let epoch = self.epoch;
-            self.tell(now, holder, StoreEvent::Lost { epoch });
-            self.contenders.push_back(holder);
+            self.queue_event(now, holder, StoreEvent::LeadershipLost { epoch });
+            self.candidates.push_back(holder);
         }
         self.elect(now);
     }
@@ -159,7 +157,7 @@ impl Shared {
 /// One controller's handle to an in-memory store that several controllers share.
 #[derive(Clone, Debug)]
 pub struct Memory {
-    shared: Arc<Mutex<Shared>>,
+    shared: Arc<Mutex<SharedState>>,
     member: BrokerId,
 }
 
@@ -167,14 +165,14 @@ impl Memory {
     /// Creates a store and returns one handle per member, in the order of `members`.
     #[must_use]
     pub fn cluster(members: &[BrokerId], faults: MemoryFaults, seed: u64) -> Vec<Self> {
-        let shared = Shared {
+        let shared = SharedState {
             faults,
             random: seed,
             log: Vec::new(),
             end: Offset::ZERO,
             epoch: ControllerEpoch(0),
-            holder: None,
-            contenders: VecDeque::new(),
+            leader: None,
+            candidates: VecDeque::new(),
             members: members
                 .iter()
                 .map(|&member| (member, Member::default()))
@@ -188,7 +186,7 @@ impl Memory {
         members.iter().map(instance).collect()
     }
 
-    fn lock(&self) -> MutexGuard<'_, Shared> {
+    fn lock(&self) -> MutexGuard<'_, SharedState> {
         self.shared.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -203,21 +201,20 @@ impl Memory {
     pub fn leave(&self, now: Instant) {
         let mut shared = self.lock();
         let gone = self.member;
-        shared.contenders.retain(|contender| *contender != gone);
+        shared.candidates.retain(|contender| *contender != gone);
         shared.members.insert(gone, Member::default());
-        if shared.holder == Some(gone) {
-            shared.holder = None;
+        if shared.leader == Some(gone) {
+            shared.leader = None;
             shared.elect(now);
         }
     }
 
     /// Notifies all members that a broker's session has started or ended.
-    // RENAME session set_session_alive
-    pub fn session(&self, now: Instant, broker: BrokerId, up: bool) {
+    pub fn set_session_alive(&self, now: Instant, broker: BrokerId, up: bool) {
         let mut shared = self.lock();
         let everyone: Vec<_> = shared.members.keys().copied().collect();
         for member in everyone {
-            shared.tell(now, member, StoreEvent::Session { broker, up });
+            shared.queue_event(now, member, StoreEvent::Session { broker, up });
         }
     }
 
@@ -225,7 +222,7 @@ impl Memory {
         let mut shared = self.lock();
         shared.report_log(now, self.member);
         // As in a quorum, followers never learn of a commit before the leader does.
-        let holder = shared.holder.filter(|holder| *holder != self.member);
+        let holder = shared.leader.filter(|holder| *holder != self.member);
         let known = holder.and_then(|holder| Some(shared.members.get(&holder)?.end));
         let is_early = |event: &StoreEvent| match event {
             StoreEvent::Batch(batch) => known.is_some_and(|end| batch.last_offset >= end),
@@ -234,7 +231,7 @@ impl Memory {
         let Some(member) = shared.members.get_mut(&self.member) else {
             return;
         };
-        member.looked = now;
+        member.polled_at = now;
         while let Some((at, event)) = member.events.front()
             && *at <= now
             && !is_early(event)
@@ -249,10 +246,10 @@ impl Memory {
 }
 
 impl Store for Memory {
-    fn contest(&mut self, now: Now, effects: &mut Effects) {
+    fn campaign(&mut self, now: Now, effects: &mut Effects) {
         let mut shared = self.lock();
-        if shared.holder != Some(self.member) && !shared.contenders.contains(&self.member) {
-            shared.contenders.push_back(self.member);
+        if shared.leader != Some(self.member) && !shared.candidates.contains(&self.member) {
+            shared.candidates.push_back(self.member);
         }
         shared.elect(now.instant);
         drop(shared);
@@ -269,16 +266,16 @@ impl Store for Memory {
     ) {
         let mut shared = self.lock();
         let requested = records.len();
-        let held = shared.holder == Some(self.member) && shared.epoch == epoch;
+        let held = shared.leader == Some(self.member) && shared.epoch == epoch;
         let unknown = shared.faults.unknown_one_in;
         let unknown = shared.one_in(unknown);
         let mut kept = if held { requested } else { 0 };
         if held && unknown && shared.one_in(2) {
             kept = 0;
         } else if held && !unknown && requested > 1 {
-            let cut = shared.faults.cut_one_in;
+            let cut = shared.faults.partial_one_in;
             if shared.one_in(cut) {
-                kept = usize::try_from(shared.next()).unwrap_or(0) % requested;
+                kept = usize::try_from(shared.next_random()).unwrap_or(0) % requested;
             }
         }
         records.truncate(kept);
@@ -289,29 +286,29 @@ impl Store for Memory {
         };
         shared.report_log(now.instant, self.member);
         let event = if held && unknown {
-            StoreEvent::Unknown { ticket }
+            StoreEvent::OutcomeUnknown { ticket }
         } else if kept == requested {
             StoreEvent::Committed {
                 ticket,
                 last_offset,
             }
         } else {
-            StoreEvent::Cut {
+            StoreEvent::PartiallyCommitted {
                 ticket,
                 records: kept,
             }
         };
-        shared.tell(now.instant, self.member, event);
+        shared.queue_event(now.instant, self.member, event);
         drop(shared);
         self.deliver(now.instant, effects);
     }
 
     fn resign(&mut self, now: Now, epoch: ControllerEpoch, effects: &mut Effects) {
         let mut shared = self.lock();
-        if shared.holder == Some(self.member) && shared.epoch == epoch {
+        if shared.leader == Some(self.member) && shared.epoch == epoch {
             shared.depose(now.instant);
             let member = self.member;
-            shared.contenders.retain(|contender| *contender != member);
+            shared.candidates.retain(|contender| *contender != member);
         }
         drop(shared);
         self.deliver(now.instant, effects);
@@ -328,19 +325,19 @@ impl Store for Memory {
         let end = member.map_or(Offset::ZERO, |member| member.end);
         let fetch_epoch = ControllerEpoch(fetch.request.leader_epoch.0);
         let answer = if fetch_epoch < shared.epoch {
-            FetchAnswer::Refused(EpochRefusal::Fenced)
+            FetchPlan::Rejected(QuorumError::Fenced)
         } else if fetch_epoch > shared.epoch {
-            FetchAnswer::Refused(EpochRefusal::Unknown)
-        } else if shared.holder != Some(self.member) {
-            FetchAnswer::Refused(EpochRefusal::NotLeader)
+            FetchPlan::Rejected(QuorumError::Unknown)
+        } else if shared.leader != Some(self.member) {
+            FetchPlan::Rejected(QuorumError::NotLeader)
         } else if position.offset > end || position.offset < Offset::ZERO {
             let epoch = types::LeaderEpoch(shared.epoch.0);
-            FetchAnswer::Diverging(LogPosition { epoch, offset: end })
+            FetchPlan::Diverging(LogPosition { epoch, offset: end })
         } else {
-            FetchAnswer::Read { until: end }
+            FetchPlan::Read { until: end }
         };
         let mut records = Records::default();
-        if matches!(answer, FetchAnswer::Read { .. }) {
+        if matches!(answer, FetchPlan::Read { .. }) {
             let from = shared
                 .log
                 .partition_point(|batch| batch.last_offset < position.offset);
@@ -359,20 +356,20 @@ impl Store for Memory {
             }
         }
         FetchedLog {
-            answer,
+            outcome: answer,
             epoch: shared.epoch,
-            leader: shared.holder,
+            leader: shared.leader,
             high_watermark: Some(end),
             log_start_offset: Offset::ZERO,
             records,
         }
     }
 
-    fn fetch_again(&mut self, now: Now, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
+    fn retry_fetch(&mut self, now: Now, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
         self.fetch(now, fetch, effects)
     }
 
-    fn keep_snapshot(
+    fn save_snapshot(
         &mut self,
         _now: Now,
         _last: LogPosition,
@@ -398,9 +395,9 @@ impl Store for Memory {
             return Instant::NEVER;
         };
         // Changes made by other members trigger no wakeup, so they must be polled for.
-        let look = member.looked + LOOK_EVERY;
+        let look = member.polled_at + POLL_INTERVAL;
         let next = member.events.front().map(|(at, _)| *at);
-        next.filter(|at| *at > member.looked)
+        next.filter(|at| *at > member.polled_at)
             .map_or(look, |next| next.min(look))
     }
 }

@@ -36,8 +36,7 @@ pub enum Action {
     /// Truncate the log to this offset, then call [`crate::Quorum::on_truncated`].
     Truncate(Offset),
     /// Write the snapshot bytes of the current response to the snapshot's file.
-    // RENAME KeepSnapshotChunk WriteSnapshotChunk
-    KeepSnapshotChunk {
+    WriteSnapshotChunk {
         snapshot: LogPosition,
         /// Byte position in the snapshot file.
         position: u64,
@@ -54,12 +53,10 @@ pub enum Action {
     },
     /// This member is the leader and the first batch of its epoch is committed, so it may act as
     /// the active controller.
-    // RENAME Won LeadershipEstablished
-    Won(LeaderEpoch),
+    LeadershipEstablished(LeaderEpoch),
     /// This member is no longer the leader. This may occur without a preceding
     /// [`Action::LeadershipEstablished`].
-    // RENAME Lost LeadershipLost
-    Lost(LeaderEpoch),
+    LeadershipLost(LeaderEpoch),
     /// Fatal error: the leader's log contradicts records that are committed here.
     Fail(String),
 }

@@ -11,9 +11,9 @@ use types::{BrokerId, Instant, Offset};
 
 use crate::follower::Follower;
 use crate::leader::Leader;
-use crate::quorum::{Asked, RANK_STAGGER, Role};
+use crate::quorum::{RANK_STAGGER, RequestKind, Role};
 use crate::timeouts::{PRE_VOTE_DOUBLINGS_MAX, VOTE_DOUBLINGS_MAX};
-use crate::{Action, ElectionState, Failure, LogFacts, Quorum, Request, VoteRequest, VoteResponse};
+use crate::{Action, ElectionState, Failure, LogView, Quorum, Request, VoteRequest, VoteResponse};
 
 /// Maximum number of times that the backoff after lost elections doubles.
 const DOUBLINGS_MAX: u32 = 10;
@@ -22,11 +22,9 @@ const DOUBLINGS_MAX: u32 = 10;
 #[derive(Clone, Debug)]
 pub(crate) struct Election {
     granted: BTreeSet<BrokerId>,
-    // RENAME refused rejected
-    refused: BTreeSet<BrokerId>,
+    rejected: BTreeSet<BrokerId>,
     /// Voters whose request failed, with the time of the next attempt.
-    // RENAME ask_again retry_at
-    ask_again: BTreeMap<BrokerId, Instant>,
+    retry_at: BTreeMap<BrokerId, Instant>,
     /// Time at which the round times out.
     pub(crate) deadline: Instant,
     /// Whether a request of this round has timed out.
@@ -38,7 +36,7 @@ pub(crate) struct Election {
 
 impl Election {
     pub(crate) fn next_deadline(&self) -> Instant {
-        self.ask_again
+        self.retry_at
             .values()
             .copied()
             .fold(self.deadline, Instant::min)
@@ -47,23 +45,32 @@ impl Election {
 
 impl Quorum {
     /// Starts a pre-vote, or postpones it if this member may not run for election yet.
-    // RENAME stand start_pre_vote
-    pub(crate) fn stand(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
-        let wait_until = if now < self.stand_not_before {
-            Some(self.stand_not_before)
-        } else if !self.membership.full
-            && (log.end().offset > Offset::ZERO || !self.settings.may_found)
+    pub(crate) fn start_pre_vote(
+        &mut self,
+        now: Instant,
+        log: &dyn LogView,
+        out: &mut Vec<Action>,
+    ) {
+        let wait_until = if now < self.election_not_before {
+            Some(self.election_not_before)
+        } else if !self.membership.has_voting_rights
+            && (log.end().offset > Offset::ZERO || !self.settings.may_bootstrap)
         {
             // The member may have lost its log directory and is catching up, so it cannot vote for
             // itself.
-            Some(self.later(now))
+            Some(self.next_election_time(now))
         } else {
             None
         };
         if let Some(at) = wait_until {
             match &mut self.role {
-                Role::Unattached { stand_at } | Role::Resigned { stand_at } => *stand_at = at,
-                Role::Follower(follower) => follower.stand_at = Some(at),
+                Role::Unattached {
+                    election_at: stand_at,
+                }
+                | Role::Resigned {
+                    election_at: stand_at,
+                } => *stand_at = at,
+                Role::Follower(follower) => follower.election_at = Some(at),
                 Role::Prospective(_) | Role::Candidate(_) | Role::Leader(_) => {}
             }
             return;
@@ -73,9 +80,9 @@ impl Quorum {
         election.follower = follower;
         // Keep in-flight fetches.
         self.in_flight
-            .retain(|_, (_, asked)| matches!(asked, Asked::Fetch | Asked::Snapshot));
+            .retain(|_, (_, asked)| matches!(asked, RequestKind::Fetch | RequestKind::Snapshot));
         self.role = Role::Prospective(election);
-        self.ask_all(log, out);
+        self.request_votes(log, out);
         self.count_votes(now, log, out);
     }
 
@@ -83,44 +90,37 @@ impl Quorum {
         let timeout = self.election_timeout(now);
         Election {
             granted: BTreeSet::from([self.settings.node]),
-            refused: BTreeSet::new(),
-            ask_again: BTreeMap::new(),
+            rejected: BTreeSet::new(),
+            retry_at: BTreeMap::new(),
             deadline: now + timeout + self.random.below(timeout / 2),
             has_timed_out: false,
             follower: None,
         }
     }
 
-    // RENAME ask_all request_votes
-    fn ask_all(&mut self, log: &dyn LogFacts, out: &mut Vec<Action>) {
+    fn request_votes(&mut self, log: &dyn LogView, out: &mut Vec<Action>) {
         let others: Vec<_> = self.settings.other_voters().collect();
         for voter in others {
-            self.ask(voter, log, out);
+            self.request_vote(voter, log, out);
         }
     }
 
-    // RENAME ask request_vote
-    fn ask(&mut self, voter: BrokerId, log: &dyn LogFacts, out: &mut Vec<Action>) {
+    fn request_vote(&mut self, voter: BrokerId, log: &dyn LogView, out: &mut Vec<Action>) {
         let request = Request::Vote(VoteRequest {
             cluster_id: self
                 .membership
                 .cluster_id
                 .clone()
-                .filter(|_| self.membership.settled),
+                .filter(|_| self.membership.is_cluster_id_committed),
             candidate: self.settings.node,
             epoch: self.election.epoch,
             log_end: log.end(),
             pre_vote: matches!(self.role, Role::Prospective(_)),
         });
-        self.send(voter, Asked::Vote, request, out);
+        self.send(voter, RequestKind::Vote, request, out);
     }
 
-    pub(crate) fn tick_election(
-        &mut self,
-        now: Instant,
-        log: &dyn LogFacts,
-        out: &mut Vec<Action>,
-    ) {
+    pub(crate) fn tick_election(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
         let (Role::Prospective(election) | Role::Candidate(election)) = &mut self.role else {
             return;
         };
@@ -133,13 +133,13 @@ impl Quorum {
             } else if has_timed_out {
                 self.backoff.grow(now, PRE_VOTE_DOUBLINGS_MAX);
             }
-            return self.stand(now, log, out);
+            return self.start_pre_vote(now, log, out);
         }
         let is_due = |(voter, at): (&BrokerId, &Instant)| (*at <= now).then_some(*voter);
-        let due: Vec<_> = election.ask_again.iter().filter_map(is_due).collect();
-        election.ask_again.retain(|_, at| *at > now);
+        let due: Vec<_> = election.retry_at.iter().filter_map(is_due).collect();
+        election.retry_at.retain(|_, at| *at > now);
         for voter in due {
-            self.ask(voter, log, out);
+            self.request_vote(voter, log, out);
         }
     }
 
@@ -147,7 +147,7 @@ impl Quorum {
         if let Role::Prospective(election) | Role::Candidate(election) = &mut self.role {
             election.has_timed_out |= failure == Failure::TimedOut;
             election
-                .ask_again
+                .retry_at
                 .insert(voter, now + self.settings.retry_backoff);
         }
     }
@@ -158,7 +158,7 @@ impl Quorum {
         &mut self,
         now: Instant,
         voter: BrokerId,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
         match &mut self.role {
@@ -175,7 +175,7 @@ impl Quorum {
         now: Instant,
         from: BrokerId,
         response: &VoteResponse,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
         if self.observe_epoch(now, response.epoch, response.leader, out) {
@@ -187,12 +187,12 @@ impl Quorum {
         if response.granted {
             election.granted.insert(from);
         } else {
-            election.refused.insert(from);
+            election.rejected.insert(from);
         }
         self.count_votes(now, log, out);
     }
 
-    fn count_votes(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
+    fn count_votes(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
         // An empty log means that the quorum is being bootstrapped. That requires all voters,
         // because an absent one might hold records of an earlier quorum.
         let founding = log.end().offset == Offset::ZERO;
@@ -206,8 +206,8 @@ impl Quorum {
             Role::Prospective(election) if election.granted.len() >= needed => {
                 self.become_candidate(now, log, out);
             }
-            Role::Prospective(election) if voters - election.refused.len() < needed => {
-                self.stand_not_before = now
+            Role::Prospective(election) if voters - election.rejected.len() < needed => {
+                self.election_not_before = now
                     + self.settings.retry_backoff
                     + self.random.below(self.settings.retry_backoff / 2);
                 self.end_pre_vote(now);
@@ -216,10 +216,12 @@ impl Quorum {
                 let granting = election.granted.iter().copied().collect();
                 self.become_leader(now, granting, log, out);
             }
-            Role::Candidate(election) if voters - election.refused.len() < needed => {
+            Role::Candidate(election) if voters - election.rejected.len() < needed => {
                 self.lost_elections += 1;
-                let stand_at = now + self.pause_after_loss();
-                self.change_role(Role::Unattached { stand_at });
+                let stand_at = now + self.backoff_after_loss();
+                self.change_role(Role::Unattached {
+                    election_at: stand_at,
+                });
             }
             _ => {}
         }
@@ -227,8 +229,7 @@ impl Quorum {
 
     /// Returns a random backoff after a lost election. Its range doubles with each consecutive
     /// loss, so that competing candidates stop splitting the vote.
-    // RENAME pause_after_loss backoff_after_loss
-    fn pause_after_loss(&mut self) -> Duration {
+    fn backoff_after_loss(&mut self) -> Duration {
         let doublings = self.lost_elections.saturating_sub(1).min(DOUBLINGS_MAX);
         let span = self.settings.election_timeout / 2 * 2_u32.pow(doublings);
         let longest = self.settings.election_backoff_max;
@@ -243,24 +244,24 @@ impl Quorum {
         };
         let follower = election.follower.take();
         self.in_flight
-            .retain(|_, (_, asked)| matches!(asked, Asked::Fetch | Asked::Snapshot));
-        let stand_at = self.stand_not_before.max(now);
+            .retain(|_, (_, asked)| matches!(asked, RequestKind::Fetch | RequestKind::Snapshot));
+        let stand_at = self.election_not_before.max(now);
         self.role = match follower {
             // Keep treating the leader as dead, so that other members' pre-votes are granted.
             Some(mut follower) => {
-                follower.stand_at = Some(stand_at);
+                follower.election_at = Some(stand_at);
                 Role::Follower(follower)
             }
             None => {
                 let spread = self.random.below(self.settings.election_timeout / 4);
                 Role::Unattached {
-                    stand_at: stand_at + spread,
+                    election_at: stand_at + spread,
                 }
             }
         };
     }
 
-    fn become_candidate(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
+    fn become_candidate(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
         let node = self.settings.node;
         let epoch = self.election.epoch.next();
         self.election = ElectionState {
@@ -271,12 +272,12 @@ impl Quorum {
         let election = self.new_round(now);
         self.change_role(Role::Candidate(election));
         self.persist_election(out);
-        self.gain_voice(out);
+        self.gain_voting_rights(out);
         out.push(Action::LeaderChanged {
             epoch,
             leader: None,
         });
-        self.ask_all(log, out);
+        self.request_votes(log, out);
         self.count_votes(now, log, out);
     }
 
@@ -284,7 +285,7 @@ impl Quorum {
         &mut self,
         now: Instant,
         granting: Vec<BrokerId>,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
         let epoch = self.election.epoch;
@@ -319,7 +320,7 @@ impl Quorum {
         });
         let others: Vec<_> = self.settings.other_voters().collect();
         for voter in others {
-            self.greet(voter, out);
+            self.send_begin_epoch(voter, out);
         }
         self.persist_election(out);
     }

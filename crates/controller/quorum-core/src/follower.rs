@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use types::{BrokerId, Instant, LeaderEpoch, Offset};
 
-use crate::quorum::{Asked, Discovery, RANK_STAGGER, Role};
+use crate::quorum::{Discovery, RANK_STAGGER, RequestKind, Role};
 use crate::{
-    Action, EpochRefusal, Failure, FetchRequest, FetchResponse, LogFacts, LogPosition, Quorum,
+    Action, Failure, FetchRequest, FetchResponse, LogPosition, LogView, Quorum, QuorumError,
     QuorumSettings, Request, SnapshotChunk, SnapshotRequest,
 };
 
@@ -19,14 +19,11 @@ pub(crate) struct Follower {
     pub(crate) leader: BrokerId,
     /// Whether the follower knows the leader's cluster ID, from BeginQuorumEpoch or because its own
     /// is committed. A voter does not fetch until then.
-    // RENAME greeted knows_cluster_id
-    pub(crate) greeted: bool,
+    pub(crate) knows_cluster_id: bool,
     /// Time of the leader's last response, or the time at which it was discovered.
-    // RENAME heard last_contact
-    heard: Instant,
+    last_contact: Instant,
     /// When to start an election. Set once the leader is presumed dead.
-    // RENAME stand_at election_at
-    pub(crate) stand_at: Option<Instant>,
+    pub(crate) election_at: Option<Instant>,
     /// Earliest time of the next fetch.
     pub(crate) retry_at: Instant,
     /// Number of failed fetches since the last response.
@@ -52,9 +49,9 @@ impl Follower {
     pub(crate) fn new(leader: BrokerId, greeted: bool, now: Instant) -> Self {
         Self {
             leader,
-            greeted,
-            heard: now,
-            stand_at: None,
+            knows_cluster_id: greeted,
+            last_contact: now,
+            election_at: None,
             retry_at: now,
             failures: 0,
             leader_high_watermark: None,
@@ -66,32 +63,29 @@ impl Follower {
     }
 
     /// Returns whether the leader is still presumed alive.
-    // RENAME believes is_leader_alive
-    pub(crate) fn believes(&self) -> bool {
-        self.stand_at.is_none()
+    pub(crate) fn is_leader_alive(&self) -> bool {
+        self.election_at.is_none()
     }
 
     /// Returns when the leader times out or, if it already has, when to start an election. Time
     /// spent waiting for the local disk does not count, because no fetch is in flight then.
-    // RENAME stand_deadline election_deadline
-    pub(crate) fn stand_deadline(&self, settings: &QuorumSettings) -> Instant {
-        match self.stand_at {
+    pub(crate) fn election_deadline(&self, settings: &QuorumSettings) -> Instant {
+        match self.election_at {
             Some(at) => at,
             None if self.awaits_flush => Instant::NEVER,
-            None => self.heard + settings.fetch_timeout,
+            None => self.last_contact + settings.fetch_timeout,
         }
     }
 
     pub(crate) fn extend_timeout(&mut self, by: Duration) {
-        self.heard = self.heard + by;
-        self.stand_at = self.stand_at.map(|at| at + by);
+        self.last_contact = self.last_contact + by;
+        self.election_at = self.election_at.map(|at| at + by);
     }
 
     /// Records contact with the leader and cancels any scheduled election.
-    // RENAME restore_belief mark_leader_alive
-    pub(crate) fn restore_belief(&mut self, now: Instant) {
-        self.heard = now;
-        self.stand_at = None;
+    pub(crate) fn mark_leader_alive(&mut self, now: Instant) {
+        self.last_contact = now;
+        self.election_at = None;
     }
 }
 
@@ -101,20 +95,20 @@ impl Quorum {
     pub fn leader_high_watermark(&self) -> Option<Offset> {
         match &self.role {
             Role::Follower(follower) => follower.leader_high_watermark,
-            _ => self.won_epoch().and(self.high_watermark),
+            _ => self.established_epoch().and(self.high_watermark),
         }
     }
 
-    // RENAME idle is_fetch_idle
-    fn idle(&self) -> bool {
-        self.asked(Asked::Fetch).is_none() && self.asked(Asked::Snapshot).is_none()
+    fn is_fetch_idle(&self) -> bool {
+        self.in_flight_destination(RequestKind::Fetch).is_none()
+            && self.in_flight_destination(RequestKind::Snapshot).is_none()
     }
 
     /// Returns the time of the next fetch, or [`Instant::NEVER`] if it waits for another event.
     pub(crate) fn fetch_deadline(&self) -> Instant {
         match self.follower() {
             Some(follower)
-                if self.idle()
+                if self.is_fetch_idle()
                     && !follower.awaits_log
                     && !follower.awaits_flush
                     && self.may_fetch(follower) =>
@@ -127,7 +121,7 @@ impl Quorum {
 
     /// Returns when an observer without a leader queries the next voter.
     pub(crate) fn discovery_deadline(&self) -> Instant {
-        if self.idle() {
+        if self.is_fetch_idle() {
             self.discovery.retry_at
         } else {
             Instant::NEVER
@@ -135,39 +129,34 @@ impl Quorum {
     }
 
     fn may_fetch(&self, follower: &Follower) -> bool {
-        follower.greeted || !self.settings.is_voter()
+        follower.knows_cluster_id || !self.settings.is_voter()
     }
 
-    pub(crate) fn tick_follower(
-        &mut self,
-        now: Instant,
-        log: &dyn LogFacts,
-        out: &mut Vec<Action>,
-    ) {
+    pub(crate) fn tick_follower(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
         let Role::Follower(follower) = &self.role else {
             return;
         };
-        if follower.believes() && follower.stand_deadline(&self.settings) <= now {
-            self.doubt(now, out);
+        if follower.is_leader_alive() && follower.election_deadline(&self.settings) <= now {
+            self.presume_leader_dead(now, out);
         }
         if let Role::Follower(Follower {
-            stand_at: Some(at), ..
+            election_at: Some(at),
+            ..
         }) = &self.role
             && *at <= now
         {
-            self.stand(now, log, out);
+            self.start_pre_vote(now, log, out);
         }
     }
 
     /// Presumes the leader dead. A voter schedules an election; an observer restarts leader
     /// discovery.
-    // RENAME doubt presume_leader_dead
-    fn doubt(&mut self, now: Instant, out: &mut Vec<Action>) {
+    fn presume_leader_dead(&mut self, now: Instant, out: &mut Vec<Action>) {
         if !self.settings.is_voter() {
             let epoch = self.election.epoch;
             self.election.leader = None;
             self.change_role(Role::Unattached {
-                stand_at: Instant::NEVER,
+                election_at: Instant::NEVER,
             });
             self.discovery.retry_at = now + self.settings.retry_backoff;
             out.push(Action::LeaderChanged {
@@ -176,11 +165,11 @@ impl Quorum {
             });
             return;
         }
-        let stand_at = (now + RANK_STAGGER * self.rank()).max(self.stand_not_before);
+        let stand_at = (now + RANK_STAGGER * self.rank()).max(self.election_not_before);
         if let Role::Follower(follower) = &mut self.role
-            && follower.stand_at.is_none()
+            && follower.election_at.is_none()
         {
-            follower.stand_at = Some(stand_at);
+            follower.election_at = Some(stand_at);
         }
     }
 
@@ -188,14 +177,14 @@ impl Quorum {
     pub(crate) fn fetch_when_idle(
         &mut self,
         now: Instant,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
-        if !self.idle() {
+        if !self.is_fetch_idle() {
             return;
         }
         if !self.settings.is_voter() && matches!(self.role, Role::Unattached { .. }) {
-            return self.look_for_leader(now, log, out);
+            return self.discover_leader(now, log, out);
         }
         // The fetch offset acknowledges records, so they must be flushed first.
         let flushed = log.flushed_end() == log.end().offset;
@@ -203,7 +192,7 @@ impl Quorum {
             return;
         };
         if follower.awaits_flush && flushed {
-            follower.heard = follower.heard.max(now);
+            follower.last_contact = follower.last_contact.max(now);
         }
         follower.awaits_flush = !flushed;
         let ready = flushed && !follower.awaits_log && follower.retry_at <= now;
@@ -216,7 +205,7 @@ impl Quorum {
             return;
         }
         let (asked, request) = match download {
-            None => (Asked::Fetch, Request::Fetch(self.fetch_request(log))),
+            None => (RequestKind::Fetch, Request::Fetch(self.fetch_request(log))),
             Some(download) => {
                 let request = SnapshotRequest {
                     cluster_id: self.membership.cluster_id.clone(),
@@ -225,13 +214,13 @@ impl Quorum {
                     snapshot: download.snapshot,
                     position: download.position,
                 };
-                (Asked::Snapshot, Request::FetchSnapshot(request))
+                (RequestKind::Snapshot, Request::FetchSnapshot(request))
             }
         };
         self.send(leader, asked, request, out);
     }
 
-    fn fetch_request(&self, log: &dyn LogFacts) -> FetchRequest {
+    fn fetch_request(&self, log: &dyn LogView) -> FetchRequest {
         FetchRequest {
             cluster_id: self.membership.cluster_id.clone(),
             replica: Some(self.settings.node),
@@ -241,8 +230,7 @@ impl Quorum {
     }
 
     /// Queries the voters in turn until one of them names the leader. Used by observers.
-    // RENAME look_for_leader discover_leader
-    fn look_for_leader(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
+    fn discover_leader(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
         let Discovery {
             next_voter,
             retry_at,
@@ -257,7 +245,7 @@ impl Quorum {
                 retry_at: now + self.settings.retry_backoff,
             };
             let request = Request::Fetch(self.fetch_request(log));
-            self.send(voter, Asked::Fetch, request, out);
+            self.send(voter, RequestKind::Fetch, request, out);
         }
     }
 
@@ -265,7 +253,7 @@ impl Quorum {
         &mut self,
         now: Instant,
         failure: Failure,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
         let later = now + self.settings.retry_backoff;
@@ -279,7 +267,7 @@ impl Quorum {
         let at_once = failure == Failure::Disconnected && follower.failures == 1;
         follower.retry_at = if at_once { now } else { later };
         if failure == Failure::Refused || failure == Failure::Rejected {
-            self.doubt(now, out);
+            self.presume_leader_dead(now, out);
             self.tick_follower(now, log, out);
         }
     }
@@ -289,16 +277,16 @@ impl Quorum {
         now: Instant,
         from: BrokerId,
         response: &FetchResponse,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
         if self.observe_epoch(now, response.epoch, response.leader, out) {
             return;
         }
-        if response.epoch < self.election.epoch || response.refusal.is_some() {
-            let failure = match response.refusal {
+        if response.epoch < self.election.epoch || response.error.is_some() {
+            let failure = match response.error {
                 // The peer itself reports that it is not the leader.
-                Some(EpochRefusal::NotLeader) => Failure::Refused,
+                Some(QuorumError::NotLeader) => Failure::Refused,
                 _ => Failure::TimedOut,
             };
             return self.fetch_failed(now, failure, log, out);
@@ -313,7 +301,7 @@ impl Quorum {
         let Role::Follower(follower) = &mut self.role else {
             return;
         };
-        follower.restore_belief(now);
+        follower.mark_leader_alive(now);
         follower.failures = 0;
         follower.retry_at = now;
         follower.leader_high_watermark =
@@ -337,11 +325,11 @@ impl Quorum {
             return;
         }
         self.advance_follower_high_watermark(now, log, out);
-        self.note_caught_up(now, log, out);
+        self.check_caught_up(now, log, out);
     }
 
     /// Truncates the log at the point of divergence. This may take several fetches to converge.
-    fn truncate(&mut self, diverging: LogPosition, log: &dyn LogFacts, out: &mut Vec<Action>) {
+    fn truncate(&mut self, diverging: LogPosition, log: &dyn LogView, out: &mut Vec<Action>) {
         let end = log.end().offset;
         let to = match log.epoch_end(diverging.epoch) {
             Some(own) if own.epoch == diverging.epoch => own.offset.min(diverging.offset),
@@ -370,7 +358,7 @@ impl Quorum {
         &mut self,
         now: Instant,
         chunk: &SnapshotChunk,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
         if self.observe_epoch(now, chunk.epoch, chunk.leader, out) {
@@ -383,7 +371,7 @@ impl Quorum {
         let Some(download) = follower.download else {
             return;
         };
-        let fits = chunk.refusal.is_none()
+        let fits = chunk.error.is_none()
             && chunk.epoch == self.election.epoch
             && chunk.position == download.position
             && chunk.len > 0;
@@ -392,7 +380,7 @@ impl Quorum {
             follower.download = None;
             return self.fetch_failed(now, Failure::TimedOut, log, out);
         }
-        follower.restore_belief(now);
+        follower.mark_leader_alive(now);
         let Download { snapshot, position } = download;
         let last = position + chunk.len >= chunk.size;
         if last {
@@ -404,7 +392,7 @@ impl Quorum {
                 position: position + chunk.len,
             });
         }
-        out.push(Action::KeepSnapshotChunk {
+        out.push(Action::WriteSnapshotChunk {
             snapshot,
             position,
             last,
@@ -414,7 +402,7 @@ impl Quorum {
     pub(crate) fn advance_follower_high_watermark(
         &mut self,
         _now: Instant,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
         let Role::Follower(follower) = &self.role else {
@@ -432,11 +420,10 @@ impl Quorum {
     /// Restores voting rights once the member has every record that it may have held before losing
     /// its directory: the log up to the current epoch's first record, and up to the leader's high
     /// watermark at first contact.
-    // RENAME note_caught_up check_caught_up
-    pub(crate) fn note_caught_up(
+    pub(crate) fn check_caught_up(
         &mut self,
         _now: Instant,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
         let Role::Follower(follower) = &self.role else {
@@ -448,7 +435,7 @@ impl Quorum {
         let end = log.end();
         let in_epoch = end.epoch == self.election.epoch && end.epoch > LeaderEpoch(0);
         if in_epoch && log.flushed_end() == end.offset && end.offset >= until {
-            self.gain_voice(out);
+            self.gain_voting_rights(out);
         }
     }
 }

@@ -9,28 +9,25 @@ use types::{BrokerId, Instant, Offset};
 use crate::log_facts::{Validity, validate};
 use crate::quorum::Role;
 use crate::{
-    Action, EpochRefusal, FetchAnswer, FetchRequest, LogFacts, Quorum, QuorumDescription,
+    Action, FetchPlan, FetchRequest, LogView, Quorum, QuorumDescription, QuorumError,
     QuorumSettings, ReplicaProgress,
 };
 
 /// Maximum number of observers tracked for DescribeQuorum.
 const OBSERVERS_MAX: usize = 1_000;
 /// How long an observer is tracked after its last fetch.
-// RENAME OBSERVER_FORGOTTEN_AFTER OBSERVER_EXPIRY
-const OBSERVER_FORGOTTEN_AFTER: Duration = Duration::from_secs(300);
+const OBSERVER_EXPIRY: Duration = Duration::from_secs(300);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Leader {
     /// Offset of the epoch's first record, which is the log end offset at the election.
     epoch_start: Offset,
     /// Whether the epoch's first record is committed.
-    // RENAME won is_established
-    pub(crate) won: bool,
+    pub(crate) is_established: bool,
     /// Progress of the other voters.
     progress: BTreeMap<BrokerId, Progress>,
     observers: BTreeMap<BrokerId, Progress>,
-    // RENAME greet_at begin_epoch_at
-    greet_at: Instant,
+    begin_epoch_at: Instant,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -40,8 +37,7 @@ struct Progress {
     /// empty log may have lost records, so it must first reach the leader's log end of that moment.
     counts_from: Offset,
     /// Time of the last fetch, or of the election if there has been none.
-    // RENAME heard last_contact
-    heard: Instant,
+    last_contact: Instant,
     last_fetch: Option<Instant>,
     last_caught_up: Option<Instant>,
 }
@@ -51,14 +47,13 @@ impl Progress {
         Self {
             position: None,
             counts_from: Offset::ZERO,
-            heard: now,
+            last_contact: now,
             last_fetch: None,
             last_caught_up: None,
         }
     }
 
-    // RENAME counted counted_position
-    fn counted(&self) -> Offset {
+    fn counted_position(&self) -> Offset {
         self.position
             .filter(|&at| at >= self.counts_from)
             .unwrap_or(Offset::ZERO)
@@ -78,21 +73,22 @@ impl Leader {
     pub(crate) fn new(settings: &QuorumSettings, epoch_start: Offset, now: Instant) -> Self {
         Self {
             epoch_start,
-            won: false,
+            is_established: false,
             progress: settings
                 .other_voters()
                 .map(|voter| (voter, Progress::new(now)))
                 .collect(),
             observers: BTreeMap::new(),
-            greet_at: now + greet_every(settings),
+            begin_epoch_at: now + begin_epoch_interval(settings),
         }
     }
 
     /// Returns the other voters, most caught-up first.
-    // RENAME by_progress voters_by_progress
-    pub(crate) fn by_progress(&self) -> Vec<BrokerId> {
+    pub(crate) fn voters_by_progress(&self) -> Vec<BrokerId> {
         let mut voters: Vec<_> = self.progress.iter().collect();
-        voters.sort_by_key(|(voter, progress)| (std::cmp::Reverse(progress.counted()), **voter));
+        voters.sort_by_key(|(voter, progress)| {
+            (std::cmp::Reverse(progress.counted_position()), **voter)
+        });
         voters.into_iter().map(|(voter, _)| *voter).collect()
     }
 
@@ -100,23 +96,22 @@ impl Leader {
         if self.progress.is_empty() {
             return Instant::NEVER;
         }
-        self.greet_at
-            .min(self.majority_heard(settings) + majority_timeout(settings))
+        self.begin_epoch_at
+            .min(self.last_majority_contact(settings) + majority_timeout(settings))
     }
 
     pub(crate) fn extend_timeout(&mut self, by: Duration) {
         for progress in self.progress.values_mut() {
-            progress.heard = progress.heard + by;
+            progress.last_contact = progress.last_contact + by;
         }
     }
 
     /// Returns the latest time at which the leader had contact with a majority, including itself.
-    // RENAME majority_heard last_majority_contact
-    fn majority_heard(&self, settings: &QuorumSettings) -> Instant {
+    fn last_majority_contact(&self, settings: &QuorumSettings) -> Instant {
         let mut heard: Vec<_> = self
             .progress
             .values()
-            .map(|progress| progress.heard)
+            .map(|progress| progress.last_contact)
             .collect();
         heard.sort_unstable_by(|a, b| b.cmp(a));
         // The leader itself counts towards the majority.
@@ -133,8 +128,7 @@ fn majority_timeout(settings: &QuorumSettings) -> Duration {
     settings.fetch_timeout * 3 / 2
 }
 
-// RENAME greet_every begin_epoch_interval
-fn greet_every(settings: &QuorumSettings) -> Duration {
+fn begin_epoch_interval(settings: &QuorumSettings) -> Duration {
     settings.fetch_timeout / 2
 }
 
@@ -146,12 +140,12 @@ impl Quorum {
         if leader.progress.is_empty() {
             return;
         }
-        if leader.majority_heard(&self.settings) + majority_timeout(&self.settings) <= now {
+        if leader.last_majority_contact(&self.settings) + majority_timeout(&self.settings) <= now {
             return self.resign(now, out);
         }
-        if leader.greet_at <= now {
-            let every = greet_every(&self.settings);
-            leader.greet_at = now + every;
+        if leader.begin_epoch_at <= now {
+            let every = begin_epoch_interval(&self.settings);
+            leader.begin_epoch_at = now + every;
             let silent =
                 |progress: &Progress| progress.last_fetch.is_none_or(|at| now.since(at) >= every);
             let silent: Vec<_> = leader
@@ -161,7 +155,7 @@ impl Quorum {
                 .map(|(voter, _)| *voter)
                 .collect();
             for voter in silent {
-                self.greet(voter, out);
+                self.send_begin_epoch(voter, out);
             }
         }
     }
@@ -173,27 +167,26 @@ impl Quorum {
         &mut self,
         now: Instant,
         request: &FetchRequest,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
-    ) -> FetchAnswer {
-        if self.fetch_refusal(request).is_none() {
+    ) -> FetchPlan {
+        if self.fetch_error(request).is_none() {
             let is_prefix = validate(log, request.log_end) == Validity::Valid;
-            self.note_fetch(now, request, is_prefix, log);
+            self.record_fetch(now, request, is_prefix, log);
             self.advance_high_watermark(now, log, out);
         }
-        self.answer_fetch(request, log)
+        self.plan_fetch_response(request, log)
     }
 
     /// Returns how to respond now to a fetch that was passed to [`Quorum::on_fetch`] earlier.
     #[must_use]
-    // RENAME answer_fetch plan_fetch_response
-    pub fn answer_fetch(&self, request: &FetchRequest, log: &dyn LogFacts) -> FetchAnswer {
-        if let Some(refusal) = self.fetch_refusal(request) {
-            return FetchAnswer::Refused(refusal);
+    pub fn plan_fetch_response(&self, request: &FetchRequest, log: &dyn LogView) -> FetchPlan {
+        if let Some(refusal) = self.fetch_error(request) {
+            return FetchPlan::Rejected(refusal);
         }
         match validate(log, request.log_end) {
-            Validity::Diverging(end) => return FetchAnswer::Diverging(end),
-            Validity::Snapshot(snapshot) => return FetchAnswer::Snapshot(snapshot),
+            Validity::Diverging(end) => return FetchPlan::Diverging(end),
+            Validity::Snapshot(snapshot) => return FetchPlan::Snapshot(snapshot),
             Validity::Valid => {}
         }
         let is_voter = |replica: BrokerId| self.settings.voters.contains(&replica);
@@ -202,11 +195,10 @@ impl Quorum {
         } else {
             self.high_watermark.unwrap_or(Offset::ZERO)
         };
-        FetchAnswer::Read { until }
+        FetchPlan::Read { until }
     }
 
-    // RENAME fetch_refusal fetch_error
-    fn fetch_refusal(&self, request: &FetchRequest) -> Option<EpochRefusal> {
+    fn fetch_error(&self, request: &FetchRequest) -> Option<QuorumError> {
         let own = self.membership.cluster_id.as_ref();
         if request
             .cluster_id
@@ -214,34 +206,33 @@ impl Quorum {
             .is_some_and(|theirs| Some(theirs) != own)
             && own.is_some()
         {
-            return Some(EpochRefusal::ClusterId);
+            return Some(QuorumError::ClusterId);
         }
         if request.leader_epoch < self.election.epoch {
-            return Some(EpochRefusal::Fenced);
+            return Some(QuorumError::Fenced);
         }
         if request.leader_epoch > self.election.epoch {
-            return Some(EpochRefusal::Unknown);
+            return Some(QuorumError::Unknown);
         }
-        if !self.leads() {
-            return Some(EpochRefusal::NotLeader);
+        if !self.is_leader() {
+            return Some(QuorumError::NotLeader);
         }
         let end = request.log_end;
         let sensible = end.offset >= Offset::ZERO
             && end.epoch.0 >= 0
             && end.epoch <= request.leader_epoch
             && request.replica != Some(self.settings.node);
-        (!sensible).then_some(EpochRefusal::Invalid)
+        (!sensible).then_some(QuorumError::Invalid)
     }
 
     /// Records that a replica is alive. Its position is updated only if its log is a prefix of the
     /// leader's.
-    // RENAME note_fetch record_fetch
-    fn note_fetch(
+    fn record_fetch(
         &mut self,
         now: Instant,
         request: &FetchRequest,
         is_prefix: bool,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
     ) {
         let (Role::Leader(leader), Some(replica)) = (&mut self.role, request.replica) else {
             return;
@@ -253,7 +244,7 @@ impl Quorum {
                 let observers = &mut leader.observers;
                 if !observers.contains_key(&replica) && observers.len() >= OBSERVERS_MAX {
                     observers
-                        .retain(|_, progress| now.since(progress.heard) < OBSERVER_FORGOTTEN_AFTER);
+                        .retain(|_, progress| now.since(progress.last_contact) < OBSERVER_EXPIRY);
                     if observers.len() >= OBSERVERS_MAX {
                         return;
                     }
@@ -263,7 +254,7 @@ impl Quorum {
                     .or_insert_with(|| Progress::new(now))
             }
         };
-        progress.heard = now;
+        progress.last_contact = now;
         progress.last_fetch = Some(now);
         if !is_prefix {
             return;
@@ -281,13 +272,17 @@ impl Quorum {
     pub(crate) fn advance_high_watermark(
         &mut self,
         now: Instant,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
         let Role::Leader(leader) = &self.role else {
             return self.advance_follower_high_watermark(now, log, out);
         };
-        let mut positions: Vec<_> = leader.progress.values().map(Progress::counted).collect();
+        let mut positions: Vec<_> = leader
+            .progress
+            .values()
+            .map(Progress::counted_position)
+            .collect();
         positions.push(log.flushed_end());
         positions.sort_unstable_by(|a, b| b.cmp(a));
         let committed = positions[self.settings.majority() - 1].min(log.end().offset);
@@ -298,16 +293,16 @@ impl Quorum {
         }
         self.raise_high_watermark(committed, out);
         if let Role::Leader(leader) = &mut self.role
-            && !leader.won
+            && !leader.is_established
         {
-            leader.won = true;
-            out.push(Action::Won(self.election.epoch));
+            leader.is_established = true;
+            out.push(Action::LeadershipEstablished(self.election.epoch));
         }
     }
 
     /// Describes the quorum, or returns `None` if this member is not the leader.
     #[must_use]
-    pub fn describe(&self, now: Instant, log: &dyn LogFacts) -> Option<QuorumDescription> {
+    pub fn describe(&self, now: Instant, log: &dyn LogView) -> Option<QuorumDescription> {
         let Role::Leader(leader) = &self.role else {
             return None;
         };
@@ -325,7 +320,7 @@ impl Quorum {
                 .map(|(&voter, progress)| progress.describe(voter)),
         );
         voters.sort_by_key(|progress| progress.replica);
-        let fresh = |progress: &&Progress| now.since(progress.heard) < OBSERVER_FORGOTTEN_AFTER;
+        let fresh = |progress: &&Progress| now.since(progress.last_contact) < OBSERVER_EXPIRY;
         let observers = leader
             .observers
             .iter()

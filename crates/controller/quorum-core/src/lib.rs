@@ -26,10 +26,10 @@ mod timeouts;
 mod vote;
 
 pub use action::Action;
-pub use log_facts::{LogFacts, LogPosition};
+pub use log_facts::{LogPosition, LogView};
 pub use message::{
-    BeginQuorumEpochRequest, EndQuorumEpochRequest, EpochAnswer, EpochRefusal, Failure,
-    FetchAnswer, FetchRequest, FetchResponse, Request, RequestTag, Response, SnapshotChunk,
+    BeginQuorumEpochRequest, EndQuorumEpochRequest, Failure, FetchPlan, FetchRequest,
+    FetchResponse, QuorumEpochResponse, QuorumError, Request, RequestTag, Response, SnapshotChunk,
     SnapshotRequest, VoteRequest, VoteResponse,
 };
 pub use quorum::{Quorum, QuorumDescription, ReplicaProgress, State};

@@ -13,8 +13,7 @@ pub struct LogPosition {
 }
 
 /// The current state of a member's log.
-// RENAME LogFacts LogView
-pub trait LogFacts {
+pub trait LogView {
     /// Returns the log start offset. If it is not zero, a snapshot ends there.
     fn start(&self) -> Offset;
 
@@ -43,7 +42,7 @@ pub(crate) enum Validity {
 
 /// Checks whether a replica's log that ends at `position` is a prefix of `log`. If not, returns the
 /// point of divergence or the snapshot to fetch.
-pub(crate) fn validate(log: &dyn LogFacts, position: LogPosition) -> Validity {
+pub(crate) fn validate(log: &dyn LogView, position: LogPosition) -> Validity {
     if position.offset == Offset::ZERO && log.start() == Offset::ZERO {
         return Validity::Valid;
     }

@@ -23,7 +23,7 @@ pub enum Request {
 pub enum Response {
     Vote(VoteResponse),
     /// The response to BeginQuorumEpoch or EndQuorumEpoch.
-    Epoch(EpochAnswer),
+    Epoch(QuorumEpochResponse),
     Fetch(FetchResponse),
     Snapshot(SnapshotChunk),
 }
@@ -65,8 +65,7 @@ pub struct VoteResponse {
     pub leader: Option<BrokerId>,
     pub granted: bool,
     /// Set if the request was invalid, but not if the vote was merely withheld.
-    // RENAME refusal error
-    pub refusal: Option<EpochRefusal>,
+    pub error: Option<QuorumError>,
 }
 
 /// Announces a newly elected leader.
@@ -89,8 +88,7 @@ pub struct EndQuorumEpochRequest {
 
 /// The reason why a quorum request was rejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME EpochRefusal QuorumError
-pub enum EpochRefusal {
+pub enum QuorumError {
     /// The request's epoch is older than the receiver's.
     Fenced,
     /// The request's epoch is newer than the receiver's.
@@ -111,15 +109,13 @@ pub enum EpochRefusal {
 
 /// The response to BeginQuorumEpoch or EndQuorumEpoch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME EpochAnswer QuorumEpochResponse
-pub struct EpochAnswer {
+pub struct QuorumEpochResponse {
     /// The receiver's epoch.
     pub epoch: LeaderEpoch,
     /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
     /// `None` on success.
-    // RENAME refusal error
-    pub refusal: Option<EpochRefusal>,
+    pub error: Option<QuorumError>,
 }
 
 /// A request for the records that follow a replica's flushed log.
@@ -137,8 +133,7 @@ pub struct FetchRequest {
 
 /// How the driver must respond to a [`FetchRequest`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME FetchAnswer FetchPlan
-pub enum FetchAnswer {
+pub enum FetchPlan {
     /// Send the records from the fetch offset to `until`, or wait if there are none.
     Read {
         /// Exclusive limit: the log end offset for voters, the high watermark for observers.
@@ -149,8 +144,7 @@ pub enum FetchAnswer {
     /// The requested records are available only in a snapshot.
     Snapshot(LogPosition),
     /// Respond with this error and this member's current epoch and leader.
-    // RENAME Refused Rejected
-    Refused(EpochRefusal),
+    Rejected(QuorumError),
 }
 
 /// A fetch response without its record data.
@@ -161,8 +155,7 @@ pub struct FetchResponse {
     /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
     /// `None` on success.
-    // RENAME refusal error
-    pub refusal: Option<EpochRefusal>,
+    pub error: Option<QuorumError>,
     /// The leader's high watermark, or `None` if it is not known yet.
     pub high_watermark: Option<Offset>,
     /// The point at which the logs diverge.
@@ -193,8 +186,7 @@ pub struct SnapshotChunk {
     /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
     /// `None` on success.
-    // RENAME refusal error
-    pub refusal: Option<EpochRefusal>,
+    pub error: Option<QuorumError>,
     /// Length of the whole snapshot in bytes.
     pub size: u64,
     /// Byte position of this chunk.

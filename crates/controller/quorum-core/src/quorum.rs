@@ -11,7 +11,7 @@ use crate::leader::Leader;
 use crate::random::Random;
 use crate::timeouts::Backoff;
 use crate::{
-    Action, ElectionState, Failure, LogFacts, Membership, QuorumSettings, Request, RequestTag,
+    Action, ElectionState, Failure, LogView, Membership, QuorumSettings, Request, RequestTag,
     Response,
 };
 
@@ -41,8 +41,7 @@ pub enum State {
 
 /// The type of an in-flight request, used to interpret its response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Asked RequestKind
-pub(crate) enum Asked {
+pub(crate) enum RequestKind {
     Vote,
     BeginEpoch,
     EndEpoch,
@@ -54,16 +53,14 @@ pub(crate) enum Asked {
 pub(crate) enum Role {
     /// No leader is known. An election starts at `election_at`.
     Unattached {
-        // RENAME stand_at election_at
-        stand_at: Instant,
+        election_at: Instant,
     },
     Follower(Follower),
     Prospective(Election),
     Candidate(Election),
     Leader(Leader),
     Resigned {
-        // RENAME stand_at election_at
-        stand_at: Instant,
+        election_at: Instant,
     },
 }
 
@@ -112,10 +109,9 @@ pub struct Quorum {
     pub(crate) lost_elections: u32,
     pub(crate) backoff: Backoff,
     /// Earliest time of the next pre-vote.
-    // RENAME stand_not_before election_not_before
-    pub(crate) stand_not_before: Instant,
+    pub(crate) election_not_before: Instant,
     next_tag: u64,
-    pub(crate) in_flight: BTreeMap<RequestTag, (BrokerId, Asked)>,
+    pub(crate) in_flight: BTreeMap<RequestTag, (BrokerId, RequestKind)>,
     pub(crate) discovery: Discovery,
 }
 
@@ -145,12 +141,12 @@ impl Quorum {
         let mut random = Random::new(settings.seed);
         let wait = random.below(RANK_STAGGER / 4);
         let mut quorum = Self {
-            role: Role::Unattached { stand_at: now },
+            role: Role::Unattached { election_at: now },
             high_watermark: None,
             random,
             lost_elections: 0,
             backoff: Backoff::default(),
-            stand_not_before: now,
+            election_not_before: now,
             next_tag: 0,
             in_flight: BTreeMap::new(),
             discovery: Discovery {
@@ -162,13 +158,17 @@ impl Quorum {
             membership,
         };
         quorum.role = match quorum.election.leader {
-            Some(leader) => Role::Follower(Follower::new(leader, quorum.membership.settled, now)),
+            Some(leader) => Role::Follower(Follower::new(
+                leader,
+                quorum.membership.is_cluster_id_committed,
+                now,
+            )),
             None => Role::Unattached {
-                stand_at: now + RANK_STAGGER * quorum.rank() + wait,
+                election_at: now + RANK_STAGGER * quorum.rank() + wait,
             },
         };
         if quorum.settings.voters.len() == 1 {
-            quorum.role = Role::Unattached { stand_at: now };
+            quorum.role = Role::Unattached { election_at: now };
         }
         quorum
     }
@@ -201,10 +201,9 @@ impl Quorum {
 
     /// Returns the current epoch if this member leads it and its first batch is committed.
     #[must_use]
-    // RENAME won_epoch established_epoch
-    pub fn won_epoch(&self) -> Option<LeaderEpoch> {
+    pub fn established_epoch(&self) -> Option<LeaderEpoch> {
         match &self.role {
-            Role::Leader(leader) if leader.won => Some(self.election.epoch),
+            Role::Leader(leader) if leader.is_established => Some(self.election.epoch),
             _ => None,
         }
     }
@@ -236,7 +235,12 @@ impl Quorum {
     #[must_use]
     pub fn next_deadline(&self) -> Instant {
         match &self.role {
-            Role::Unattached { stand_at } | Role::Resigned { stand_at } => {
+            Role::Unattached {
+                election_at: stand_at,
+            }
+            | Role::Resigned {
+                election_at: stand_at,
+            } => {
                 if self.settings.is_voter() {
                     *stand_at
                 } else {
@@ -244,7 +248,7 @@ impl Quorum {
                 }
             }
             Role::Follower(follower) => follower
-                .stand_deadline(&self.settings)
+                .election_deadline(&self.settings)
                 .min(self.fetch_deadline()),
             Role::Prospective(election) | Role::Candidate(election) => {
                 election.next_deadline().min(self.fetch_deadline())
@@ -254,11 +258,16 @@ impl Quorum {
     }
 
     /// Runs expired timers.
-    pub fn tick(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
+    pub fn tick(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
         match &self.role {
-            Role::Unattached { stand_at } | Role::Resigned { stand_at } => {
+            Role::Unattached {
+                election_at: stand_at,
+            }
+            | Role::Resigned {
+                election_at: stand_at,
+            } => {
                 if self.settings.is_voter() && *stand_at <= now {
-                    self.stand(now, log, out);
+                    self.start_pre_vote(now, log, out);
                 }
             }
             Role::Follower(_) => self.tick_follower(now, log, out),
@@ -269,7 +278,7 @@ impl Quorum {
     }
 
     /// Reports that records were appended to the log, either as leader or from a fetch.
-    pub fn on_appended(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
+    pub fn on_appended(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
         if let Some(follower) = self.follower_mut() {
             follower.awaits_log = false;
         }
@@ -279,8 +288,7 @@ impl Quorum {
 
     /// Reports that the log rejected the fetched records. They are fetched again after the retry
     /// backoff.
-    // RENAME on_append_refused on_append_rejected
-    pub fn on_append_refused(&mut self, now: Instant) {
+    pub fn on_append_rejected(&mut self, now: Instant) {
         let retry_at = now + self.settings.retry_backoff;
         if let Some(follower) = self.follower_mut() {
             follower.awaits_log = false;
@@ -289,18 +297,18 @@ impl Quorum {
     }
 
     /// Reports that more of the log has been flushed.
-    pub fn on_flushed(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
+    pub fn on_flushed(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
         assert!(
             log.flushed_end() <= log.end().offset,
             "flushed beyond the end of the log"
         );
         self.advance_high_watermark(now, log, out);
-        self.note_caught_up(now, log, out);
+        self.check_caught_up(now, log, out);
         self.fetch_when_idle(now, log, out);
     }
 
     /// Reports that the log was truncated or replaced by a snapshot.
-    pub fn on_truncated(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
+    pub fn on_truncated(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
         if let Role::Follower(follower) = &mut self.role {
             follower.awaits_log = false;
         }
@@ -316,7 +324,7 @@ impl Quorum {
     pub fn has_leader(&self) -> bool {
         match &self.role {
             Role::Leader(_) => true,
-            Role::Follower(follower) => follower.believes(),
+            Role::Follower(follower) => follower.is_leader_alive(),
             Role::Unattached { .. }
             | Role::Prospective(_)
             | Role::Candidate(_)
@@ -326,8 +334,7 @@ impl Quorum {
 
     /// Returns the destination of the request with this tag, if it is still in flight.
     #[must_use]
-    // RENAME asked_voter request_destination
-    pub fn asked_voter(&self, tag: RequestTag) -> Option<BrokerId> {
+    pub fn request_destination(&self, tag: RequestTag) -> Option<BrokerId> {
         self.in_flight.get(&tag).map(|(voter, _)| *voter)
     }
 
@@ -337,23 +344,23 @@ impl Quorum {
         now: Instant,
         tag: RequestTag,
         response: &Response,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
         let Some((from, asked)) = self.in_flight.remove(&tag) else {
             return;
         };
         match (asked, response) {
-            (Asked::Vote, Response::Vote(response)) => {
+            (RequestKind::Vote, Response::Vote(response)) => {
                 self.on_vote_response(now, from, response, log, out);
             }
-            (Asked::BeginEpoch | Asked::EndEpoch, Response::Epoch(answer)) => {
+            (RequestKind::BeginEpoch | RequestKind::EndEpoch, Response::Epoch(answer)) => {
                 self.observe_epoch(now, answer.epoch, answer.leader, out);
             }
-            (Asked::Fetch, Response::Fetch(response)) => {
+            (RequestKind::Fetch, Response::Fetch(response)) => {
                 self.on_fetch_response(now, from, response, log, out);
             }
-            (Asked::Snapshot, Response::Snapshot(chunk)) => {
+            (RequestKind::Snapshot, Response::Snapshot(chunk)) => {
                 self.on_snapshot_chunk(now, chunk, log, out);
             }
             _ => self.after_failure(now, from, asked, Failure::Rejected, log, out),
@@ -367,7 +374,7 @@ impl Quorum {
         now: Instant,
         tag: RequestTag,
         failure: Failure,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
         let Some((from, asked)) = self.in_flight.remove(&tag) else {
@@ -381,19 +388,19 @@ impl Quorum {
         &mut self,
         now: Instant,
         from: BrokerId,
-        asked: Asked,
+        asked: RequestKind,
         failure: Failure,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
         match asked {
-            Asked::Vote if failure == Failure::Unsupported => {
+            RequestKind::Vote if failure == Failure::Unsupported => {
                 self.pre_vote_unsupported(now, from, log, out);
             }
-            Asked::Vote => self.vote_failed(now, from, failure),
-            Asked::Fetch | Asked::Snapshot => self.fetch_failed(now, failure, log, out),
+            RequestKind::Vote => self.vote_failed(now, from, failure),
+            RequestKind::Fetch | RequestKind::Snapshot => self.fetch_failed(now, failure, log, out),
             // The leader resends BeginQuorumEpoch to voters that do not fetch.
-            Asked::BeginEpoch | Asked::EndEpoch => {}
+            RequestKind::BeginEpoch | RequestKind::EndEpoch => {}
         }
     }
 
@@ -402,12 +409,14 @@ impl Quorum {
         let Role::Leader(leader) = &self.role else {
             return;
         };
-        let preferred_successors = leader.by_progress();
+        let preferred_successors = leader.voters_by_progress();
         let epoch = self.election.epoch;
-        out.push(Action::Lost(epoch));
+        out.push(Action::LeadershipLost(epoch));
         self.election.leader = None;
-        let stand_at = self.later(now);
-        self.change_role(Role::Resigned { stand_at });
+        let stand_at = self.next_election_time(now);
+        self.change_role(Role::Resigned {
+            election_at: stand_at,
+        });
         out.push(Action::LeaderChanged {
             epoch,
             leader: None,
@@ -420,7 +429,7 @@ impl Quorum {
                 epoch,
                 preferred_successors: preferred_successors.clone(),
             });
-            self.send(voter, Asked::EndEpoch, request, out);
+            self.send(voter, RequestKind::EndEpoch, request, out);
         }
     }
 
@@ -438,27 +447,25 @@ impl Quorum {
         }
         let newer = epoch > self.election.epoch;
         match leader {
-            Some(leader) if newer || self.election.leader.is_none() && !self.leads() => {
-                self.follow(now, epoch, leader, out);
+            Some(leader) if newer || self.election.leader.is_none() && !self.is_leader() => {
+                self.become_follower(now, epoch, leader, out);
                 true
             }
             None if newer => {
-                let stand_at = self.later(now);
-                self.detach(now, epoch, stand_at, out);
+                let stand_at = self.next_election_time(now);
+                self.become_unattached(now, epoch, stand_at, out);
                 true
             }
             _ => false,
         }
     }
 
-    // RENAME leads is_leader
-    pub(crate) fn leads(&self) -> bool {
+    pub(crate) fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))
     }
 
     /// Enters a newer epoch whose leader is unknown.
-    // RENAME detach become_unattached
-    pub(crate) fn detach(
+    pub(crate) fn become_unattached(
         &mut self,
         now: Instant,
         epoch: LeaderEpoch,
@@ -475,7 +482,9 @@ impl Quorum {
             leader: None,
             voted: None,
         };
-        self.change_role(Role::Unattached { stand_at });
+        self.change_role(Role::Unattached {
+            election_at: stand_at,
+        });
         self.discovery.retry_at = now;
         self.persist_election(out);
         out.push(Action::LeaderChanged {
@@ -485,8 +494,7 @@ impl Quorum {
     }
 
     /// Becomes a follower of `leader`.
-    // RENAME follow become_follower
-    pub(crate) fn follow(
+    pub(crate) fn become_follower(
         &mut self,
         now: Instant,
         epoch: LeaderEpoch,
@@ -516,7 +524,7 @@ impl Quorum {
                 self.persist_election(out);
             }
         }
-        let knows_cluster_id = self.membership.settled;
+        let knows_cluster_id = self.membership.is_cluster_id_committed;
         self.change_role(Role::Follower(Follower::new(leader, knows_cluster_id, now)));
         if !known {
             out.push(Action::LeaderChanged {
@@ -527,8 +535,8 @@ impl Quorum {
     }
 
     fn lose_leadership(&mut self, out: &mut Vec<Action>) {
-        if self.leads() {
-            out.push(Action::Lost(self.election.epoch));
+        if self.is_leader() {
+            out.push(Action::LeadershipLost(self.election.epoch));
         }
     }
 
@@ -579,8 +587,11 @@ impl Quorum {
             "the high watermark must increase"
         );
         self.high_watermark = Some(to);
-        if !self.membership.settled && to > Offset::ZERO && self.membership.cluster_id.is_some() {
-            self.membership.settled = true;
+        if !self.membership.is_cluster_id_committed
+            && to > Offset::ZERO
+            && self.membership.cluster_id.is_some()
+        {
+            self.membership.is_cluster_id_committed = true;
             self.persist_membership(out);
         }
         out.push(Action::HighWatermark(to));
@@ -589,7 +600,7 @@ impl Quorum {
     pub(crate) fn send(
         &mut self,
         to: BrokerId,
-        asked: Asked,
+        asked: RequestKind,
         request: Request,
         out: &mut Vec<Action>,
     ) {
@@ -600,12 +611,10 @@ impl Quorum {
     }
 
     /// Returns the destination of an in-flight request of this kind.
-    // RENAME asked in_flight_destination
-    // RENAME what kind
-    pub(crate) fn asked(&self, what: Asked) -> Option<BrokerId> {
+    pub(crate) fn in_flight_destination(&self, kind: RequestKind) -> Option<BrokerId> {
         self.in_flight
             .values()
-            .find(|(_, asked)| *asked == what)
+            .find(|(_, asked)| *asked == kind)
             .map(|(peer, _)| *peer)
     }
 

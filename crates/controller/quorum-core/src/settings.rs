@@ -27,8 +27,7 @@ pub struct QuorumSettings {
     pub proposed_cluster_id: String,
     /// Whether this member may help to bootstrap a new quorum. False if the node holds data of an
     /// existing cluster, because an empty log then means that the log was lost.
-    // RENAME may_found may_bootstrap
-    pub may_found: bool,
+    pub may_bootstrap: bool,
     /// Seed for election jitter.
     pub seed: u64,
 }
@@ -67,11 +66,9 @@ pub struct ElectionState {
 pub struct Membership {
     pub cluster_id: Option<String>,
     /// Whether records have been committed under `cluster_id`. If so, no other ID is accepted.
-    // RENAME settled is_cluster_id_committed
-    pub settled: bool,
+    pub is_cluster_id_committed: bool,
     /// Whether the member may vote. One that starts with an empty directory may have lost votes and
     /// records. It gains voting rights by taking part in the bootstrap election or by catching up
     /// with a leader.
-    // RENAME full has_voting_rights
-    pub full: bool,
+    pub has_voting_rights: bool,
 }

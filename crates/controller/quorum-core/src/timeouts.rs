@@ -51,8 +51,7 @@ impl Quorum {
 
     /// Returns a randomized time at which to start an election if the current one produces no
     /// leader.
-    // RENAME later next_election_time
-    pub(crate) fn later(&mut self, now: Instant) -> Instant {
+    pub(crate) fn next_election_time(&mut self, now: Instant) -> Instant {
         let timeout = self.election_timeout(now);
         now + timeout + self.random.below(timeout)
     }
@@ -80,9 +79,12 @@ impl Quorum {
     pub fn on_stored(&mut self, store_time: Duration) {
         let by = store_time.min(STORE_TIME_MAX) * 3;
         match &mut self.role {
-            Role::Unattached { stand_at } | Role::Resigned { stand_at } => {
-                *stand_at = *stand_at + by
+            Role::Unattached {
+                election_at: stand_at,
             }
+            | Role::Resigned {
+                election_at: stand_at,
+            } => *stand_at = *stand_at + by,
             Role::Prospective(election) | Role::Candidate(election) => {
                 election.deadline = election.deadline + by;
             }

@@ -2,14 +2,13 @@
 
 use types::{BrokerId, Instant, LeaderEpoch, Offset};
 
-use crate::quorum::{Asked, EPOCH_MAX, RANK_STAGGER, Role};
+use crate::quorum::{EPOCH_MAX, RANK_STAGGER, RequestKind, Role};
 use crate::{
-    Action, BeginQuorumEpochRequest, EndQuorumEpochRequest, EpochAnswer, EpochRefusal, LogFacts,
-    LogPosition, Quorum, Request, VoteRequest, VoteResponse,
+    Action, BeginQuorumEpochRequest, EndQuorumEpochRequest, LogPosition, LogView, Quorum,
+    QuorumEpochResponse, QuorumError, Request, VoteRequest, VoteResponse,
 };
 
-// RENAME is_credible is_valid_epoch
-fn is_credible(epoch: LeaderEpoch) -> bool {
+fn is_valid_epoch(epoch: LeaderEpoch) -> bool {
     (LeaderEpoch(0)..=EPOCH_MAX).contains(&epoch)
 }
 
@@ -20,27 +19,27 @@ impl Quorum {
         &mut self,
         now: Instant,
         request: &VoteRequest,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
     ) -> VoteResponse {
-        if let Some(refusal) = self.vote_refusal(request) {
-            self.greet_asker(request.candidate, out);
+        if let Some(refusal) = self.vote_error(request) {
+            self.announce_leader_to_candidate(request.candidate, out);
             return self.vote_response(false, Some(refusal));
         }
         if request.epoch > self.election.epoch {
-            let stand_at = self.later(now);
-            self.detach(now, request.epoch, stand_at, out);
+            let stand_at = self.next_election_time(now);
+            self.become_unattached(now, request.epoch, stand_at, out);
         }
         let log_suffices = request.log_end >= log.end();
         let granted = log_suffices
-            && self.has_voice_for(request.log_end, log)
+            && self.has_right_to_vote_for(request.log_end, log)
             && if request.pre_vote {
-                self.would_vote()
+                self.would_grant_pre_vote()
             } else {
                 self.may_vote_for(request.candidate)
             };
         if !granted {
-            self.greet_asker(request.candidate, out);
+            self.announce_leader_to_candidate(request.candidate, out);
         } else if request.pre_vote {
             self.yield_to(now, request.candidate);
         } else {
@@ -49,36 +48,34 @@ impl Quorum {
         self.vote_response(granted, None)
     }
 
-    // RENAME vote_refusal vote_error
-    fn vote_refusal(&self, request: &VoteRequest) -> Option<EpochRefusal> {
-        if self.other_cluster(request.cluster_id.as_ref()) {
-            return Some(EpochRefusal::ClusterId);
+    fn vote_error(&self, request: &VoteRequest) -> Option<QuorumError> {
+        if self.is_other_cluster(request.cluster_id.as_ref()) {
+            return Some(QuorumError::ClusterId);
         }
         let voters = &self.settings.voters;
         if !voters.contains(&request.candidate) || !self.settings.is_voter() {
-            return Some(EpochRefusal::VoterSet);
+            return Some(QuorumError::VoterSet);
         }
-        if request.candidate == self.settings.node || !is_credible(request.epoch) {
-            return Some(EpochRefusal::Invalid);
+        if request.candidate == self.settings.node || !is_valid_epoch(request.epoch) {
+            return Some(QuorumError::Invalid);
         }
-        (request.epoch < self.election.epoch).then_some(EpochRefusal::Fenced)
+        (request.epoch < self.election.epoch).then_some(QuorumError::Fenced)
     }
 
-    fn vote_response(&self, granted: bool, refusal: Option<EpochRefusal>) -> VoteResponse {
+    fn vote_response(&self, granted: bool, refusal: Option<QuorumError>) -> VoteResponse {
         let (epoch, leader) = (self.election.epoch, self.election.leader);
         VoteResponse {
             epoch,
             leader,
             granted,
-            refusal,
+            error: refusal,
         }
     }
 
     /// Returns whether a request's cluster ID conflicts with this member's committed one.
-    // RENAME other_cluster is_other_cluster
-    pub(crate) fn other_cluster(&self, cluster_id: Option<&String>) -> bool {
+    pub(crate) fn is_other_cluster(&self, cluster_id: Option<&String>) -> bool {
         match (cluster_id, &self.membership.cluster_id) {
-            (Some(theirs), Some(own)) => self.membership.settled && theirs != own,
+            (Some(theirs), Some(own)) => self.membership.is_cluster_id_committed && theirs != own,
             _ => false,
         }
     }
@@ -86,19 +83,17 @@ impl Quorum {
     /// Returns whether this member has the right to vote for the candidate. Without voting rights
     /// it only takes part in the bootstrap election, in which both logs are empty and the candidate
     /// needs every voter.
-    // RENAME has_voice_for has_right_to_vote_for
-    fn has_voice_for(&self, candidate: LogPosition, log: &dyn LogFacts) -> bool {
+    fn has_right_to_vote_for(&self, candidate: LogPosition, log: &dyn LogView) -> bool {
         let founding = candidate.offset == Offset::ZERO && log.end().offset == Offset::ZERO;
-        self.membership.full || founding && self.settings.may_found
+        self.membership.has_voting_rights || founding && self.settings.may_bootstrap
     }
 
     /// Returns whether to grant a pre-vote. Leaders and followers of a live leader reject it
     /// (KIP-996).
-    // RENAME would_vote would_grant_pre_vote
-    fn would_vote(&self) -> bool {
+    fn would_grant_pre_vote(&self) -> bool {
         match &self.role {
             Role::Leader(_) => false,
-            Role::Follower(follower) => !follower.believes(),
+            Role::Follower(follower) => !follower.is_leader_alive(),
             Role::Unattached { .. }
             | Role::Prospective(_)
             | Role::Candidate(_)
@@ -110,7 +105,7 @@ impl Quorum {
     fn may_vote_for(&self, candidate: BrokerId) -> bool {
         self.election.leader.is_none()
             && self.election.voted.is_none_or(|voted| voted == candidate)
-            && !self.leads()
+            && !self.is_leader()
     }
 
     /// Postpones this member's own election after it has granted a pre-vote, to avoid a split vote.
@@ -119,16 +114,16 @@ impl Quorum {
         let wait = self.settings.election_timeout / 2 + RANK_STAGGER * self.rank();
         let stand_at = now + wait;
         match &mut self.role {
-            Role::Unattached { stand_at: at } | Role::Resigned { stand_at: at } => {
+            Role::Unattached { election_at: at } | Role::Resigned { election_at: at } => {
                 *at = stand_at.max(*at);
             }
             Role::Follower(follower) => {
-                if let Some(at) = &mut follower.stand_at {
+                if let Some(at) = &mut follower.election_at {
                     *at = stand_at.max(*at);
                 }
             }
             Role::Prospective(_) if candidate < self.settings.node => {
-                self.stand_not_before = stand_at;
+                self.election_not_before = stand_at;
                 self.end_pre_vote(now);
             }
             Role::Prospective(_) | Role::Candidate(_) | Role::Leader(_) => {}
@@ -136,44 +131,45 @@ impl Quorum {
     }
 
     fn grant_vote(&mut self, now: Instant, candidate: BrokerId, out: &mut Vec<Action>) {
-        assert!(!self.leads(), "a leader must not grant votes");
+        assert!(!self.is_leader(), "a leader must not grant votes");
         if self.election.voted == Some(candidate) {
             return;
         }
         self.election.voted = Some(candidate);
-        let stand_at = self.later(now);
-        self.change_role(Role::Unattached { stand_at });
+        let stand_at = self.next_election_time(now);
+        self.change_role(Role::Unattached {
+            election_at: stand_at,
+        });
         self.persist_election(out);
-        self.gain_voice(out);
+        self.gain_voting_rights(out);
     }
 
     /// Grants this member voting rights, once it is known to hold everything it ever acknowledged.
-    // RENAME gain_voice gain_voting_rights
-    pub(crate) fn gain_voice(&mut self, out: &mut Vec<Action>) {
-        if !self.membership.full {
-            self.membership.full = true;
+    pub(crate) fn gain_voting_rights(&mut self, out: &mut Vec<Action>) {
+        if !self.membership.has_voting_rights {
+            self.membership.has_voting_rights = true;
             self.persist_membership(out);
         }
     }
 
     /// If this member is the leader, announces that to a voter that has requested a vote and so is
     /// evidently unaware of it.
-    // RENAME greet_asker announce_leader_to_candidate
-    // RENAME asker candidate
-    fn greet_asker(&mut self, asker: BrokerId, out: &mut Vec<Action>) {
-        if self.leads() && asker != self.settings.node && self.settings.voters.contains(&asker) {
-            self.greet(asker, out);
+    fn announce_leader_to_candidate(&mut self, candidate: BrokerId, out: &mut Vec<Action>) {
+        if self.is_leader()
+            && candidate != self.settings.node
+            && self.settings.voters.contains(&candidate)
+        {
+            self.send_begin_epoch(candidate, out);
         }
     }
 
-    // RENAME greet send_begin_epoch
-    pub(crate) fn greet(&mut self, voter: BrokerId, out: &mut Vec<Action>) {
+    pub(crate) fn send_begin_epoch(&mut self, voter: BrokerId, out: &mut Vec<Action>) {
         let request = Request::BeginQuorumEpoch(BeginQuorumEpochRequest {
             cluster_id: self.membership.cluster_id.clone(),
             leader: self.settings.node,
             epoch: self.election.epoch,
         });
-        self.send(voter, Asked::BeginEpoch, request, out);
+        self.send(voter, RequestKind::BeginEpoch, request, out);
     }
 
     /// Handles a new leader's BeginQuorumEpoch request.
@@ -181,12 +177,12 @@ impl Quorum {
         &mut self,
         now: Instant,
         request: &BeginQuorumEpochRequest,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
-    ) -> EpochAnswer {
-        let refusal = self.begin_refusal(request);
+    ) -> QuorumEpochResponse {
+        let refusal = self.begin_epoch_error(request);
         if refusal.is_none() {
-            if !self.membership.settled && request.cluster_id.is_some() {
+            if !self.membership.is_cluster_id_committed && request.cluster_id.is_some() {
                 let adopted = self.membership.cluster_id != request.cluster_id;
                 self.membership.cluster_id.clone_from(&request.cluster_id);
                 if adopted {
@@ -198,39 +194,38 @@ impl Quorum {
                     if request.epoch == self.election.epoch
                         && follower.leader == request.leader =>
                 {
-                    follower.greeted = true;
-                    follower.restore_belief(now);
+                    follower.knows_cluster_id = true;
+                    follower.mark_leader_alive(now);
                 }
                 _ => {
-                    self.follow(now, request.epoch, request.leader, out);
+                    self.become_follower(now, request.epoch, request.leader, out);
                     if let Some(follower) = self.follower_mut() {
-                        follower.greeted = true;
+                        follower.knows_cluster_id = true;
                     }
                 }
             }
             self.fetch_when_idle(now, log, out);
         }
-        self.epoch_answer(refusal)
+        self.epoch_response(refusal)
     }
 
-    // RENAME begin_refusal begin_epoch_error
-    fn begin_refusal(&self, request: &BeginQuorumEpochRequest) -> Option<EpochRefusal> {
-        if self.other_cluster(request.cluster_id.as_ref()) {
-            return Some(EpochRefusal::ClusterId);
+    fn begin_epoch_error(&self, request: &BeginQuorumEpochRequest) -> Option<QuorumError> {
+        if self.is_other_cluster(request.cluster_id.as_ref()) {
+            return Some(QuorumError::ClusterId);
         }
         if !self.settings.voters.contains(&request.leader) {
-            return Some(EpochRefusal::VoterSet);
+            return Some(QuorumError::VoterSet);
         }
         if request.epoch < self.election.epoch {
-            return Some(EpochRefusal::Fenced);
+            return Some(QuorumError::Fenced);
         }
         let other = self
             .election
             .leader
             .is_some_and(|leader| leader != request.leader);
-        let second = request.epoch == self.election.epoch && (other || self.leads());
+        let second = request.epoch == self.election.epoch && (other || self.is_leader());
         let itself = request.leader == self.settings.node;
-        (second || itself || !is_credible(request.epoch)).then_some(EpochRefusal::Invalid)
+        (second || itself || !is_valid_epoch(request.epoch)).then_some(QuorumError::Invalid)
     }
 
     /// Handles a resigning leader's EndQuorumEpoch request.
@@ -238,21 +233,21 @@ impl Quorum {
         &mut self,
         now: Instant,
         request: &EndQuorumEpochRequest,
-        log: &dyn LogFacts,
+        log: &dyn LogView,
         out: &mut Vec<Action>,
-    ) -> EpochAnswer {
-        if self.other_cluster(request.cluster_id.as_ref()) {
-            return self.epoch_answer(Some(EpochRefusal::ClusterId));
+    ) -> QuorumEpochResponse {
+        if self.is_other_cluster(request.cluster_id.as_ref()) {
+            return self.epoch_response(Some(QuorumError::ClusterId));
         }
         if !self.settings.voters.contains(&request.leader) {
-            return self.epoch_answer(Some(EpochRefusal::VoterSet));
+            return self.epoch_response(Some(QuorumError::VoterSet));
         }
         if request.epoch < self.election.epoch {
-            return self.epoch_answer(Some(EpochRefusal::Fenced));
+            return self.epoch_response(Some(QuorumError::Fenced));
         }
-        let own = self.leads() && request.epoch == self.election.epoch;
-        if own || !is_credible(request.epoch) {
-            return self.epoch_answer(Some(EpochRefusal::Invalid));
+        let own = self.is_leader() && request.epoch == self.election.epoch;
+        if own || !is_valid_epoch(request.epoch) {
+            return self.epoch_response(Some(QuorumError::Invalid));
         }
         self.observe_epoch(now, request.epoch, Some(request.leader), out);
         let node = self.settings.node;
@@ -263,19 +258,18 @@ impl Quorum {
         let place = place.unwrap_or(request.preferred_successors.len());
         let stand_at = now + RANK_STAGGER * u32::try_from(place).unwrap_or(u32::MAX);
         if let Role::Follower(follower) = &mut self.role {
-            follower.stand_at = Some(stand_at);
+            follower.election_at = Some(stand_at);
             follower.retry_at = follower.retry_at.max(stand_at);
         }
         self.tick(now, log, out);
-        self.epoch_answer(None)
+        self.epoch_response(None)
     }
 
-    // RENAME epoch_answer epoch_response
-    pub(crate) fn epoch_answer(&self, refusal: Option<EpochRefusal>) -> EpochAnswer {
-        EpochAnswer {
+    pub(crate) fn epoch_response(&self, refusal: Option<QuorumError>) -> QuorumEpochResponse {
+        QuorumEpochResponse {
             epoch: self.election.epoch,
             leader: self.election.leader,
-            refusal,
+            error: refusal,
         }
     }
 }

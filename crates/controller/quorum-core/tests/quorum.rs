@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use quorum_core::{
-    Action, ElectionState, Failure, LogFacts, LogPosition, Membership, Quorum, QuorumSettings,
+    Action, ElectionState, Failure, LogPosition, LogView, Membership, Quorum, QuorumSettings,
     Request, Response, State, VoteResponse,
 };
 use simulation::Simulation;
@@ -20,8 +20,7 @@ fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
-// RENAME founded bootstrapped
-fn founded(voters: i32, seed: u64) -> Simulation {
+fn bootstrapped(voters: i32, seed: u64) -> Simulation {
     let mut simulation = Simulation::new(voters, seed);
     simulation.start_all();
     simulation.run_until("a first leader", ms(3_000), |simulation| {
@@ -31,17 +30,15 @@ fn founded(voters: i32, seed: u64) -> Simulation {
         "all voters have joined the quorum",
         ms(3_000),
         |simulation| {
-            simulation
-                .members
-                .values()
-                .all(|member| member.membership.settled && member.membership.full)
+            simulation.members.values().all(|member| {
+                member.membership.is_cluster_id_committed && member.membership.has_voting_rights
+            })
         },
     );
     simulation
 }
 
-// RENAME commits commit_one_record
-fn commits(simulation: &mut Simulation, what: &str) {
+fn commit_one_record(simulation: &mut Simulation, what: &str) {
     let leader = simulation.leader().expect("a leader");
     let wanted = simulation.committed.len() + 1;
     simulation.append(leader, 1);
@@ -63,8 +60,8 @@ fn kafka_could_start(simulation: &Simulation) -> bool {
 
 #[test]
 fn leader_persists_its_id_so_kafka_can_start_from_its_files() {
-    let mut simulation = founded(3, 12);
-    commits(&mut simulation, "a commit");
+    let mut simulation = bootstrapped(3, 12);
+    commit_one_record(&mut simulation, "a commit");
     let leader = simulation.leader().expect("a leader");
     assert_eq!(simulation.members[&leader].election.leader, Some(leader));
     simulation.resign(leader);
@@ -77,7 +74,7 @@ fn single_voter_elects_itself_immediately() {
     simulation.start_all();
     simulation.run_for(ms(10));
     assert_eq!(simulation.leader(), Some(A));
-    commits(&mut simulation, "a commit");
+    commit_one_record(&mut simulation, "a commit");
     simulation.crash(A);
     simulation.start(A);
     simulation.run_for(ms(10));
@@ -110,9 +107,9 @@ fn new_quorum_needs_all_voters_and_agrees_on_cluster_id() {
 
 #[test]
 fn crashed_leader_is_replaced_quickly_after_connection_refused() {
-    let mut simulation = founded(3, 3);
+    let mut simulation = bootstrapped(3, 3);
     let leader = simulation.leader().expect("a leader");
-    commits(&mut simulation, "a commit");
+    commit_one_record(&mut simulation, "a commit");
     simulation.run_for(ms(300));
     simulation.crash(leader);
     let died = simulation.now;
@@ -124,7 +121,7 @@ fn crashed_leader_is_replaced_quickly_after_connection_refused() {
         "after {:?}",
         simulation.now.since(died)
     );
-    commits(&mut simulation, "a commit by the new leader");
+    commit_one_record(&mut simulation, "a commit by the new leader");
     simulation.start(leader);
     simulation.run_until("the old one follows", ms(3_000), |simulation| {
         simulation.members[&leader].log.entries
@@ -136,34 +133,37 @@ fn crashed_leader_is_replaced_quickly_after_connection_refused() {
 
 #[test]
 fn isolated_leader_is_replaced_and_resigns() {
-    let mut simulation = founded(3, 4);
+    let mut simulation = bootstrapped(3, 4);
     let leader = simulation.leader().expect("a leader");
-    simulation.cut_off(leader);
+    simulation.isolate(leader);
     simulation.run_until("another leader", ms(2_500), |simulation| {
         simulation.leader().is_some_and(|other| other != leader)
     });
     simulation.run_until("the old one steps down", ms(2_000), |simulation| {
-        simulation.members[&leader].won.is_none()
+        simulation.members[&leader].established_epoch.is_none()
     });
     simulation.heal();
-    commits(&mut simulation, "a commit");
+    commit_one_record(&mut simulation, "a commit");
 }
 
 #[test]
 fn voter_partitioned_from_leader_cannot_force_election() {
-    let mut simulation = founded(3, 5);
+    let mut simulation = bootstrapped(3, 5);
     let leader = simulation.leader().expect("a leader");
-    let epoch = simulation.members[&leader].won;
+    let epoch = simulation.members[&leader].established_epoch;
     let other = [A, B, C]
         .into_iter()
         .find(|&voter| voter != leader)
         .expect("another");
     // The voter keeps requesting pre-votes, but the third voter still reaches the leader and
     // rejects them.
-    simulation.cuts.insert((leader, other));
-    simulation.cuts.insert((other, leader));
+    simulation.broken_links.insert((leader, other));
+    simulation.broken_links.insert((other, leader));
     simulation.run_for(ms(5_000));
-    assert_eq!(simulation.members[&leader].won, epoch, "the leader stays");
+    assert_eq!(
+        simulation.members[&leader].established_epoch, epoch,
+        "the leader stays"
+    );
     simulation.heal();
     simulation.run_for(ms(2_000));
     let quorum = simulation.members[&other].quorum.as_ref().expect("it runs");
@@ -175,10 +175,10 @@ fn voter_partitioned_from_leader_cannot_force_election() {
 
 #[test]
 fn isolated_leader_never_commits_its_records() {
-    let mut simulation = founded(3, 6);
+    let mut simulation = bootstrapped(3, 6);
     let leader = simulation.leader().expect("a leader");
-    commits(&mut simulation, "a commit");
-    simulation.cut_off(leader);
+    commit_one_record(&mut simulation, "a commit");
+    simulation.isolate(leader);
     let before = simulation.committed.len();
     simulation.append(leader, 7);
     simulation.run_until("another leader", ms(3_000), |simulation| {
@@ -201,7 +201,7 @@ fn isolated_leader_never_commits_its_records() {
 
 #[test]
 fn wiped_voter_cannot_vote_until_it_has_caught_up() {
-    let mut simulation = founded(3, 7);
+    let mut simulation = bootstrapped(3, 7);
     let leader = simulation.leader().expect("a leader");
     simulation.append(leader, 20);
     simulation.run_for(ms(500));
@@ -211,7 +211,7 @@ fn wiped_voter_cannot_vote_until_it_has_caught_up() {
         .collect();
     // One follower misses the last records, the other loses its disk, and the leader, which now has
     // the only copy, crashes.
-    simulation.cut_off(others[0]);
+    simulation.isolate(others[0]);
     simulation.append(leader, 5);
     simulation.run_for(ms(200));
     let committed = simulation.committed.len();
@@ -234,38 +234,38 @@ fn wiped_voter_cannot_vote_until_it_has_caught_up() {
     simulation.run_until(
         "the wiped voter regains its voting rights",
         ms(3_000),
-        |simulation| simulation.members[&others[1]].membership.full,
+        |simulation| simulation.members[&others[1]].membership.has_voting_rights,
     );
 }
 
 #[test]
 fn node_with_cluster_data_prevents_second_bootstrap() {
     for bereft in [vec![A, B, C], vec![B], vec![C]] {
-        let mut simulation = founded(3, 7);
+        let mut simulation = bootstrapped(3, 7);
         simulation.run_for(ms(500));
         for id in [A, B, C] {
             simulation.crash(id);
             simulation.wipe(id);
         }
-        simulation.bereft = bereft.iter().copied().collect();
+        simulation.with_cluster_data = bereft.iter().copied().collect();
         simulation.start_all();
         simulation.run_for(ms(10_000));
         assert_eq!(simulation.leader(), None, "{bereft:?}");
     }
     // If the other voters still have the log, such a node catches up and regains its voting rights.
-    let mut simulation = founded(3, 7);
+    let mut simulation = bootstrapped(3, 7);
     let leader = simulation.leader().expect("a leader");
     simulation.append(leader, 20);
     simulation.run_for(ms(500));
     let member = if leader == A { B } else { A };
     simulation.crash(member);
     simulation.wipe(member);
-    simulation.bereft = BTreeSet::from([member]);
+    simulation.with_cluster_data = BTreeSet::from([member]);
     simulation.start(member);
     simulation.run_until(
         "the wiped voter regains its voting rights",
         ms(3_000),
-        |simulation| simulation.members[&member].membership.full,
+        |simulation| simulation.members[&member].membership.has_voting_rights,
     );
     simulation.crash(leader);
     simulation.run_until("another leader", ms(5_000), |simulation| {
@@ -275,7 +275,7 @@ fn node_with_cluster_data_prevents_second_bootstrap() {
 
 #[test]
 fn lagging_follower_catches_up_from_snapshot() {
-    let mut simulation = founded(3, 8);
+    let mut simulation = bootstrapped(3, 8);
     let leader = simulation.leader().expect("a leader");
     let other = [A, B, C]
         .into_iter()
@@ -283,7 +283,7 @@ fn lagging_follower_catches_up_from_snapshot() {
         .expect("another");
     simulation.crash(other);
     for _ in 0..5 {
-        commits(&mut simulation, "a commit");
+        commit_one_record(&mut simulation, "a commit");
     }
     simulation.snapshot(leader);
     simulation.start(other);
@@ -295,9 +295,9 @@ fn lagging_follower_catches_up_from_snapshot() {
 
 #[test]
 fn diverging_log_never_counts_towards_commit() {
-    let mut simulation = founded(3, 10);
+    let mut simulation = bootstrapped(3, 10);
     let leader = simulation.leader().expect("a leader");
-    simulation.cut_off(leader);
+    simulation.isolate(leader);
     simulation.append(leader, 30);
     simulation.run_until("another leader", ms(3_000), |simulation| {
         simulation.leader().is_some_and(|other| other != leader)
@@ -307,9 +307,9 @@ fn diverging_log_never_counts_towards_commit() {
         .into_iter()
         .find(|&voter| voter != leader && voter != other);
     simulation.run_until("the old one steps down", ms(3_000), |simulation| {
-        simulation.members[&leader].won.is_none()
+        simulation.members[&leader].established_epoch.is_none()
     });
-    commits(&mut simulation, "a commit by the new leader");
+    commit_one_record(&mut simulation, "a commit by the new leader");
     simulation.snapshot(other);
     simulation.crash(third.expect("a third"));
     simulation.heal();
@@ -328,20 +328,20 @@ fn diverging_log_never_counts_towards_commit() {
 
 #[test]
 fn vote_request_with_maximum_epoch_is_rejected() {
-    let mut simulation = founded(3, 11);
+    let mut simulation = bootstrapped(3, 11);
     let leader = simulation.leader().expect("a leader");
     for pre_vote in [true, false] {
-        let answer = simulation.ask_for_vote(leader, B, i32::MAX, pre_vote);
-        assert!(!answer.granted && answer.refusal.is_some());
+        let answer = simulation.send_vote_request(leader, B, i32::MAX, pre_vote);
+        assert!(!answer.granted && answer.error.is_some());
     }
-    commits(&mut simulation, "a commit");
+    commit_one_record(&mut simulation, "a commit");
 }
 
 #[test]
 fn resigning_leader_is_replaced_quickly() {
-    let mut simulation = founded(3, 9);
+    let mut simulation = bootstrapped(3, 9);
     let leader = simulation.leader().expect("a leader");
-    commits(&mut simulation, "a commit");
+    commit_one_record(&mut simulation, "a commit");
     simulation.run_for(ms(100));
     simulation.resign(leader);
     let resigned = simulation.now;
@@ -353,13 +353,12 @@ fn resigning_leader_is_replaced_quickly() {
         "after {:?}",
         simulation.now.since(resigned)
     );
-    commits(&mut simulation, "a commit");
+    commit_one_record(&mut simulation, "a commit");
 }
 
 /// Injects random faults, then heals them. Checks that no committed record is lost, no epoch has
 /// two leaders, and the quorum makes progress afterwards.
-// RENAME history run_history
-fn history(voters: i32, seed: u64) {
+fn run_history(voters: i32, seed: u64) {
     let mut simulation = Simulation::new(voters, seed);
     simulation.start_all();
     simulation.delay = ms(1 + simulation.below(20));
@@ -370,7 +369,9 @@ fn history(voters: i32, seed: u64) {
             0 | 1 if simulation.members[&id].quorum.is_some() => simulation.crash(id),
             2 if simulation.members[&id].quorum.is_some() => {
                 let others = simulation.members.iter().filter(|(other, _)| **other != id);
-                let whole = others.clone().all(|(_, member)| member.membership.full);
+                let whole = others
+                    .clone()
+                    .all(|(_, member)| member.membership.has_voting_rights);
                 simulation.crash(id);
                 // Wipe a disk only if a majority keeps its state.
                 if whole && voters > 2 {
@@ -378,8 +379,8 @@ fn history(voters: i32, seed: u64) {
                 }
             }
             3..=5 if simulation.members[&id].quorum.is_none() => simulation.start(id),
-            6 => simulation.cut_off(id),
-            7 => simulation.cuts.clear(),
+            6 => simulation.isolate(id),
+            7 => simulation.broken_links.clear(),
             8 => simulation.drop_per_mille = simulation.below(200),
             9 => simulation.snapshot(id),
             _ => {
@@ -420,28 +421,28 @@ fn history(voters: i32, seed: u64) {
 #[test]
 fn three_voters_survive_random_faults() {
     for seed in 0..150 {
-        history(3, seed);
+        run_history(3, seed);
     }
 }
 
 #[test]
 fn five_voters_survive_random_faults() {
     for seed in 1_000..1_060 {
-        history(5, seed);
+        run_history(5, seed);
     }
 }
 
 #[test]
 fn single_voter_survives_random_faults() {
     for seed in 2_000..2_030 {
-        history(1, seed);
+        run_history(1, seed);
     }
 }
 
 /// A log with a single flushed record.
 struct OneRecord;
 
-impl LogFacts for OneRecord {
+impl LogView for OneRecord {
     fn start(&self) -> Offset {
         Offset::ZERO
     }
@@ -467,8 +468,11 @@ impl LogFacts for OneRecord {
 }
 
 /// Creates one of three voters, with a [`OneRecord`] log and no known leader.
-// RENAME alone standalone_voter
-fn alone(now: Instant, election_backoff_max: Duration, retry_backoff: Duration) -> Quorum {
+fn standalone_voter(
+    now: Instant,
+    election_backoff_max: Duration,
+    retry_backoff: Duration,
+) -> Quorum {
     let settings = QuorumSettings {
         node: C,
         voters: BTreeSet::from([A, B, C]),
@@ -477,7 +481,7 @@ fn alone(now: Instant, election_backoff_max: Duration, retry_backoff: Duration) 
         fetch_timeout: ms(1_000),
         retry_backoff,
         proposed_cluster_id: "cluster".to_owned(),
-        may_found: true,
+        may_bootstrap: true,
         seed: 7,
     };
     let election = ElectionState {
@@ -485,17 +489,16 @@ fn alone(now: Instant, election_backoff_max: Duration, retry_backoff: Duration) 
         ..ElectionState::default()
     };
     let membership = Membership {
-        full: true,
+        has_voting_rights: true,
         ..Membership::default()
     };
     Quorum::new(settings, election, membership, now)
 }
 
 /// Returns the backoffs of a candidate that repeatedly wins the pre-vote and loses the vote.
-// RENAME pauses_after_losses backoffs_after_losses
-fn pauses_after_losses(longest: Duration) -> Vec<Duration> {
+fn backoffs_after_losses(longest: Duration) -> Vec<Duration> {
     let mut now = Instant(1);
-    let mut quorum = alone(now, longest, ms(20));
+    let mut quorum = standalone_voter(now, longest, ms(20));
     let mut pauses = Vec::new();
     while pauses.len() < 8 {
         let mut actions = Vec::new();
@@ -515,7 +518,7 @@ fn pauses_after_losses(longest: Duration) -> Vec<Duration> {
                     epoch: vote.epoch,
                     leader: None,
                     granted: vote.pre_vote,
-                    refusal: None,
+                    error: None,
                 });
                 quorum.on_response(now, tag, &response, &OneRecord, &mut next);
                 if was_candidate && quorum.state() != State::Candidate {
@@ -530,20 +533,19 @@ fn pauses_after_losses(longest: Duration) -> Vec<Duration> {
 
 #[test]
 fn election_backoff_grows_up_to_its_limit() {
-    let pauses = pauses_after_losses(ms(60_000));
+    let pauses = backoffs_after_losses(ms(60_000));
     let longest = |pauses: &[Duration]| pauses.iter().max().copied();
     assert!(longest(&pauses[..2]) < longest(&pauses[5..]), "{pauses:?}");
     assert!(longest(&pauses[5..]) > Some(ms(1_000)), "{pauses:?}");
-    let pauses = pauses_after_losses(ms(300));
+    let pauses = backoffs_after_losses(ms(300));
     assert!(longest(&pauses) <= Some(ms(300)), "{pauses:?}");
-    assert_eq!(pauses_after_losses(ms(0)), [ms(0); 8]);
+    assert_eq!(backoffs_after_losses(ms(0)), [ms(0); 8]);
 }
 
 /// Returns the intervals between vote requests to a voter that refuses connections.
-// RENAME asked_in_vain vote_retry_intervals
-fn asked_in_vain(retry_backoff: Duration) -> Vec<Duration> {
+fn vote_retry_intervals(retry_backoff: Duration) -> Vec<Duration> {
     let mut now = Instant(1);
-    let mut quorum = alone(now, ms(1_000), retry_backoff);
+    let mut quorum = standalone_voter(now, ms(1_000), retry_backoff);
     let mut asked: Vec<Instant> = Vec::new();
     while asked.len() < 4 {
         let mut actions = Vec::new();
@@ -567,13 +569,13 @@ fn asked_in_vain(retry_backoff: Duration) -> Vec<Duration> {
 #[test]
 fn failed_vote_request_is_retried_after_backoff() {
     for pause in [ms(20), ms(90)] {
-        assert_eq!(asked_in_vain(pause), [pause; 3]);
+        assert_eq!(vote_retry_intervals(pause), [pause; 3]);
     }
 }
 
 #[test]
 fn unsupported_pre_vote_counts_as_granted() {
-    let mut quorum = alone(Instant(1), ms(1_000), ms(20));
+    let mut quorum = standalone_voter(Instant(1), ms(1_000), ms(20));
     let mut asks = |failure| {
         let mut actions = Vec::new();
         let now = quorum.next_deadline();

@@ -75,7 +75,7 @@ impl FrameReader {
     /// bytes. Returns `None` until a valid prefix has arrived.
     #[must_use]
     pub fn partial_frame(&self) -> Option<(&[u8], usize)> {
-        let total = self.next_total()?.ok()?;
+        let total = self.next_frame_len()?.ok()?;
         let received = self
             .buffer
             .get(PREFIX_BYTES..total.min(self.buffer.len()))?;
@@ -90,8 +90,7 @@ impl FrameReader {
 
     /// Returns the length of the next frame including its prefix, or `None` if the prefix is
     /// incomplete.
-    // RENAME next_total next_frame_len
-    fn next_total(&self) -> Option<Result<usize, FrameError>> {
+    fn next_frame_len(&self) -> Option<Result<usize, FrameError>> {
         let prefix = self.buffer.first_chunk::<PREFIX_BYTES>()?;
         let announced = i32::from_be_bytes(*prefix);
         Some(match usize::try_from(announced) {
@@ -108,13 +107,13 @@ impl FrameReader {
     /// Returns the next frame without its prefix, or `None` if it is incomplete. Fails if the
     /// length is invalid.
     pub fn next_frame(&mut self) -> Result<Option<Bytes>, FrameError> {
-        let Some(total) = self.next_total().transpose()? else {
+        let Some(total) = self.next_frame_len().transpose()? else {
             return Ok(None);
         };
         if self.buffer.len() < total {
             return Ok(None);
         }
-        self.adapt(total);
+        self.adapt_read_size(total);
         if total - PREFIX_BYTES <= COPY_BYTES_MAX {
             let frame =
                 Bytes::copy_from_slice(self.buffer.get(PREFIX_BYTES..total).unwrap_or_default());
@@ -129,7 +128,7 @@ impl FrameReader {
     /// Returns space to read into: at least one byte, and at most `bytes_max` if that is given.
     pub fn read_buffer(&mut self, bytes_max: Option<usize>) -> Limit<&mut BytesMut> {
         let buffered = self.buffer.len();
-        let target = match self.next_total() {
+        let target = match self.next_frame_len() {
             Some(Ok(total)) if total > self.read_bytes => {
                 total.min(READ_BYTES_MAX.max(buffered.saturating_mul(2)))
             }
@@ -178,8 +177,7 @@ impl FrameReader {
 
     /// Grows the read buffer to hold several frames of the current size, and shrinks it if frames
     /// stay small.
-    // RENAME adapt adapt_read_size
-    fn adapt(&mut self, total: usize) {
+    fn adapt_read_size(&mut self, total: usize) {
         let wanted = total
             .max(total.saturating_mul(4).min(READ_AHEAD_BYTES_MAX))
             .next_multiple_of(4096);
@@ -427,10 +425,9 @@ mod tests {
 
     /// A file in which each byte equals its position.
     #[derive(Debug)]
-    // RENAME Counting SequentialFile
-    struct Counting;
+    struct SequentialFile;
 
-    impl crate::External for Counting {
+    impl crate::External for SequentialFile {
         fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> std::io::Result<()> {
             buffer
                 .iter_mut()
@@ -448,7 +445,7 @@ mod tests {
     fn copy_resumes_after_partial_write_and_stops_at_excluded_file() {
         let file = |position, len| {
             Piece::File(FileRange {
-                source: std::sync::Arc::new(Counting),
+                source: std::sync::Arc::new(SequentialFile),
                 position,
                 len,
             })

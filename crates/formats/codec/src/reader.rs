@@ -166,7 +166,7 @@ impl Reader {
 
     /// Reads an unsigned 32-bit varint of at most five bytes.
     pub fn uvarint(&mut self, field: &'static str) -> Result<u32> {
-        let value = self.uvarlong_of(field, 5)?;
+        let value = self.bounded_uvarlong(field, 5)?;
         u32::try_from(value).map_err(|_| self.error(field, Problem::Varint))
     }
 
@@ -178,7 +178,7 @@ impl Reader {
 
     /// Reads an unsigned 64-bit varint of at most ten bytes.
     pub fn uvarlong(&mut self, field: &'static str) -> Result<u64> {
-        self.uvarlong_of(field, 10)
+        self.bounded_uvarlong(field, 10)
     }
 
     /// Reads a zigzag-encoded 64-bit varint.
@@ -187,8 +187,7 @@ impl Reader {
         Ok((value >> 1).cast_signed() ^ -((value & 1).cast_signed()))
     }
 
-    // RENAME uvarlong_of bounded_uvarlong
-    fn uvarlong_of(&mut self, field: &'static str, bytes_max: u32) -> Result<u64> {
+    fn bounded_uvarlong(&mut self, field: &'static str, bytes_max: u32) -> Result<u64> {
         let mut value = 0_u64;
         for place in 0..bytes_max {
             let byte = match self.frame.get(self.position) {

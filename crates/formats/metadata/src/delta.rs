@@ -12,8 +12,7 @@ use crate::image::topics::{PartitionRegistration, Topic};
 
 /// The reason why a topic is missing from the new image.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Removal RemovalCause
-pub enum Removal {
+pub enum RemovalCause {
     /// A record deleted the topic. Only in this case may a broker delete its data.
     ByRecord,
     /// A snapshot lacks the topic. The snapshot could be stale or corrupt, so no data is deleted.
@@ -31,8 +30,7 @@ pub struct PartitionChange {
 impl PartitionChange {
     /// Returns whether the partition is new or its leader epoch has changed.
     #[must_use]
-    // RENAME is_new_leadership has_new_leader_epoch
-    pub fn is_new_leadership(&self) -> bool {
+    pub fn has_new_leader_epoch(&self) -> bool {
         self.before
             .as_ref()
             .is_none_or(|before| before.leader_epoch != self.after.leader_epoch)
@@ -54,11 +52,9 @@ pub struct TopicChange {
 /// A topic that no longer exists.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TopicRemoval {
-    // RENAME removal cause
-    pub removal: Removal,
+    pub cause: RemovalCause,
     /// The topic's state before its removal.
-    // RENAME last last_state
-    pub last: Arc<Topic>,
+    pub last_state: Arc<Topic>,
 }
 
 /// A change to a broker's registration.
@@ -134,12 +130,12 @@ impl Delta {
         for (&id, was, is) in new.differences(old, |was, is| Arc::ptr_eq(was, is) || was == is) {
             let Some(is) = is else {
                 if let Some(was) = was {
-                    let removal = Removal::AbsentFromSnapshot;
+                    let removal = RemovalCause::AbsentFromSnapshot;
                     self.removed_topics.insert(
                         id,
                         TopicRemoval {
-                            removal,
-                            last: Arc::clone(was),
+                            cause: removal,
+                            last_state: Arc::clone(was),
                         },
                     );
                 }

@@ -5,7 +5,7 @@ use types::BrokerId;
 use crate::image::Image;
 use crate::image::brokers::FeatureRange;
 use crate::image::{ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION};
-use crate::level::Level;
+use crate::level::MetadataVersion;
 
 /// The feature that selects the transaction record format, and whether each transaction bumps the
 /// producer epoch.
@@ -19,7 +19,11 @@ pub fn supported_features() -> impl Iterator<Item = (&'static str, FeatureRange)
         (ELIGIBLE_LEADER_REPLICAS_VERSION, 0, 1),
         ("group.version", 0, 0),
         ("kraft.version", 0, 1),
-        (METADATA_VERSION, Level::OLDEST.0, Level::LATEST.0),
+        (
+            METADATA_VERSION,
+            MetadataVersion::OLDEST.0,
+            MetadataVersion::LATEST.0,
+        ),
         ("share.version", 0, 0),
         ("streams.version", 0, 0),
         (TRANSACTION_VERSION, 0, 2),

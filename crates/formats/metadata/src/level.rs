@@ -8,31 +8,29 @@ use crate::records::{BrokerRegistrationChangeRecord, PartitionChangeRecord, Reco
 /// A level of `metadata.version`. Every node of the cluster can read the records that the finalized
 /// level allows.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-// RENAME Level MetadataVersion
-pub struct Level(pub i16);
+pub struct MetadataVersion(pub i16);
 
 /// Levels that added records or fields, as in Kafka's `MetadataVersion`. A downgrade below one of
 /// them would lose metadata.
-// RENAME CHANGES_OF_METADATA FORMAT_CHANGES
-const CHANGES_OF_METADATA: [Level; 10] = [
+const FORMAT_CHANGES: [MetadataVersion; 10] = [
     ZOOKEEPER_MIGRATION,
-    Level::SCRAM,
-    Level::TRANSACTIONS,
-    Level::DELEGATION_TOKENS,
+    MetadataVersion::SCRAM,
+    MetadataVersion::TRANSACTIONS,
+    MetadataVersion::DELEGATION_TOKENS,
     CONTROLLER_REGISTRATION,
     DIRECTORIES,
-    Level::ELIGIBLE_LEADERS,
+    MetadataVersion::ELIGIBLE_LEADERS,
     CORDONED_DIRECTORIES,
     // ACLs with CIDR host ranges.
-    Level(32),
-    Level::CONTROLLER_REMOVAL,
+    MetadataVersion(32),
+    MetadataVersion::CONTROLLER_REMOVAL,
 ];
-const ZOOKEEPER_MIGRATION: Level = Level(8);
-const CONTROLLER_REGISTRATION: Level = Level(15);
-const DIRECTORIES: Level = Level(17);
-const CORDONED_DIRECTORIES: Level = Level(30);
+const ZOOKEEPER_MIGRATION: MetadataVersion = MetadataVersion(8);
+const CONTROLLER_REGISTRATION: MetadataVersion = MetadataVersion(15);
+const DIRECTORIES: MetadataVersion = MetadataVersion(17);
+const CORDONED_DIRECTORIES: MetadataVersion = MetadataVersion(30);
 
-impl Level {
+impl MetadataVersion {
     /// Oldest supported level: Kafka's 3.3-IV3.
     pub const OLDEST: Self = Self(7);
     /// Latest supported level: Kafka's 4.4-IV2.
@@ -50,15 +48,13 @@ impl Level {
 
     /// Returns whether a downgrade from this level to `lower` could lose metadata.
     #[must_use]
-    // RENAME loses_metadata_at is_lossy_downgrade_to
-    pub fn loses_metadata_at(self, lower: Self) -> bool {
-        let mut changes = CHANGES_OF_METADATA.iter();
+    pub fn is_lossy_downgrade_to(self, lower: Self) -> bool {
+        let mut changes = FORMAT_CHANGES.iter();
         changes.any(|change| lower < *change && *change <= self)
     }
 
     /// Returns the level that introduced the record's type.
-    // RENAME introduced required_for
-    fn introduced(record: &Record) -> Self {
+    fn required_for(record: &Record) -> Self {
         match record {
             Record::ZkMigrationState(_) => ZOOKEEPER_MIGRATION,
             Record::UserScramCredential(_) | Record::RemoveUserScramCredential(_) => Self::SCRAM,
@@ -80,7 +76,7 @@ impl Level {
     #[must_use]
     pub fn restrict(self, mut record: Record) -> Option<Record> {
         if self >= CORDONED_DIRECTORIES {
-            return (self >= Self::introduced(&record)).then_some(record);
+            return (self >= Self::required_for(&record)).then_some(record);
         }
         match &mut record {
             Record::RegisterBroker(broker) => {
@@ -132,7 +128,7 @@ impl Level {
             }
             _ => {}
         }
-        (self >= Self::introduced(&record)).then_some(record)
+        (self >= Self::required_for(&record)).then_some(record)
     }
 
     /// Applies [`MetadataVersion::restrict`] to a sequence of records. A record that sets
@@ -151,7 +147,7 @@ impl Level {
     }
 }
 
-impl fmt::Display for Level {
+impl fmt::Display for MetadataVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
     }
@@ -160,14 +156,17 @@ impl fmt::Display for Level {
 impl Image {
     /// Returns the finalized `metadata.version`, or `None` for an empty image.
     #[must_use]
-    pub fn finalized_level(&self) -> Option<Level> {
-        self.features.get(METADATA_VERSION).copied().map(Level)
+    pub fn finalized_level(&self) -> Option<MetadataVersion> {
+        self.features
+            .get(METADATA_VERSION)
+            .copied()
+            .map(MetadataVersion)
     }
 
     /// Returns the level at which records are written: the finalized level, or the latest if there
     /// is none yet.
     #[must_use]
-    pub fn level(&self) -> Level {
-        self.finalized_level().unwrap_or(Level::LATEST)
+    pub fn level(&self) -> MetadataVersion {
+        self.finalized_level().unwrap_or(MetadataVersion::LATEST)
     }
 }

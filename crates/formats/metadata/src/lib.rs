@@ -20,20 +20,20 @@ mod snapshot;
 mod sorted_map;
 mod unsupported;
 
-pub use delta::{BrokerChange, Delta, PartitionChange, Removal, TopicChange, TopicRemoval};
+pub use delta::{BrokerChange, Delta, PartitionChange, RemovalCause, TopicChange, TopicRemoval};
 pub use features::{TRANSACTION_VERSION, supported_features};
-pub use image::access::{AccessControl, AccessControlEntry, EntriesOfPattern};
+pub use image::access::{AccessControl, AccessControlEntry, EntriesByPrincipal};
 pub use image::brokers::{
     BrokerRegistration, ControllerRegistration, Endpoint, FeatureRange, LOST_DIRECTORY,
     MIGRATING_DIRECTORY, SecurityProtocol, UNASSIGNED_DIRECTORY,
 };
 pub use image::configs::{Config, ConfigResource, ConfigResourceType};
-pub use image::hosts::{AddressRange, Hosts, NotARange};
+pub use image::hosts::{AddressRange, HostPattern, ParseRangeError};
 pub use image::security::{QuotaEntity, SecurityAndQuotas};
 pub use image::topics::{LeaderRecoveryState, PartitionRegistration, Topic, Topics};
 pub use image::{ELIGIBLE_LEADER_REPLICAS_VERSION, Image, METADATA_VERSION, Position};
-pub use level::Level;
+pub use level::MetadataVersion;
 pub use records::Record;
-pub use replay::{ReplayError, ReplayProblem, replay};
+pub use replay::{ReplayError, ReplayErrorKind, replay};
 pub use sorted_map::SortedMap;
 pub use unsupported::UnsupportedLevels;

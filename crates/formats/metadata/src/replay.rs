@@ -10,7 +10,7 @@ use types::{BrokerEpoch, BrokerId, ControllerEpoch, Offset, PartitionIndex, Topi
 use crate::delta::Delta;
 use crate::image::{Image, OpenTransaction, Position};
 use crate::records::Record;
-use apply::Successor;
+use apply::ImageBuilder;
 
 /// A record contradicts the image that it is applied to. The log or the image is corrupt, so replay
 /// must stop.
@@ -19,17 +19,15 @@ use apply::Successor;
 pub struct ReplayError {
     /// Offset of the record.
     pub offset: Offset,
-    pub problem: ReplayProblem,
+    pub problem: ReplayErrorKind,
 }
 
 /// The reason why a record cannot be replayed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-// RENAME ReplayProblem ReplayErrorKind
-pub enum ReplayProblem {
+pub enum ReplayErrorKind {
     /// The image already includes the record's offset.
     #[error("offset {} was already replayed", .0.offset)]
-    // RENAME Behind AlreadyReplayed
-    Behind(Position),
+    AlreadyReplayed(Position),
     /// No topic has this ID.
     #[error("no topic has the id {0}")]
     UnknownTopic(TopicId),
@@ -55,8 +53,7 @@ pub enum ReplayProblem {
     #[error(
         "it has epoch {record} of broker {broker}, which is registered with epoch {registered}"
     )]
-    // RENAME OtherBrokerEpoch BrokerEpochMismatch
-    OtherBrokerEpoch {
+    BrokerEpochMismatch {
         broker: BrokerId,
         /// Broker epoch in the record.
         record: BrokerEpoch,
@@ -91,10 +88,10 @@ pub fn replay(
     if behind {
         return Err(ReplayError {
             offset,
-            problem: ReplayProblem::Behind(image.position()),
+            problem: ReplayErrorKind::AlreadyReplayed(image.position()),
         });
     }
-    let mut successor = Successor::new(image);
+    let mut successor = ImageBuilder::new(image);
     let mut transaction = image.transaction.as_deref().cloned();
     let mut at = offset;
     for record in records {
@@ -104,7 +101,7 @@ pub fn replay(
         };
         match (record, &mut transaction) {
             (Record::BeginTransaction(_), Some(open)) => {
-                return Err(problem(ReplayProblem::NestedTransaction(open.started_at)));
+                return Err(problem(ReplayErrorKind::NestedTransaction(open.started_at)));
             }
             (Record::BeginTransaction(_), None) => {
                 transaction = Some(OpenTransaction {
@@ -115,7 +112,7 @@ pub fn replay(
             (Record::EndTransaction(_), open) => {
                 let open = open
                     .take()
-                    .ok_or(ReplayProblem::NoTransaction)
+                    .ok_or(ReplayErrorKind::NoTransaction)
                     .map_err(problem)?;
                 for (at, record) in &open.records {
                     successor
@@ -129,7 +126,7 @@ pub fn replay(
             }
             (Record::AbortTransaction(_), open) => {
                 open.take()
-                    .ok_or(ReplayProblem::NoTransaction)
+                    .ok_or(ReplayErrorKind::NoTransaction)
                     .map_err(problem)?;
                 successor.image.position = Position { epoch, offset: at };
             }
@@ -153,7 +150,7 @@ impl Image {
         records: impl IntoIterator<Item = Record>,
     ) -> Result<Self, ReplayError> {
         let empty = Self::empty();
-        let mut successor = Successor::new(&empty);
+        let mut successor = ImageBuilder::new(&empty);
         for record in records {
             let offset = position.offset;
             successor

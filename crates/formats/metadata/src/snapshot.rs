@@ -202,14 +202,14 @@ impl PartitionRegistration {
     /// Returns the record that creates this partition.
     #[must_use]
     pub fn to_record(&self, topic: TopicId, partition: PartitionIndex) -> PartitionRecord {
-        let unless_empty = |ids: &[BrokerId]| (!ids.is_empty()).then(|| numbers(ids));
+        let unless_empty = |ids: &[BrokerId]| (!ids.is_empty()).then(|| raw_ids(ids));
         PartitionRecord {
             partition_id: partition.0,
             topic_id: topic,
-            replicas: numbers(&self.replicas),
-            isr: numbers(&self.in_sync),
-            removing_replicas: numbers(&self.removing_replicas),
-            adding_replicas: numbers(&self.adding_replicas),
+            replicas: raw_ids(&self.replicas),
+            isr: raw_ids(&self.in_sync),
+            removing_replicas: raw_ids(&self.removing_replicas),
+            adding_replicas: raw_ids(&self.adding_replicas),
             leader: self.leader.0,
             leader_recovery_state: self.leader_recovery_state.number(),
             leader_epoch: self.leader_epoch.0,
@@ -236,7 +236,6 @@ fn text(text: &str) -> Text {
     Text::from(text)
 }
 
-// RENAME numbers raw_ids
-fn numbers(ids: &[BrokerId]) -> Vec<i32> {
+fn raw_ids(ids: &[BrokerId]) -> Vec<i32> {
     ids.iter().map(|id| id.0).collect()
 }

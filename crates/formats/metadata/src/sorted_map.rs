@@ -12,8 +12,7 @@ use std::sync::Arc;
 /// Maximum number of entries per chunk. A larger chunk is split in two.
 const CHUNK_ENTRIES_MAX: usize = 64;
 /// Adjacent chunks are merged if they hold at most this many entries together.
-// RENAME CHUNK_ENTRIES_JOINED CHUNK_MERGE_THRESHOLD
-const CHUNK_ENTRIES_JOINED: usize = CHUNK_ENTRIES_MAX / 2;
+const CHUNK_MERGE_THRESHOLD: usize = CHUNK_ENTRIES_MAX / 2;
 
 type Chunk<K, V> = Arc<Vec<(K, V)>>;
 
@@ -74,8 +73,7 @@ impl<K, V> SortedMap<K, V> {
 
     /// Returns whether both maps share the same storage. Maps that do not may still be equal.
     #[must_use]
-    // RENAME is_same ptr_eq
-    pub fn is_same(&self, other: &Self) -> bool {
+    pub fn ptr_eq(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.chunks, &other.chunks)
     }
 }
@@ -86,7 +84,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        let chunk = self.chunks.get(self.chunk_of(key))?;
+        let chunk = self.chunks.get(self.chunk_index(key))?;
         let index = chunk
             .binary_search_by(|(known, _)| known.borrow().cmp(key))
             .ok()?;
@@ -106,7 +104,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        let at = self.chunk_of(key);
+        let at = self.chunk_index(key);
         let index = self
             .chunks
             .get(at)?
@@ -118,7 +116,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
 
     /// Inserts an entry and returns the previous value for `key`, if any.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
-        let at = self.chunk_of(&key);
+        let at = self.chunk_index(&key);
         let chunks = Arc::make_mut(&mut self.chunks);
         let Some(chunk) = chunks.get_mut(at) else {
             // The key is greater than all others. Append it to the last chunk if there is room.
@@ -153,7 +151,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        let at = self.chunk_of(key);
+        let at = self.chunk_index(key);
         let index = self
             .chunks
             .get(at)?
@@ -167,7 +165,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
         if left == 0 {
             chunks.remove(at);
         } else if let Some(next) = chunks.get(at + 1)
-            && left + next.len() <= CHUNK_ENTRIES_JOINED
+            && left + next.len() <= CHUNK_MERGE_THRESHOLD
         {
             let next = chunks.remove(at + 1);
             if let Some(chunk) = chunks.get_mut(at) {
@@ -179,12 +177,11 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
 
     /// Returns the entry with the greatest key less than or equal to `key`.
     #[must_use]
-    // RENAME last_to floor_entry
-    pub fn last_to<Q: Ord + ?Sized>(&self, key: &Q) -> Option<(&K, &V)>
+    pub fn floor_entry<Q: Ord + ?Sized>(&self, key: &Q) -> Option<(&K, &V)>
     where
         K: Borrow<Q>,
     {
-        let at = self.chunk_of(key);
+        let at = self.chunk_index(key);
         let below = |chunk: &Chunk<K, V>| chunk.partition_point(|(known, _)| known.borrow() <= key);
         let within = self.chunks.get(at).and_then(|chunk| {
             let index = below(chunk).checked_sub(1)?;
@@ -202,7 +199,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        let at = self.chunk_of(key);
+        let at = self.chunk_index(key);
         let skipped = self.chunks.get(at).map_or(0, |chunk| {
             chunk.partition_point(|(known, _)| known.borrow() < key)
         });
@@ -223,10 +220,13 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
         equal: impl Fn(&V, &V) -> bool,
     ) -> Vec<(&'a K, Option<&'a V>, Option<&'a V>)> {
         let mut found = Vec::new();
-        if self.is_same(before) {
+        if self.ptr_eq(before) {
             return found;
         }
-        let (old, new) = (unshared(before, self), unshared(self, before));
+        let (old, new) = (
+            unshared_entries(before, self),
+            unshared_entries(self, before),
+        );
         let (mut old, mut new) = (old.into_iter().peekable(), new.into_iter().peekable());
         loop {
             let order = match (old.peek(), new.peek()) {
@@ -247,8 +247,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
     }
 
     /// Returns the index of the first chunk whose last key is greater than or equal to `key`.
-    // RENAME chunk_of chunk_index
-    fn chunk_of<Q: Ord + ?Sized>(&self, key: &Q) -> usize
+    fn chunk_index<Q: Ord + ?Sized>(&self, key: &Q) -> usize
     where
         K: Borrow<Q>,
     {
@@ -258,8 +257,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
 }
 
 /// Returns the entries of `map` in chunks that it does not share with `other`.
-// RENAME unshared unshared_entries
-fn unshared<'a, K: Ord, V>(
+fn unshared_entries<'a, K: Ord, V>(
     map: &'a SortedMap<K, V>,
     other: &SortedMap<K, V>,
 ) -> Vec<(&'a K, &'a V)> {
@@ -275,7 +273,7 @@ fn unshared<'a, K: Ord, V>(
 
 impl<K: PartialEq, V: PartialEq> PartialEq for SortedMap<K, V> {
     fn eq(&self, other: &Self) -> bool {
-        self.is_same(other) || (self.len == other.len && self.iter().eq(other.iter()))
+        self.ptr_eq(other) || (self.len == other.len && self.iter().eq(other.iter()))
     }
 }
 
@@ -329,7 +327,7 @@ mod tests {
             if step % 500 == 0 {
                 assert!(map.iter().eq(model.iter()));
                 assert!(map.iter_from(&key).eq(model.range(key..)));
-                assert_eq!(map.last_to(&key), model.range(..=key).next_back());
+                assert_eq!(map.floor_entry(&key), model.range(..=key).next_back());
                 kept.push((map.clone(), model.clone()));
             }
         }

@@ -9,8 +9,7 @@ use crate::FeatureRange;
 use crate::image::{Image, METADATA_VERSION};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Level FeatureMismatch
-struct Level {
+struct FeatureMismatch {
     feature: Arc<str>,
     finalized: i16,
     supported: FeatureRange,
@@ -18,14 +17,13 @@ struct Level {
 
 /// A non-empty list of finalized feature levels that prevent a node from joining the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct UnsupportedLevels(Vec<Level>);
+pub struct UnsupportedLevels(Vec<FeatureMismatch>);
 
 impl UnsupportedLevels {
     /// Compares the cluster's finalized levels with the ranges that a node supports. A feature that
     /// the node does not list is supported only when disabled.
     #[must_use]
-    // RENAME between find
-    pub fn between(image: &Image, node: &BTreeMap<Arc<str>, FeatureRange>) -> Option<Self> {
+    pub fn find(image: &Image, node: &BTreeMap<Arc<str>, FeatureRange>) -> Option<Self> {
         let finalized = image.features();
         let features: BTreeSet<_> = finalized.keys().chain(node.keys()).collect();
         let levels = features.into_iter().filter_map(|feature| {
@@ -35,7 +33,7 @@ impl UnsupportedLevels {
                 min: unnamed,
                 max: unnamed,
             });
-            let level = Level {
+            let level = FeatureMismatch {
                 feature: Arc::clone(feature),
                 finalized: image.feature_level(feature),
                 supported,
@@ -109,7 +107,7 @@ mod tests {
         let node = node
             .iter()
             .map(|&(name, min, max)| (name.into(), FeatureRange { min, max }));
-        UnsupportedLevels::between(&image, &node.collect()).map(|levels| levels.to_string())
+        UnsupportedLevels::find(&image, &node.collect()).map(|levels| levels.to_string())
     }
 
     #[test]

@@ -6,15 +6,13 @@ use metadata::Record;
 
 const GOLDEN: &str = include_str!("golden.txt");
 
-// RENAME bytes_of decode_hex
-fn bytes_of(hex: &str) -> Vec<u8> {
+fn decode_hex(hex: &str) -> Vec<u8> {
     let digit = |place: usize| u8::from_str_radix(&hex[place..place + 2], 16).expect("hex");
     (0..hex.len()).step_by(2).map(digit).collect()
 }
 
 /// Finds the type code for a record name by decoding a dummy body as each type.
-// RENAME kind_of record_type_of
-fn kind_of(name: &str) -> i16 {
+fn record_type_of(name: &str) -> i16 {
     let named = |&kind: &i16| {
         let mut zeros = Reader::trusting(Bytes::from_static(&[0; 256]));
         let non_null = |kind| {
@@ -34,10 +32,10 @@ fn kafka_records_round_trip_byte_for_byte() {
     for line in GOLDEN.lines() {
         let mut words = line.split(' ');
         let (name, version) = (words.next().expect("name"), words.next().expect("version"));
-        let golden = bytes_of(words.next().unwrap_or_default());
+        let golden = decode_hex(words.next().unwrap_or_default());
         let version = version.parse().expect("a number");
         let mut reader = Reader::trusting(golden.clone().into());
-        let record = Record::decode_body(&mut reader, kind_of(name), version).expect(line);
+        let record = Record::decode_body(&mut reader, record_type_of(name), version).expect(line);
         assert_eq!((record.name(), reader.remaining()), (name, 0), "{line}");
         let mut writer = Writer::new();
         record.encode_body(&mut writer, version).expect(line);

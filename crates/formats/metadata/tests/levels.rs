@@ -1,7 +1,7 @@
 //! Compares the record versions written at each `metadata.version` with the ones that Kafka writes.
 
 use codec::Reader;
-use metadata::{Level, Record};
+use metadata::{MetadataVersion, Record};
 
 const GOLDEN: &str = include_str!("golden.txt");
 
@@ -24,8 +24,7 @@ fn records() -> impl Iterator<Item = Record> {
 
 /// Returns the version in which Kafka's `MetadataVersion` writes a record at `level`, or `None` if
 /// the level does not support it.
-// RENAME kafka_writes kafka_record_version
-fn kafka_writes(record: &Record, level: i16) -> Option<i16> {
+fn kafka_record_version(record: &Record, level: i16) -> Option<i16> {
     let since = |versions: &[(i16, i16)]| {
         let known = versions.iter().rev();
         let mut known = known.filter(|(from, _)| *from <= level);
@@ -52,9 +51,9 @@ fn kafka_writes(record: &Record, level: i16) -> Option<i16> {
 fn record_version_never_exceeds_what_level_allows() {
     let mut written = 0;
     for record in records() {
-        for level in Level::OLDEST.0..=Level::LATEST.0 {
-            let highest = kafka_writes(&record, level);
-            let Some(allowed) = Level(level).restrict(record.clone()) else {
+        for level in MetadataVersion::OLDEST.0..=MetadataVersion::LATEST.0 {
+            let highest = kafka_record_version(&record, level);
+            let Some(allowed) = MetadataVersion(level).restrict(record.clone()) else {
                 continue;
             };
             let highest = highest.unwrap_or_else(|| panic!("level {level} has no {record:?}"));
@@ -70,7 +69,10 @@ fn record_version_never_exceeds_what_level_allows() {
 #[test]
 fn latest_level_allows_all_records() {
     for record in records() {
-        assert_eq!(Level::LATEST.restrict(record.clone()), Some(record));
+        assert_eq!(
+            MetadataVersion::LATEST.restrict(record.clone()),
+            Some(record)
+        );
     }
 }
 
@@ -87,7 +89,7 @@ fn downgrade_across_format_change_is_lossy() {
         (30, 30, false),
     ] {
         assert_eq!(
-            Level(from).loses_metadata_at(Level(to)),
+            MetadataVersion(from).is_lossy_downgrade_to(MetadataVersion(to)),
             loses,
             "{from} to {to}"
         );

@@ -10,17 +10,16 @@ use metadata::records::{
     UnregisterBrokerRecord,
 };
 use metadata::{
-    ConfigResource, Delta, Image, Level, METADATA_VERSION, Position, Record, Removal,
-    ReplayProblem, replay,
+    ConfigResource, Delta, Image, METADATA_VERSION, MetadataVersion, Position, Record,
+    RemovalCause, ReplayErrorKind, replay,
 };
 use types::{BrokerId, ControllerEpoch, Offset, PartitionIndex, Uuid};
 
 const EPOCH: ControllerEpoch = ControllerEpoch(3);
 
-// RENAME Dice Rng
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn below(&mut self, bound: u64) -> u64 {
         self.0 = self
             .0
@@ -39,8 +38,7 @@ impl Dice {
 }
 
 /// Generates a random batch that is valid after `image`.
-// RENAME batch random_batch
-fn batch(rng: &mut Dice, image: &Image) -> Vec<Record> {
+fn random_batch(rng: &mut Rng, image: &Image) -> Vec<Record> {
     if image.open_transaction().is_some() {
         return match rng.below(4) {
             0 => vec![AbortTransactionRecord::default().into()],
@@ -98,7 +96,7 @@ fn batch(rng: &mut Dice, image: &Image) -> Vec<Record> {
             let (name, feature_level) = if rng.below(2) == 0 {
                 ("group.version", feature_level)
             } else {
-                (METADATA_VERSION, Level::LATEST.0 + feature_level)
+                (METADATA_VERSION, MetadataVersion::LATEST.0 + feature_level)
             };
             vec![
                 FeatureLevelRecord {
@@ -112,7 +110,7 @@ fn batch(rng: &mut Dice, image: &Image) -> Vec<Record> {
     }
 }
 
-fn register(rng: &mut Dice) -> Record {
+fn register(rng: &mut Rng) -> Record {
     RegisterBrokerRecord {
         broker_id: rng.broker(),
         broker_epoch: i64::try_from(rng.below(1_000)).expect("small"),
@@ -124,7 +122,7 @@ fn register(rng: &mut Dice) -> Record {
     .into()
 }
 
-fn change_broker(rng: &mut Dice, image: &Image) -> Vec<Record> {
+fn change_broker(rng: &mut Rng, image: &Image) -> Vec<Record> {
     let Some(broker) = image.broker(BrokerId(rng.broker())) else {
         return Vec::new();
     };
@@ -152,7 +150,7 @@ fn change_broker(rng: &mut Dice, image: &Image) -> Vec<Record> {
     }]
 }
 
-fn new_topic(rng: &mut Dice, image: &Image) -> Vec<Record> {
+fn new_topic(rng: &mut Rng, image: &Image) -> Vec<Record> {
     let name = format!("t{}", rng.below(40));
     if image.topic(&name).is_some() {
         return Vec::new();
@@ -187,7 +185,7 @@ fn new_topic(rng: &mut Dice, image: &Image) -> Vec<Record> {
     records
 }
 
-fn change_partition(rng: &mut Dice, image: &Image) -> Vec<Record> {
+fn change_partition(rng: &mut Rng, image: &Image) -> Vec<Record> {
     let topics: Vec<_> = image.topics().iter().collect();
     if topics.is_empty() {
         return Vec::new();
@@ -226,7 +224,7 @@ fn change_partition(rng: &mut Dice, image: &Image) -> Vec<Record> {
     vec![change.into()]
 }
 
-fn config(rng: &mut Dice) -> Record {
+fn config(rng: &mut Rng) -> Record {
     ConfigRecord {
         resource_type: 4,
         resource_name: rng.broker().to_string().into(),
@@ -237,13 +235,12 @@ fn config(rng: &mut Dice) -> Record {
 }
 
 /// Generates a random log. Returns each batch with its base offset and the resulting image.
-// RENAME log random_log
-fn log(seed: u64, batches: usize) -> Vec<(Offset, Vec<Record>, Image)> {
-    let mut rng = Dice(seed);
+fn random_log(seed: u64, batches: usize) -> Vec<(Offset, Vec<Record>, Image)> {
+    let mut rng = Rng(seed);
     let mut log: Vec<(Offset, Vec<Record>, Image)> = Vec::new();
     let (mut image, mut offset) = (Image::empty(), Offset(0));
     while log.len() < batches {
-        let records = batch(&mut rng, &image);
+        let records = random_batch(&mut rng, &image);
         if records.is_empty() {
             continue;
         }
@@ -268,7 +265,7 @@ fn assert_same(left: &Image, right: &Image, what: &str) {
 #[test]
 fn snapshot_plus_remaining_log_equals_full_replay() {
     for seed in 0..12 {
-        let log = log(seed, 120);
+        let log = random_log(seed, 120);
         for (place, (_, _, image)) in log.iter().enumerate().step_by(7) {
             // A snapshot excludes an open transaction, which is replayed again from its start.
             let mut restored = Image::from_snapshot(image.position(), image.to_records())
@@ -302,7 +299,7 @@ fn snapshot_plus_remaining_log_equals_full_replay() {
 fn delta_contains_all_changes() {
     for seed in 20..32 {
         let mut before = Image::empty();
-        for (offset, records, after) in log(seed, 120) {
+        for (offset, records, after) in random_log(seed, 120) {
             let delta = replay(&before, offset, EPOCH, &records)
                 .expect("replay succeeds")
                 .1;
@@ -315,13 +312,13 @@ fn delta_contains_all_changes() {
                 compared
                     .removed_topics
                     .values()
-                    .all(|gone| gone.removal == Removal::AbsentFromSnapshot)
+                    .all(|gone| gone.cause == RemovalCause::AbsentFromSnapshot)
             );
             assert!(
                 delta
                     .removed_topics
                     .values()
-                    .all(|gone| gone.removal == Removal::ByRecord)
+                    .all(|gone| gone.cause == RemovalCause::ByRecord)
             );
             let ids =
                 |delta: &Delta| -> BTreeSet<_> { delta.removed_topics.keys().copied().collect() };
@@ -391,7 +388,7 @@ fn check_delta(delta: &Delta, before: &Image, after: &Image) {
 
 #[test]
 fn snapshot_delta_never_reports_removal_by_record() {
-    let log = log(50, 300);
+    let log = random_log(50, 300);
     let (old, new) = (&log[80].2, &log[299].2);
     let loaded =
         Image::from_snapshot(new.position(), new.to_records()).expect("snapshot is consistent");
@@ -402,7 +399,7 @@ fn snapshot_delta_never_reports_removal_by_record() {
         delta
             .removed_topics
             .values()
-            .all(|gone| gone.removal == Removal::AbsentFromSnapshot)
+            .all(|gone| gone.cause == RemovalCause::AbsentFromSnapshot)
     );
     // Equal images have an empty delta even if they share no memory.
     let again = Image::from_snapshot(loaded.position(), loaded.to_records())
@@ -461,10 +458,10 @@ fn transaction_is_visible_after_end_and_discarded_on_abort() {
     };
     assert_eq!(
         problem(&image, &[begin]),
-        ReplayProblem::NestedTransaction(Offset(1))
+        ReplayErrorKind::NestedTransaction(Offset(1))
     );
-    assert_eq!(problem(&ended, &[end]), ReplayProblem::NoTransaction);
-    assert_eq!(problem(&ended, &[abort]), ReplayProblem::NoTransaction);
+    assert_eq!(problem(&ended, &[end]), ReplayErrorKind::NoTransaction);
+    assert_eq!(problem(&ended, &[abort]), ReplayErrorKind::NoTransaction);
 }
 
 #[test]
@@ -549,7 +546,7 @@ fn contradictory_record_fails_and_changes_nothing() {
         .expect_err("it was replayed");
     assert_eq!(
         again.problem,
-        ReplayProblem::Behind(Position {
+        ReplayErrorKind::AlreadyReplayed(Position {
             epoch: EPOCH,
             offset: Offset(0)
         })
@@ -560,7 +557,7 @@ fn contradictory_record_fails_and_changes_nothing() {
 #[test]
 fn snapshot_records_survive_encoding_round_trip() {
     for seed in 60..64 {
-        for record in log(seed, 200).pop().expect("a log").2.records() {
+        for record in random_log(seed, 200).pop().expect("a log").2.records() {
             assert_eq!(Record::decode(record.encode().expect("short")), Ok(record));
         }
     }

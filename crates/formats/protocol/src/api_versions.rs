@@ -8,7 +8,7 @@ impl ApiVersionsRequest {
     #[must_use]
     pub fn is_valid(&self, version: i16) -> bool {
         let names = [&self.client_software_name, &self.client_software_version];
-        let has_names = version < 3 || names.into_iter().all(|name| is_name(name));
+        let has_names = version < 3 || names.into_iter().all(|name| is_valid_software_name(name));
         let has_both_or_none =
             version < 5 || self.cluster_id.is_some() == (self.node_id != Self::default().node_id);
         has_names && has_both_or_none
@@ -17,8 +17,7 @@ impl ApiVersionsRequest {
 
 /// Returns whether `text` consists of letters, digits, dots and dashes, and starts and ends with a
 /// letter or digit.
-// RENAME is_name is_valid_software_name
-fn is_name(text: &str) -> bool {
+fn is_valid_software_name(text: &str) -> bool {
     let edge = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
     let inside = |c: char| c.is_ascii_alphanumeric() || c == '.' || c == '-';
     edge(text.chars().next()) && edge(text.chars().last()) && text.chars().all(inside)

@@ -6,19 +6,16 @@ use crate::ApiKey;
 
 /// The position of `throttle_time_ms` in a response body.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Place FieldPosition
-enum Place {
+enum FieldPosition {
     /// At this byte offset.
-    // RENAME Behind At
-    Behind(usize),
+    At(usize),
     /// The last field.
     Last,
 }
 
 /// Returns `None` if the response has no throttle time, or the field is between variable-length
 /// fields.
-// RENAME place field_position
-fn place(api: ApiKey, version: i16) -> Option<Place> {
+fn field_position(api: ApiKey, version: i16) -> Option<FieldPosition> {
     let since = match api {
         ApiKey::Produce
         | ApiKey::ApiVersions
@@ -51,10 +48,10 @@ fn place(api: ApiKey, version: i16) -> Option<Place> {
         _ => 0,
     };
     let place = match api {
-        ApiKey::CreateDelegationToken | ApiKey::DescribeDelegationToken => Place::Last,
-        ApiKey::RenewDelegationToken | ApiKey::ExpireDelegationToken => Place::Behind(10),
-        ApiKey::OffsetDelete => Place::Behind(2),
-        _ => Place::Behind(0),
+        ApiKey::CreateDelegationToken | ApiKey::DescribeDelegationToken => FieldPosition::Last,
+        ApiKey::RenewDelegationToken | ApiKey::ExpireDelegationToken => FieldPosition::At(10),
+        ApiKey::OffsetDelete => FieldPosition::At(2),
+        _ => FieldPosition::At(0),
     };
     (version >= since).then_some(place)
 }
@@ -63,13 +60,13 @@ fn place(api: ApiKey, version: i16) -> Option<Place> {
 /// resulting throttle time.
 pub fn raise_throttle_time(frame: &mut Frame, api: ApiKey, version: i16, milliseconds: i32) -> i32 {
     let tags = usize::from(api.response_header_version(version) >= 1);
-    let place = place(api, version);
+    let place = field_position(api, version);
     let (Some(place), Some(Piece::Bytes(bytes))) = (place, frame.pieces.first_mut()) else {
         return milliseconds;
     };
     let at = match place {
-        Place::Behind(others) => 4 + tags + others,
-        Place::Last => bytes.len().saturating_sub(4 + tags),
+        FieldPosition::At(others) => 4 + tags + others,
+        FieldPosition::Last => bytes.len().saturating_sub(4 + tags),
     };
     let known = bytes.get(at..).and_then(|rest| rest.first_chunk());
     let Some(known) = known.copied().map(i32::from_be_bytes) else {
@@ -94,8 +91,7 @@ mod tests {
 
     /// Returns the first version with a throttle time, the types of the preceding fields, and
     /// whether it is the last field. Returns `None` if the schema has no such field.
-    // RENAME in_schema throttle_field_in_schema
-    fn in_schema(text: &str) -> Option<(i16, Vec<&str>, bool)> {
+    fn throttle_field_in_schema(text: &str) -> Option<(i16, Vec<&str>, bool)> {
         let mut fields = text
             .lines()
             .skip_while(|line| !line.starts_with("response"));
@@ -128,8 +124,8 @@ mod tests {
             let Some(api) = key.and_then(|key| ApiKey::from_code(key.parse().ok()?)) else {
                 continue;
             };
-            let Some((since, before, is_last)) = in_schema(&text) else {
-                assert_eq!(place(api, i16::MAX), None, "{api}");
+            let Some((since, before, is_last)) = throttle_field_in_schema(&text) else {
+                assert_eq!(field_position(api, i16::MAX), None, "{api}");
                 continue;
             };
             let sizes = before.iter().map(|kind| match *kind {
@@ -138,13 +134,13 @@ mod tests {
                 _ => None,
             });
             let expected = match sizes.sum::<Option<usize>>() {
-                Some(bytes) => Some(Place::Behind(bytes)),
-                None => is_last.then_some(Place::Last),
+                Some(bytes) => Some(FieldPosition::At(bytes)),
+                None => is_last.then_some(FieldPosition::Last),
             };
-            assert_eq!(place(api, i16::MAX), expected, "{api}");
+            assert_eq!(field_position(api, i16::MAX), expected, "{api}");
             if expected.is_some() && since > 0 {
-                assert_eq!(place(api, since - 1), None, "{api}");
-                assert_eq!(place(api, since), expected, "{api}");
+                assert_eq!(field_position(api, since - 1), None, "{api}");
+                assert_eq!(field_position(api, since), expected, "{api}");
             }
             checked += 1;
         }

@@ -12,8 +12,7 @@ use protocol::{
     encode_request, encode_response,
 };
 
-// RENAME memory to_bytes
-fn memory(frame: codec::Frame) -> Bytes {
+fn to_bytes(frame: codec::Frame) -> Bytes {
     frame.into_bytes().expect("memory")
 }
 
@@ -28,7 +27,8 @@ fn request_round_trips_with_header() {
             topics: Some(vec![topic.clone()]),
             ..Default::default()
         };
-        let frame = memory(encode_request(version, 77, Some("client"), &request).expect("encodes"));
+        let frame =
+            to_bytes(encode_request(version, 77, Some("client"), &request).expect("encodes"));
         let (header, reader) = decode_request_header(frame).expect("a header");
         assert_eq!(
             (header.api_key, header.api_version, header.correlation_id),
@@ -51,7 +51,7 @@ fn response_round_trips_with_correlation_id() {
     };
     for version in 7..=18 {
         let frame = encode_response(ApiKey::Fetch, version, 88, &response).expect("encodes");
-        let decoded = decode_response::<protocol::messages::FetchRequest>(version, memory(frame));
+        let decoded = decode_response::<protocol::messages::FetchRequest>(version, to_bytes(frame));
         assert_eq!(decoded, Ok((88, response.clone())));
     }
 }
@@ -71,10 +71,10 @@ fn unknown_api_versions_version_gets_v0_response() {
         error_code: ErrorCode::UnsupportedVersion.code(),
         ..Default::default()
     };
-    let frame = memory(encode_response(ApiKey::ApiVersions, 0, 7, &answer).expect("encodes"));
+    let frame = to_bytes(encode_response(ApiKey::ApiVersions, 0, 7, &answer).expect("encodes"));
     assert_eq!(frame, [0, 0, 0, 7, 0, 35, 0, 0, 0, 0].as_slice());
     // The response header has no tagged fields in any version.
-    let frame = memory(encode_response(ApiKey::ApiVersions, 4, 7, &answer).expect("encodes"));
+    let frame = to_bytes(encode_response(ApiKey::ApiVersions, 4, 7, &answer).expect("encodes"));
     assert_eq!(frame[..6], [0, 0, 0, 7, 0, 35]);
     assert_eq!(
         decode_response::<ApiVersionsRequest>(4, frame).map(|(id, _)| id),
@@ -148,7 +148,7 @@ fn decoded_produce_request_borrows_from_frame() {
         topic_data: vec![topic],
         ..Default::default()
     };
-    let frame = memory(encode_request(9, 1, None, &request).expect("encodes"));
+    let frame = to_bytes(encode_request(9, 1, None, &request).expect("encodes"));
     let within = frame.as_ptr_range();
     let (header, reader) = decode_request_header(frame.clone()).expect("a header");
     let decoded: ProduceRequest = decode_request(&header, reader).expect("a request");

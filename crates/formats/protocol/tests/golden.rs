@@ -21,8 +21,7 @@ fn round_trip<M: Message>(version: i16, golden: &[u8]) -> Result<Vec<u8>, String
         .to_vec())
 }
 
-// RENAME by_name round_trip_by_name
-fn by_name(name: &str, version: i16, golden: &[u8]) -> Result<Vec<u8>, String> {
+fn round_trip_by_name(name: &str, version: i16, golden: &[u8]) -> Result<Vec<u8>, String> {
     macro_rules! when_named {
         ($message:ty) => {
             if name == <$message>::NAME {
@@ -39,7 +38,7 @@ fn kafka_messages_round_trip_byte_for_byte() {
     let mut failures = Vec::new();
     for golden in golden() {
         let (name, version) = (golden.name, golden.version);
-        match by_name(name, version, &golden.bytes) {
+        match round_trip_by_name(name, version, &golden.bytes) {
             Ok(ours) if ours == golden.bytes => {}
             Ok(ours) => failures.push(format!(
                 "{name} v{version}\n  kafka {:02x?}\n  ours  {ours:02x?}",

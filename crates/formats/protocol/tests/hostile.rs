@@ -18,8 +18,7 @@ use seeds::{Random, golden, mutate};
 static ALLOCATOR: Cap<System> = Cap::new(System, usize::MAX);
 
 /// Allowance for the frame's own handle and the `Arc` that its strings share.
-// RENAME HANDLES_BYTES HANDLE_OVERHEAD_BYTES
-const HANDLES_BYTES: usize = 256;
+const HANDLE_OVERHEAD_BYTES: usize = 256;
 
 /// Number of corrupt inputs tried, and how many of them decoded.
 #[derive(Debug, Default)]
@@ -37,14 +36,14 @@ fn mutants() -> usize {
 
 /// Decodes one corrupt message and checks the memory used. If it decodes, checks that it
 /// round-trips.
-// RENAME try_one check_decode
-fn try_one<M: Message>(version: i16, bytes: Vec<u8>, tally: &mut Tally) {
+fn check_decode<M: Message>(version: i16, bytes: Vec<u8>, tally: &mut Tally) {
     let frame = Bytes::from(bytes);
     let mut reader = Reader::new(frame.clone());
     let before = ALLOCATOR.total_allocated();
     let result = M::decode(&mut reader, version);
     let taken = ALLOCATOR.total_allocated() - before;
-    let allowed = frame.len() * DECODED_BYTES_PER_FRAME_BYTE + DECODED_BYTES_BASE + HANDLES_BYTES;
+    let allowed =
+        frame.len() * DECODED_BYTES_PER_FRAME_BYTE + DECODED_BYTES_BASE + HANDLE_OVERHEAD_BYTES;
     assert!(
         taken <= allowed,
         "{} v{version} took {taken} bytes for {frame:02x?}",
@@ -71,8 +70,12 @@ fn try_one<M: Message>(version: i16, bytes: Vec<u8>, tally: &mut Tally) {
     );
 }
 
-// RENAME try_version check_mutations
-fn try_version<M: Message>(version: i16, originals: &[Vec<u8>], count: usize, tally: &mut Tally) {
+fn check_mutations<M: Message>(
+    version: i16,
+    originals: &[Vec<u8>],
+    count: usize,
+    tally: &mut Tally,
+) {
     let name = M::NAME
         .bytes()
         .fold(0_u64, |sum, byte| sum.wrapping_mul(31) + u64::from(byte));
@@ -80,14 +83,13 @@ fn try_version<M: Message>(version: i16, originals: &[Vec<u8>], count: usize, ta
     for place in 0..count {
         let mut bytes = originals[place % originals.len()].clone();
         mutate(&mut random, &mut bytes);
-        try_one::<M>(version, bytes, tally);
+        check_decode::<M>(version, bytes, tally);
     }
 }
 
 /// Tries huge arrays of minimal elements: a large count at each position, followed by a long run of
 /// one byte.
-// RENAME try_bombs check_huge_arrays
-fn try_bombs<M: Message>(version: i16, original: &[u8], tally: &mut Tally) {
+fn check_huge_arrays<M: Message>(version: i16, original: &[u8], tally: &mut Tally) {
     const LEN: usize = 100_000;
     const COUNTS: [&[u8]; 3] = [
         &30_000_i32.to_be_bytes(),
@@ -99,7 +101,7 @@ fn try_bombs<M: Message>(version: i16, original: &[u8], tally: &mut Tally) {
             let mut bytes = original[..place].to_vec();
             bytes.extend(*count);
             bytes.resize(LEN, filler);
-            try_one::<M>(version, bytes, tally);
+            check_decode::<M>(version, bytes, tally);
         }
     }
 }
@@ -127,10 +129,10 @@ fn corrupt_messages_neither_panic_nor_exceed_memory_budget() {
                     requests.min(300)
                 };
                 let originals = &originals[&(name, version)];
-                try_version::<$message>(version, originals, count, &mut tally);
+                check_mutations::<$message>(version, originals, count, &mut tally);
                 if name.ends_with("Request") {
                     let longest = originals.iter().max_by_key(|original| original.len());
-                    try_bombs::<$message>(version, longest.expect("a message"), &mut bombs);
+                    check_huge_arrays::<$message>(version, longest.expect("a message"), &mut bombs);
                 }
             }
         };
@@ -139,11 +141,10 @@ fn corrupt_messages_neither_panic_nor_exceed_memory_budget() {
     println!("{tally:?}, with large counts {bombs:?}");
     // If the mutations never decoded, only the first field would be tested.
     assert!(tally.decoded * 20 > tally.tried, "{tally:?}");
-    damaged_headers();
+    check_corrupt_headers();
 }
 
-// RENAME damaged_headers check_corrupt_headers
-fn damaged_headers() {
+fn check_corrupt_headers() {
     let mut random = Random::new(7);
     for api in ApiKey::all() {
         for version in api.versions().all() {

@@ -16,8 +16,7 @@ enum Direction {
 
 /// Returns whether `kafka-protocol` supports the version. It lists three versions that it cannot
 /// decode, and lacks some that Kafka 4.3.1 has.
-// RENAME they_have reference_supports
-fn they_have(api: ApiKey, version: i16) -> bool {
+fn reference_supports(api: ApiKey, version: i16) -> bool {
     let Ok(theirs) = TheirKey::try_from(api.code()) else {
         return false;
     };
@@ -29,8 +28,12 @@ fn they_have(api: ApiKey, version: i16) -> bool {
     range.min <= version && version <= range.max && !unreadable
 }
 
-// RENAME theirs reencode_with_reference
-fn theirs(api: ApiKey, direction: Direction, version: i16, bytes: &Bytes) -> Result<Bytes, String> {
+fn reencode_with_reference(
+    api: ApiKey,
+    direction: Direction,
+    version: i16,
+    bytes: &Bytes,
+) -> Result<Bytes, String> {
     let key = TheirKey::try_from(api.code()).map_err(|()| "no such key")?;
     let (mut bytes, mut written) = (bytes.clone(), BytesMut::new());
     if direction == Direction::Request {
@@ -53,8 +56,7 @@ fn theirs(api: ApiKey, direction: Direction, version: i16, bytes: &Bytes) -> Res
 
 /// Re-encodes a mutated message if it still decodes. This yields values that a hand-written test
 /// would miss.
-// RENAME ours reencode
-fn ours<M: Message>(version: i16, bytes: Vec<u8>) -> Option<Bytes> {
+fn reencode<M: Message>(version: i16, bytes: Vec<u8>) -> Option<Bytes> {
     M::decode(&mut Reader::new(bytes.into()), version)
         .ok()?
         .to_bytes(version)
@@ -66,17 +68,17 @@ fn compare<M: Message>(api: ApiKey, direction: Direction, failures: &mut Vec<Str
     let mut random = Random::new(api.code().cast_unsigned().into());
     for golden in golden().iter().filter(|golden| golden.name == M::NAME) {
         let version = golden.version;
-        if !they_have(api, version) {
+        if !reference_supports(api, version) {
             continue;
         }
         for _ in 0..6 {
             let mut bytes = golden.bytes.clone();
             mutate(&mut random, &mut bytes);
-            let Some(ours) = ours::<M>(version, bytes) else {
+            let Some(ours) = reencode::<M>(version, bytes) else {
                 continue;
             };
             compared += 1;
-            match theirs(api, direction, version, &ours) {
+            match reencode_with_reference(api, direction, version, &ours) {
                 Ok(theirs) if theirs == ours => {}
                 Ok(theirs) => {
                     failures.push(format!(

@@ -59,7 +59,7 @@ impl Batch {
         Batches {
             rest: records,
             lenient: false,
-            takes_old: false,
+            accepts_old_format: false,
         }
     }
 
@@ -69,7 +69,7 @@ impl Batch {
         Batches {
             rest: records,
             lenient: true,
-            takes_old: false,
+            accepts_old_format: false,
         }
     }
 
@@ -80,7 +80,7 @@ impl Batch {
         Batches {
             rest: records,
             lenient: true,
-            takes_old: true,
+            accepts_old_format: true,
         }
     }
 
@@ -218,8 +218,7 @@ impl Batch {
 pub struct Batches {
     rest: Bytes,
     lenient: bool,
-    // RENAME takes_old accepts_old_format
-    takes_old: bool,
+    accepts_old_format: bool,
 }
 
 impl Batches {
@@ -230,8 +229,7 @@ impl Batches {
     }
 
     /// Returns whether the buffer ends in the middle of the next batch.
-    // RENAME is_cut_short is_truncated
-    fn is_cut_short(&self) -> bool {
+    fn is_truncated(&self) -> bool {
         let length = self
             .rest
             .get(8..BATCH_PREFIX)
@@ -251,11 +249,11 @@ impl Iterator for Batches {
         if self.rest.is_empty() {
             return None;
         }
-        if self.lenient && self.is_cut_short() {
+        if self.lenient && self.is_truncated() {
             self.rest = Bytes::new();
             return None;
         }
-        let batch = match self.takes_old {
+        let batch = match self.accepts_old_format {
             true => Batch::stored(&self.rest),
             false => Batch::first(&self.rest),
         };

@@ -8,7 +8,7 @@ use crate::header::{
     ATTRIBUTES_AT, BATCH_PREFIX, BatchHeader, CONTROL, HEADER_LEN, LOG_APPEND_TIME, NO_SEQUENCE,
     TRANSACTIONAL, TimestampType,
 };
-use crate::varint::{len_of, put_varint, put_varlong};
+use crate::varint::{put_varint, put_varlong, varlong_len};
 
 /// Builds a batch one record at a time.
 #[derive(Clone, Debug)]
@@ -129,11 +129,11 @@ impl BatchBuilder {
         }
         let timestamp_delta = timestamp.0.wrapping_sub(self.header.base_timestamp.0);
         let body = 1
-            + len_of(timestamp_delta)
-            + len_of(i64::from(offset_delta))
+            + varlong_len(timestamp_delta)
+            + varlong_len(i64::from(offset_delta))
             + nullable_len(key)
             + nullable_len(value)
-            + len_of(len_i64(headers.len()))
+            + varlong_len(len_i64(headers.len()))
             + headers
                 .iter()
                 .map(|(k, v)| nullable_len(Some(k)) + nullable_len(*v))
@@ -207,7 +207,7 @@ fn len_i64(len: usize) -> i64 {
 }
 
 fn nullable_len(bytes: Option<&[u8]>) -> usize {
-    bytes.map_or(1, |bytes| len_of(len_i64(bytes.len())) + bytes.len())
+    bytes.map_or(1, |bytes| varlong_len(len_i64(bytes.len())) + bytes.len())
 }
 
 fn put_nullable(out: &mut Vec<u8>, bytes: Option<&[u8]>) {

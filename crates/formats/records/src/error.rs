@@ -19,18 +19,15 @@ pub enum BatchErrorKind {
 
 /// A record that violates the topic's settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME RefusedRecord RejectedRecord
-pub struct RefusedRecord {
+pub struct RejectedRecord {
     /// Zero-based index in the batch.
     pub index: i32,
-    // RENAME refusal reason
-    pub refusal: RecordRefusal,
+    pub reason: RejectionReason,
 }
 
 /// The reason why a record is rejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME RecordRefusal RejectionReason
-pub enum RecordRefusal {
+pub enum RejectionReason {
     /// A compacted topic requires a key.
     MissingKey,
     /// The record's timestamp is outside `message.timestamp.before.max.ms` and `message.timestamp.after.max.ms`.
@@ -41,15 +38,15 @@ pub enum RecordRefusal {
     },
 }
 
-impl fmt::Display for RefusedRecord {
+impl fmt::Display for RejectedRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let index = self.index;
-        match self.refusal {
-            RecordRefusal::MissingKey => write!(
+        match self.reason {
+            RejectionReason::MissingKey => write!(
                 f,
                 "record {index} of the batch has no key, which a topic with cleanup.policy=compact requires"
             ),
-            RecordRefusal::TimestampOutOfRange {
+            RejectionReason::TimestampOutOfRange {
                 timestamp,
                 earliest,
                 latest,
@@ -98,8 +95,7 @@ pub enum BatchError {
     #[error(
         "the record batch takes more than the limit of {bytes_max} bytes when it is stored with the topic's compression.type ({codec}); send smaller batches, or raise max.message.bytes or change compression.type of the topic"
     )]
-    // RENAME GrownTooLarge RecompressedTooLarge
-    GrownTooLarge {
+    RecompressedTooLarge {
         /// The topic's codec.
         codec: &'static str,
         /// The topic's `max.message.bytes`.
@@ -109,8 +105,7 @@ pub enum BatchError {
     #[error(
         "the record batch of {bytes} bytes is larger than a segment of {segment_bytes} bytes; send smaller batches or raise the topic's segment.bytes"
     )]
-    // RENAME AboveSegment LargerThanSegment
-    AboveSegment {
+    LargerThanSegment {
         /// Size of the batch as it would be stored.
         bytes: usize,
         /// The topic's `segment.bytes`.
@@ -160,8 +155,7 @@ pub enum BatchError {
     },
     /// The batch has fewer records than its header declares, or trailing bytes.
     #[error("the records do not fill the batch exactly: {reason}")]
-    // RENAME RecordsDoNotFill RecordCountMismatch
-    RecordsDoNotFill { reason: &'static str },
+    RecordCountMismatch { reason: &'static str },
     /// A record is malformed.
     #[error("record {index} of the batch is malformed: {reason}")]
     BadRecord {
@@ -171,8 +165,7 @@ pub enum BatchError {
     },
     /// A record's offset delta differs from its index in the batch.
     #[error("record {index} of the batch has the offset delta {offset_delta}")]
-    // RENAME LyingOffset OffsetDeltaMismatch
-    LyingOffset {
+    OffsetDeltaMismatch {
         /// Zero-based index in the batch.
         index: i32,
         offset_delta: i32,
@@ -180,8 +173,7 @@ pub enum BatchError {
     /// The batch is well-formed, but these records violate the topic's settings. The list is
     /// non-empty and in batch order.
     #[error("{}", describe_rejected(.0))]
-    // RENAME Refused RecordsRejected
-    Refused(Vec<RefusedRecord>),
+    RecordsRejected(Vec<RejectedRecord>),
 }
 
 impl BatchError {
@@ -193,15 +185,15 @@ impl BatchError {
             Self::UnknownCompression(_) => BatchErrorKind::UnsupportedCompression,
             // On this error, the Java producer splits the batch and retries.
             Self::TooLarge { .. }
-            | Self::GrownTooLarge { .. }
+            | Self::RecompressedTooLarge { .. }
             | Self::InflatedTooLarge { .. }
-            | Self::AboveSegment { .. } => BatchErrorKind::TooLarge,
+            | Self::LargerThanSegment { .. } => BatchErrorKind::TooLarge,
             Self::LogAppendTimeFromClient => BatchErrorKind::InvalidTimestamp,
             // As in Kafka, one invalid timestamp determines the error for the whole batch.
-            Self::Refused(records)
+            Self::RecordsRejected(records)
                 if records
                     .iter()
-                    .any(|record| record.refusal != RecordRefusal::MissingKey) =>
+                    .any(|record| record.reason != RejectionReason::MissingKey) =>
             {
                 BatchErrorKind::InvalidTimestamp
             }
@@ -214,26 +206,25 @@ impl BatchError {
             | Self::BadSequence(_)
             | Self::Inflate { .. }
             | Self::RecordTooLarge { .. }
-            | Self::RecordsDoNotFill { .. }
+            | Self::RecordCountMismatch { .. }
             | Self::BadRecord { .. }
-            | Self::LyingOffset { .. }
-            | Self::Refused(_) => BatchErrorKind::Invalid,
+            | Self::OffsetDeltaMismatch { .. }
+            | Self::RecordsRejected(_) => BatchErrorKind::Invalid,
         }
     }
 
     /// Returns the records that violate the topic's settings. Empty for all other errors.
     #[must_use]
-    // RENAME refused_records rejected_records
-    pub fn refused_records(&self) -> &[RefusedRecord] {
+    pub fn rejected_records(&self) -> &[RejectedRecord] {
         match self {
-            Self::Refused(records) => records,
+            Self::RecordsRejected(records) => records,
             _ => &[],
         }
     }
 }
 
 /// Describes the first rejected record, and gives the total if there are several.
-fn describe_rejected(records: &[RefusedRecord]) -> String {
+fn describe_rejected(records: &[RejectedRecord]) -> String {
     match records {
         [] => String::new(),
         [only] => only.to_string(),

@@ -26,10 +26,10 @@ pub use batch::{Batch, Batches};
 pub use builder::BatchBuilder;
 pub use compression::Compression;
 pub use control::{ControlRecordType, EndTransactionMarker};
-pub use error::{BatchError, BatchErrorKind, RecordRefusal, RefusedRecord};
+pub use error::{BatchError, BatchErrorKind, RejectedRecord, RejectionReason};
 pub use header::{
     BATCH_PREFIX, BatchHeader, HEADER_LEN, NO_SEQUENCE, TimestampType, increment_sequence,
 };
 pub use record::{Record, RecordHeader, RecordIter};
-pub use retain::{RecordKey, RetainTerms, Retained};
+pub use retain::{RecordKey, RetainOptions, Retained};
 pub use validate::{AppendLimits, Validated, Validation};

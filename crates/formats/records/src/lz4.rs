@@ -23,17 +23,17 @@ const EMPTY_BLOCK: &[u8] = &[0];
 /// and checksums are left to the decoder. As in Kafka, trailing bytes are ignored.
 pub(crate) fn check_frame(bytes: &[u8]) -> io::Result<()> {
     let mut rest = bytes;
-    if number(&mut rest)? != MAGIC {
-        return refuse("it does not begin with an LZ4 frame of version 1");
+    if read_u32(&mut rest)? != MAGIC {
+        return reject("it does not begin with an LZ4 frame of version 1");
     }
     let &[flags, _block_size] = take(&mut rest, 2)? else {
-        return Err(cut_short());
+        return Err(truncated());
     };
     if flags & VERSION_MASK != VERSION || flags & RESERVED_OR_DICTIONARY != 0 {
-        return refuse("the frame has a dictionary, or is of an unknown version");
+        return reject("the frame has a dictionary, or is of an unknown version");
     }
     if flags & INDEPENDENT_BLOCKS == 0 {
-        return refuse(
+        return reject(
             "the frame has linked blocks, which Kafka's Java clients cannot read; have the producer write independent blocks",
         );
     }
@@ -42,40 +42,37 @@ pub(crate) fn check_frame(bytes: &[u8]) -> io::Result<()> {
     take(&mut rest, content_size + header_checksum)?;
     let block_checksum = if flags & BLOCK_CHECKSUMS == 0 { 0 } else { 4 };
     loop {
-        let length = number(&mut rest)?;
+        let length = read_u32(&mut rest)?;
         if length == 0 {
             return Ok(());
         }
         let block = take(&mut rest, (length & !UNCOMPRESSED) as usize)?;
         if block.is_empty() || length & UNCOMPRESSED == 0 && block == EMPTY_BLOCK {
-            return refuse("the frame has an empty block");
+            return reject("the frame has an empty block");
         }
         take(&mut rest, block_checksum)?;
     }
 }
 
-// RENAME number read_u32
-fn number(rest: &mut &[u8]) -> io::Result<u32> {
-    let bytes = take(rest, 4)?.first_chunk().ok_or_else(cut_short)?;
+fn read_u32(rest: &mut &[u8]) -> io::Result<u32> {
+    let bytes = take(rest, 4)?.first_chunk().ok_or_else(truncated)?;
     Ok(u32::from_le_bytes(*bytes))
 }
 
 fn take<'a>(rest: &mut &'a [u8], len: usize) -> io::Result<&'a [u8]> {
-    let (taken, left) = rest.split_at_checked(len).ok_or_else(cut_short)?;
+    let (taken, left) = rest.split_at_checked(len).ok_or_else(truncated)?;
     *rest = left;
     Ok(taken)
 }
 
-// RENAME cut_short truncated
-fn cut_short() -> io::Error {
+fn truncated() -> io::Error {
     io::Error::new(
         io::ErrorKind::UnexpectedEof,
         "the frame ends before its end mark",
     )
 }
 
-// RENAME refuse reject
-fn refuse(why: &str) -> io::Result<()> {
+fn reject(why: &str) -> io::Result<()> {
     Err(io::Error::new(io::ErrorKind::InvalidData, why))
 }
 

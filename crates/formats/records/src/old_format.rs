@@ -36,7 +36,7 @@ struct Message {
 /// Consumes the first `N` bytes.
 fn take<const N: usize>(rest: &mut Bytes) -> Result<[u8; N], BatchError> {
     let Some(field) = rest.first_chunk::<N>().copied() else {
-        return Err(bad("it is truncated"));
+        return Err(malformed("it is truncated"));
     };
     *rest = rest.slice(N..);
     Ok(field)
@@ -47,13 +47,12 @@ fn take_nullable(rest: &mut Bytes) -> Result<Option<Bytes>, BatchError> {
         return Ok(None);
     };
     if len > rest.len() {
-        return Err(bad("it is truncated"));
+        return Err(malformed("it is truncated"));
     }
     Ok(Some(rest.split_to(len)))
 }
 
-// RENAME bad malformed
-fn bad(reason: &'static str) -> BatchError {
+fn malformed(reason: &'static str) -> BatchError {
     BatchError::BadRecord { index: 0, reason }
 }
 
@@ -82,7 +81,9 @@ impl Message {
         };
         let (key, value) = (take_nullable(&mut rest)?, take_nullable(&mut rest)?);
         if !rest.is_empty() {
-            return Err(bad("its fields take fewer bytes than its length says"));
+            return Err(malformed(
+                "its fields take fewer bytes than its length says",
+            ));
         }
         Ok(Self {
             offset,
@@ -103,28 +104,27 @@ impl Message {
 }
 
 /// The offsets of the messages inside a wrapper message, as stored.
-// RENAME Inner InnerOffsets
-struct Inner {
+struct InnerOffsets {
     first: i64,
     last: i64,
     count: i32,
 }
 
-impl Inner {
+impl InnerOffsets {
     fn find(codec: Compression, compressed: &[u8]) -> Result<Self, BatchError> {
         let mut source = InflateSource::new(codec, compressed, INFLATED_BYTES_MAX)?;
         let mut found: Option<Self> = None;
         while !source.is_at_end()? {
             let mut prefix = [0; BATCH_PREFIX];
             for byte in &mut prefix {
-                *byte = source.byte()?.ok_or_else(|| bad("it is truncated"))?;
+                *byte = source.byte()?.ok_or_else(|| malformed("it is truncated"))?;
             }
             let [o0, o1, o2, o3, o4, o5, o6, o7, length @ ..] = prefix;
             let offset = i64::from_be_bytes([o0, o1, o2, o3, o4, o5, o6, o7]);
             let length = i32::from_be_bytes(length);
             let len = usize::try_from(length).map_err(|_| BatchError::BadLength(length))?;
             if !source.skip(len)? {
-                return Err(bad("it is truncated"));
+                return Err(malformed("it is truncated"));
             }
             let inner = found.get_or_insert(Self {
                 first: offset,
@@ -134,7 +134,7 @@ impl Inner {
             inner.last = offset;
             inner.count = inner.count.saturating_add(1);
         }
-        found.ok_or_else(|| bad("the compressed message set is empty"))
+        found.ok_or_else(|| malformed("the compressed message set is empty"))
     }
 
     /// Returns the difference between the last and first offsets, or `None` if it is negative or
@@ -173,7 +173,7 @@ pub(crate) fn first(bytes: &Bytes) -> Result<(BatchHeader, Bytes), BatchError> {
     let codec = message.compression()?;
     if codec != Compression::None
         && checksum(&bytes) == message.crc
-        && let Ok(inner) = Inner::find(codec, &message.value.unwrap_or_default())
+        && let Ok(inner) = InnerOffsets::find(codec, &message.value.unwrap_or_default())
         && let Some(span) = inner.span()
     {
         header.base_offset = Offset(message.offset.saturating_sub(i64::from(span)));
@@ -224,7 +224,7 @@ impl OldRecords {
             0 => 0,
             _ => message
                 .offset
-                .saturating_sub(Inner::find(Compression::None, &rest)?.last),
+                .saturating_sub(InnerOffsets::find(Compression::None, &rest)?.last),
         };
         Ok(Self {
             rest,

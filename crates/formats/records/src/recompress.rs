@@ -13,8 +13,7 @@ use crate::header::HEADER_LEN;
 /// The codec bits of the batch attributes.
 const CODEC_BITS: i16 = 0x07;
 /// Input smaller than this is buffered first, so that zstd can be told its size.
-// RENAME COUNTED_BYTES BUFFERED_BYTES_MAX
-const COUNTED_BYTES: u64 = 1 << 20;
+const BUFFERED_BYTES_MAX: u64 = 1 << 20;
 
 impl Batch {
     /// Returns the batch compressed with `codec`, or a clone if it already is. Offsets, timestamps
@@ -34,27 +33,27 @@ impl Batch {
         if present == codec {
             return Ok(self.clone());
         }
-        let mut records = Inflated {
+        let mut records = LimitedReader {
             reader: present
                 .reader(self.body_slice())
                 .map_err(|error| present.inflate_error(&error))?,
             left: inflated_bytes_max,
             is_at_end: false,
-            is_above: false,
+            exceeded_limit: false,
         };
-        let mut out = Stored {
+        let mut out = LimitedWriter {
             bytes: vec![0; HEADER_LEN],
             bytes_max: batch_bytes_max,
-            is_above: false,
+            exceeded_limit: false,
         };
         let compressed = compress(codec, level, &mut records, &mut out);
-        if records.is_above {
+        if records.exceeded_limit {
             return Err(BatchError::InflatedTooLarge {
                 bytes_max: inflated_bytes_max,
             });
         }
-        if out.is_above {
-            return Err(BatchError::GrownTooLarge {
+        if out.exceeded_limit {
+            return Err(BatchError::RecompressedTooLarge {
                 codec: codec.name(),
                 bytes_max: batch_bytes_max,
             });
@@ -69,32 +68,30 @@ impl Batch {
 fn compress(
     codec: Compression,
     level: Option<i32>,
-    records: &mut Inflated<'_>,
-    out: &mut Stored,
+    records: &mut LimitedReader<'_>,
+    out: &mut LimitedWriter,
 ) -> io::Result<()> {
     let mut first = Vec::new();
     records
         .by_ref()
-        .take(COUNTED_BYTES)
+        .take(BUFFERED_BYTES_MAX)
         .read_to_end(&mut first)?;
     let counted = first.len() as u64;
-    let size = (counted < COUNTED_BYTES).then_some(counted);
+    let size = (counted < BUFFERED_BYTES_MAX).then_some(counted);
     codec.compress(level, &mut first.as_slice().chain(records), size, out)
 }
 
 /// Reads decompressed records up to a size limit.
-// RENAME Inflated LimitedReader
-struct Inflated<'a> {
+struct LimitedReader<'a> {
     reader: Box<dyn Read + 'a>,
     left: u64,
     /// The decoder must not be read after its end, because it could treat trailing bytes as more
     /// data.
     is_at_end: bool,
-    // RENAME is_above exceeded_limit
-    is_above: bool,
+    exceeded_limit: bool,
 }
 
-impl Read for Inflated<'_> {
+impl Read for LimitedReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.is_at_end || buffer.is_empty() {
             return Ok(0);
@@ -104,7 +101,7 @@ impl Read for Inflated<'_> {
         match self.left.checked_sub(len as u64) {
             Some(left) => self.left = left,
             None => {
-                self.is_above = true;
+                self.exceeded_limit = true;
                 return Err(io::Error::other("the records inflate to too many bytes"));
             }
         }
@@ -113,18 +110,16 @@ impl Read for Inflated<'_> {
 }
 
 /// Collects the new batch up to a size limit.
-// RENAME Stored LimitedWriter
-struct Stored {
+struct LimitedWriter {
     bytes: Vec<u8>,
     bytes_max: usize,
-    // RENAME is_above exceeded_limit
-    is_above: bool,
+    exceeded_limit: bool,
 }
 
-impl Write for Stored {
+impl Write for LimitedWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.bytes.len() + bytes.len() > self.bytes_max {
-            self.is_above = true;
+            self.exceeded_limit = true;
             // The LZ4 encoder panics on an error that has a payload, so return only a kind.
             return Err(io::ErrorKind::FileTooLarge.into());
         }

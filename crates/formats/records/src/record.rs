@@ -60,7 +60,7 @@ impl RecordIter {
         let shape = walk_record(&mut source, self.index)?;
         let len = usize::try_from(source.position()).unwrap_or(usize::MAX);
         // `walk_record` has checked that every field is within bounds.
-        let mut fields = Fields {
+        let mut fields = FieldReader {
             rest: self.rest.split_to(len),
         };
         fields.varlong();
@@ -97,12 +97,11 @@ impl RecordIter {
 }
 
 /// Reads the fields of a record that has already been validated.
-// RENAME Fields FieldReader
-struct Fields {
+struct FieldReader {
     rest: Bytes,
 }
 
-impl Fields {
+impl FieldReader {
     fn take(&mut self, len: usize) -> Bytes {
         self.rest.split_to(len.min(self.rest.len()))
     }
@@ -137,10 +136,10 @@ impl Iterator for RecordIter {
         let done = self.index >= self.header.record_count;
         let record = match (done, self.rest.is_empty()) {
             (true, true) => return None,
-            (true, false) => Err(BatchError::RecordsDoNotFill {
+            (true, false) => Err(BatchError::RecordCountMismatch {
                 reason: "bytes follow the last record",
             }),
-            (false, true) => Err(BatchError::RecordsDoNotFill {
+            (false, true) => Err(BatchError::RecordCountMismatch {
                 reason: "fewer records than the header says",
             }),
             (false, false) => self.read(),

@@ -12,7 +12,7 @@ use crate::batch::Batch;
 use crate::builder::BatchBuilder;
 use crate::error::BatchError;
 use crate::header::{BatchHeader, COMPRESSION_MASK, DELETE_HORIZON, HEADER_LEN, TimestampType};
-use crate::varint::{len_of, put_varlong, unzigzag};
+use crate::varint::{put_varlong, unzigzag, varlong_len};
 
 /// The parts of a record that compaction examines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -25,8 +25,7 @@ pub struct RecordKey<'a> {
 
 /// Options for [`Batch::retain`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME RetainTerms RetainOptions
-pub struct RetainTerms {
+pub struct RetainOptions {
     /// Maximum decompressed size of the records.
     pub inflated_bytes_max: u64,
     /// The delete horizon for a batch that retains a tombstone and has no horizon yet (KIP-534).
@@ -50,8 +49,7 @@ pub enum Retained {
 const MALFORMED: &str = "its fields do not fit into its length";
 
 /// A record and its byte ranges within the batch body.
-// RENAME Located LocatedRecord
-struct Located<'a> {
+struct LocatedRecord<'a> {
     /// The whole record, including its length prefix.
     bytes: Range<usize>,
     /// The bytes after the timestamp delta.
@@ -86,7 +84,7 @@ fn nullable<'a>(bytes: &'a [u8], at: &mut usize) -> Option<Option<&'a [u8]>> {
     Some(Some(field))
 }
 
-fn locate<'a>(records: &'a [u8], start: usize, header: &BatchHeader) -> Option<Located<'a>> {
+fn locate<'a>(records: &'a [u8], start: usize, header: &BatchHeader) -> Option<LocatedRecord<'a>> {
     let mut at = start;
     let length = usize::try_from(varint(records, &mut at)?).ok()?;
     let end = at.checked_add(length)?;
@@ -98,7 +96,7 @@ fn locate<'a>(records: &'a [u8], start: usize, header: &BatchHeader) -> Option<L
     let offset_delta = varint(record, &mut at)?;
     let key = nullable(record, &mut at)?;
     let value = nullable(record, &mut at)?;
-    Some(Located {
+    Some(LocatedRecord {
         bytes: start..end,
         rest,
         attributes,
@@ -115,7 +113,7 @@ fn locate<'a>(records: &'a [u8], start: usize, header: &BatchHeader) -> Option<L
 fn walk<'a>(
     header: &BatchHeader,
     records: &'a [u8],
-    mut visit: impl FnMut(Located<'a>) -> ControlFlow<()>,
+    mut visit: impl FnMut(LocatedRecord<'a>) -> ControlFlow<()>,
 ) -> Result<(), BatchError> {
     let mut at = 0;
     for index in 0..header.record_count {
@@ -132,7 +130,7 @@ fn walk<'a>(
     }
     match at == records.len() {
         true => Ok(()),
-        false => Err(BatchError::RecordsDoNotFill {
+        false => Err(BatchError::RecordCountMismatch {
             reason: "bytes follow the last record",
         }),
     }
@@ -140,8 +138,7 @@ fn walk<'a>(
 
 /// The records that pass the filter.
 #[derive(Default)]
-// RENAME Kept RetainedRecords
-struct Kept {
+struct RetainedRecords {
     /// Byte ranges of the records. Adjacent records share one range.
     ranges: Vec<Range<usize>>,
     count: i32,
@@ -149,8 +146,8 @@ struct Kept {
     has_tombstone: bool,
 }
 
-impl Kept {
-    fn add(&mut self, record: &Located<'_>, timestamp: Timestamp) {
+impl RetainedRecords {
+    fn add(&mut self, record: &LocatedRecord<'_>, timestamp: Timestamp) {
         match self.ranges.last_mut() {
             Some(last) if last.end == record.bytes.start => last.end = record.bytes.end,
             _ => self.ranges.push(record.bytes.clone()),
@@ -209,24 +206,23 @@ impl Batch {
     /// Fails like [`Batch::for_each_key`].
     pub fn retain(
         &self,
-        terms: &RetainTerms,
+        terms: &RetainOptions,
         keep: impl FnMut(RecordKey<'_>) -> bool,
     ) -> Result<Retained, BatchError> {
         match self.is_old_format() {
-            true => self.retain_old(terms, keep),
-            false => self.retain_present(terms, keep),
+            true => self.retain_old_format(terms, keep),
+            false => self.retain_v2(terms, keep),
         }
     }
 
-    // RENAME retain_present retain_v2
-    fn retain_present(
+    fn retain_v2(
         &self,
-        terms: &RetainTerms,
+        terms: &RetainOptions,
         mut keep: impl FnMut(RecordKey<'_>) -> bool,
     ) -> Result<Retained, BatchError> {
         let header = self.header();
         let records = self.inflated(terms.inflated_bytes_max)?;
-        let mut kept = Kept::default();
+        let mut kept = RetainedRecords::default();
         walk(header, &records, |record| {
             if keep(record.key) {
                 kept.add(&record, timestamp_of(header, record.timestamp_delta));
@@ -274,10 +270,9 @@ impl Batch {
         codec.inflate(&self.body(), bytes_max)
     }
 
-    // RENAME retain_old retain_old_format
-    fn retain_old(
+    fn retain_old_format(
         &self,
-        terms: &RetainTerms,
+        terms: &RetainOptions,
         mut keep: impl FnMut(RecordKey<'_>) -> bool,
     ) -> Result<Retained, BatchError> {
         let header = self.header();
@@ -308,7 +303,7 @@ impl Batch {
             return Ok(Retained::Nothing);
         };
         let converted = Self::first(&builder.build())?;
-        Ok(match converted.retain_present(terms, |_| true)? {
+        Ok(match converted.retain_v2(terms, |_| true)? {
             Retained::Whole => Retained::Rewritten(converted),
             other => other,
         })
@@ -327,7 +322,7 @@ fn with_base_timestamp(
     walk(header, records, |record| {
         let timestamp = timestamp_of(header, record.timestamp_delta);
         let delta = timestamp.0.wrapping_sub(base.0);
-        let length = 1 + len_of(delta) + record.rest.len();
+        let length = 1 + varlong_len(delta) + record.rest.len();
         put_varlong(&mut out, i64::try_from(length).unwrap_or(i64::MAX));
         out.push(record.attributes);
         put_varlong(&mut out, delta);

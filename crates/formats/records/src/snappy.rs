@@ -65,7 +65,7 @@ impl<'a> Reader<'a> {
     fn next_block(&mut self) -> io::Result<Option<&'a [u8]>> {
         // Concatenated streams repeat the header between blocks.
         while self.framed && self.rest.starts_with(&MAGIC) {
-            self.rest = self.rest.get(STREAM_HEADER..).ok_or_else(cut_short)?;
+            self.rest = self.rest.get(STREAM_HEADER..).ok_or_else(truncated)?;
         }
         if self.rest.is_empty() {
             return Ok(None);
@@ -73,10 +73,10 @@ impl<'a> Reader<'a> {
         if !self.framed {
             return Ok(Some(std::mem::take(&mut self.rest)));
         }
-        let (len, rest) = self.rest.split_first_chunk::<4>().ok_or_else(cut_short)?;
+        let (len, rest) = self.rest.split_first_chunk::<4>().ok_or_else(truncated)?;
         let len = usize::try_from(i32::from_be_bytes(*len))
             .map_err(|_| io::Error::other("a block has a negative length"))?;
-        let (block, rest) = rest.split_at_checked(len).ok_or_else(cut_short)?;
+        let (block, rest) = rest.split_at_checked(len).ok_or_else(truncated)?;
         self.rest = rest;
         Ok(Some(block))
     }
@@ -97,8 +97,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-// RENAME cut_short truncated
-fn cut_short() -> io::Error {
+fn truncated() -> io::Error {
     io::Error::new(io::ErrorKind::UnexpectedEof, "the stream ends too early")
 }
 

@@ -12,7 +12,7 @@ use types::Timestamp;
 
 use crate::batch::Batch;
 use crate::compression::Compression;
-use crate::error::{BatchError, RecordRefusal, RefusedRecord};
+use crate::error::{BatchError, RejectedRecord, RejectionReason};
 use crate::header::{BatchHeader, TimestampType};
 use crate::lz4;
 use crate::source::{InflateSource, SliceSource, Source};
@@ -23,8 +23,7 @@ const RECORD_BYTES_MIN: usize = 7;
 /// An error lists at most this many rejected records, plus as many as an uncompressed batch of the
 /// same size could hold. Otherwise a tiny batch that decompresses to millions of records would
 /// cause a huge response.
-// RENAME REFUSED_MIN REPORTED_REJECTIONS_BASE
-const REFUSED_MIN: usize = 1000;
+const REPORTED_REJECTIONS_BASE: usize = 1000;
 
 /// How thoroughly a batch is validated. The checksum is always verified.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -83,8 +82,7 @@ impl AppendLimits {
     }
 
     /// Returns the earliest and latest allowed timestamps.
-    // RENAME range timestamp_range
-    fn range(&self) -> (i64, i64) {
+    fn timestamp_range(&self) -> (i64, i64) {
         (
             self.now.0.saturating_sub(self.timestamp_before_ms_max),
             self.now.0.saturating_add(self.timestamp_after_ms_max),
@@ -93,16 +91,15 @@ impl AppendLimits {
 
     /// Returns why the topic's settings reject a record, or `None` if they allow it.
     #[inline]
-    // RENAME refusal rejection_reason
-    fn refusal(&self, has_key: bool, timestamp: i64) -> Option<RecordRefusal> {
+    fn rejection_reason(&self, has_key: bool, timestamp: i64) -> Option<RejectionReason> {
         if self.keys_required && !has_key {
-            return Some(RecordRefusal::MissingKey);
+            return Some(RejectionReason::MissingKey);
         }
-        let (earliest, latest) = self.range();
+        let (earliest, latest) = self.timestamp_range();
         let free = self.timestamp_type == TimestampType::LogAppendTime
             || timestamp == Timestamp::NONE.0
             || (earliest..=latest).contains(&timestamp);
-        (!free).then_some(RecordRefusal::TimestampOutOfRange {
+        (!free).then_some(RejectionReason::TimestampOutOfRange {
             timestamp,
             earliest,
             latest,
@@ -133,17 +130,20 @@ pub(crate) fn validate_for_append(
     }
     batch.verify_crc()?;
     check_header(header, limits)?;
-    check_claimed_time(header, limits)?;
+    check_timestamp_type(header, limits)?;
     let codec = header.compression()?;
     let walked = match (limits.validation, codec) {
         (Validation::HeaderOnly, _) => {
-            let refusal = limits.refusal(true, header.max_timestamp.0);
-            let refused = refusal.map(|refusal| RefusedRecord { index: 0, refusal });
-            taken(refused.into_iter().collect(), header.max_timestamp)?
+            let refusal = limits.rejection_reason(true, header.max_timestamp.0);
+            let refused = refusal.map(|refusal| RejectedRecord {
+                index: 0,
+                reason: refusal,
+            });
+            fail_if_rejected(refused.into_iter().collect(), header.max_timestamp)?
         }
         (Validation::Records, Compression::None) => {
             let mut source = SliceSource::new(batch.body_slice());
-            walk(&mut source, header, limits, u32::MAX)?
+            validate_records(&mut source, header, limits, u32::MAX)?
         }
         (Validation::Records, codec) => {
             let body = batch.body_slice();
@@ -151,7 +151,7 @@ pub(crate) fn validate_for_append(
                 lz4::check_frame(body).map_err(|error| codec.inflate_error(&error))?;
             }
             let mut source = InflateSource::new(codec, body, limits.inflated_bytes_max)?;
-            walk(
+            validate_records(
                 &mut source,
                 header,
                 limits,
@@ -193,8 +193,7 @@ fn check_header(header: &BatchHeader, limits: &AppendLimits) -> Result<(), Batch
 
 /// As in Kafka, a producer's `LogAppendTime` flag is treated as if every record had the batch's
 /// timestamp. It is rejected only if the topic uses `LogAppendTime` or the batch has no timestamp.
-// RENAME check_claimed_time check_timestamp_type
-fn check_claimed_time(header: &BatchHeader, limits: &AppendLimits) -> Result<(), BatchError> {
+fn check_timestamp_type(header: &BatchHeader, limits: &AppendLimits) -> Result<(), BatchError> {
     let claimed = header.timestamp_type() == TimestampType::LogAppendTime;
     let is_the_broker_s = limits.timestamp_type == TimestampType::LogAppendTime;
     if claimed && (is_the_broker_s || header.max_timestamp == Timestamp::NONE) {
@@ -204,18 +203,19 @@ fn check_claimed_time(header: &BatchHeader, limits: &AppendLimits) -> Result<(),
 }
 
 /// Returns `latest`, or an error if any record was rejected.
-// RENAME taken fail_if_rejected
-fn taken(refused: Vec<RefusedRecord>, latest: Timestamp) -> Result<Timestamp, BatchError> {
+fn fail_if_rejected(
+    refused: Vec<RejectedRecord>,
+    latest: Timestamp,
+) -> Result<Timestamp, BatchError> {
     if refused.is_empty() {
         Ok(latest)
     } else {
-        Err(BatchError::Refused(refused))
+        Err(BatchError::RecordsRejected(refused))
     }
 }
 
 /// Validates all records and returns their largest timestamp.
-// RENAME walk validate_records
-fn walk<S: Source>(
+fn validate_records<S: Source>(
     source: &mut S,
     header: &BatchHeader,
     limits: &AppendLimits,
@@ -223,10 +223,10 @@ fn walk<S: Source>(
 ) -> Result<Timestamp, BatchError> {
     let mut latest = Timestamp::NONE.0;
     let mut refused = Vec::new();
-    let refused_max = REFUSED_MIN + header.size_in_bytes() / RECORD_BYTES_MIN;
+    let refused_max = REPORTED_REJECTIONS_BASE + header.size_in_bytes() / RECORD_BYTES_MIN;
     for index in 0..header.record_count {
         if source.is_at_end()? {
-            return Err(BatchError::RecordsDoNotFill {
+            return Err(BatchError::RecordCountMismatch {
                 reason: "fewer records than the header says",
             });
         }
@@ -239,7 +239,7 @@ fn walk<S: Source>(
             });
         }
         if record.offset_delta != index {
-            return Err(BatchError::LyingOffset {
+            return Err(BatchError::OffsetDeltaMismatch {
                 index,
                 offset_delta: record.offset_delta,
             });
@@ -250,17 +250,20 @@ fn walk<S: Source>(
             }
             TimestampType::LogAppendTime => header.max_timestamp.0,
         };
-        if let Some(refusal) = limits.refusal(record.has_key, timestamp)
+        if let Some(refusal) = limits.rejection_reason(record.has_key, timestamp)
             && refused.len() < refused_max
         {
-            refused.push(RefusedRecord { index, refusal });
+            refused.push(RejectedRecord {
+                index,
+                reason: refusal,
+            });
         }
         latest = latest.max(timestamp);
     }
     if source.is_at_end()? {
-        taken(refused, Timestamp(latest))
+        fail_if_rejected(refused, Timestamp(latest))
     } else {
-        Err(BatchError::RecordsDoNotFill {
+        Err(BatchError::RecordCountMismatch {
             reason: "bytes follow the last record",
         })
     }

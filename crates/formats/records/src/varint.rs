@@ -16,8 +16,7 @@ pub(crate) fn put_varlong(out: &mut Vec<u8>, value: i64) {
 }
 
 /// Returns the number of bytes that [`put_varlong`] would write.
-// RENAME len_of varlong_len
-pub(crate) fn len_of(value: i64) -> usize {
+pub(crate) fn varlong_len(value: i64) -> usize {
     let bits = 64 - (zigzag(value) | 1).leading_zeros() as usize;
     bits.div_ceil(7)
 }

@@ -9,8 +9,7 @@ use crate::varint::unzigzag;
 
 /// The fields of a record that validation needs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME RecordShape RecordSummary
-pub(crate) struct RecordShape {
+pub(crate) struct RecordSummary {
     pub(crate) timestamp_delta: i64,
     pub(crate) offset_delta: i32,
     pub(crate) has_key: bool,
@@ -26,7 +25,7 @@ const BAD_VARINT: &str = "a variable-length integer is longer than its type";
 pub(crate) fn walk_record<S: Source>(
     source: &mut S,
     index: i32,
-) -> Result<RecordShape, BatchError> {
+) -> Result<RecordSummary, BatchError> {
     match walk_window(source.window()?) {
         Some((shape, len)) => {
             source.skip(len)?;
@@ -39,7 +38,7 @@ pub(crate) fn walk_record<S: Source>(
 /// The fast path. Returns the record at the start of `window` and its total size, or `None` if it
 /// is incomplete or malformed.
 #[inline(always)]
-fn walk_window(window: &[u8]) -> Option<(RecordShape, usize)> {
+fn walk_window(window: &[u8]) -> Option<(RecordSummary, usize)> {
     let mut at = 0;
     let length = usize::try_from(window_varint(window, &mut at)?).ok()?;
     let end = at.checked_add(length)?;
@@ -54,7 +53,7 @@ fn walk_window(window: &[u8]) -> Option<(RecordShape, usize)> {
         window_skip(record, &mut at)?;
     }
     (at == end).then_some((
-        RecordShape {
+        RecordSummary {
             timestamp_delta,
             offset_delta,
             has_key,
@@ -98,7 +97,7 @@ fn window_skip(bytes: &[u8], at: &mut usize) -> Option<bool> {
 
 /// The slow path of [`walk_record`].
 #[cold]
-fn walk_bytes<S: Source>(source: &mut S, index: i32) -> Result<RecordShape, BatchError> {
+fn walk_bytes<S: Source>(source: &mut S, index: i32) -> Result<RecordSummary, BatchError> {
     let bad = |reason| BatchError::BadRecord { index, reason };
     let length = varint(source, index)?;
     if length < 0 {
@@ -125,7 +124,7 @@ fn walk_bytes<S: Source>(source: &mut S, index: i32) -> Result<RecordShape, Batc
             "its fields take more or fewer bytes than its length says",
         ));
     }
-    Ok(RecordShape {
+    Ok(RecordSummary {
         timestamp_delta,
         offset_delta,
         has_key,

@@ -19,8 +19,7 @@ fn golden(name: &str) -> Bytes {
         .into()
 }
 
-// RENAME only single_batch
-fn only(records: &Bytes) -> Batch {
+fn single_batch(records: &Bytes) -> Batch {
     let mut batches = Batch::split(records.clone());
     let batch = batches.next().expect("one batch").expect("a whole batch");
     assert!(batches.next().is_none());
@@ -57,10 +56,10 @@ fn builder(compression: Compression) -> BatchBuilder {
 fn kafka_batches_decode_to_expected_records_for_every_codec() {
     for codec in Compression::ALL {
         for count in [1, 200] {
-            let theirs = only(&golden(&format!("{}-{count}.bin", codec.name())));
+            let theirs = single_batch(&golden(&format!("{}-{count}.bin", codec.name())));
             let mut ours = builder(codec);
             fill(&mut ours, count);
-            let ours = only(&ours.build());
+            let ours = single_batch(&ours.build());
             let header = theirs.header();
             assert_eq!(header.compression(), Ok(codec));
             assert_eq!(header.base_offset, Offset(42));
@@ -80,7 +79,7 @@ fn kafka_batches_decode_to_expected_records_for_every_codec() {
             if codec == Compression::None {
                 assert_eq!(theirs.bytes(), ours.bytes());
             }
-            let from_client = only(
+            let from_client = single_batch(
                 &theirs
                     .with_header(theirs.placed(Offset(0), LeaderEpoch(-1)))
                     .bytes()
@@ -97,7 +96,7 @@ fn kafka_batches_decode_to_expected_records_for_every_codec() {
 
 #[test]
 fn log_append_time_batch_matches_kafka_byte_for_byte() {
-    let theirs = only(&golden("append-time-4.bin"));
+    let theirs = single_batch(&golden("append-time-4.bin"));
     assert_eq!(
         theirs.header().timestamp_type(),
         TimestampType::LogAppendTime
@@ -111,7 +110,7 @@ fn log_append_time_batch_matches_kafka_byte_for_byte() {
         TimestampType::CreateTime,
         Timestamp(TIME),
     );
-    let created = only(theirs.with_header(header).bytes());
+    let created = single_batch(theirs.with_header(header).bytes());
     let header = created.placed_at(
         Offset(42),
         LeaderEpoch(5),
@@ -130,7 +129,7 @@ fn transaction_markers_match_kafka_byte_for_byte() {
             committed,
             coordinator_epoch,
         };
-        let theirs = only(&golden(name));
+        let theirs = single_batch(&golden(name));
         assert!(theirs.header().is_control() && theirs.header().is_transactional());
         let record = theirs
             .records(1000)
@@ -146,7 +145,7 @@ fn transaction_markers_match_kafka_byte_for_byte() {
             ProducerId(4000),
             ProducerEpoch(3),
         );
-        let ours = only(&ours);
+        let ours = single_batch(&ours);
         let placed = ours.with_header(ours.placed(Offset(42), LeaderEpoch(5)));
         assert_eq!(placed.bytes(), theirs.bytes(), "{name}");
     }

@@ -4,24 +4,23 @@ use std::ops::ControlFlow;
 
 use proptest::prelude::*;
 use records::{
-    Batch, BatchBuilder, Compression, Record, RetainTerms, Retained, TimestampType,
+    Batch, BatchBuilder, Compression, Record, RetainOptions, Retained, TimestampType,
     increment_sequence,
 };
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 const INFLATED_MAX: u64 = 1 << 20;
 const HORIZON: Timestamp = Timestamp(1_800_000_000_000);
-const TERMS: RetainTerms = RetainTerms {
+const TERMS: RetainOptions = RetainOptions {
     inflated_bytes_max: INFLATED_MAX,
     delete_horizon: HORIZON,
     is_expiring: false,
 };
 
 /// Key byte, value length, timestamp and preceding offset gap.
-// RENAME Drawn RecordSpec
-type Drawn = (Option<u8>, Option<u16>, i64, i64);
+type RecordSpec = (Option<u8>, Option<u16>, i64, i64);
 
-fn build(codec: Compression, stamped: TimestampType, drawn: &[Drawn]) -> Batch {
+fn build(codec: Compression, stamped: TimestampType, drawn: &[RecordSpec]) -> Batch {
     let mut builder = BatchBuilder::new(Offset(1000))
         .leader_epoch(LeaderEpoch(7))
         .producer(ProducerId(9), ProducerEpoch(2), i32::MAX - 3)
@@ -100,14 +99,14 @@ proptest! {
         prop_assert_eq!(after.max_timestamp, latest.unwrap_or(before.max_timestamp));
 
         // A second pass that keeps everything changes nothing, not even the horizon.
-        let later = RetainTerms { delete_horizon: Timestamp(5), ..TERMS };
+        let later = RetainOptions { delete_horizon: Timestamp(5), ..TERMS };
         let again = left.retain(&later, |_| true).expect("well formed");
         prop_assert_eq!(again, if expected.is_empty() { Retained::Nothing } else { Retained::Whole });
     }
 
     #[test]
     fn corrupt_records_do_not_panic(at in 61_usize..400, value: u8) {
-        let drawn: Vec<Drawn> = (0..8).map(|n| (Some(n), Some(30), i64::from(n), 0)).collect();
+        let drawn: Vec<RecordSpec> = (0..8).map(|n| (Some(n), Some(30), i64::from(n), 0)).collect();
         let batch = build(Compression::None, TimestampType::CreateTime, &drawn);
         let mut bytes = batch.bytes().to_vec();
         let len = bytes.len();
@@ -126,7 +125,7 @@ fn expiring_marker_gets_delete_horizon_only_once() {
     };
     let bytes = marker.to_batch(Offset(5), Timestamp(77), ProducerId(1), ProducerEpoch(0));
     let batch = Batch::first(&bytes).expect("whole");
-    let terms = RetainTerms {
+    let terms = RetainOptions {
         is_expiring: true,
         ..TERMS
     };

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use proptest::prelude::*;
 use records::{
     AppendLimits, Batch, BatchBuilder, BatchError, BatchErrorKind, Compression, HEADER_LEN,
-    RecordRefusal, RefusedRecord, TimestampType, Validated, Validation,
+    RejectedRecord, RejectionReason, TimestampType, Validated, Validation,
 };
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
@@ -27,11 +27,10 @@ fn build(codec: Compression, count: usize) -> Bytes {
 fn patched(bytes: &Bytes, at: usize, with: &[u8]) -> Bytes {
     let mut bytes = bytes.to_vec();
     bytes[at..at + with.len()].copy_from_slice(with);
-    resealed(bytes)
+    with_valid_length_and_crc(bytes)
 }
 
-// RENAME resealed with_valid_length_and_crc
-fn resealed(mut bytes: Vec<u8>) -> Bytes {
+fn with_valid_length_and_crc(mut bytes: Vec<u8>) -> Bytes {
     let length = i32::try_from(bytes.len() - 12).expect("small");
     bytes[8..12].copy_from_slice(&length.to_be_bytes());
     let crc = crc32c::crc32c(&bytes[21..]);
@@ -113,14 +112,14 @@ fn malformed_records_are_rejected_for_every_codec() {
         let with_body = |body: Vec<u8>, count: i32| {
             let small: Vec<u8> = match codec {
                 Compression::None => body,
-                _ => recompressed(codec, &body),
+                _ => compress_body(codec, &body),
             };
             let mut bytes = build(codec, 1).to_vec();
             bytes.truncate(HEADER_LEN);
             bytes[23..27].copy_from_slice(&(count - 1).to_be_bytes());
             bytes[57..61].copy_from_slice(&count.to_be_bytes());
             bytes.extend(small);
-            resealed(bytes)
+            with_valid_length_and_crc(bytes)
         };
         let body = plain[HEADER_LEN..].to_vec();
         assert!(
@@ -132,7 +131,7 @@ fn malformed_records_are_rejected_for_every_codec() {
         lying[3] = 4;
         assert_eq!(
             validate(&with_body(lying, 3)),
-            Err(BatchError::LyingOffset {
+            Err(BatchError::OffsetDeltaMismatch {
                 index: 0,
                 offset_delta: 2
             })
@@ -140,11 +139,11 @@ fn malformed_records_are_rejected_for_every_codec() {
         let fewer = validate(&with_body(body.clone(), 2)).expect_err("a record too many");
         let more = validate(&with_body(body.clone(), 4)).expect_err("a record too few");
         assert!(
-            matches!(fewer, BatchError::RecordsDoNotFill { .. }),
+            matches!(fewer, BatchError::RecordCountMismatch { .. }),
             "{fewer}"
         );
         assert!(
-            matches!(more, BatchError::RecordsDoNotFill { .. }),
+            matches!(more, BatchError::RecordCountMismatch { .. }),
             "{more}"
         );
         let mut long = body.clone();
@@ -158,8 +157,7 @@ fn malformed_records_are_rejected_for_every_codec() {
 }
 
 /// Compresses the bytes that follow a batch header.
-// RENAME recompressed compress_body
-fn recompressed(codec: Compression, body: &[u8]) -> Vec<u8> {
+fn compress_body(codec: Compression, body: &[u8]) -> Vec<u8> {
     use std::io::Write;
     match codec {
         Compression::None => body.to_vec(),
@@ -238,9 +236,8 @@ fn compressed_record_above_topic_limit_is_rejected() {
     }
 }
 
-// RENAME refused_places rejected_indexes
-fn refused_places(error: &BatchError) -> Vec<i32> {
-    let refused = error.refused_records().iter();
+fn rejected_indexes(error: &BatchError) -> Vec<i32> {
+    let refused = error.rejected_records().iter();
     refused.map(|record| record.index).collect()
 }
 
@@ -257,7 +254,7 @@ fn error_lists_every_rejected_record() {
         }
         let error = validate_with(&builder.build(), &compacted).expect_err("without keys");
         assert_eq!(error.kind(), BatchErrorKind::Invalid);
-        assert_eq!(refused_places(&error), [1, 3, 4], "{}", codec.name());
+        assert_eq!(rejected_indexes(&error), [1, 3, 4], "{}", codec.name());
 
         let mut builder = BatchBuilder::new(Offset(0)).compression(codec);
         let late = Timestamp(NOW.0 + 3_600_001);
@@ -266,7 +263,7 @@ fn error_lists_every_rejected_record() {
         }
         let error = validate_with(&builder.build(), &compacted).expect_err("one is late");
         assert_eq!(error.kind(), BatchErrorKind::InvalidTimestamp);
-        assert_eq!(refused_places(&error), [0, 1], "{}", codec.name());
+        assert_eq!(rejected_indexes(&error), [0, 1], "{}", codec.name());
     }
 }
 
@@ -282,7 +279,7 @@ fn number_of_reported_records_is_bounded_by_batch_size() {
         ..AppendLimits::at(NOW)
     };
     let error = validate_with(&bytes, &compacted).expect_err("without keys");
-    let named = refused_places(&error).len();
+    let named = rejected_indexes(&error).len();
     assert!((1000..1000 + bytes.len()).contains(&named), "{named}");
 }
 
@@ -296,7 +293,7 @@ fn lz4_with_linked_blocks_is_rejected_but_still_readable() {
         out.write_all(&plain[HEADER_LEN..]).expect("memory");
         let mut bytes = build(Compression::Lz4, 3)[..HEADER_LEN].to_vec();
         bytes.extend(out.finish().expect("memory"));
-        resealed(bytes)
+        with_valid_length_and_crc(bytes)
     };
     let independent = with_blocks(lz4_flex::frame::BlockMode::Independent);
     assert!(validate(&independent).is_ok());
@@ -318,7 +315,7 @@ fn topic_key_timestamp_and_size_limits_are_enforced() {
     let bytes = builder.build();
     let late = validate_with(&bytes, &limits).expect_err("in the future");
     assert_eq!(
-        (late.kind(), refused_places(&late)),
+        (late.kind(), rejected_indexes(&late)),
         (BatchErrorKind::InvalidTimestamp, vec![1])
     );
     let compacted = AppendLimits {
@@ -328,9 +325,9 @@ fn topic_key_timestamp_and_size_limits_are_enforced() {
     };
     assert_eq!(
         validate_with(&bytes, &compacted),
-        Err(BatchError::Refused(vec![RefusedRecord {
+        Err(BatchError::RecordsRejected(vec![RejectedRecord {
             index: 1,
-            refusal: RecordRefusal::MissingKey
+            reason: RejectionReason::MissingKey
         }]))
     );
     let small = AppendLimits {
@@ -464,7 +461,7 @@ proptest! {
             let len = bytes.len();
             bytes[21 + (at - 21) % (len - 21)] = value;
         }
-        let bytes = resealed(bytes);
+        let bytes = with_valid_length_and_crc(bytes);
         let batch = Batch::first(&bytes).expect("the length is right");
         let limits = AppendLimits { timestamp_after_ms_max: i64::MAX, inflated_bytes_max: 1 << 20, ..AppendLimits::at(NOW) };
         let valid = batch.validate_for_append(&limits).is_ok();

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use types::{ControllerEpoch, Offset, Principal, Uuid};
 
 use super::Failure;
-use super::arguments::{AclArguments, AclCommand, AclWord, ResourceName, written};
+use super::arguments::{AclArguments, AclCommand, AclWord, ResourceName, to_kebab_case};
 use super::output::Output;
 
 /// A placeholder address that matches only ACLs for all hosts.
@@ -32,21 +32,21 @@ pub(crate) fn run(
         AclCommand::Add(arguments) => {
             let entries = entries(arguments)?;
             cluster.create_acls(&entries)?;
-            let reported = entries.iter().map(reported).collect::<Vec<_>>();
+            let reported = entries.iter().map(describe_acl).collect::<Vec<_>>();
             let text = format!("added: {}", reported.join("; "));
-            output.done(&text, &json!({"added": reported}))
+            output.print_result(&text, &json!({"added": reported}))
         }
         AclCommand::Remove(arguments) => {
             let entries = entries(arguments)?;
             match cluster.delete_acls(&entries)? {
                 0 => {
-                    let reported = entries.iter().map(reported).collect::<Vec<_>>();
+                    let reported = entries.iter().map(describe_acl).collect::<Vec<_>>();
                     let reason = format!("there is no such ACL: {}", reported.join("; "));
-                    Err(Failure::new(super::failure::REFUSED, reason, ""))
+                    Err(Failure::new(super::failure::REJECTED, reason, ""))
                 }
                 count => {
                     let text = format!("removed {count}");
-                    output.done(&text, &json!({"removed": count}))
+                    output.print_result(&text, &json!({"removed": count}))
                 }
             }
         }
@@ -117,7 +117,7 @@ fn actions(arguments: &AclArguments) -> Result<Vec<(Operation, Resource<'_>)>, F
         _ if *resource_type != ResourceType::Topic => {
             return Err(Failure::usage(format!(
                 "--producer and --consumer need a topic, such as topic:orders, but the resource is a {}",
-                written(resource_type.name())
+                to_kebab_case(resource_type.name())
             )));
         }
         (true, false) => &[Write, Describe, Create],
@@ -177,7 +177,8 @@ fn entries(arguments: &AclArguments) -> Result<Vec<AccessControlEntryRecord>, Fa
 /// Formats an ACL as a row of `acl list`.
 fn columns(entry: &AccessControlEntryRecord) -> [String; 5] {
     let number = |number: i8| format!("unknown ({number})");
-    let named = |name: Option<&'static str>, code: i8| name.map_or_else(|| number(code), written);
+    let named =
+        |name: Option<&'static str>, code: i8| name.map_or_else(|| number(code), to_kebab_case);
     let kind = ResourceType::from_number(entry.resource_type);
     let kind = named(kind.map(ResourceType::name), entry.resource_type);
     let is_prefixed = entry.pattern_type == PatternType::Prefixed.number();
@@ -197,8 +198,7 @@ fn columns(entry: &AccessControlEntryRecord) -> [String; 5] {
     ]
 }
 
-// RENAME reported describe_acl
-fn reported(entry: &AccessControlEntryRecord) -> String {
+fn describe_acl(entry: &AccessControlEntryRecord) -> String {
     let [principal, permission, operation, resource, host] = columns(entry);
     match host.as_str() {
         "*" => format!("{permission} {principal} {operation} {resource}"),
@@ -215,7 +215,7 @@ fn list(
     let named = named.map(principal);
     let concerns = |entry: &AccessControlEntryRecord| {
         let is_named = named.as_deref().is_none_or(|it| *it == *entry.principal);
-        is_named && resource.is_none_or(|resource| affects(entry, resource))
+        is_named && resource.is_none_or(|resource| applies_to(entry, resource))
     };
     let entries = cluster.acls()?;
     let mut rows: Vec<_> = entries
@@ -231,8 +231,7 @@ fn list(
     )
 }
 
-// RENAME affects applies_to
-fn affects(entry: &AccessControlEntryRecord, resource: &ResourceName) -> bool {
+fn applies_to(entry: &AccessControlEntryRecord, resource: &ResourceName) -> bool {
     let own = &*entry.resource_name;
     let is_named = match PatternType::from_number(entry.pattern_type) {
         Some(PatternType::Prefixed) => resource.name.starts_with(own),
@@ -264,7 +263,7 @@ fn explain(
     let AuthorizerSettings {
         super_users,
         allow_everyone,
-    } = settings(cluster)?;
+    } = authorizer_settings(cluster)?;
     let principal: Principal = principal(text)
         .parse()
         .map_err(|_| Failure::usage(format!("{text} is not a principal")))?;
@@ -280,7 +279,7 @@ fn explain(
     let decision =
         Authorizer::new(&super_users, allow_everyone).decide(access, &client, operation, asked);
     let rule = match decision.rule {
-        Rule::Entry(entry) => reported(entry),
+        Rule::Entry(entry) => describe_acl(entry),
         rule => rule.to_string(),
     };
     let word = match decision.is_allowed {
@@ -289,13 +288,13 @@ fn explain(
     };
     let value = json!({
         "principal": client.principal.to_string(),
-        "operation": written(operation.name()),
-        "resource": format!("{}:{}", written(resource.resource_type.name()), resource.name),
+        "operation": to_kebab_case(operation.name()),
+        "resource": format!("{}:{}", to_kebab_case(resource.resource_type.name()), resource.name),
         "host": host,
         "allowed": decision.is_allowed,
         "rule": rule,
     });
-    output.done(&format!("{word}: {rule}"), &value)
+    output.print_result(&format!("{word}: {rule}"), &value)
 }
 
 struct AuthorizerSettings {
@@ -305,8 +304,7 @@ struct AuthorizerSettings {
 }
 
 /// Reads `super.users` and `allow.everyone.if.no.acl.found` from the first broker.
-// RENAME settings authorizer_settings
-fn settings(cluster: &mut Cluster) -> Result<AuthorizerSettings, Failure> {
+fn authorizer_settings(cluster: &mut Cluster) -> Result<AuthorizerSettings, Failure> {
     let broker = cluster.brokers().map(|broker| broker.id).next();
     let configs = match broker {
         Some(broker) => cluster.describe_configs(&ConfigResource::Broker(broker))?,
@@ -340,7 +338,7 @@ mod tests {
     fn added(words: &str) -> Option<String> {
         let parsed = Add::try_parse_from(["add"].into_iter().chain(words.split(' '))).ok()?;
         let entries = entries(&parsed.arguments).ok()?;
-        let text: Vec<String> = entries.iter().map(reported).collect();
+        let text: Vec<String> = entries.iter().map(describe_acl).collect();
         Some(text.join(", ").replace("allow User:alice ", ""))
     }
 

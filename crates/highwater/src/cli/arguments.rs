@@ -14,7 +14,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
-pub(crate) use access::{AclArguments, AclCommand, AclWord, ResourceName, written};
+pub(crate) use access::{AclArguments, AclCommand, AclWord, ResourceName, to_kebab_case};
 pub(crate) use operating::{
     ClusterCommand, DescribeCommand, ElectCommand, ElectionKind, ExplainCommand, ImportCommand,
     ReassignCommand, TransactionCommand,

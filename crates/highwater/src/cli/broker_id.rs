@@ -7,17 +7,15 @@ use settings::{BrokerConfig, Properties};
 
 use super::Failure;
 use super::failure::FAILED;
-use super::zookeeper_client::Ensemble;
+use super::zookeeper_client::ZookeeperClient;
 use crate::server::wiring;
 
 /// Timeout for ZooKeeper requests. It is generous because ZooKeeper may still be starting.
-// RENAME LIMIT ZOOKEEPER_TIMEOUT
-const LIMIT: Duration = Duration::from_secs(60);
+const ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Parses the config of a ZooKeeper-mode broker without an ID, using a placeholder ID. Returns
 /// `None` for any other file, or if the file has other errors, which the final parse reports.
-// RENAME without_id config_without_id
-fn without_id(properties: &Properties) -> Option<BrokerConfig> {
+fn config_without_id(properties: &Properties) -> Option<BrokerConfig> {
     let text = |key: &str| properties.get(key).map_or("", str::trim);
     let is_missing = text("node.id").is_empty() && ["", "-1"].contains(&text("broker.id"));
     if !is_missing || text("zookeeper.connect").is_empty() {
@@ -30,19 +28,20 @@ fn without_id(properties: &Properties) -> Option<BrokerConfig> {
 }
 
 /// Sets `node.id` to the ID stored in the log directories, if the file has none.
-// RENAME add_known add_stored
-pub(super) fn add_known(properties: &mut Properties) {
-    if let Some(id) = without_id(properties).as_ref().and_then(wiring::known_node) {
+pub(super) fn add_stored(properties: &mut Properties) {
+    if let Some(id) = config_without_id(properties)
+        .as_ref()
+        .and_then(wiring::stored_node_id)
+    {
         properties.set("node.id", id);
     }
 }
 
 /// Sets a placeholder ID and returns `true` if ZooKeeper would generate one. No real broker gets
 /// the placeholder.
-// RENAME assume add_placeholder
-pub(super) fn assume(properties: &mut Properties) -> bool {
-    add_known(properties);
-    let config = without_id(properties).and_then(|config| config.zookeeper);
+pub(super) fn add_placeholder(properties: &mut Properties) -> bool {
+    add_stored(properties);
+    let config = config_without_id(properties).and_then(|config| config.zookeeper);
     let is_generated = config.is_some_and(|zookeeper| zookeeper.generates_ids);
     if is_generated {
         properties.set("node.id", i32::MAX.to_string());
@@ -52,19 +51,20 @@ pub(super) fn assume(properties: &mut Properties) -> bool {
 
 /// Generates an ID in ZooKeeper if neither the file nor the log directories have one.
 pub(super) fn generate(properties: &mut Properties) -> Result<(), Failure> {
-    add_known(properties);
-    let Some(config) = without_id(properties) else {
+    add_stored(properties);
+    let Some(config) = config_without_id(properties) else {
         return Ok(());
     };
     let ensemble = config.zookeeper.as_ref();
     let Some(zookeeper) = ensemble.filter(|ensemble| ensemble.generates_ids) else {
         return Ok(());
     };
-    let generated = Ensemble::connect(zookeeper, LIMIT).and_then(|mut ensemble| {
-        let generated = ensemble.generate_broker_id();
-        ensemble.close();
-        generated
-    });
+    let generated =
+        ZookeeperClient::connect(zookeeper, ZOOKEEPER_TIMEOUT).and_then(|mut ensemble| {
+            let generated = ensemble.generate_broker_id();
+            ensemble.close();
+            generated
+        });
     let id = generated.map_err(|reason| {
         let message =
             format!("broker.id is missing, and ZooKeeper could not generate one: {reason}");
@@ -90,7 +90,7 @@ mod tests {
         let id = |more: &str| {
             let text = format!("log.dirs={path}\n{more}");
             let mut properties = Properties::parse(&text).expect("properties");
-            add_known(&mut properties);
+            add_stored(&mut properties);
             properties.get("node.id").map(str::to_owned)
         };
         assert_eq!(id("zookeeper.connect=zk\n").as_deref(), Some("1003"));

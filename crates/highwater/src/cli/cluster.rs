@@ -9,7 +9,7 @@ mod status;
 mod tally;
 mod zookeeper;
 
-use client::{Cluster, Member, TopicState};
+use client::{Cluster, RegisteredBroker, TopicState};
 use serde_json::{Value, json};
 
 use super::arguments::ClusterCommand;
@@ -35,24 +35,27 @@ pub(crate) fn run(
 /// Unregisters a broker that is stopped and has no replicas.
 fn unregister(broker: i32, cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
     let topics = cluster.describe_topics(None)?;
-    if let Some(failure) = still_needed(broker, &topics, &cluster.members()?) {
+    if let Some(failure) = unregister_error(broker, &topics, &cluster.registered_brokers()?) {
         return Err(failure);
     }
     cluster.unregister(broker)?;
-    output.done(
+    output.print_result(
         &format!("unregistered broker {broker}"),
         &json!({"unregistered": broker}),
     )
 }
 
 /// Returns an error if the broker still has replicas or is running.
-// RENAME still_needed unregister_error
-fn still_needed(broker: i32, topics: &[TopicState], members: &[Member]) -> Option<Failure> {
-    let rejected = |reason, remedy| Failure::new(failure::REFUSED, reason, remedy);
+fn unregister_error(
+    broker: i32,
+    topics: &[TopicState],
+    members: &[RegisteredBroker],
+) -> Option<Failure> {
+    let rejected = |reason, remedy| Failure::new(failure::REJECTED, reason, remedy);
     let partitions = topics.iter().flat_map(|topic| &topic.partitions);
     let kept = partitions.filter(|partition| partition.replicas.contains(&broker));
     let kept = kept.count();
-    let is_running = |member: &Member| member.broker.id == broker && !member.fenced;
+    let is_running = |member: &RegisteredBroker| member.broker.id == broker && !member.fenced;
     if kept > 0 {
         let kept = humanize::count(kept, "partition");
         let reason = format!("broker {broker} has replicas of {kept}");
@@ -65,8 +68,7 @@ fn still_needed(broker: i32, topics: &[TopicState], members: &[Member]) -> Optio
     is_running.then(|| rejected(format!("broker {broker} is running"), "Stop it first."))
 }
 
-// RENAME merge merge_json
-fn merge(into: &mut Value, from: Value) {
+fn merge_json(into: &mut Value, from: Value) {
     if let (Value::Object(into), Value::Object(from)) = (into, from) {
         into.extend(from);
     }
@@ -94,8 +96,8 @@ mod tests {
         ]
     }
 
-    pub(super) fn member(id: i32, fenced: bool) -> Member {
-        Member {
+    pub(super) fn member(id: i32, fenced: bool) -> RegisteredBroker {
+        RegisteredBroker {
             broker: Broker {
                 id,
                 host: "h".to_owned(),
@@ -109,8 +111,9 @@ mod tests {
     #[test]
     fn only_stopped_broker_without_replicas_can_be_unregistered() {
         let members = [member(3, true), member(4, false), member(5, true)];
-        let reason =
-            |broker| still_needed(broker, &topics(), &members).map(|failure| failure.to_string());
+        let reason = |broker| {
+            unregister_error(broker, &topics(), &members).map(|failure| failure.to_string())
+        };
         assert_eq!(
             reason(3).as_deref(),
             Some("broker 3 has replicas of 3 partitions")

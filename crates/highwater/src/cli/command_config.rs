@@ -7,15 +7,14 @@ use std::sync::Arc;
 use authentication::{Credentials, Mechanism};
 use settings::{LoginModule, Properties, SecurityProtocol};
 use tls::rustls::ClientConfig;
-use tls::{ClientTls, Offered, client_config};
+use tls::{ClientTls, EnabledProtocols, client_config};
 
 use super::Failure;
 use super::failure::USAGE;
 use super::server::Machine;
 
 /// An error message, which is printed after the file name.
-// RENAME Why ErrorMessage
-type Why = String;
+type ErrorMessage = String;
 
 /// The client's security settings. The default is plaintext without authentication.
 #[derive(Debug, Default)]
@@ -39,42 +38,40 @@ pub(super) fn read(path: &Path) -> Result<Security, Failure> {
         })
 }
 
-fn resolve(properties: &Properties) -> Result<Properties, Why> {
+fn resolve(properties: &Properties) -> Result<Properties, ErrorMessage> {
     settings::resolve_client(properties, &Machine).map_err(|errors| {
         let errors: Vec<String> = errors.iter().map(ToString::to_string).collect();
         errors.join("\n       ")
     })
 }
 
-// RENAME set non_empty
-fn set<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
+fn non_empty<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
     let text = properties.get(key).map(str::trim);
     text.filter(|text| !text.is_empty())
 }
 
-fn security(properties: &Properties) -> Result<Security, Why> {
-    let name = set(properties, "security.protocol").unwrap_or("PLAINTEXT");
+fn security(properties: &Properties) -> Result<Security, ErrorMessage> {
+    let name = non_empty(properties, "security.protocol").unwrap_or("PLAINTEXT");
     let protocol = SecurityProtocol::parse(name).ok_or_else(|| {
         format!("security.protocol={name} is not supported. Use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
     })?;
     let (has_tls, has_sasl) = (protocol.has_tls(), protocol.has_sasl());
     Ok(Security {
         encryption: has_tls.then(|| encryption(properties)).transpose()?,
-        login: has_sasl.then(|| login(properties)).transpose()?,
+        login: has_sasl.then(|| credentials(properties)).transpose()?,
     })
 }
 
-// RENAME login credentials
-fn login(properties: &Properties) -> Result<Credentials, Why> {
-    let name = set(properties, "sasl.mechanism").unwrap_or("GSSAPI");
-    let mechanism = Mechanism::of(name)
+fn credentials(properties: &Properties) -> Result<Credentials, ErrorMessage> {
+    let name = non_empty(properties, "sasl.mechanism").unwrap_or("GSSAPI");
+    let mechanism = Mechanism::from_name(name)
         .filter(|it| Mechanism::WITH_PASSWORD.contains(it))
         .ok_or_else(|| {
             let known = Mechanism::WITH_PASSWORD.map(Mechanism::name).join(", ");
             format!("sasl.mechanism={name} is not supported. Use {known}")
         })?;
     LoginModule::check_allowed(mechanism, |key| properties.get(key))?;
-    let text = set(properties, "sasl.jaas.config").ok_or(
+    let text = non_empty(properties, "sasl.jaas.config").ok_or(
         "sasl.jaas.config is missing. Set it to a login module with username and password, or specify a JAAS file with a KafkaClient \
          section in KAFKA_OPTS=-Djava.security.auth.login.config=PATH",
     )?;
@@ -99,8 +96,8 @@ fn login(properties: &Properties) -> Result<Credentials, Why> {
     })
 }
 
-fn encryption(properties: &Properties) -> Result<Arc<ClientConfig>, Why> {
-    let set = |key: &str| set(properties, key);
+fn encryption(properties: &Properties) -> Result<Arc<ClientConfig>, ErrorMessage> {
+    let set = |key: &str| non_empty(properties, key);
     let file = |key: &str| {
         let path = set(key)?;
         let read = std::fs::read(path);
@@ -114,13 +111,13 @@ fn encryption(properties: &Properties) -> Result<Arc<ClientConfig>, Why> {
             .map_err(|reason| format!("ssl.truststore.certificates cannot be used: {reason}"))?,
         (None, Some(bytes)) => tls::trusted(&bytes?, set("ssl.truststore.password"))
             .map_err(|reason| format!("ssl.truststore.location cannot be used: {reason}"))?,
-        (None, None) => crate::trust::machine_certificates()?,
+        (None, None) => crate::trust::system_certificates()?,
     };
     let key_password = set("ssl.key.password");
     let texts = set("ssl.keystore.key").zip(set("ssl.keystore.certificate.chain"));
     let identity = match (texts, file("ssl.keystore.location")) {
         (Some((key, chain)), _) => Some(
-            tls::identity_of_texts(key, chain, key_password)
+            tls::identity_from_pem(key, chain, key_password)
                 .map_err(|reason| format!("ssl.keystore.key cannot be used: {reason}"))?,
         ),
         (None, Some(bytes)) => Some(
@@ -138,6 +135,6 @@ fn encryption(properties: &Properties) -> Result<Arc<ClientConfig>, Why> {
         revocation_lists: lists.transpose()?,
         identity,
         verifies_host: algorithm.is_none_or(|name| !name.trim().is_empty()),
-        offered: Offered::default(),
+        offered: EnabledProtocols::default(),
     })
 }

@@ -21,7 +21,7 @@ pub(crate) fn run(
             all,
             explain,
         } => {
-            let (resource, rest) = resource(whose)?;
+            let (resource, rest) = parse_resource(whose)?;
             if !rest.is_empty() {
                 return Err(Failure::usage(format!("unexpected {}", rest.join(" "))));
             }
@@ -35,7 +35,7 @@ pub(crate) fn run(
             whose_and_what,
             dry_run,
         } => {
-            let (resource, rest) = resource(whose_and_what)?;
+            let (resource, rest) = parse_resource(whose_and_what)?;
             let change = |pair: &String| match pair.split_once('=') {
                 Some((key, value)) => Ok(ConfigChange::Set(key.to_owned(), value.to_owned())),
                 None => Err(Failure::usage(format!("{pair} is not KEY=VALUE"))),
@@ -47,7 +47,7 @@ pub(crate) fn run(
             whose_and_what,
             dry_run,
         } => {
-            let (resource, rest) = resource(whose_and_what)?;
+            let (resource, rest) = parse_resource(whose_and_what)?;
             let changes: Vec<_> = rest.iter().cloned().map(ConfigChange::Delete).collect();
             self::change(&resource, &changes, change_mode(*dry_run), cluster, output)
         }
@@ -55,8 +55,7 @@ pub(crate) fn run(
 }
 
 /// Parses a leading `topic NAME`, `broker ID` or `brokers`, and returns the remaining arguments.
-// RENAME resource parse_resource
-fn resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
+fn parse_resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
     let words: (&str, &[String]) = match words {
         [kind, rest @ ..] => (kind.as_str(), rest),
         [] => ("", &[]),
@@ -138,7 +137,7 @@ fn note(entry: &ConfigEntry) -> Option<&'static str> {
     let ours = settings::topic_setting(&entry.name)
         .is_some_and(|setting| entry.documentation.as_deref() == Some(setting.doc));
     if ours {
-        settings::note(&entry.name, entry.value.as_deref()?)
+        settings::ignored_reason(&entry.name, entry.value.as_deref()?)
     } else {
         None
     }
@@ -188,5 +187,5 @@ pub(crate) fn change(
         "changed"
     };
     let value = json!({"changed": reported, "dry_run": dry_run});
-    output.done(&format!("{how}: {}{note}", reported.join(", ")), &value)
+    output.print_result(&format!("{how}: {}{note}", reported.join(", ")), &value)
 }

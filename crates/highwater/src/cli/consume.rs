@@ -19,12 +19,11 @@ use super::arguments::ConsumeCommand;
 use super::output::{self, Output};
 use super::partition_names;
 use super::progress::Progress;
-use super::signals::Stop;
+use super::signals::StopSignal;
 use printer::{Printer, StandardOutput};
 
 /// Timeout for one fetch, and for one attempt to print.
-// RENAME WAIT POLL_TIMEOUT
-const WAIT: Duration = Duration::from_millis(250);
+const POLL_TIMEOUT: Duration = Duration::from_millis(250);
 /// Interval between offset commits.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -39,11 +38,11 @@ pub(crate) fn run(
         (None, false) => Format::parse("%s\\n")?,
     };
     let start = match (&command.offset, command.from_beginning) {
-        (Some(text), _) => offset(text)?,
+        (Some(text), _) => parse_offset(text)?,
         (None, true) => OffsetSpec::Earliest,
         (None, false) => OffsetSpec::Latest,
     };
-    let mut reading = Reading {
+    let mut reading = Consumer {
         command,
         start,
         printer: Printer::new(
@@ -53,15 +52,15 @@ pub(crate) fn run(
             command.max.unwrap_or(u64::MAX),
         ),
         has_reader: true,
-        took_all: true,
-        stop: Stop::listen(),
+        accepted_all: true,
+        stop: StopSignal::listen(),
         progress: Progress::new("read"),
         last_record: Instant::now(),
         last_success: Instant::now(),
     };
     let outcome = match &command.group {
-        Some(group) => reading.as_member(cluster, group),
-        None => reading.alone(cluster),
+        Some(group) => reading.run_in_group(cluster, group),
+        None => reading.run_standalone(cluster),
     };
     reading
         .progress
@@ -70,49 +69,45 @@ pub(crate) fn run(
 }
 
 /// The state of a running `consume` command.
-// RENAME Reading Consumer
-struct Reading<'c> {
+struct Consumer<'c> {
     command: &'c ConsumeCommand,
     start: OffsetSpec,
     printer: Printer<'c, StandardOutput>,
     /// `false` once standard output has been closed by its reader.
     has_reader: bool,
     /// Whether the printer accepted all records of the last fetch.
-    // RENAME took_all accepted_all
-    took_all: bool,
-    stop: Stop,
+    accepted_all: bool,
+    stop: StopSignal,
     progress: Progress,
     last_record: Instant,
     last_success: Instant,
 }
 
-impl Reading<'_> {
-    // RENAME alone run_standalone
-    fn alone(&mut self, cluster: &mut Cluster) -> Result<(), Failure> {
+impl Consumer<'_> {
+    fn run_standalone(&mut self, cluster: &mut Cluster) -> Result<(), Failure> {
         let count = cluster.find_topic(&self.command.topic)?;
         let all: Vec<i32> = (0..).take(count).collect();
-        let partitions = chosen(&self.command.topic, &all, &self.command.partition)?;
+        let partitions = select_partitions(&self.command.topic, &all, &self.command.partition)?;
         let from = cluster.offsets(&self.command.topic, &partitions, self.start)?;
-        let mut fetcher = Fetcher::new(&self.command.topic, from, self.reset());
+        let mut fetcher = Fetcher::new(&self.command.topic, from, self.reset_position());
         let mut printed = fetcher.positions();
-        while !self.is_over(&fetcher) {
-            self.read_some(cluster, &mut fetcher, &mut printed)?;
+        while !self.is_finished(&fetcher) {
+            self.poll(cluster, &mut fetcher, &mut printed)?;
         }
         Ok(())
     }
 
-    // RENAME as_member run_in_group
-    fn as_member(&mut self, cluster: &mut Cluster, group: &str) -> Result<(), Failure> {
+    fn run_in_group(&mut self, cluster: &mut Cluster, group: &str) -> Result<(), Failure> {
         cluster.find_topic(&self.command.topic)?;
         let mut membership = Membership::join(cluster, group, &self.command.topic)?;
         let mut fetcher = self.resume(cluster, group, &membership)?;
         let mut printed = fetcher.positions();
         let mut committed = Instant::now();
         let outcome = loop {
-            if self.is_over(&fetcher) {
+            if self.is_finished(&fetcher) {
                 break Ok(());
             }
-            if let Err(failure) = self.read_some(cluster, &mut fetcher, &mut printed) {
+            if let Err(failure) = self.poll(cluster, &mut fetcher, &mut printed) {
                 break Err(failure);
             }
             let mut is_member = membership.heartbeat(cluster)?;
@@ -123,7 +118,7 @@ impl Reading<'_> {
             if !is_member {
                 // The old generation may still commit during the rebalance.
                 let _ = membership.commit(cluster, &printed);
-                self.printer.give_up();
+                self.printer.discard_pending();
                 membership.rejoin(cluster)?;
                 fetcher = self.resume(cluster, group, &membership)?;
                 printed = fetcher.positions();
@@ -146,7 +141,10 @@ impl Reading<'_> {
         membership: &Membership,
     ) -> Result<Fetcher, Failure> {
         let topic = &self.command.topic;
-        let mut committed = cluster.committed(group)?.remove(topic).unwrap_or_default();
+        let mut committed = cluster
+            .committed_offsets(group)?
+            .remove(topic)
+            .unwrap_or_default();
         committed.retain(|partition, _| membership.assigned().contains(partition));
         let mut from = committed;
         let fresh: Vec<i32> = membership
@@ -159,13 +157,12 @@ impl Reading<'_> {
             cluster.refresh(topic)?;
             from.extend(cluster.offsets(topic, &fresh, self.start)?);
         }
-        Ok(Fetcher::new(topic, from, self.reset()))
+        Ok(Fetcher::new(topic, from, self.reset_position()))
     }
 
     /// Returns the reset position for an out-of-range offset. Resetting to the same absolute offset
     /// would fail again.
-    // RENAME reset reset_position
-    fn reset(&self) -> OffsetSpec {
+    fn reset_position(&self) -> OffsetSpec {
         match self.start {
             OffsetSpec::Latest | OffsetSpec::BeforeEnd(_) => OffsetSpec::Latest,
             OffsetSpec::Earliest | OffsetSpec::AtTime(_) | OffsetSpec::At(_) => {
@@ -174,45 +171,42 @@ impl Reading<'_> {
         }
     }
 
-    // RENAME is_over is_finished
-    fn is_over(&self, fetcher: &Fetcher) -> bool {
+    fn is_finished(&self, fetcher: &Fetcher) -> bool {
         let timeout = self.command.timeout.map(Duration::from_secs_f64);
         let is_done = || {
             self.printer.is_full()
                 || (self.command.exit_at_end && fetcher.is_at_end())
                 || timeout.is_some_and(|timeout| self.last_record.elapsed() >= timeout)
         };
-        self.stop.is_asked() || !self.has_reader || (!self.printer.is_behind() && is_done())
+        self.stop.is_requested() || !self.has_reader || (!self.printer.has_pending() && is_done())
     }
 
-    // RENAME read_some poll
-    fn read_some(
+    fn poll(
         &mut self,
         cluster: &mut Cluster,
         fetcher: &mut Fetcher,
         printed: &mut BTreeMap<i32, i64>,
     ) -> Result<(), Failure> {
-        if self.printer.is_behind() {
+        if self.printer.has_pending() {
             return self.print(fetcher, printed);
         }
         if fetcher.positions().is_empty() {
-            thread::sleep(WAIT);
+            thread::sleep(POLL_TIMEOUT);
             return Ok(());
         }
-        let wait = self
-            .command
-            .timeout
-            .map_or(WAIT, |most| WAIT.min(Duration::from_secs_f64(most)));
+        let wait = self.command.timeout.map_or(POLL_TIMEOUT, |most| {
+            POLL_TIMEOUT.min(Duration::from_secs_f64(most))
+        });
         match fetcher.poll(cluster, wait) {
             Ok(fetched) => {
                 self.last_success = Instant::now();
                 if !fetched.is_empty() {
                     self.last_record = Instant::now();
                 }
-                self.took_all = self.printer.take(&fetched)?;
+                self.accepted_all = self.printer.buffer(&fetched)?;
                 self.print(fetcher, printed)
             }
-            Err(error) if self.may_pass(&error, cluster) => {
+            Err(error) if self.should_retry(&error, cluster) => {
                 thread::sleep(Duration::from_millis(100));
                 // If the refresh fails, the next failed fetch repeats it.
                 let _ = cluster.refresh(&self.command.topic);
@@ -229,17 +223,17 @@ impl Reading<'_> {
         fetcher: &Fetcher,
         printed: &mut BTreeMap<i32, i64>,
     ) -> Result<(), Failure> {
-        match self.printer.print(printed, WAIT) {
+        match self.printer.print(printed, POLL_TIMEOUT) {
             Ok(()) => {}
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => self.has_reader = false,
-            Err(error) => return Err(output::unwritten(&error)),
+            Err(error) => return Err(output::write_failure(&error)),
         }
-        if self.printer.is_behind() {
+        if self.printer.has_pending() {
             self.last_record = Instant::now();
             return Ok(());
         }
         self.has_reader &= self.printer.has_reader();
-        if self.took_all {
+        if self.accepted_all {
             // Skip any trailing offsets without records, such as transaction markers.
             *printed = fetcher.positions();
         }
@@ -247,15 +241,13 @@ impl Reading<'_> {
         Ok(())
     }
 
-    // RENAME may_pass should_retry
-    fn may_pass(&self, error: &ClientError, cluster: &Cluster) -> bool {
+    fn should_retry(&self, error: &ClientError, cluster: &Cluster) -> bool {
         error.is_retriable() && self.last_success.elapsed() < cluster.timeout()
     }
 }
 
 /// Parses the value of an offset option.
-// RENAME offset parse_offset
-pub(crate) fn offset(text: &str) -> Result<OffsetSpec, Failure> {
+pub(crate) fn parse_offset(text: &str) -> Result<OffsetSpec, Failure> {
     let number = |text: &str| text.parse::<i64>().ok().filter(|&number| number >= 0);
     let spec = match text {
         "earliest" | "beginning" => Some(OffsetSpec::Earliest),
@@ -275,13 +267,15 @@ pub(crate) fn offset(text: &str) -> Result<OffsetSpec, Failure> {
 
 /// Returns the requested partitions, or all partitions if none is requested. Fails if one does not
 /// exist.
-// RENAME chosen select_partitions
-// RENAME asked requested
-pub(crate) fn chosen(topic: &str, all: &[i32], asked: &[i32]) -> Result<Vec<i32>, Failure> {
-    match asked.iter().find(|index| !all.contains(index)) {
+pub(crate) fn select_partitions(
+    topic: &str,
+    all: &[i32],
+    requested: &[i32],
+) -> Result<Vec<i32>, Failure> {
+    match requested.iter().find(|index| !all.contains(index)) {
         Some(missing) => Err(partition_names::no_partition(topic, missing, all.len())),
-        None if asked.is_empty() => Ok(all.to_vec()),
-        None => Ok(asked.to_vec()),
+        None if requested.is_empty() => Ok(all.to_vec()),
+        None => Ok(requested.to_vec()),
     }
 }
 
@@ -291,10 +285,15 @@ mod tests {
 
     #[test]
     fn offset_parses_absolute_relative_time_and_keyword_forms() {
-        assert_eq!(offset("7").expect("number"), OffsetSpec::At(7));
-        assert_eq!(offset("-7").expect("distance"), OffsetSpec::BeforeEnd(7));
-        assert_eq!(offset("@7").expect("time"), OffsetSpec::AtTime(7));
-        assert_eq!(offset("end").expect("word"), OffsetSpec::Latest);
-        assert!(offset("--7").is_err() && offset("").is_err() && offset("x").is_err());
+        assert_eq!(parse_offset("7").expect("number"), OffsetSpec::At(7));
+        assert_eq!(
+            parse_offset("-7").expect("distance"),
+            OffsetSpec::BeforeEnd(7)
+        );
+        assert_eq!(parse_offset("@7").expect("time"), OffsetSpec::AtTime(7));
+        assert_eq!(parse_offset("end").expect("word"), OffsetSpec::Latest);
+        assert!(
+            parse_offset("--7").is_err() && parse_offset("").is_err() && parse_offset("x").is_err()
+        );
     }
 }

@@ -17,8 +17,7 @@ const PREFIX: &str = "KAFKA_";
 const CLUSTER_ID: &str = "CLUSTER_ID";
 
 /// Variables that configure the JVM and logging in Kafka's image. They are not broker settings.
-// RENAME NOT_SETTINGS IGNORED_VARIABLES
-const NOT_SETTINGS: [&str; 13] = [
+const IGNORED_VARIABLES: [&str; 13] = [
     "KAFKA_GC_LOG_OPTS",
     "KAFKA_HEAP_OPTS",
     "KAFKA_JMX_HOSTNAME",
@@ -35,8 +34,7 @@ const NOT_SETTINGS: [&str; 13] = [
 ];
 
 /// The directory that contains the files named by [`SECRET_FILES`].
-// RENAME SECRETS SECRETS_DIRECTORY
-const SECRETS: &str = "/etc/kafka/secrets";
+const SECRETS_DIRECTORY: &str = "/etc/kafka/secrets";
 
 const TRUST_STORE: &str = "ssl.truststore.location";
 
@@ -65,8 +63,7 @@ const SINGLE_NODE: [(&str, &str); 6] = [
 ];
 
 /// The default data directory of the package and the container image.
-// RENAME DATA DATA_DIRECTORY
-const DATA: &str = "/var/lib/highwater";
+const DATA_DIRECTORY: &str = "/var/lib/highwater";
 
 /// Runs a node with the settings from its optional file and from the environment, which takes
 /// precedence.
@@ -82,7 +79,7 @@ pub(super) fn run(command: &ServerCommand) -> Result<(), Failure> {
     };
     let mut properties = merge(file, variables());
     let variable = |name: &str| std::env::var(name).ok();
-    add_secrets(&mut properties, Path::new(SECRETS), variable)?;
+    add_secrets(&mut properties, Path::new(SECRETS_DIRECTORY), variable)?;
     for (key, value) in &command.overrides {
         properties.set(key, value);
     }
@@ -90,7 +87,7 @@ pub(super) fn run(command: &ServerCommand) -> Result<(), Failure> {
     broker_id::generate(&mut properties)?;
     let config = server::config(&properties, "the environment")?;
     let cluster_id = std::env::var(CLUSTER_ID).unwrap_or_default();
-    format(&config, cluster_id.trim())?;
+    format_storage(&config, cluster_id.trim())?;
     wiring::run(config).map_err(Failure::failed)
 }
 
@@ -107,7 +104,7 @@ fn merge(
     variables: impl Iterator<Item = (String, String)>,
 ) -> Properties {
     for (name, value) in variables {
-        if let Some(key) = key(&name) {
+        if let Some(key) = setting_name(&name) {
             properties.set(key, value);
         }
     }
@@ -125,7 +122,7 @@ fn merge(
         properties.set("listeners", on_all_addresses(&advertised));
     }
     if !has_directory {
-        properties.set("log.dirs", DATA);
+        properties.set("log.dirs", DATA_DIRECTORY);
     }
     properties
 }
@@ -181,11 +178,10 @@ fn add_secrets(
 
 /// Converts a variable name to a setting name: `_` becomes a dot, `__` an underscore and `___` a
 /// dash.
-// RENAME key setting_name
-fn key(variable: &str) -> Option<String> {
+fn setting_name(variable: &str) -> Option<String> {
     let name = variable.strip_prefix(PREFIX)?;
     let names_file = SECRET_FILES.iter().any(|(name, _)| *name == variable);
-    if name.is_empty() || names_file || NOT_SETTINGS.contains(&variable) {
+    if name.is_empty() || names_file || IGNORED_VARIABLES.contains(&variable) {
         return None;
     }
     let dots = name.to_lowercase().replace('_', ".");
@@ -209,8 +205,7 @@ fn on_all_addresses(advertised: &str) -> String {
 
 /// Writes the cluster ID to a new node's directories, as `kafka-storage format` does. An existing
 /// node keeps its ID.
-// RENAME format format_storage
-fn format(config: &BrokerConfig, id: &str) -> Result<(), Failure> {
+fn format_storage(config: &BrokerConfig, id: &str) -> Result<(), Failure> {
     let is_valid = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     if !id.chars().all(is_valid) {
         let message =
@@ -281,7 +276,7 @@ mod tests {
             ("KAFKA_", None),
             ("HOME", None),
         ] {
-            assert_eq!(key(variable).as_deref(), expected, "{variable}");
+            assert_eq!(setting_name(variable).as_deref(), expected, "{variable}");
         }
     }
 
@@ -358,7 +353,7 @@ mod tests {
         assert!(config.roles.broker && config.roles.controller);
         assert_eq!(config.quorum.voters.len(), 1);
         assert_eq!(config.advertised_listeners[0].host, "localhost");
-        assert_eq!(config.log_dirs, [Path::new(DATA)]);
+        assert_eq!(config.log_dirs, [Path::new(DATA_DIRECTORY)]);
     }
 
     #[test]
@@ -386,13 +381,13 @@ mod tests {
         let path = dir.path().join("new");
         let config = config(&[format!("log.dirs={}", path.display())]);
         let stored = || LogDirectory::cluster_id_at(&OsDisk, &path);
-        format(&config, "").expect("nothing to do");
+        format_storage(&config, "").expect("nothing to do");
         assert_eq!(stored(), None);
-        format(&config, "a\nnode.id=9").expect_err("not an id");
+        format_storage(&config, "a\nnode.id=9").expect_err("not an id");
         assert_eq!(stored(), None);
-        format(&config, "4L6g3nShT-eMCtK--X86sw").expect("formatted");
+        format_storage(&config, "4L6g3nShT-eMCtK--X86sw").expect("formatted");
         assert_eq!(stored().as_deref(), Some("4L6g3nShT-eMCtK--X86sw"));
-        format(&config, "other").expect("ignored");
+        format_storage(&config, "other").expect("ignored");
         assert_eq!(stored().as_deref(), Some("4L6g3nShT-eMCtK--X86sw"));
     }
 }

@@ -9,8 +9,7 @@ pub(crate) const FAILED: u8 = 1;
 /// Exit code for invalid arguments or settings.
 pub(crate) const USAGE: u8 = 2;
 /// Exit code for a request that the cluster rejected.
-// RENAME REFUSED REJECTED
-pub(crate) const REFUSED: u8 = 3;
+pub(crate) const REJECTED: u8 = 3;
 /// Exit code for partial success.
 pub(crate) const PARTIAL: u8 = 4;
 
@@ -69,8 +68,7 @@ impl Failure {
     }
 
     /// Replaces the exit code, and appends a note about the work completed before the failure.
-    // RENAME after with_progress
-    pub(crate) fn after(mut self, code: u8, done: &str) -> Self {
+    pub(crate) fn with_progress(mut self, code: u8, done: &str) -> Self {
         self.code = code;
         self.message = format!("{}; {done}", self.message);
         self
@@ -103,7 +101,11 @@ impl Failure {
 
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Self {
-        let code = if error.is_refusal() { REFUSED } else { FAILED };
+        let code = if error.is_rejection() {
+            REJECTED
+        } else {
+            FAILED
+        };
         Self::new(code, error.to_string(), error.remedy().unwrap_or_default())
     }
 }

@@ -51,7 +51,7 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
             at.end.map_or(Value::Null, Value::from),
             at.end
                 .map_or(Value::Null, |end| (end - at.committed).max(0).into()),
-            reader(&group, at).map_or(Value::Null, |member| member.id.as_str().into()),
+            assigned_member(&group, at).map_or(Value::Null, |member| member.id.as_str().into()),
         ]
     };
     let rows: Vec<Vec<Value>> = offsets.iter().map(row).collect();
@@ -119,8 +119,7 @@ fn member_row(member: &GroupMember) -> Vec<Value> {
     ]
 }
 
-// RENAME reader assigned_member
-fn reader<'g>(group: &'g GroupState, at: &GroupOffset) -> Option<&'g GroupMember> {
+fn assigned_member<'g>(group: &'g GroupState, at: &GroupOffset) -> Option<&'g GroupMember> {
     group.members.iter().find(|member| {
         let mut topics = member.assigned.iter();
         topics.any(|(topic, all)| *topic == at.topic && all.contains(&at.partition))
@@ -137,7 +136,7 @@ fn delete(names: &[String], cluster: &mut Cluster, output: &Output) -> Result<()
         }
     }
     if !done.is_empty() {
-        output.done(
+        output.print_result(
             &format!("deleted {}", done.join(", ")),
             &json!({"deleted": done}),
         )?;
@@ -154,11 +153,11 @@ fn reset(
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    let spec = consume::offset(to)?;
+    let spec = consume::parse_offset(to)?;
     let count = cluster.find_topic(topic)?;
     let all: Vec<i32> = (0..).take(count).collect();
-    let partitions = consume::chosen(topic, &all, only)?;
-    let before = cluster.committed(name)?;
+    let partitions = consume::select_partitions(topic, &all, only)?;
+    let before = cluster.committed_offsets(name)?;
     let after = cluster.offsets(topic, &partitions, spec)?;
     if !dry_run {
         cluster.reset_offsets(name, topic, &after)?;

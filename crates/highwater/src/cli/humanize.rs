@@ -47,8 +47,7 @@ pub(crate) fn bytes(bytes: u64) -> String {
 }
 
 /// Formats Unix milliseconds as an RFC 3339 timestamp in UTC.
-// RENAME moment timestamp
-pub(crate) fn moment(milliseconds: i64) -> String {
+pub(crate) fn timestamp(milliseconds: i64) -> String {
     let (seconds, millis) = (milliseconds.div_euclid(1000), milliseconds.rem_euclid(1000));
     let (days, second) = (seconds.div_euclid(86400), seconds.rem_euclid(86400));
     let (year, month, day) = date(days);
@@ -81,10 +80,10 @@ mod tests {
 
     #[test]
     fn timestamps_are_formatted_in_utc() {
-        assert_eq!(moment(0), "1970-01-01T00:00:00.000Z");
-        assert_eq!(moment(951_782_400_123), "2000-02-29T00:00:00.123Z");
-        assert_eq!(moment(1_767_225_599_999), "2025-12-31T23:59:59.999Z");
-        assert_eq!(moment(-1), "1969-12-31T23:59:59.999Z");
+        assert_eq!(timestamp(0), "1970-01-01T00:00:00.000Z");
+        assert_eq!(timestamp(951_782_400_123), "2000-02-29T00:00:00.123Z");
+        assert_eq!(timestamp(1_767_225_599_999), "2025-12-31T23:59:59.999Z");
+        assert_eq!(timestamp(-1), "1969-12-31T23:59:59.999Z");
     }
 
     #[test]

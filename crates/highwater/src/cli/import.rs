@@ -7,20 +7,19 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use metadata::Topic;
-use metadata_store::{Obstacle, Survey, survey};
+use metadata_store::{ImportBlocker, ImportPlan, plan_import};
 use serde_json::{Value, json};
 use settings::{BrokerConfig, Properties};
 use types::BrokerId;
 
 use super::arguments::ImportCommand;
-use super::failure::{FAILED, REFUSED, USAGE};
+use super::failure::{FAILED, REJECTED, USAGE};
 use super::output::{self, Output};
-use super::zookeeper_client::Ensemble;
+use super::zookeeper_client::ZookeeperClient;
 use super::{Failure, humanize, server};
 
 /// Timeout for ZooKeeper requests.
-// RENAME LIMIT ZOOKEEPER_TIMEOUT
-const LIMIT: Duration = Duration::from_secs(30);
+const ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failure> {
     let configs = command.files.iter().map(|file| {
@@ -31,30 +30,32 @@ pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failur
         )
     });
     let configs: Vec<BrokerConfig> = configs.collect::<Result<_, Failure>>()?;
-    let zookeeper = one_ensemble(&configs)?;
+    let zookeeper = common_zookeeper_config(&configs)?;
     let unreachable = |why: String| {
         let remedy =
             "Check zookeeper.connect, and that ZooKeeper is running: stop only the brokers.";
         Failure::new(FAILED, why, remedy)
     };
-    let mut ensemble = Ensemble::connect(zookeeper, LIMIT).map_err(unreachable)?;
-    let tree = ensemble.tree().map_err(unreachable)?;
-    let mut obstacles = Vec::new();
-    let found = survey(&tree).map_err(|found| obstacles.extend(found)).ok();
+    let mut ensemble =
+        ZookeeperClient::connect(zookeeper, ZOOKEEPER_TIMEOUT).map_err(unreachable)?;
+    let tree = ensemble.read_tree().map_err(unreachable)?;
+    let mut blockers = Vec::new();
+    let found = plan_import(&tree)
+        .map_err(|found| blockers.extend(found))
+        .ok();
     let mut held = Vec::new();
     for config in &configs {
         let directories = config.log_dirs.iter();
-        held.extend(directories.map(|path| Directory::look(path, config.node_id, found.as_ref())));
+        held.extend(
+            directories.map(|path| Directory::inspect(path, config.node_id, found.as_ref())),
+        );
     }
-    obstacles.extend(
-        held.iter()
-            .flat_map(|directory| directory.obstacles.clone()),
-    );
-    let Some(survey) = found.filter(|_| obstacles.is_empty()) else {
-        return Err(refused(&obstacles));
+    blockers.extend(held.iter().flat_map(|directory| directory.blockers.clone()));
+    let Some(plan) = found.filter(|_| blockers.is_empty()) else {
+        return Err(import_rejected(&blockers));
     };
     if !command.dry_run {
-        for writes in survey.writes.clone() {
+        for writes in plan.writes.clone() {
             ensemble.write(writes).map_err(|why| {
                 let message = format!("the import failed: {why}. Nothing was removed");
                 Failure::new(
@@ -67,12 +68,13 @@ pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failur
     }
     ensemble.close();
     let has_authorizer = configs.iter().all(|config| config.authorizer.is_some());
-    let notes = notes(&survey, &held, has_authorizer);
-    tell(command.dry_run, &survey, &held, notes, output)
+    let notes = notes(&plan, &held, has_authorizer);
+    print_report(command.dry_run, &plan, &held, notes, output)
 }
 
-// RENAME one_ensemble common_zookeeper_config
-fn one_ensemble(configs: &[BrokerConfig]) -> Result<&settings::ZookeeperConfig, Failure> {
+fn common_zookeeper_config(
+    configs: &[BrokerConfig],
+) -> Result<&settings::ZookeeperConfig, Failure> {
     let mut found = configs
         .iter()
         .filter_map(|config| config.zookeeper.as_ref());
@@ -98,14 +100,13 @@ fn one_ensemble(configs: &[BrokerConfig]) -> Result<&settings::ZookeeperConfig, 
     Ok(first)
 }
 
-// RENAME refused import_rejected
-fn refused(obstacles: &[Obstacle]) -> Failure {
-    let lines: Vec<String> = obstacles.iter().map(ToString::to_string).collect();
+fn import_rejected(blockers: &[ImportBlocker]) -> Failure {
+    let lines: Vec<String> = blockers.iter().map(ToString::to_string).collect();
     let message = format!(
         "the cluster cannot be imported, and nothing was changed:\n       {}",
         lines.join("\n       ")
     );
-    Failure::new(REFUSED, message, "Correct this and run the command again.")
+    Failure::new(REJECTED, message, "Correct this and run the command again.")
 }
 
 /// The result of inspecting a stopped broker's log directory.
@@ -116,32 +117,30 @@ struct Directory {
     partitions: usize,
     /// Partitions that ZooKeeper does not assign to this broker.
     strays: Vec<String>,
-    obstacles: Vec<Obstacle>,
+    blockers: Vec<ImportBlocker>,
 }
 
 impl Directory {
-    // RENAME look inspect
-    fn look(path: &Path, broker: BrokerId, survey: Option<&Survey>) -> Self {
+    fn inspect(path: &Path, broker: BrokerId, plan: Option<&ImportPlan>) -> Self {
         let mut directory = Self {
             path: path.to_owned(),
             broker,
             is_clean: path.join(".kafka_cleanshutdown").is_file(),
             partitions: 0,
             strays: Vec::new(),
-            obstacles: Vec::new(),
+            blockers: Vec::new(),
         };
-        directory.check_identity(survey);
-        directory.check_partitions(survey);
+        directory.check_identity(plan);
+        directory.check_partitions(plan);
         directory
     }
 
-    // RENAME refuse add_obstacle
-    fn refuse(&mut self, file: &str, why: String) {
+    fn add_obstacle(&mut self, file: &str, why: String) {
         let path = self.path.join(file).display().to_string();
-        self.obstacles.push(Obstacle { path, why });
+        self.blockers.push(ImportBlocker { path, reason: why });
     }
 
-    fn check_identity(&mut self, survey: Option<&Survey>) {
+    fn check_identity(&mut self, plan: Option<&ImportPlan>) {
         let file = "meta.properties";
         let text = std::fs::read_to_string(self.path.join(file));
         let properties = text
@@ -151,7 +150,7 @@ impl Directory {
             Ok(properties) => properties,
             Err(why) => {
                 let why = format!("it cannot be read ({why}): correct log.dirs");
-                return self.refuse(file, why);
+                return self.add_obstacle(file, why);
             }
         };
         let get = |key: &str| properties.get(key).unwrap_or_default().to_owned();
@@ -160,7 +159,7 @@ impl Directory {
             "0" => get("broker.id"),
             "1" => get("node.id"),
             _ => {
-                return self.refuse(
+                return self.add_obstacle(
                     file,
                     format!("its version is \"{version}\", but only 0 and 1 are supported"),
                 );
@@ -168,21 +167,21 @@ impl Directory {
         };
         if id != self.broker.0.to_string() {
             let wanted = self.broker;
-            self.refuse(file, format!("the directory belongs to broker {id}, not {wanted}: correct log.dirs or broker.id"));
+            self.add_obstacle(file, format!("the directory belongs to broker {id}, not {wanted}: correct log.dirs or broker.id"));
         }
-        if let Some(survey) = survey
-            && cluster != survey.cluster_id
+        if let Some(plan) = plan
+            && cluster != plan.cluster_id
         {
-            let tree = &survey.cluster_id;
+            let tree = &plan.cluster_id;
             let why = format!(
                 "the directory belongs to cluster {cluster}, but zookeeper.connect points at cluster {tree}: correct \
                  zookeeper.connect (with its chroot) or log.dirs"
             );
-            self.refuse(file, why);
+            self.add_obstacle(file, why);
         }
     }
 
-    fn check_partitions(&mut self, survey: Option<&Survey>) {
+    fn check_partitions(&mut self, plan: Option<&ImportPlan>) {
         let entries = std::fs::read_dir(&self.path)
             .into_iter()
             .flatten()
@@ -195,7 +194,7 @@ impl Directory {
         for name in names {
             if name == "__cluster_metadata-0" {
                 let why = "the directory has a metadata log, so it belongs to a cluster in KRaft mode, which does not use ZooKeeper";
-                self.refuse(&name, why.to_owned());
+                self.add_obstacle(&name, why.to_owned());
             }
             let Some((topic, index)) = name.rsplit_once('-') else {
                 continue;
@@ -205,8 +204,8 @@ impl Directory {
                 continue;
             };
             self.partitions += 1;
-            let Some(survey) = survey else { continue };
-            let of_tree = survey.image.topic(topic);
+            let Some(plan) = plan else { continue };
+            let of_tree = plan.image.topic(topic);
             let partition = of_tree.and_then(|topic| topic.partition(types::PartitionIndex(index)));
             match (of_tree, partition) {
                 (Some(topic), Some(partition)) if partition.replicas.contains(&self.broker) => {
@@ -231,17 +230,16 @@ impl Directory {
                 id.trim(),
                 topic.id
             );
-            self.refuse(&file, why);
+            self.add_obstacle(&file, why);
         }
     }
 }
 
 /// Returns the config keys that Highwater does not know, by topic.
-// RENAME without_effect unknown_config_keys
-fn without_effect(survey: &Survey) -> BTreeMap<String, BTreeSet<String>> {
+fn unknown_config_keys(plan: &ImportPlan) -> BTreeMap<String, BTreeSet<String>> {
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for topic in survey.image.topics().iter() {
-        let config = survey.image.topic_config(topic.name.as_str());
+    for topic in plan.image.topics().iter() {
+        let config = plan.image.topic_config(topic.name.as_str());
         for key in config.into_iter().flat_map(|config| config.keys()) {
             if settings::topic_setting(key).is_none() {
                 found
@@ -255,11 +253,10 @@ fn without_effect(survey: &Survey) -> BTreeMap<String, BTreeSet<String>> {
 }
 
 /// Returns a note for each config value that Kafka 3 accepted but that is now out of range.
-// RENAME corrected out_of_range_notes
-fn corrected(survey: &Survey) -> Vec<String> {
+fn out_of_range_notes(plan: &ImportPlan) -> Vec<String> {
     let mut notes = Vec::new();
-    for topic in survey.image.topics().iter() {
-        let config = survey.image.topic_config(topic.name.as_str());
+    for topic in plan.image.topics().iter() {
+        let config = plan.image.topic_config(topic.name.as_str());
         for (key, value) in config.into_iter().flatten() {
             if let Some(applied) = settings::corrected_topic_value(key, value) {
                 let name = &topic.name;
@@ -281,7 +278,7 @@ const TOPIC_COLUMNS: [&str; 6] = [
     "without leader",
 ];
 
-fn topic_rows(survey: &Survey) -> Vec<Vec<Value>> {
+fn topic_rows(plan: &ImportPlan) -> Vec<Vec<Value>> {
     let row = |topic: &Topic| -> Vec<Value> {
         let name = topic.name.as_str();
         let replicas = topic
@@ -289,7 +286,7 @@ fn topic_rows(survey: &Survey) -> Vec<Vec<Value>> {
             .values()
             .map(|partition| partition.replicas.len())
             .max();
-        let settings = survey
+        let settings = plan
             .image
             .topic_config(name)
             .map_or(0, |config| config.iter().count());
@@ -307,12 +304,7 @@ fn topic_rows(survey: &Survey) -> Vec<Vec<Value>> {
             leaderless.into(),
         ]
     };
-    survey
-        .image
-        .topics()
-        .iter()
-        .map(|topic| row(topic))
-        .collect()
+    plan.image.topics().iter().map(|topic| row(topic)).collect()
 }
 
 const PARTITION_COLUMNS: [&str; 7] = [
@@ -325,10 +317,10 @@ const PARTITION_COLUMNS: [&str; 7] = [
     "leader epoch",
 ];
 
-fn partition_rows(survey: &Survey) -> Vec<Vec<Value>> {
+fn partition_rows(plan: &ImportPlan) -> Vec<Vec<Value>> {
     let list = |ids: &[BrokerId]| humanize::list(&ids.iter().map(|id| id.0).collect::<Vec<_>>());
     let mut rows = Vec::new();
-    for topic in survey.image.topics().iter() {
+    for topic in plan.image.topics().iter() {
         for (index, partition) in topic.partitions.iter() {
             rows.push(vec![
                 format!("{}-{index}", topic.name).into(),
@@ -345,9 +337,8 @@ fn partition_rows(survey: &Survey) -> Vec<Vec<Value>> {
 }
 
 /// Returns notes about the imported ACLs, SCRAM users and quotas.
-// RENAME of_clients security_notes
-fn of_clients(survey: &Survey, has_authorizer: bool) -> Vec<String> {
-    let kept = survey.image.security_and_quotas();
+fn security_notes(plan: &ImportPlan, has_authorizer: bool) -> Vec<String> {
+    let kept = plan.image.security_and_quotas();
     let acls = kept.access_control_entries.len();
     let users: BTreeSet<_> = kept
         .scram_credentials
@@ -370,29 +361,28 @@ fn of_clients(survey: &Survey, has_authorizer: bool) -> Vec<String> {
     notes
 }
 
-// RENAME held directories
-fn notes(survey: &Survey, held: &[Directory], has_authorizer: bool) -> Vec<String> {
-    let mut notes = of_clients(survey, has_authorizer);
-    for left in &survey.left_behind {
+fn notes(plan: &ImportPlan, directories: &[Directory], has_authorizer: bool) -> Vec<String> {
+    let mut notes = security_notes(plan, has_authorizer);
+    for left in &plan.skipped {
         notes.push(format!(
             "not taken over: {} of {}: {}",
-            left.count, left.path, left.why
+            left.count, left.path, left.reason
         ));
     }
-    for (topic, keys) in without_effect(survey) {
+    for (topic, keys) in unknown_config_keys(plan) {
         let keys: Vec<String> = keys.into_iter().collect();
         notes.push(format!(
             "without effect: {} of topic {topic}: no such setting is known here",
             keys.join(", ")
         ));
     }
-    notes.extend(corrected(survey));
-    for topic in &survey.removals {
+    notes.extend(out_of_range_notes(plan));
+    for topic in &plan.pending_deletions {
         notes.push(format!(
             "topic {topic} is marked to be removed: its removal goes on"
         ));
     }
-    for directory in held {
+    for directory in directories {
         let (path, broker) = (directory.path.display(), directory.broker);
         if !directory.is_clean {
             notes.push(format!(
@@ -407,8 +397,11 @@ fn notes(survey: &Survey, held: &[Directory], has_authorizer: bool) -> Vec<Strin
             ));
         }
     }
-    let seen: BTreeSet<BrokerId> = held.iter().map(|directory| directory.broker).collect();
-    let unseen: Vec<i32> = survey
+    let seen: BTreeSet<BrokerId> = directories
+        .iter()
+        .map(|directory| directory.broker)
+        .collect();
+    let unseen: Vec<i32> = plan
         .brokers()
         .difference(&seen)
         .map(|broker| broker.0)
@@ -427,26 +420,24 @@ fn notes(survey: &Survey, held: &[Directory], has_authorizer: bool) -> Vec<Strin
     notes
 }
 
-// RENAME tell print_report
-fn tell(
+fn print_report(
     dry_run: bool,
-    survey: &Survey,
-    // RENAME held directories
-    held: &[Directory],
+    plan: &ImportPlan,
+    directories: &[Directory],
     notes: Vec<String>,
     output: &Output,
 ) -> Result<(), Failure> {
-    let partitions = partition_rows(survey);
+    let partitions = partition_rows(plan);
     if output.is_json() {
-        let directories = held.iter().map(|it| {
+        let directories = directories.iter().map(|it| {
             json!({"path": it.path.display().to_string(), "broker": it.broker.0, "partitions": it.partitions, "clean": it.is_clean})
         });
         return output.object(&json!({
-            "cluster_id": survey.cluster_id,
-            "controller_epoch": survey.controller_epoch.0,
-            "next_producer_id": survey.image.next_producer_id().0,
-            "ready": survey.is_ready || !dry_run,
-            "topics": output::objects(&TOPIC_COLUMNS, topic_rows(survey)),
+            "cluster_id": plan.cluster_id,
+            "controller_epoch": plan.controller_epoch.0,
+            "next_producer_id": plan.image.next_producer_id().0,
+            "ready": plan.is_imported || !dry_run,
+            "topics": output::objects(&TOPIC_COLUMNS, topic_rows(plan)),
             "partitions": output::objects(&PARTITION_COLUMNS, partitions),
             "directories": directories.collect::<Vec<_>>(),
             "notes": notes,
@@ -454,19 +445,19 @@ fn tell(
     }
     let mut text = format!(
         "cluster {}: {}, {}, last controller epoch {}\n\n",
-        survey.cluster_id,
-        humanize::count(survey.image.topics().iter().count(), "topic"),
+        plan.cluster_id,
+        humanize::count(plan.image.topics().iter().count(), "topic"),
         humanize::count(partitions.len(), "partition"),
-        survey.controller_epoch
+        plan.controller_epoch
     );
-    text.push_str(&output::table(&TOPIC_COLUMNS, &topic_rows(survey)));
+    text.push_str(&output::table(&TOPIC_COLUMNS, &topic_rows(plan)));
     text.push('\n');
     text.push_str(&output::table(&PARTITION_COLUMNS, &partitions));
     text.push('\n');
     for note in notes {
         text.push_str(&format!("{note}\n"));
     }
-    text.push_str(match (survey.is_ready, dry_run) {
+    text.push_str(match (plan.is_imported, dry_run) {
         (true, _) => "The cluster was imported before: start the brokers with `highwater server`.\n",
         (false, true) => "The cluster can be imported. Nothing was changed; run the command without --dry-run to import it.\n",
         (false, false) => {

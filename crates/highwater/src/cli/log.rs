@@ -24,23 +24,20 @@ use super::log_format::{MESSAGE_BYTES_MAX, RawAudit, escaped_fields};
 use crate::server::audit;
 
 /// The variable with the log filter, such as `info` or `warn,broker=debug`.
-// RENAME VARIABLE FILTER_VARIABLE
-const VARIABLE: &str = "HIGHWATER_LOG";
+const FILTER_VARIABLE: &str = "HIGHWATER_LOG";
 /// Maximum number of queued lines. Further lines are dropped.
-// RENAME WAITING_MAX QUEUED_LINES_MAX
-const WAITING_MAX: usize = 10_000;
+const QUEUED_LINES_MAX: usize = 10_000;
 /// Timeout for flushing the queue on exit.
-// RENAME FINISH_MAX FLUSH_TIMEOUT
-const FINISH_MAX: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Starts logging at `level`, unless `HIGHWATER_LOG` sets a filter. Dropping the returned guard
 /// flushes the queued lines.
-pub(crate) fn start(level: &str) -> Finish {
-    let named = std::env::var(VARIABLE).ok();
+pub(crate) fn start(level: &str) -> FlushGuard {
+    let named = std::env::var(FILTER_VARIABLE).ok();
     let named = named.and_then(|filter| log_filter::parse(&filter));
     let wanted = named.or_else(|| level.parse().ok()).unwrap_or_default();
     let wanted: Targets = wanted.with_target(AUDIT, LevelFilter::INFO);
-    let lines = Arc::new(Lines::default());
+    let lines = Arc::new(LineQueue::default());
     let is_journal = is_journal();
     let subscriber = tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
@@ -74,9 +71,9 @@ pub(crate) fn start(level: &str) -> Finish {
         // If the thread cannot be started, the node runs without a log.
         let _ = writing.spawn(move || written.write_all(&mut io::stderr()));
         let reported = Arc::clone(&lines);
-        panic::set_hook(Box::new(move |panic| reported.push(describe(panic))));
+        panic::set_hook(Box::new(move |panic| reported.push(format_panic(panic))));
     }
-    Finish(lines)
+    FlushGuard(lines)
 }
 
 /// Returns whether standard error is connected to the systemd journal, which adds its own
@@ -90,19 +87,17 @@ fn is_journal() -> bool {
 }
 
 /// Flushes the queued lines on drop.
-// RENAME Finish FlushGuard
-pub(crate) struct Finish(Arc<Lines>);
+pub(crate) struct FlushGuard(Arc<LineQueue>);
 
-impl Drop for Finish {
+impl Drop for FlushGuard {
     fn drop(&mut self) {
-        self.0.finish(FINISH_MAX);
+        self.0.flush(FLUSH_TIMEOUT);
     }
 }
 
 /// Formats a panic like the default hook, which is not used because it could block on standard
 /// error.
-// RENAME describe format_panic
-fn describe(panic: &PanicHookInfo<'_>) -> Vec<u8> {
+fn format_panic(panic: &PanicHookInfo<'_>) -> Vec<u8> {
     let thread = thread::current();
     let thread = thread.name().unwrap_or("<unnamed>");
     let backtrace = Backtrace::capture();
@@ -116,15 +111,13 @@ fn describe(panic: &PanicHookInfo<'_>) -> Vec<u8> {
 
 /// The queue between the logging threads and the writer thread.
 #[derive(Default)]
-// RENAME Lines LineQueue
-struct Lines {
-    state: Mutex<Waiting>,
+struct LineQueue {
+    state: Mutex<QueueState>,
     changed: Condvar,
 }
 
 #[derive(Default)]
-// RENAME Waiting QueueState
-struct Waiting {
+struct QueueState {
     lines: VecDeque<Vec<u8>>,
     /// Number of lines dropped because the queue was full.
     lost: u64,
@@ -132,15 +125,15 @@ struct Waiting {
     busy: bool,
 }
 
-impl Lines {
-    fn lock(&self) -> MutexGuard<'_, Waiting> {
+impl LineQueue {
+    fn lock(&self) -> MutexGuard<'_, QueueState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Queues a line, or drops it if the queue is full. Never waits for the log's reader.
     fn push(&self, line: Vec<u8>) {
         let mut waiting = self.lock();
-        if waiting.lines.len() < WAITING_MAX {
+        if waiting.lines.len() < QUEUED_LINES_MAX {
             waiting.lines.push_back(line);
         } else {
             waiting.lost += 1;
@@ -173,14 +166,12 @@ impl Lines {
         }
     }
 
-    // RENAME finish flush
-    // RENAME most timeout
-    fn finish(&self, most: Duration) {
-        let unwritten = |waiting: &mut Waiting| waiting.busy || !waiting.lines.is_empty();
+    fn flush(&self, timeout: Duration) {
+        let unwritten = |waiting: &mut QueueState| waiting.busy || !waiting.lines.is_empty();
         // After the timeout, assume that the log has no reader.
         let _ = self
             .changed
-            .wait_timeout_while(self.lock(), most, unwritten);
+            .wait_timeout_while(self.lock(), timeout, unwritten);
     }
 }
 
@@ -198,13 +189,13 @@ fn write(out: &mut dyn Write, line: &[u8], lost: u64) -> u64 {
 
 /// Creates a [`LineWriter`] for each log event.
 struct Writer {
-    lines: Arc<Lines>,
+    lines: Arc<LineQueue>,
     is_journal: bool,
 }
 
 /// Queues one formatted log line.
 struct LineWriter<'a> {
-    lines: &'a Lines,
+    lines: &'a LineQueue,
     /// The journal's level prefix, or an empty string.
     prefix: &'static str,
     /// Whether the line goes only to the audit log.
@@ -304,7 +295,7 @@ mod tests {
 
     #[test]
     fn journal_lines_have_numeric_level_prefix() {
-        let lines = Lines::default();
+        let lines = LineQueue::default();
         for prefix in ["<4>", ""] {
             let lines = &lines;
             let is_audit = false;
@@ -321,8 +312,8 @@ mod tests {
 
     #[test]
     fn full_queue_drops_lines_instead_of_blocking() {
-        let lines = Lines::default();
-        for number in 0..WAITING_MAX + 5 {
+        let lines = LineQueue::default();
+        for number in 0..QUEUED_LINES_MAX + 5 {
             lines.push(number.to_string().into_bytes());
         }
         assert_eq!(lines.next(), (b"0".to_vec(), 5));

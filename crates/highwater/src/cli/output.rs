@@ -36,8 +36,7 @@ impl Output {
     }
 
     /// Prints the result of an operation: `sentence` in table format, or `value` in JSON format.
-    // RENAME done print_result
-    pub(crate) fn done(self, sentence: &str, value: &Value) -> Result<(), Failure> {
+    pub(crate) fn print_result(self, sentence: &str, value: &Value) -> Result<(), Failure> {
         match self.format {
             OutputFormat::Json => self.object(value),
             OutputFormat::Table => text(&format!("{sentence}\n")),
@@ -53,14 +52,13 @@ pub(crate) fn text(text: &str) -> Result<(), Failure> {
 
 fn write(out: &mut dyn io::Write, text: &str) -> Result<(), Failure> {
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(unwritten(&error)),
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(write_failure(&error)),
         _ => Ok(()),
     }
 }
 
 /// Returns the failure for a write error on standard output.
-// RENAME unwritten write_failure
-pub(crate) fn unwritten(error: &io::Error) -> Failure {
+pub(crate) fn write_failure(error: &io::Error) -> Failure {
     Failure::failed(format!("cannot write to standard output: {error}"))
 }
 
@@ -120,10 +118,9 @@ mod tests {
     use super::*;
 
     /// A writer that fails every write with the given error.
-    // RENAME Refusing FailingWriter
-    struct Refusing(io::ErrorKind);
+    struct FailingWriter(io::ErrorKind);
 
-    impl io::Write for Refusing {
+    impl io::Write for FailingWriter {
         fn write(&mut self, _: &[u8]) -> io::Result<usize> {
             Err(self.0.into())
         }
@@ -135,7 +132,7 @@ mod tests {
 
     #[test]
     fn closed_pipe_is_ignored_but_full_disk_fails() {
-        let written = |kind| write(&mut Refusing(kind), "text");
+        let written = |kind| write(&mut FailingWriter(kind), "text");
         assert!(written(io::ErrorKind::BrokenPipe).is_ok());
         let failure = written(io::ErrorKind::StorageFull).expect_err("nothing was written");
         assert!(failure.to_string().contains("standard output"));

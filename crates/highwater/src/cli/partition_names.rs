@@ -6,7 +6,7 @@ use std::fmt::Display;
 
 use client::{PartitionName, TopicState};
 
-use super::failure::REFUSED;
+use super::failure::REJECTED;
 use super::{Failure, humanize};
 
 /// Resolves arguments to partitions. An existing topic name takes precedence over
@@ -37,7 +37,7 @@ pub(crate) fn all(topic: &TopicState) -> impl Iterator<Item = PartitionName> {
 pub(crate) fn partition(word: &str, topics: &[TopicState]) -> Result<PartitionName, Failure> {
     let unknown = |name: &str| {
         Failure::new(
-            REFUSED,
+            REJECTED,
             format!("topic {name} does not exist"),
             "`highwater topic list` shows the topics.",
         )
@@ -61,7 +61,7 @@ pub(crate) fn partition(word: &str, topics: &[TopicState]) -> Result<PartitionNa
 /// Returns the failure for a partition index that is out of range.
 pub(crate) fn no_partition(topic: &str, index: impl Display, count: usize) -> Failure {
     Failure::new(
-        REFUSED,
+        REJECTED,
         format!(
             "topic {topic} has no partition {index}: it has {}, numbered from 0",
             humanize::count(count, "partition")

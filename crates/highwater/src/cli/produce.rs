@@ -5,7 +5,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::thread;
 use std::time::Duration;
 
-use client::{Cluster, Delivered, Producer, ProducerOptions};
+use client::{Cluster, DeliveryStats, Producer, ProducerOptions};
 use records::Compression;
 use serde_json::json;
 
@@ -56,12 +56,12 @@ pub(crate) fn run(
     }
     let mut progress = Progress::new("sent");
     let outcome = send_all(command, &mut producer, &mut progress);
-    let Delivered { records, bytes } = producer.delivered();
+    let DeliveryStats { records, bytes } = producer.delivered();
     progress.finish(records, bytes);
     if let Err(failed) = outcome {
         let done = format!("{records} records were acknowledged before the failure");
         return Err(if records > 0 {
-            failed.after(PARTIAL, &done)
+            failed.with_progress(PARTIAL, &done)
         } else {
             failed
         });
@@ -83,7 +83,7 @@ fn send_all(
             Ok(chunk) => chunk?,
             Err(RecvTimeoutError::Timeout) => {
                 producer.flush()?;
-                let Delivered { records, bytes } = producer.delivered();
+                let DeliveryStats { records, bytes } = producer.delivered();
                 progress.show(records, bytes);
                 match lines.recv() {
                     Ok(chunk) => chunk?,
@@ -96,7 +96,7 @@ fn send_all(
             let (key, value) = split(&line, command);
             producer.send(command.partition, key, value)?;
         }
-        let Delivered { records, bytes } = producer.delivered();
+        let DeliveryStats { records, bytes } = producer.delivered();
         progress.show(records, bytes);
     }
     Ok(producer.flush()?)

@@ -3,8 +3,7 @@
 use std::io::{self, IsTerminal as _, Write as _};
 use std::time::{Duration, Instant};
 
-// RENAME EVERY UPDATE_INTERVAL
-const EVERY: Duration = Duration::from_millis(250);
+const UPDATE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Shows record and byte counts on standard error, if it is a terminal.
 #[derive(Debug)]
@@ -25,7 +24,7 @@ impl Progress {
         Self {
             verb,
             since: now,
-            next: now + EVERY,
+            next: now + UPDATE_INTERVAL,
             shown: false,
             terminal,
         }
@@ -35,7 +34,7 @@ impl Progress {
     pub(crate) fn show(&mut self, records: u64, bytes: u64) {
         let now = Instant::now();
         if self.terminal && now >= self.next {
-            self.next = now + EVERY;
+            self.next = now + UPDATE_INTERVAL;
             self.shown = true;
             // A failure to show progress must not fail the command.
             let _ = write!(io::stderr(), "\r{}\x1b[K", self.line(records, bytes));

@@ -16,7 +16,7 @@ pub(crate) fn run(
         QuotaCommand::List => {
             let quotas = cluster.quotas()?.into_iter();
             let rows = quotas.map(|quota| {
-                let entity = written(&quota.entity).into();
+                let entity = format_entity(&quota.entity).into();
                 vec![entity, quota.key.into(), number(quota.value)]
             });
             output.listing(&["entity", "quota", "value"], rows.collect())
@@ -30,26 +30,28 @@ pub(crate) fn run(
                 value: Some(*value),
             });
             cluster.alter_quotas(entity, changes.collect())?;
-            let name = written(entity);
-            output.done(&format!("set: {name}"), &json!({"set": name}))
+            let name = format_entity(entity);
+            output.print_result(&format!("set: {name}"), &json!({"set": name}))
         }
         QuotaCommand::Remove {
             entity: EntityName(entity),
             quotas,
         } => {
-            let name = written(entity);
+            let name = format_entity(entity);
             let known = cluster.quotas()?;
-            let mut known = known.iter().filter(|known| written(&known.entity) == name);
+            let mut known = known
+                .iter()
+                .filter(|known| format_entity(&known.entity) == name);
             if !known.any(|known| quotas.iter().any(|quota| quota.key() == known.key)) {
                 let why = format!("{name} has no such quota");
-                return Err(Failure::new(super::failure::REFUSED, why, ""));
+                return Err(Failure::new(super::failure::REJECTED, why, ""));
             }
             let changes = quotas.iter().map(|quota| QuotaChange {
                 key: quota.key(),
                 value: None,
             });
             cluster.alter_quotas(entity, changes.collect())?;
-            output.done(&format!("removed: {name}"), &json!({"removed": name}))
+            output.print_result(&format!("removed: {name}"), &json!({"removed": name}))
         }
     }
 }
@@ -64,8 +66,7 @@ fn number(value: f64) -> Value {
 }
 
 /// Formats an entity in command-line syntax, with the user first.
-// RENAME written format_entity
-fn written(entity: &[EntityPart]) -> String {
+fn format_entity(entity: &[EntityPart]) -> String {
     let mut entity: Vec<_> = entity.iter().collect();
     entity.sort_by(|one, other| other.entity_type.cmp(&one.entity_type));
     let parts = entity.into_iter();

@@ -8,20 +8,19 @@ use std::io::{self, IsTerminal as _, Write as _};
 use std::thread;
 use std::time::Duration;
 
-use client::{Answers, Cluster, PartitionName, Reassignment, TopicState};
+use client::{Cluster, PartitionName, PartitionResults, Reassignment, TopicState};
 use environment_os::read_text;
 use protocol::ErrorCode;
 use serde_json::{Value, json};
 
-use self::plan::{Place, Plan};
+use self::plan::{Plan, TargetBroker};
 use super::arguments::ReassignCommand;
-use super::failure::{REFUSED, USAGE};
+use super::failure::{REJECTED, USAGE};
 use super::output::Output;
 use super::{Failure, humanize, partition_names};
 
 /// Interval between progress checks.
-// RENAME LOOK_EVERY POLL_INTERVAL
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(crate) fn run(
     command: &ReassignCommand,
@@ -36,14 +35,14 @@ pub(crate) fn run(
     if command.cancel {
         return cancel(&named, cluster, output);
     }
-    let current = current(&topics);
+    let current = current_assignment(&topics);
     let plan = plan(command, &named, &current, cluster)?;
     let moves: Plan = plan
         .into_iter()
         .filter(|(name, replicas)| current.get(name) != Some(replicas))
         .collect();
     if moves.is_empty() && !command.dry_run {
-        return output.done(
+        return output.print_result(
             "nothing to move: all partitions already have these replicas",
             &plan::to_json(&moves),
         );
@@ -51,12 +50,11 @@ pub(crate) fn run(
     if command.dry_run {
         return dry_run(&moves, &current, output);
     }
-    begin(command, &moves, &current, cluster, output)
+    start_reassignment(command, &moves, &current, cluster, output)
 }
 
 /// Returns the current replicas of all partitions.
-// RENAME current current_assignment
-fn current(topics: &[TopicState]) -> Plan {
+fn current_assignment(topics: &[TopicState]) -> Plan {
     let of = |topic: &TopicState| -> Vec<(PartitionName, Vec<i32>)> {
         let replicas = topic.partitions.iter().map(|it| it.replicas.clone());
         partition_names::all(topic).zip(replicas).collect()
@@ -83,7 +81,7 @@ fn plan(
         return match plan.keys().find(|name| !current.contains_key(name)) {
             None => Ok(plan),
             Some(name) => Err(Failure::new(
-                REFUSED,
+                REJECTED,
                 format!("{shown} names {name}, which does not exist"),
                 "`highwater topic list` shows the topics.",
             )),
@@ -100,10 +98,10 @@ fn plan(
         let names = mine.into_keys();
         return Ok(names.map(|name| (name, command.replicas.clone())).collect());
     }
-    let places = places(&command.brokers, cluster)?;
-    plan::place(&mine, &places, command.replication_factor).map_err(|reason| {
+    let places = target_brokers(&command.brokers, cluster)?;
+    plan::assign_replicas(&mine, &places, command.replication_factor).map_err(|reason| {
         Failure::new(
-            REFUSED,
+            REJECTED,
             reason,
             "`highwater cluster describe` shows the brokers.",
         )
@@ -111,22 +109,21 @@ fn plan(
 }
 
 /// Looks up the racks of the given brokers. Fails if one of them is not running.
-// RENAME places target_brokers
-fn places(brokers: &[i32], cluster: &mut Cluster) -> Result<Vec<Place>, Failure> {
+fn target_brokers(brokers: &[i32], cluster: &mut Cluster) -> Result<Vec<TargetBroker>, Failure> {
     let live: BTreeMap<i32, Option<String>> = cluster
-        .members()?
+        .registered_brokers()?
         .into_iter()
         .filter(|member| !member.fenced)
         .map(|member| (member.broker.id, member.broker.rack))
         .collect();
     let distinct: BTreeSet<i32> = brokers.iter().copied().collect();
     let place = |broker: i32| match live.get(&broker) {
-        Some(rack) => Ok(Place {
+        Some(rack) => Ok(TargetBroker {
             broker,
             rack: rack.clone(),
         }),
         None => Err(Failure::new(
-            REFUSED,
+            REJECTED,
             format!(
                 "broker {broker} is not running. Running brokers: {}",
                 humanize::list(&live.keys().copied().collect::<Vec<i32>>())
@@ -179,8 +176,7 @@ fn dry_run(moves: &Plan, current: &Plan, output: &Output) -> Result<(), Failure>
     output.object(&plan::to_json(moves))
 }
 
-// RENAME begin start_reassignment
-fn begin(
+fn start_reassignment(
     command: &ReassignCommand,
     moves: &Plan,
     current: &Plan,
@@ -191,7 +187,7 @@ fn begin(
         .iter()
         .map(|(name, replicas)| (name.clone(), Some(replicas.clone())));
     let results = cluster.reassign(&wanted.collect())?;
-    let (begun, failures) = parted(results);
+    let (begun, failures) = split_results(results);
     let moves: Plan = moves
         .iter()
         .filter(|(name, _)| begun.contains(name))
@@ -215,13 +211,12 @@ fn begin(
             "plan": plan::to_json(&moves),
             "previous": plan::to_json(&before),
         });
-        output.done(&sentence, &value)?;
+        output.print_result(&sentence, &value)?;
     }
     Failure::partial(moves.len(), failures)
 }
 
-// RENAME parted split_results
-fn parted(results: Answers) -> (BTreeSet<PartitionName>, Vec<Failure>) {
+fn split_results(results: PartitionResults) -> (BTreeSet<PartitionName>, Vec<Failure>) {
     let mut done = BTreeSet::new();
     let mut failures = Vec::new();
     for (name, result) in results {
@@ -250,11 +245,11 @@ fn wait(moves: &Plan, cluster: &mut Cluster) -> Result<(), Failure> {
         if left == 0 {
             break;
         }
-        thread::sleep(LOOK_EVERY);
+        thread::sleep(POLL_INTERVAL);
     }
     let topics: BTreeSet<&str> = names.iter().map(|name| name.topic.as_str()).collect();
     let topics: Vec<String> = topics.into_iter().map(str::to_owned).collect();
-    let now = current(&cluster.describe_topics(Some(&topics))?);
+    let now = current_assignment(&cluster.describe_topics(Some(&topics))?);
     let other: Vec<String> = moves
         .iter()
         .filter(|(name, replicas)| now.get(name) != Some(replicas))
@@ -282,7 +277,7 @@ fn cancel(
         .map(|reassignment| (reassignment.partition, None))
         .collect();
     if names.is_empty() {
-        return output.done("nothing is being moved", &json!({"cancelled": []}));
+        return output.print_result("nothing is being moved", &json!({"cancelled": []}));
     }
     let mut results = cluster.reassign(&names)?;
     // Ignore reassignments that finished in the meantime.
@@ -290,14 +285,14 @@ fn cancel(
         let code = result.as_ref().err().and_then(client::ClientError::code);
         code != Some(ErrorCode::NoReassignmentInProgress)
     });
-    let (done, failures) = parted(results);
+    let (done, failures) = split_results(results);
     let reported: Vec<String> = done.iter().map(ToString::to_string).collect();
     if !done.is_empty() || failures.is_empty() {
         let sentence = match reported.is_empty() {
             true => "all reassignments finished before they could be cancelled".to_owned(),
             false => format!("cancelled: {}", reported.join(", ")),
         };
-        output.done(&sentence, &json!({"cancelled": reported}))?;
+        output.print_result(&sentence, &json!({"cancelled": reported}))?;
     }
     Failure::partial(done.len(), failures)
 }
@@ -311,7 +306,7 @@ fn list(
     let some = (!named.is_empty()).then_some(named);
     let ongoing = cluster.reassignments(some)?;
     if ongoing.is_empty() && !output.is_json() {
-        return output.done("nothing is being moved", &Value::Null);
+        return output.print_result("nothing is being moved", &Value::Null);
     }
     let leader = |name: &PartitionName| {
         let topic = topics.iter().find(|topic| topic.name == name.topic)?;
@@ -320,7 +315,7 @@ fn list(
     };
     let mut rows = Vec::new();
     for it in &ongoing {
-        let copied = leader(&it.partition).and_then(|leader| copied(it, leader, cluster));
+        let copied = leader(&it.partition).and_then(|leader| percent_copied(it, leader, cluster));
         rows.push(vec![
             it.partition.topic.as_str().into(),
             it.partition.index.into(),
@@ -343,8 +338,7 @@ fn list(
 
 /// Returns the size of the smallest new replica as a percentage of the leader's, or `None` if a
 /// size is unknown.
-// RENAME copied percent_copied
-fn copied(reassignment: &Reassignment, leader: i32, cluster: &mut Cluster) -> Option<i64> {
+fn percent_copied(reassignment: &Reassignment, leader: i32, cluster: &mut Cluster) -> Option<i64> {
     let name = &reassignment.partition;
     let mut size = |broker: i32| {
         let stored = cluster.stored_replica(broker, name).ok()?;

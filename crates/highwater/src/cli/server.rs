@@ -6,7 +6,9 @@ use std::io::{Error, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use environment_os::read_text;
-use settings::{Applied, BrokerConfig, Checked, ConfigError, Elsewhere, Properties};
+use settings::{
+    AppliedJvmOptions, BrokerConfig, ConfigError, ConfigReport, HostEnvironment, Properties,
+};
 
 use super::arguments::ServerCommand;
 use super::failure::USAGE;
@@ -22,7 +24,7 @@ pub(crate) fn run(command: &ServerCommand) -> Result<(), Failure> {
     }
     let origin = command.file.display().to_string();
     log_start(&origin);
-    let properties = read_with(&command.file, &command.overrides)?;
+    let properties = read_with_overrides(&command.file, &command.overrides)?;
     let mut properties = resolve(&properties, &origin)?;
     broker_id::generate(&mut properties)?;
     let config = config(&properties, &origin)?;
@@ -37,14 +39,13 @@ pub(super) fn log_start(origin: &str) {
 
 pub(super) fn read(file: &Path) -> Result<Properties, Failure> {
     let shown = file.display();
-    let text = read_text(file).map_err(|error| unreadable(file, &error))?;
+    let text = read_text(file).map_err(|error| read_failure(file, &error))?;
     Properties::parse(&text)
         .map_err(|error| Failure::new(USAGE, format!("{shown}, {error}"), "Correct that line."))
 }
 
 /// Reads a properties file and applies `overrides`.
-// RENAME read_with read_with_overrides
-fn read_with(file: &Path, overrides: &[(String, String)]) -> Result<Properties, Failure> {
+fn read_with_overrides(file: &Path, overrides: &[(String, String)]) -> Result<Properties, Failure> {
     let mut properties = read(file)?;
     for (key, value) in overrides {
         properties.set(key, value);
@@ -55,7 +56,7 @@ fn read_with(file: &Path, overrides: &[(String, String)]) -> Result<Properties, 
 /// Gives config providers access to this process's files and environment variables.
 pub(super) struct Machine;
 
-impl Elsewhere for Machine {
+impl HostEnvironment for Machine {
     fn file(&self, path: &Path) -> Result<String, String> {
         read_text(path).map_err(|error| error.to_string())
     }
@@ -71,7 +72,7 @@ impl Elsewhere for Machine {
 
 /// Resolves provider references, and applies the JVM options and the JAAS file. Keeps a reference that cannot be resolved, so that
 /// the remaining errors can be found.
-fn resolve_with_errors(properties: &Properties) -> Applied {
+fn resolve_with_errors(properties: &Properties) -> AppliedJvmOptions {
     match settings::resolve(properties, &Machine) {
         Ok(resolved) => settings::apply_jvm_options(&resolved, &Machine),
         Err(errors) => {
@@ -98,18 +99,17 @@ pub(super) fn resolve_if_possible(
     finish(settings::apply_jvm_options(properties, &Machine), origin)
 }
 
-fn finish(applied: Applied, origin: &str) -> Result<Properties, Failure> {
+fn finish(applied: AppliedJvmOptions, origin: &str) -> Result<Properties, Failure> {
     for warning in applied.warnings {
         tracing::warn!("{warning}");
     }
     match applied.errors.is_empty() {
         true => Ok(applied.properties),
-        false => Err(unusable(origin, &applied.errors)),
+        false => Err(invalid_config(origin, &applied.errors)),
     }
 }
 
-// RENAME unusable invalid_config
-fn unusable(origin: &str, errors: &[ConfigError]) -> Failure {
+fn invalid_config(origin: &str, errors: &[ConfigError]) -> Failure {
     let lines: Vec<String> = errors.iter().map(ToString::to_string).collect();
     let message = format!(
         "{origin} cannot be used:\n       {}",
@@ -119,8 +119,7 @@ fn unusable(origin: &str, errors: &[ConfigError]) -> Failure {
     Failure::new(USAGE, message, remedy)
 }
 
-// RENAME unreadable read_failure
-fn unreadable(file: &Path, error: &Error) -> Failure {
+fn read_failure(file: &Path, error: &Error) -> Failure {
     let shown = file.display();
     let (reason, remedy) = match error.kind() {
         ErrorKind::NotFound => (
@@ -145,7 +144,7 @@ fn unreadable(file: &Path, error: &Error) -> Failure {
 
 /// Parses the properties. Reports all errors at once, and logs warnings such as ignored settings.
 pub(super) fn config(properties: &Properties, origin: &str) -> Result<BrokerConfig, Failure> {
-    let Checked {
+    let ConfigReport {
         config,
         warnings,
         errors,
@@ -153,20 +152,20 @@ pub(super) fn config(properties: &Properties, origin: &str) -> Result<BrokerConf
     for warning in warnings {
         tracing::warn!("{warning}");
     }
-    config.ok_or_else(|| unusable(origin, &errors))
+    config.ok_or_else(|| invalid_config(origin, &errors))
 }
 
 /// Validates the properties. A node ID or voters that are missing from the file are read from the
 /// log directories.
-fn check_settings(properties: &Properties) -> Checked {
+fn check_settings(properties: &Properties) -> ConfigReport {
     let mut properties = properties.clone();
-    broker_id::add_known(&mut properties);
+    broker_id::add_stored(&mut properties);
     voters::add_stored(&mut properties);
     let host_name = wiring::host_name();
     let checked = BrokerConfig::check(&properties, &host_name);
     let config = checked.config.as_ref();
     let without_id = config.filter(|config| !config.node_id_is_set);
-    match without_id.and_then(wiring::known_node) {
+    match without_id.and_then(wiring::stored_node_id) {
         Some(id) => {
             properties.set("node.id", id);
             BrokerConfig::check(&properties, &host_name)

@@ -5,30 +5,27 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use environment_os::Ended;
+use environment_os::ExitReason;
 
 use super::Failure;
 use super::arguments::WithParentCommand;
 
 /// A second signal within this time counts as a duplicate of the first.
-// RENAME SAME_SIGNAL DUPLICATE_SIGNAL_WINDOW
-const SAME_SIGNAL: Duration = Duration::from_millis(300);
+const DUPLICATE_SIGNAL_WINDOW: Duration = Duration::from_millis(300);
 
 /// Records whether the user has asked the command to stop.
 #[derive(Clone, Debug, Default)]
-// RENAME Stop StopSignal
-pub(crate) struct Stop {
-    // RENAME asked requested
-    asked: Arc<AtomicBool>,
+pub(crate) struct StopSignal {
+    requested: Arc<AtomicBool>,
 }
 
-impl Stop {
+impl StopSignal {
     /// Installs the signal handlers. The first signal requests a stop, and a second one exits
     /// immediately. A duplicate is ignored, such as a signal sent to both the process and its
     /// group.
     pub(crate) fn listen() -> Self {
         let stop = Self::default();
-        let asked = Arc::clone(&stop.asked);
+        let asked = Arc::clone(&stop.requested);
         thread::spawn(move || {
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_all()
@@ -38,13 +35,13 @@ impl Stop {
             runtime.block_on(async {
                 loop {
                     // If the handlers cannot be installed, the default action applies.
-                    if Ended::by_signal().await.is_err() {
+                    if ExitReason::wait_for_signal().await.is_err() {
                         return;
                     }
                     if asked.swap(true, Ordering::Relaxed) {
                         std::process::exit(130);
                     }
-                    tokio::time::sleep(SAME_SIGNAL).await;
+                    tokio::time::sleep(DUPLICATE_SIGNAL_WINDOW).await;
                 }
             });
         });
@@ -52,9 +49,8 @@ impl Stop {
     }
 
     /// Returns whether a signal has been received.
-    // RENAME is_asked is_requested
-    pub(crate) fn is_asked(&self) -> bool {
-        self.asked.load(Ordering::Relaxed)
+    pub(crate) fn is_requested(&self) -> bool {
+        self.requested.load(Ordering::Relaxed)
     }
 }
 

@@ -47,7 +47,7 @@ pub(crate) fn run(
             cluster.create_partitions(name, *count, config::change_mode(*dry_run))?;
             let how = if *dry_run { "would have" } else { "has" };
             let value = json!({"topic": name, "partitions": count, "dry_run": dry_run});
-            output.done(&format!("topic {name} {how} {count} partitions"), &value)
+            output.print_result(&format!("topic {name} {how} {count} partitions"), &value)
         }
         TopicCommand::Config {
             name,
@@ -90,7 +90,7 @@ fn create(
             } else {
                 "created"
             };
-            output.done(
+            output.print_result(
                 &format!(
                     "topic {name} {how}: {}, {} each",
                     humanize::count(usize::try_from(partitions).unwrap_or(0), "partition"),
@@ -106,7 +106,7 @@ fn create(
         }
         Err(error) if if_not_exists && error.code() == Some(ErrorCode::TopicAlreadyExists) => {
             let value = json!({"topic": name, "exists": true});
-            output.done(&format!("topic {name} already exists"), &value)
+            output.print_result(&format!("topic {name} already exists"), &value)
         }
         Err(error) => Err(error.into()),
     }
@@ -127,7 +127,7 @@ fn list(internal: bool, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
                 topic.name.as_str().into(),
                 topic.partitions.len().into(),
                 replicas.unwrap_or(0).into(),
-                troubles(topic).into(),
+                health_summary(topic).into(),
             ]
         });
     output.listing(
@@ -137,8 +137,7 @@ fn list(internal: bool, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
 }
 
 /// Returns the `health` column of `topic list`.
-// RENAME troubles health_summary
-fn troubles(topic: &TopicState) -> String {
+fn health_summary(topic: &TopicState) -> String {
     let count = |wrong: fn(&PartitionState) -> bool| {
         topic
             .partitions
@@ -173,7 +172,7 @@ fn delete(
     }
     if !done.is_empty() {
         let shown: Vec<&str> = done.iter().map(|name| name.as_str()).collect();
-        output.done(
+        output.print_result(
             &format!("deleted {}", shown.join(", ")),
             &json!({"deleted": done}),
         )?;

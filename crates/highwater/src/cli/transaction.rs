@@ -11,8 +11,7 @@ use super::arguments::TransactionCommand;
 use super::output::{self, Output};
 
 /// Committed offsets by group, topic and partition.
-// RENAME Committed CommittedOffsets
-type Committed = BTreeMap<String, BTreeMap<String, BTreeMap<i32, i64>>>;
+type CommittedOffsets = BTreeMap<String, BTreeMap<String, BTreeMap<i32, i64>>>;
 
 pub(crate) fn run(
     command: &TransactionCommand,
@@ -46,7 +45,7 @@ pub(crate) fn run(
             cluster.transaction(name)?;
             cluster.abort_transaction(name)?;
             let sentence = format!("aborted the transaction of {name} and fenced its producer");
-            output.done(&sentence, &json!({"aborted": name}))
+            output.print_result(&sentence, &json!({"aborted": name}))
         }
     }
 }
@@ -61,10 +60,10 @@ fn open_seconds(transaction: &TransactionState) -> Option<i64> {
 
 fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
     let transaction = cluster.transaction(name)?;
-    let mut committed = Committed::new();
+    let mut committed = CommittedOffsets::new();
     if !transaction.partitions.is_empty() {
         for group in cluster.list_groups()? {
-            let offsets = cluster.committed(&group.name)?;
+            let offsets = cluster.committed_offsets(&group.name)?;
             committed.insert(group.name, offsets);
         }
     }
@@ -117,11 +116,11 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
 fn row(
     cluster: &mut Cluster,
     transaction: &TransactionState,
-    committed: &Committed,
+    committed: &CommittedOffsets,
     topic: &str,
     partition: i32,
 ) -> Result<Vec<Value>, Failure> {
-    let ends = cluster.stable_end(topic, partition)?;
+    let ends = cluster.readable_offsets(topic, partition)?;
     let first = cluster.transaction_start(topic, partition, transaction.producer_id)?;
     let holds = first.is_some_and(|first| first == ends.stable);
     let back = if holds { ends.end - ends.stable } else { 0 };
@@ -141,7 +140,12 @@ fn row(
 }
 
 /// Returns the groups whose committed offset in the partition equals `offset`.
-fn groups_at(committed: &Committed, topic: &str, partition: i32, offset: i64) -> Vec<String> {
+fn groups_at(
+    committed: &CommittedOffsets,
+    topic: &str,
+    partition: i32,
+    offset: i64,
+) -> Vec<String> {
     let waiting = committed.iter().filter(|(_, topics)| {
         let offsets = topics.get(topic);
         let at = offsets.and_then(|offsets| offsets.get(&partition));

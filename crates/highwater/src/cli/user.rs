@@ -32,8 +32,8 @@ pub(crate) fn run(
                 ScramMechanism::Sha256 => Hash::Sha256,
                 ScramMechanism::Sha512 => Hash::Sha512,
             };
-            cluster.set_password(name, &salted(hash, &password()?))?;
-            output.done(&format!("added: {name}"), &json!({"added": name}))
+            cluster.set_password(name, &salt_password(hash, &read_password()?))?;
+            output.print_result(&format!("added: {name}"), &json!({"added": name}))
         }
         UserCommand::Remove { name } => {
             let users = cluster.users()?.into_iter();
@@ -41,18 +41,17 @@ pub(crate) fn run(
             let mechanisms: Vec<i8> = own.map(|user| user.mechanism).collect();
             if mechanisms.is_empty() {
                 let reason = format!("there is no such user: {name}");
-                return Err(Failure::new(super::failure::REFUSED, reason, ""));
+                return Err(Failure::new(super::failure::REJECTED, reason, ""));
             }
             cluster.remove_user(name, &mechanisms)?;
-            output.done(&format!("removed: {name}"), &json!({"removed": name}))
+            output.print_result(&format!("removed: {name}"), &json!({"removed": name}))
         }
     }
 }
 
 /// Reads the password from standard input. A command-line argument would be visible to other users
 /// of the machine.
-// RENAME password read_password
-fn password() -> Result<String, Failure> {
+fn read_password() -> Result<String, Failure> {
     let mut line = String::new();
     io::stdin().lock().read_line(&mut line)?;
     let password = line.trim_end_matches(['\r', '\n']);
@@ -64,21 +63,20 @@ fn password() -> Result<String, Failure> {
     }
 }
 
-// RENAME salted salt_password
-fn salted(hash: Hash, password: &str) -> SaltedPassword {
+fn salt_password(hash: Hash, password: &str) -> SaltedPassword {
     let mut salt = [0; 16];
     OsEntropy.fill(&mut salt);
     let iterations = NonZeroU32::new(ITERATIONS_MIN).unwrap_or(NonZeroU32::MIN);
     SaltedPassword {
         mechanism: hash.number(),
         iterations: iterations.get(),
-        salted: hash.salted(password, &salt, iterations),
+        salted: hash.salt_password(password, &salt, iterations),
         salt: salt.to_vec(),
     }
 }
 
 fn mechanism_name(number: i8) -> Value {
-    match Hash::of(number) {
+    match Hash::from_number(number) {
         Some(Hash::Sha256) => "SCRAM-SHA-256".into(),
         Some(Hash::Sha512) => "SCRAM-SHA-512".into(),
         None => format!("unknown ({number})").into(),

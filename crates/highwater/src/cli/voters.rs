@@ -10,8 +10,7 @@ use settings::{Properties, broker_setting};
 const VOTERS: &str = "controller.quorum.voters";
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
 /// The settings that locate the metadata log, in order of precedence.
-// RENAME DIRECTORIES DIRECTORY_SETTINGS
-const DIRECTORIES: [&str; 3] = ["metadata.log.dir", "log.dirs", "log.dir"];
+const DIRECTORY_SETTINGS: [&str; 3] = ["metadata.log.dir", "log.dirs", "log.dir"];
 
 /// Sets `controller.quorum.voters` from the metadata log directory if the file does not set it. A
 /// single voter does not need the setting, so it is left unset in that case.
@@ -22,7 +21,10 @@ pub(super) fn add_stored(properties: &mut Properties) {
     if !is_controller || text(BOOTSTRAP).is_empty() || !text(VOTERS).is_empty() {
         return;
     }
-    let named = DIRECTORIES.into_iter().map(text).find(|it| !it.is_empty());
+    let named = DIRECTORY_SETTINGS
+        .into_iter()
+        .map(text)
+        .find(|it| !it.is_empty());
     let default = || broker_setting("log.dir").and_then(|setting| setting.default);
     let Some(first) = named.or_else(default).and_then(|it| it.split(',').next()) else {
         return;

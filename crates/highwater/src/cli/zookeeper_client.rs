@@ -6,21 +6,20 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use environment::{
-    Answer, ConnectionInfo, EnsembleError, EnsembleEvent, EnsembleRequest, Event, Node, Operation,
-    OperationId, Output, Reply, RequestId, SessionNumber, SessionState, Stat, Write,
+    ConnectionInfo, Event, Node, Operation, OperationId, OperationResponse, Output, Reply,
+    RequestId, SessionNumber, SessionState, Stat, Write, ZookeeperError, ZookeeperEvent,
+    ZookeeperRequest,
 };
-use environment_os::{Driver, DriverSettings, Hosted, OsClock};
+use environment_os::{Driver, DriverSettings, HostedNodeSpec, OsClock};
 use types::Now;
 
 /// Maximum number of in-flight operations.
-// RENAME AT_ONCE IN_FLIGHT_MAX
-const AT_ONCE: usize = 500;
+const IN_FLIGHT_MAX: usize = 500;
 
-type Outcome = Result<Answer, EnsembleError>;
+type Outcome = Result<OperationResponse, ZookeeperError>;
 
 /// Returns the error message for a failed operation.
-// RENAME why error_message
-fn why(error: Option<&EnsembleError>) -> String {
+fn error_message(error: Option<&ZookeeperError>) -> String {
     error.map_or_else(
         || "ZooKeeper sent an unexpected response".to_owned(),
         ToString::to_string,
@@ -29,8 +28,7 @@ fn why(error: Option<&EnsembleError>) -> String {
 
 /// The session state and the results received so far.
 #[derive(Default)]
-// RENAME Reported SessionStatus
-struct Reported {
+struct SessionStatus {
     /// The negotiated session timeout, or `None` while disconnected.
     connected: Option<Duration>,
     failed: Option<String>,
@@ -39,17 +37,14 @@ struct Reported {
 
 /// Stores events and wakes the waiting thread.
 #[derive(Default)]
-// RENAME Listener EventCollector
-struct Listener {
-    // RENAME reported status
-    reported: Mutex<Reported>,
+struct EventCollector {
+    status: Mutex<SessionStatus>,
     changed: Condvar,
 }
 
-impl Listener {
-    // RENAME reported lock
-    fn reported(&self) -> MutexGuard<'_, Reported> {
-        self.reported
+impl EventCollector {
+    fn lock(&self) -> MutexGuard<'_, SessionStatus> {
+        self.status
             .lock()
             .unwrap_or_else(|poisoned| poisoned.into_inner())
     }
@@ -57,10 +52,10 @@ impl Listener {
     fn wait(
         &self,
         limit: Duration,
-        until: impl Fn(&Reported) -> bool,
-    ) -> Result<MutexGuard<'_, Reported>, String> {
+        until: impl Fn(&SessionStatus) -> bool,
+    ) -> Result<MutexGuard<'_, SessionStatus>, String> {
         let end = Instant::now() + limit;
-        let mut reported = self.reported();
+        let mut reported = self.lock();
         loop {
             if let Some(why) = &reported.failed {
                 return Err(why.clone());
@@ -82,7 +77,7 @@ impl Listener {
     }
 }
 
-impl Node for Listener {
+impl Node for EventCollector {
     fn handle(
         &self,
         _: Now,
@@ -95,9 +90,9 @@ impl Node for Listener {
     }
 
     fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
-        let mut reported = self.reported();
+        let mut reported = self.lock();
         match event {
-            Event::Ensemble(EnsembleEvent::Session(_, state)) => match state {
+            Event::Zookeeper(ZookeeperEvent::Session(_, state)) => match state {
                 SessionState::Connected { timeout, .. } => reported.connected = Some(timeout),
                 SessionState::Disconnected { .. } => reported.connected = None,
                 SessionState::Expired => {
@@ -105,7 +100,7 @@ impl Node for Listener {
                 }
                 SessionState::Failed(why) => reported.failed = Some(why),
             },
-            Event::Ensemble(EnsembleEvent::Done(id, result)) => {
+            Event::Zookeeper(ZookeeperEvent::Done(id, result)) => {
                 reported.done.insert(id.0, result);
             }
             Event::Stop => out.push(Output::Stopped),
@@ -118,38 +113,36 @@ impl Node for Listener {
 }
 
 /// An open ZooKeeper session.
-// RENAME Ensemble ZookeeperClient
-pub(crate) struct Ensemble {
+pub(crate) struct ZookeeperClient {
     driver: Driver,
-    listener: Arc<Listener>,
+    listener: Arc<EventCollector>,
     chroot: String,
     session_timeout: Duration,
-    // RENAME limit request_timeout
-    limit: Duration,
-    // RENAME next last_operation_id
-    next: u64,
+    request_timeout: Duration,
+    last_operation_id: u64,
 }
 
-impl Ensemble {
+impl ZookeeperClient {
     /// Opens a session and waits until it is connected.
     pub(crate) fn connect(
         config: &settings::ZookeeperConfig,
         limit: Duration,
     ) -> Result<Self, String> {
-        let listener = Arc::new(Listener::default());
-        let hosted = Hosted {
+        let listener = Arc::new(EventCollector::default());
+        let hosted = HostedNodeSpec {
             name: "ensemble",
             node: listener.clone(),
-            first: Vec::new(),
+            initial_outputs: Vec::new(),
             listeners: Vec::new(),
-            control: true,
+            uses_control_thread: true,
             tls: environment_os::NodeTls::default(),
-            logins: Arc::new(environment_os::NodeLogins::default),
+            credentials: Arc::new(environment_os::NodeCredentials::default),
         };
         let driver = Driver::start(vec![hosted], OsClock::new(), DriverSettings::default());
         let driver = driver.map_err(|error| error.to_string())?;
-        let open = EnsembleRequest::Open(SessionNumber(1), node::ensemble_settings(config));
-        driver.execute(0, vec![Output::Ensemble(open)]);
+        let open =
+            ZookeeperRequest::Open(SessionNumber(1), node::zookeeper_client_settings(config));
+        driver.execute(0, vec![Output::Zookeeper(open)]);
         let connected = listener
             .wait(limit, |reported| reported.connected.is_some())?
             .connected;
@@ -158,8 +151,8 @@ impl Ensemble {
             listener,
             chroot: config.chroot.clone(),
             session_timeout: connected.unwrap_or(config.session_timeout),
-            limit,
-            next: 0,
+            request_timeout: limit,
+            last_operation_id: 0,
         })
     }
 
@@ -169,35 +162,38 @@ impl Ensemble {
     }
 
     /// Runs the operations with pipelining, and returns their results in order.
-    // RENAME ask execute
-    fn ask(&mut self, operations: Vec<Operation>) -> Result<Vec<Outcome>, String> {
+    fn execute(&mut self, operations: Vec<Operation>) -> Result<Vec<Outcome>, String> {
         let mut outcomes = Vec::with_capacity(operations.len());
         let mut operations = operations.into_iter().peekable();
         while operations.peek().is_some() {
-            let first = self.next + 1;
-            let requests = operations.by_ref().take(AT_ONCE).map(|operation| {
-                self.next += 1;
-                Output::Ensemble(EnsembleRequest::Do(OperationId(self.next), operation))
+            let first = self.last_operation_id + 1;
+            let requests = operations.by_ref().take(IN_FLIGHT_MAX).map(|operation| {
+                self.last_operation_id += 1;
+                Output::Zookeeper(ZookeeperRequest::Submit(
+                    OperationId(self.last_operation_id),
+                    operation,
+                ))
             });
             let requests: Vec<Output> = requests.collect();
             let count = requests.len();
             self.driver.execute(0, requests);
-            let mut reported = self
-                .listener
-                .wait(self.limit, |reported| reported.done.len() >= count)?;
+            let mut reported = self.listener.wait(self.request_timeout, |reported| {
+                reported.done.len() >= count
+            })?;
             let done = std::mem::take(&mut reported.done);
-            outcomes.extend((first..=self.next).map(|id| match done.get(&id) {
-                Some(outcome) => outcome.clone(),
-                None => Err(EnsembleError::Disconnected),
-            }));
+            outcomes.extend(
+                (first..=self.last_operation_id).map(|id| match done.get(&id) {
+                    Some(outcome) => outcome.clone(),
+                    None => Err(ZookeeperError::Disconnected),
+                }),
+            );
         }
         Ok(outcomes)
     }
 
     /// Reads all znodes below the chroot. The returned paths are relative to it.
-    // RENAME tree read_tree
-    pub(crate) fn tree(&mut self) -> Result<BTreeMap<String, (Bytes, Stat)>, String> {
-        self.ask(vec![Operation::Sync])?;
+    pub(crate) fn read_tree(&mut self) -> Result<BTreeMap<String, (Bytes, Stat)>, String> {
+        self.execute(vec![Operation::Sync])?;
         let mut tree = BTreeMap::new();
         let mut level = vec![String::new()];
         while !level.is_empty() {
@@ -208,11 +204,14 @@ impl Ensemble {
             let asked = level.iter().map(path);
             let asked =
                 asked.flat_map(|path| [Operation::Get(path.clone()), Operation::Children(path)]);
-            let answers = self.ask(asked.collect())?;
+            let answers = self.execute(asked.collect())?;
             let mut below = Vec::new();
             for (path, answers) in level.iter().zip(answers.chunks(2)) {
                 match answers {
-                    [Ok(Answer::Node(data, stat)), Ok(Answer::Children(names))] => {
+                    [
+                        Ok(OperationResponse::Node(data, stat)),
+                        Ok(OperationResponse::Children(names)),
+                    ] => {
                         // `/zookeeper` belongs to ZooKeeper itself.
                         let names = names
                             .iter()
@@ -220,7 +219,7 @@ impl Ensemble {
                         below.extend(names.map(|name| format!("{path}/{name}")));
                         tree.insert(path.clone(), (data.clone(), *stat));
                     }
-                    [Err(EnsembleError::NoNode), ..] | [_, Err(EnsembleError::NoNode)]
+                    [Err(ZookeeperError::NoNode), ..] | [_, Err(ZookeeperError::NoNode)]
                         if path.is_empty() =>
                     {
                         return Err(format!(
@@ -229,10 +228,13 @@ impl Ensemble {
                         ));
                     }
                     // The znode was deleted during the traversal.
-                    [Err(EnsembleError::NoNode), ..] | [_, Err(EnsembleError::NoNode)] => {}
+                    [Err(ZookeeperError::NoNode), ..] | [_, Err(ZookeeperError::NoNode)] => {}
                     other => {
                         let error = other.iter().find_map(|answer| answer.as_ref().err());
-                        return Err(format!("the znode {path} cannot be read: {}", why(error)));
+                        return Err(format!(
+                            "the znode {path} cannot be read: {}",
+                            error_message(error)
+                        ));
                     }
                 }
             }
@@ -245,9 +247,9 @@ impl Ensemble {
     /// Applies the writes in one transaction.
     pub(crate) fn write(&mut self, mut writes: Vec<Write>) -> Result<(), String> {
         for write in &mut writes {
-            write.move_below(&self.chroot);
+            write.prepend_chroot(&self.chroot);
         }
-        let answers = self.ask(vec![Operation::Write(writes)])?;
+        let answers = self.execute(vec![Operation::Write(writes)])?;
         match answers.into_iter().next() {
             Some(Ok(_)) => Ok(()),
             Some(Err(error)) => Err(error.to_string()),
@@ -272,34 +274,37 @@ impl Ensemble {
         let ends = path.match_indices('/').skip(1).map(|(end, _)| end);
         let paths = ends.chain([path.len()]).filter_map(|end| path.get(..end));
         let creations: Vec<Operation> = paths.map(create).collect();
-        if let [Ok(_), Err(EnsembleError::NoNode)] = self.ask(marks.into())?.as_slice() {
+        if let [Ok(_), Err(ZookeeperError::NoNode)] = self.execute(marks.into())?.as_slice() {
             let why = "zookeeper.connect points at the znodes of a Kafka cluster; stop all of its brokers and run `highwater cluster \
                        import-zookeeper` first";
             return Err(why.to_owned());
         }
         // Creating a znode that already exists fails, which is harmless.
-        self.ask(creations)?;
+        self.execute(creations)?;
         let set = Write::Set {
             path,
             data: Bytes::new(),
             version: None,
         };
-        match self.ask(vec![Operation::Write(vec![set])])?.pop() {
-            Some(Ok(Answer::Written(stats))) => {
+        match self.execute(vec![Operation::Write(vec![set])])?.pop() {
+            Some(Ok(OperationResponse::Written(stats))) => {
                 let stat = stats.first().copied().flatten().unwrap_or_default();
                 Ok(stat.version)
             }
             other => {
                 let error = other.as_ref().and_then(|answer| answer.as_ref().err());
-                Err(format!("/brokers/seqid cannot be written: {}", why(error)))
+                Err(format!(
+                    "/brokers/seqid cannot be written: {}",
+                    error_message(error)
+                ))
             }
         }
     }
 
     /// Closes the session.
     pub(crate) fn close(self) {
-        let close = EnsembleRequest::Close(SessionNumber(1));
-        self.driver.execute(0, vec![Output::Ensemble(close)]);
+        let close = ZookeeperRequest::Close(SessionNumber(1));
+        self.driver.execute(0, vec![Output::Zookeeper(close)]);
         self.driver.stop(Duration::from_secs(2));
     }
 }

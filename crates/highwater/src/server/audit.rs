@@ -31,8 +31,7 @@ const FLUSH_POLL_INTERVAL: Duration = Duration::from_millis(5);
 static QUEUE: OnceLock<Queue> = OnceLock::new();
 
 /// Starts the thread that appends to the file at `path`.
-// RENAME begin start
-pub(crate) fn begin(path: &str) {
+pub(crate) fn start(path: &str) {
     let (queue, lines) = Queue::new();
     // Ignore a second call in the same process.
     let (Ok(()), Some(queue)) = (QUEUE.set(queue), QUEUE.get()) else {

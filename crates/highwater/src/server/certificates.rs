@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use environment_os::{Admission, TlsRules};
+use environment_os::{Admission, ReloadableTls};
 use metrics::{Exposition, metric};
 use settings::{BrokerConfig, TlsConfig};
 use tls::rustls::{ClientConfig, ServerConfig};
 
-use self::rules::Rules;
+use self::rules::TlsConfigs;
 use self::stores::{Store, Stores};
 
 mod compatibility;
@@ -32,22 +32,20 @@ pub(crate) fn validate(config: &TlsConfig) -> Result<(), String> {
 pub(crate) struct Expiries(Arc<Mutex<BTreeMap<String, u64>>>);
 
 impl Expiries {
-    // RENAME known lock
-    fn known(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    // RENAME learn update
-    fn learn(&self, listener: &str, rules: &Rules) {
+    fn update(&self, listener: &str, rules: &TlsConfigs) {
         if let Some(expiry) = rules.expires_at {
-            self.known().insert(listener.to_owned(), expiry);
+            self.lock().insert(listener.to_owned(), expiry);
         }
     }
 
     pub(crate) fn expose(&self, text: &mut Exposition) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let now = now.map_or(0, |now| now.as_secs());
-        for (listener, expiry) in &*self.known() {
+        for (listener, expiry) in &*self.lock() {
             let days = expiry.saturating_sub(now) / (24 * 60 * 60);
             text.labelled(&metric::CERTIFICATE_DAYS, &[listener], days);
         }
@@ -56,14 +54,13 @@ impl Expiries {
 
 /// The TLS state of all listeners of a node.
 pub(crate) struct Certificates {
-    listeners: BTreeMap<String, OfListener>,
+    listeners: BTreeMap<String, ListenerTls>,
     pub(crate) expiries: Expiries,
 }
 
 /// The settings and stores that a listener uses.
 #[derive(Clone)]
-// RENAME Loaded LoadedStores
-struct Loaded {
+struct LoadedStores {
     config: TlsConfig,
     stores: Stores,
     /// The listener's dynamic settings are unusable, and `config` is that of the properties file.
@@ -72,7 +69,7 @@ struct Loaded {
     errors: Vec<String>,
 }
 
-impl Loaded {
+impl LoadedStores {
     fn new(config: &TlsConfig, stores: Stores) -> Arc<Self> {
         Arc::new(Self {
             config: config.clone(),
@@ -83,12 +80,11 @@ impl Loaded {
     }
 }
 
-// RENAME OfListener ListenerTls
-struct OfListener {
+struct ListenerTls {
     /// Never held while files are read: a read can hang, and the metadata applier takes this lock.
-    loaded: Mutex<Arc<Loaded>>,
-    server: Option<TlsRules<ServerConfig>>,
-    client: Option<TlsRules<ClientConfig>>,
+    loaded: Mutex<Arc<LoadedStores>>,
+    server: Option<ReloadableTls<ServerConfig>>,
+    client: Option<ReloadableTls<ClientConfig>>,
 }
 
 impl Certificates {
@@ -99,11 +95,11 @@ impl Certificates {
         for (name, config) in &node.tls {
             let (stores, rules) = rules::load(config)
                 .map_err(|reason| format!("TLS of listener {name}: {reason}"))?;
-            expiries.learn(name, &rules);
-            let of_listener = OfListener {
-                loaded: Mutex::new(Loaded::new(config, stores)),
-                server: rules.server.map(TlsRules::new),
-                client: rules.client.map(TlsRules::new),
+            expiries.update(name, &rules);
+            let of_listener = ListenerTls {
+                loaded: Mutex::new(LoadedStores::new(config, stores)),
+                server: rules.server.map(ReloadableTls::new),
+                client: rules.client.map(ReloadableTls::new),
             };
             if node.roles.broker && !node.controller_listener_names.contains(name) {
                 of_listener.set_admission(Admission::Pending);
@@ -117,14 +113,12 @@ impl Certificates {
     }
 
     /// Returns the TLS configuration for incoming connections on a listener.
-    // RENAME accepting server_config
-    pub(crate) fn accepting(&self, listener: &str) -> Option<TlsRules<ServerConfig>> {
+    pub(crate) fn server_config(&self, listener: &str) -> Option<ReloadableTls<ServerConfig>> {
         self.listeners.get(listener)?.server.clone()
     }
 
     /// Returns the TLS configuration for outgoing connections to this listener on other nodes.
-    // RENAME connecting client_config
-    pub(crate) fn connecting(&self, listener: &str) -> Option<TlsRules<ClientConfig>> {
+    pub(crate) fn client_config(&self, listener: &str) -> Option<ReloadableTls<ClientConfig>> {
         self.listeners.get(listener)?.client.clone()
     }
 
@@ -154,7 +148,7 @@ impl Certificates {
             let (stores, rules) = rules::load(config)?;
             let mut loaded = listener.loaded();
             listener.activate(name, rules, &self.expiries);
-            *loaded = Loaded::new(config, stores);
+            *loaded = LoadedStores::new(config, stores);
             log_new_certificates(name);
         }
         listener.set_admission(Admission::Open);
@@ -181,18 +175,18 @@ fn log_new_certificates(name: &str) {
     tracing::info!("listener {name} uses its new certificates");
 }
 
-impl OfListener {
-    fn loaded(&self) -> MutexGuard<'_, Arc<Loaded>> {
+impl ListenerTls {
+    fn loaded(&self) -> MutexGuard<'_, Arc<LoadedStores>> {
         self.loaded.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn snapshot(&self) -> Arc<Loaded> {
+    fn snapshot(&self) -> Arc<LoadedStores> {
         Arc::clone(&self.loaded())
     }
 
     fn reload_changed_files(&self, name: &str, expiries: &Expiries) {
         let before = self.snapshot();
-        let mut next = Loaded::clone(&before);
+        let mut next = LoadedStores::clone(&before);
         next.errors.clear();
         let mut new_rules = None;
         for store in Store::RELOAD_ORDER {
@@ -235,8 +229,8 @@ impl OfListener {
     }
 
     /// Uses `new` for new connections. The caller holds the lock on `loaded`.
-    fn activate(&self, name: &str, new: Rules, expiries: &Expiries) {
-        expiries.learn(name, &new);
+    fn activate(&self, name: &str, new: TlsConfigs, expiries: &Expiries) {
+        expiries.update(name, &new);
         if let (Some(rules), Some(server)) = (&self.server, new.server) {
             rules.replace(server);
         }
@@ -256,12 +250,12 @@ mod tests {
         let now = now.expect("after 1970").as_secs();
         let expiries = Expiries::default();
         for (listener, hours) in [("CLIENTS", 10 * 24 + 12), ("INSIDE", 0)] {
-            let rules = Rules {
+            let rules = TlsConfigs {
                 server: None,
                 client: None,
                 expires_at: Some(now + hours * 60 * 60),
             };
-            expiries.learn(listener, &rules);
+            expiries.update(listener, &rules);
         }
         let mut text = Exposition::default();
         expiries.expose(&mut text);

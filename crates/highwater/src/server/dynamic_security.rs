@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use broker::{ListenerSecurity, SecurityPlatform, StoreReload, stored_listener_settings};
 use settings::{
-    BrokerConfig, Elsewhere, KeySource, ListenerSettings, SecurityValues, SigningKeys, TlsConfig,
-    TrustSource,
+    BrokerConfig, HostEnvironment, KeySource, ListenerSettings, SecurityValues, SigningKeys,
+    TlsConfig, TrustSource,
 };
 
 use self::saved::SavedSettings;
@@ -22,8 +22,7 @@ const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
 /// The dynamic settings of the previous run.
-// RENAME Restored RestoredSettings
-pub(crate) struct Restored {
+pub(crate) struct RestoredSettings {
     pub(crate) saved: SavedSettings,
     /// One warning for each client listener whose settings are unusable.
     pub(crate) warnings: Vec<String>,
@@ -34,12 +33,12 @@ pub(crate) struct Restored {
 /// A node needs them before it has any metadata: for its connections to other nodes, and for its
 /// controller listeners. Fails if they are unusable for an inter-node listener. Client listeners
 /// wait for the metadata instead.
-pub(crate) fn restore(config: &mut BrokerConfig) -> Result<Restored, String> {
+pub(crate) fn restore(config: &mut BrokerConfig) -> Result<RestoredSettings, String> {
     let saved = SavedSettings::load(config)?;
     let path = saved.path.display();
     let mut warnings = Vec::new();
     for (listener, values) in &saved.listeners {
-        let settings = stored_listener_settings(config, listener, values, &Sources)
+        let settings = stored_listener_settings(config, listener, values, &ProviderSources)
             .and_then(|settings| validate_tls(&settings).map(|()| settings));
         match settings {
             Ok(settings) => config.set_listener_settings(listener, settings),
@@ -55,7 +54,7 @@ pub(crate) fn restore(config: &mut BrokerConfig) -> Result<Restored, String> {
             )),
         }
     }
-    Ok(Restored { saved, warnings })
+    Ok(RestoredSettings { saved, warnings })
 }
 
 /// Reloads changed stores and retries unusable settings for as long as the process runs.
@@ -107,10 +106,9 @@ fn check_tls_files(tls: &TlsConfig) -> Result<(), String> {
 }
 
 /// Gives config providers access to environment variables and to size-checked files.
-// RENAME Sources ProviderSources
-struct Sources;
+struct ProviderSources;
 
-impl Elsewhere for Sources {
+impl HostEnvironment for ProviderSources {
     fn file(&self, path: &Path) -> Result<String, String> {
         check_file(path)?;
         environment_os::read_text(path).map_err(|error| error.to_string())
@@ -141,8 +139,8 @@ impl OsSecurity {
 }
 
 impl SecurityPlatform for OsSecurity {
-    fn sources(&self) -> &dyn Elsewhere {
-        &Sources
+    fn sources(&self) -> &dyn HostEnvironment {
+        &ProviderSources
     }
 
     fn validate(&self, listener: &str, settings: &ListenerSettings) -> Result<(), String> {

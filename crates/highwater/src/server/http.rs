@@ -20,32 +20,28 @@ use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 
 use crate::server::certificates::Expiries;
-use crate::server::process::Process;
-use crate::server::request_metrics::Watch;
-use crate::server::wiring::unbound;
+use crate::server::process::ProcessMetrics;
+use crate::server::request_metrics::RequestMetrics;
+use crate::server::wiring::bind_error_message;
 
 /// Maximum size of the request line and headers.
 const HEAD_BYTES_MAX: usize = 8 << 10;
 /// Timeout for serving one connection.
-// RENAME PATIENCE CONNECTION_TIMEOUT
-const PATIENCE: Duration = Duration::from_secs(5);
+const CONNECTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of open connections.
 const CONNECTIONS_MAX: usize = 32;
 const PATH: &str = "/metrics";
 
 /// The components that provide metrics.
-// RENAME Sources MetricSources
-pub(crate) struct Sources {
+pub(crate) struct MetricSources {
     pub(crate) broker: Option<Arc<Broker>>,
     pub(crate) controller: Option<Arc<Controller>>,
-    // RENAME watch requests
-    pub(crate) watch: Arc<Watch>,
+    pub(crate) requests: Arc<RequestMetrics>,
     pub(crate) certificates: Expiries,
 }
 
-impl Sources {
-    // RENAME text render
-    fn text(&self, process: &Process) -> String {
+impl MetricSources {
+    fn render(&self, process: &ProcessMetrics) -> String {
         let mut text = Exposition::default();
         if let Some(broker) = &self.broker {
             broker.expose(&mut text);
@@ -53,7 +49,7 @@ impl Sources {
         if let Some(controller) = &self.controller {
             controller.expose(&mut text);
         }
-        self.watch.expose(&mut text);
+        self.requests.expose(&mut text);
         self.certificates.expose(&mut text);
         text.labelled(&metric::BUILD, &[env!("CARGO_PKG_VERSION")], 1_u64);
         process.expose(&mut text);
@@ -64,7 +60,7 @@ impl Sources {
 /// Binds the address of `highwater.metrics.listener`.
 pub(crate) fn bind(host: &str, port: u16) -> Result<TcpListener, String> {
     bind_listener(host, port).map_err(|error| {
-        unbound(
+        bind_error_message(
             "highwater.metrics.listener",
             &format_address(host, port),
             &error,
@@ -73,12 +69,12 @@ pub(crate) fn bind(host: &str, port: u16) -> Result<TcpListener, String> {
 }
 
 /// Starts the thread that serves metrics until the process exits.
-pub(crate) fn serve(listener: TcpListener, sources: Sources) -> io::Result<SocketAddr> {
+pub(crate) fn serve(listener: TcpListener, sources: MetricSources) -> io::Result<SocketAddr> {
     let address = listener.local_addr()?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
-    let process = Process::begun_now();
+    let process = ProcessMetrics::new();
     thread::Builder::new()
         .name("metrics".to_owned())
         .spawn(move || {
@@ -87,8 +83,7 @@ pub(crate) fn serve(listener: TcpListener, sources: Sources) -> io::Result<Socke
     Ok(address)
 }
 
-// RENAME reported sources
-async fn accept(listener: TcpListener, reported: Arc<(Sources, Process)>) {
+async fn accept(listener: TcpListener, sources: Arc<(MetricSources, ProcessMetrics)>) {
     let listener = match tokio::net::TcpListener::from_std(listener) {
         Ok(listener) => listener,
         Err(error) => {
@@ -112,33 +107,35 @@ async fn accept(listener: TcpListener, reported: Arc<(Sources, Process)>) {
         {
             oldest.abort();
         }
-        let reported = Arc::clone(&reported);
+        let reported = Arc::clone(&sources);
         connections.push_back(tokio::spawn(async move {
             // An error or a timeout affects only this client.
-            let _ = tokio::time::timeout(PATIENCE, answer(stream, &reported)).await;
+            let _ =
+                tokio::time::timeout(CONNECTION_TIMEOUT, serve_connection(stream, &reported)).await;
         }));
         // Lets the connection start before a burst of later ones can evict it.
         tokio::task::yield_now().await;
     }
 }
 
-// RENAME answer serve_connection
-async fn answer(mut stream: TcpStream, (sources, process): &(Sources, Process)) -> io::Result<()> {
+async fn serve_connection(
+    mut stream: TcpStream,
+    (sources, process): &(MetricSources, ProcessMetrics),
+) -> io::Result<()> {
     let mut head = Vec::new();
     let mut part = [0; 1024];
-    while !is_whole(&head) && head.len() <= HEAD_BYTES_MAX {
+    while !is_complete(&head) && head.len() <= HEAD_BYTES_MAX {
         match stream.read(&mut part).await? {
             0 => return Ok(()),
             read => head.extend_from_slice(part.get(..read).unwrap_or_default()),
         }
     }
-    let response = respond(&head, || sources.text(process));
+    let response = respond(&head, || sources.render(process));
     stream.write_all(&response).await?;
     stream.shutdown().await
 }
 
-// RENAME is_whole is_complete
-fn is_whole(head: &[u8]) -> bool {
+fn is_complete(head: &[u8]) -> bool {
     head.windows(4).any(|four| four == b"\r\n\r\n")
 }
 
@@ -151,7 +148,7 @@ fn respond(head: &[u8], metrics: impl FnOnce() -> String) -> Vec<u8> {
         [method, target, version] if version.starts_with("HTTP/1.") => (*method, *target),
         _ => return response("400 Bad Request", "This is not an HTTP/1.1 request.\n"),
     };
-    if !is_whole(head) {
+    if !is_complete(head) {
         let status = "431 Request Header Fields Too Large";
         return response(status, "The request headers exceed 8 KB.\n");
     }
@@ -187,40 +184,39 @@ mod tests {
 
     use super::*;
 
-    // RENAME answered response_to
-    fn answered(request: &str) -> String {
+    fn response_to(request: &str) -> String {
         let response = respond(request.as_bytes(), || "up 1\n".to_owned());
         String::from_utf8(response).expect("text")
     }
 
     #[test]
     fn metrics_are_served_only_at_metrics_path() {
-        let reported = answered("GET /metrics?x=1 HTTP/1.1\r\nHost: h\r\n\r\n");
+        let reported = response_to("GET /metrics?x=1 HTTP/1.1\r\nHost: h\r\n\r\n");
         assert!(
             reported.starts_with("HTTP/1.1 200 OK\r\n") && reported.ends_with("\r\n\r\nup 1\n")
         );
         assert!(reported.contains("Content-Length: 5\r\n"), "{reported}");
-        let head = answered("HEAD /metrics HTTP/1.1\r\n\r\n");
+        let head = response_to("HEAD /metrics HTTP/1.1\r\n\r\n");
         assert!(head.contains("Content-Length: 5\r\n") && head.ends_with("\r\n\r\n"));
-        assert!(answered("GET /metricsx HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 404 "));
-        assert!(answered("GET / HTTP/1.0\r\n\r\n").contains("Metrics are at /metrics."));
-        assert!(answered("POST /metrics HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 405 "));
+        assert!(response_to("GET /metricsx HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 404 "));
+        assert!(response_to("GET / HTTP/1.0\r\n\r\n").contains("Metrics are at /metrics."));
+        assert!(response_to("POST /metrics HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 405 "));
     }
 
     #[test]
     fn malformed_request_returns_4xx() {
-        assert!(answered("\u{0}\u{0}\u{0}\u{9}\r\n\r\n").starts_with("HTTP/1.1 400 "));
-        assert!(answered("GET /metrics HTTP/2\r\n\r\n").starts_with("HTTP/1.1 400 "));
+        assert!(response_to("\u{0}\u{0}\u{0}\u{9}\r\n\r\n").starts_with("HTTP/1.1 400 "));
+        assert!(response_to("GET /metrics HTTP/2\r\n\r\n").starts_with("HTTP/1.1 400 "));
         let endless = format!("GET /metrics HTTP/1.1\r\n{}", "x".repeat(HEAD_BYTES_MAX));
-        assert!(answered(&endless).starts_with("HTTP/1.1 431 "));
+        assert!(response_to(&endless).starts_with("HTTP/1.1 431 "));
     }
 
     fn serve_without_roles() -> SocketAddr {
         let listener = bind("127.0.0.1", 0).expect("a free port");
-        let sources = Sources {
+        let sources = MetricSources {
             broker: None,
             controller: None,
-            watch: Arc::new(Watch::new(Vec::new(), 1)),
+            requests: Arc::new(RequestMetrics::new(Vec::new(), 1)),
             certificates: Expiries::default(),
         };
         serve(listener, sources).expect("a thread")

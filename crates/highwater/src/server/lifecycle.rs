@@ -4,24 +4,24 @@ mod service_manager;
 
 use std::collections::BTreeSet;
 
-use environment_os::Bound;
-use node::FoundDirectory;
+use environment_os::BoundListener;
+use node::DirectorySummary;
 use settings::{BrokerConfig, Listener};
 use tracing::{info, warn};
 
 use crate::server::audit;
-use service_manager::Progress;
+use service_manager::ServiceState;
 
 /// Called first during startup. Starts the audit log and logs the node's roles.
 pub(crate) fn on_start(config: &BrokerConfig) {
-    if let Some(path) = config.set_value("highwater.audit.log") {
-        audit::begin(path);
+    if let Some(path) = config.static_value("highwater.audit.log") {
+        audit::start(path);
     }
     info!("Node {} is a {}", config.node_id.0, roles(config));
 }
 
 /// Logs a bound listener, which does not accept connections yet.
-pub(crate) fn on_bound(listener: &Listener, advertised: &[Listener], bound: &Bound) {
+pub(crate) fn on_bound(listener: &Listener, advertised: &[Listener], bound: &BoundListener) {
     let advertised = advertised.iter().find(|it| it.name == listener.name);
     let advertised = advertised.map_or_else(String::new, |it| format!(", advertised as {it}"));
     info!(
@@ -32,8 +32,8 @@ pub(crate) fn on_bound(listener: &Listener, advertised: &[Listener], bound: &Bou
 }
 
 /// Logs the number of partitions in each opened log directory.
-pub(crate) fn on_directories(found: &[FoundDirectory]) {
-    for FoundDirectory { path, partitions } in found {
+pub(crate) fn on_directories(found: &[DirectorySummary]) {
+    for DirectorySummary { path, partitions } in found {
         let path = path.display();
         match partitions {
             Ok(1) => info!("Log directory {path} has the log of 1 partition"),
@@ -78,13 +78,13 @@ pub(crate) fn describe_ready(config: &BrokerConfig, closed: &BTreeSet<String>) -
 /// vote, and its listeners accept connections. Called at most once.
 pub(crate) fn on_ready(description: &str) {
     info!("{description}");
-    service_manager::report(Progress::Ready);
+    service_manager::report(ServiceState::Ready);
 }
 
 /// Reports that the shutdown has begun. Called once.
 pub(crate) fn on_stopping() {
     info!("stopping");
-    service_manager::report(Progress::Stopping);
+    service_manager::report(ServiceState::Stopping);
 }
 
 /// Reports the end of a shutdown caused by a signal. `is_clean` is whether all logs were closed in

@@ -9,26 +9,23 @@ use metrics::{Exposition, metric};
 /// rate.
 const TICKS_PER_SECOND: f64 = 100.0;
 
-// RENAME Process ProcessMetrics
-pub(crate) struct Process {
+pub(crate) struct ProcessMetrics {
     /// The start time, in Unix seconds.
-    // RENAME begun start_time
-    begun: f64,
+    start_time: f64,
 }
 
-impl Process {
+impl ProcessMetrics {
     /// Uses the current time as an approximation of the process's start time.
-    // RENAME begun_now new
-    pub(crate) fn begun_now() -> Self {
+    pub(crate) fn new() -> Self {
         let since = SystemTime::now().duration_since(UNIX_EPOCH);
         Self {
-            begun: since.map_or(0.0, |since| since.as_secs_f64()),
+            start_time: since.map_or(0.0, |since| since.as_secs_f64()),
         }
     }
 
     /// Writes the metrics, omitting any that cannot be read.
     pub(crate) fn expose(&self, text: &mut Exposition) {
-        text.value(&metric::START_TIME, self.begun);
+        text.value(&metric::START_TIME, self.start_time);
         let read = |name: &str| fs::read_to_string(format!("/proc/self/{name}")).ok();
         if let Some(seconds) = read("stat").as_deref().and_then(cpu_seconds) {
             text.value(&metric::CPU_SECONDS, seconds);
@@ -107,7 +104,7 @@ mod tests {
     #[test]
     fn all_process_metrics_are_exposed() {
         let mut text = Exposition::default();
-        Process::begun_now().expose(&mut text);
+        ProcessMetrics::new().expose(&mut text);
         let text = text.finish();
         assert_eq!(text.matches("# TYPE process_").count(), 5, "{text}");
         assert_eq!(text.matches("linux_disk_").count(), 6, "{text}");

@@ -13,23 +13,20 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use environment::{ConnectionId, ConnectionInfo, Event, Node, Output, Reply, RequestId};
-use metrics::{Counted, Counter, Durations, Exposition, metric};
+use metrics::{Counter, DurationHistogram, Exposition, HistogramSnapshot, metric};
 use protocol::ApiKey;
 use types::Now;
 
-use software::{Clients, Software};
+use software::{ConnectionCounts, Software};
 
 /// Upper bound for API keys.
-// RENAME KINDS API_KEYS_MAX
-const KINDS: usize = 128;
+const API_KEYS_MAX: usize = 128;
 /// Number of shards in the connection table, to reduce lock contention.
 const SHARDS: u64 = 64;
 /// Maximum number of pending requests tracked per connection.
-// RENAME WAITING_MAX PENDING_MAX
-const WAITING_MAX: u64 = 1000;
+const PENDING_MAX: u64 = 1000;
 /// Gauges cover between one and two such windows.
-// RENAME RECENTLY WINDOW
-const RECENTLY: Duration = Duration::from_secs(60);
+const WINDOW: Duration = Duration::from_secs(60);
 /// The quantile labels that Kafka dashboards use, and their values.
 const QUANTILES: [(&str, f64); 6] = [
     ("0.50", 0.5),
@@ -41,14 +38,12 @@ const QUANTILES: [(&str, f64); 6] = [
 ];
 
 /// A node whose requests are measured.
-// RENAME Watched MeteredNode
-pub(crate) struct Watched {
+pub(crate) struct MeteredNode {
     pub(crate) node: Arc<dyn Node>,
-    // RENAME watch metrics
-    pub(crate) watch: Arc<Watch>,
+    pub(crate) metrics: Arc<RequestMetrics>,
 }
 
-impl Node for Watched {
+impl Node for MeteredNode {
     fn handle(
         &self,
         now: Now,
@@ -59,248 +54,228 @@ impl Node for Watched {
     ) -> Reply {
         let begun = Instant::now();
         if id.sequence == 0 {
-            self.watch.connected(from);
+            self.metrics.connected(from);
         }
         let kind = request
             .first_chunk()
             .copied()
             .map_or(-1, i16::from_be_bytes);
         if kind == ApiKey::ApiVersions.code() {
-            self.watch.says(from.id, Software::of(&request));
+            self.metrics.set_software(from.id, Software::of(&request));
         }
         let before = out.len();
         let reply = self.node.handle(now, from, id, request, out);
         let took = begun.elapsed();
-        self.watch.worked(took);
-        if matches!(reply, Reply::Refused(..)) {
-            self.watch.authentication_failed(from.id);
+        self.metrics.add_busy_time(took);
+        if matches!(reply, Reply::AuthenticationFailed(..)) {
+            self.metrics.authentication_failed(from.id);
         }
         match &reply {
             Reply::Now(_)
             | Reply::Throttled(..)
-            | Reply::Identified(..)
-            | Reply::Refused(..)
-            | Reply::Never => self.watch.answered(kind, took, Duration::ZERO),
-            Reply::Later | Reply::Parked { .. } => self.watch.waits(id, kind, begun, took),
+            | Reply::Authenticated(..)
+            | Reply::AuthenticationFailed(..)
+            | Reply::Never => self.metrics.record_latency(kind, took, Duration::ZERO),
+            Reply::Later | Reply::Parked { .. } => self.metrics.add_pending(id, kind, begun, took),
             Reply::Close(_) => {}
         }
-        self.watch
-            .look_through(out.get(before..).unwrap_or_default());
+        self.metrics
+            .record_responses(out.get(before..).unwrap_or_default());
         reply
     }
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         if let Event::Disconnected(connection) = &event {
-            self.watch.disconnected(*connection);
+            self.metrics.disconnected(*connection);
         }
         let before = out.len();
         self.node.on(now, event, out);
-        self.watch
-            .look_through(out.get(before..).unwrap_or_default());
+        self.metrics
+            .record_responses(out.get(before..).unwrap_or_default());
     }
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
         let before = out.len();
         self.node.tick(now, out);
-        self.watch
-            .look_through(out.get(before..).unwrap_or_default());
+        self.metrics
+            .record_responses(out.get(before..).unwrap_or_default());
     }
 }
 
 /// A connection that has sent at least one request.
-// RENAME Connected ConnectionState
-struct Connected {
+struct ConnectionState {
     listener: Arc<str>,
     software: Option<Software>,
-    // RENAME waiting pending
-    waiting: Vec<Waiting>,
+    pending: Vec<PendingRequest>,
 }
 
 /// A request whose response is deferred.
-// RENAME Waiting PendingRequest
-struct Waiting {
+struct PendingRequest {
     sequence: u64,
-    // RENAME kind api_key
-    kind: i16,
-    // RENAME since started
-    since: Instant,
+    api_key: i16,
+    started: Instant,
     /// Time spent in the request handler.
-    // RENAME worked local_time
-    worked: Duration,
+    local_time: Duration,
 }
 
 /// Latency histograms for one API: total time, time in the handler, and time waiting for a deferred
 /// response.
 #[derive(Default)]
-// RENAME Times Latencies
-struct Times {
-    total: Durations,
-    // RENAME worked local
-    worked: Durations,
-    // RENAME waited waiting
-    waited: Durations,
+struct Latencies {
+    total: DurationHistogram,
+    local: DurationHistogram,
+    waiting: DurationHistogram,
 }
 
 /// Connection counters of one listener.
 #[derive(Default)]
-// RENAME Turnover ListenerCounters
-struct Turnover {
-    // RENAME began opened
-    began: Counter,
-    // RENAME ended closed
-    ended: Counter,
+struct ListenerCounters {
+    opened: Counter,
+    closed: Counter,
     failed_authentications: Counter,
 }
 
-type Connections = HashMap<ConnectionId, Connected>;
+type Connections = HashMap<ConnectionId, ConnectionState>;
 
 /// Connection and request metrics for all nodes in this process.
-// RENAME Watch RequestMetrics
-pub(crate) struct Watch {
-    listeners: BTreeMap<String, Turnover>,
+pub(crate) struct RequestMetrics {
+    listeners: BTreeMap<String, ListenerCounters>,
     /// Number of request handler threads.
     threads: usize,
     connections: Vec<Mutex<Connections>>,
-    times: Vec<OnceLock<Box<Times>>>,
+    times: Vec<OnceLock<Box<Latencies>>>,
     /// Total time spent in request handlers, in nanoseconds.
-    // RENAME worked busy_nanos
-    worked: Counter,
-    // RENAME past snapshots
-    past: Mutex<[Moment; 2]>,
+    busy_nanos: Counter,
+    snapshots: Mutex<[Snapshot; 2]>,
 }
 
 /// A snapshot of the counters.
 #[derive(Clone)]
-// RENAME Moment Snapshot
-struct Moment {
+struct Snapshot {
     at: Instant,
-    // RENAME worked busy_nanos
-    worked: u64,
+    busy_nanos: u64,
     /// Opened and closed connections, by listener.
     turnover: BTreeMap<String, [u64; 2]>,
     /// The histograms of [`Latencies`], by API key.
-    times: BTreeMap<usize, [Counted; 3]>,
+    times: BTreeMap<usize, [HistogramSnapshot; 3]>,
 }
 
-impl Watch {
+impl RequestMetrics {
     pub(crate) fn new(listeners: Vec<String>, threads: usize) -> Self {
-        let start = Moment {
+        let start = Snapshot {
             at: Instant::now(),
-            worked: 0,
+            busy_nanos: 0,
             turnover: BTreeMap::new(),
             times: BTreeMap::new(),
         };
         let listeners = listeners.into_iter();
         Self {
-            listeners: listeners.map(|name| (name, Turnover::default())).collect(),
+            listeners: listeners
+                .map(|name| (name, ListenerCounters::default()))
+                .collect(),
             threads,
             connections: (0..SHARDS).map(|_| Mutex::default()).collect(),
-            times: (0..KINDS).map(|_| OnceLock::new()).collect(),
-            worked: Counter::default(),
-            past: Mutex::new([start.clone(), start]),
+            times: (0..API_KEYS_MAX).map(|_| OnceLock::new()).collect(),
+            busy_nanos: Counter::default(),
+            snapshots: Mutex::new([start.clone(), start]),
         }
     }
 
-    // RENAME connections_near lock_shard
-    fn connections_near(&self, id: ConnectionId) -> Option<MutexGuard<'_, Connections>> {
+    fn lock_shard(&self, id: ConnectionId) -> Option<MutexGuard<'_, Connections>> {
         let place = usize::try_from(id.0 % SHARDS).unwrap_or(0);
         self.connections.get(place).map(lock)
     }
 
     fn connected(&self, from: &ConnectionInfo) {
         if let Some(turnover) = self.listeners.get(&*from.listener) {
-            turnover.began.one();
+            turnover.opened.increment();
         }
-        if let Some(mut connections) = self.connections_near(from.id) {
-            let connected = Connected {
+        if let Some(mut connections) = self.lock_shard(from.id) {
+            let connected = ConnectionState {
                 listener: from.listener.clone(),
                 software: None,
-                waiting: Vec::new(),
+                pending: Vec::new(),
             };
             connections.insert(from.id, connected);
         }
     }
 
     /// Records the software that a client reported.
-    // RENAME says set_software
-    fn says(&self, id: ConnectionId, software: Option<Software>) {
-        let mut near = self.connections_near(id);
+    fn set_software(&self, id: ConnectionId, software: Option<Software>) {
+        let mut near = self.lock_shard(id);
         if let Some(connected) = near.as_mut().and_then(|it| it.get_mut(&id)) {
             connected.software = software;
         }
     }
 
     fn disconnected(&self, id: ConnectionId) {
-        let ended = self
-            .connections_near(id)
-            .and_then(|mut near| near.remove(&id));
+        let ended = self.lock_shard(id).and_then(|mut near| near.remove(&id));
         let turnover = ended.and_then(|ended| self.listeners.get(&*ended.listener));
         if let Some(turnover) = turnover {
-            turnover.ended.one();
+            turnover.closed.increment();
         }
     }
 
     fn authentication_failed(&self, id: ConnectionId) {
-        let near = self.connections_near(id);
+        let near = self.lock_shard(id);
         let connected = near.as_ref().and_then(|near| near.get(&id));
         if let Some(turnover) = connected.and_then(|it| self.listeners.get(&*it.listener)) {
-            turnover.failed_authentications.one();
+            turnover.failed_authentications.increment();
         }
     }
 
-    // RENAME worked add_busy_time
-    fn worked(&self, took: Duration) {
-        self.worked.add(u64::try_from(took.as_nanos()).unwrap_or(0));
+    fn add_busy_time(&self, took: Duration) {
+        self.busy_nanos
+            .add(u64::try_from(took.as_nanos()).unwrap_or(0));
     }
 
-    // RENAME answered record_latency
-    fn answered(&self, kind: i16, worked: Duration, waited: Duration) {
+    fn record_latency(&self, kind: i16, worked: Duration, waited: Duration) {
         let times = usize::try_from(kind).ok().and_then(|it| self.times.get(it));
         if let Some(times) = times {
             let times = times.get_or_init(Box::default);
             times.total.add(worked + waited);
-            times.worked.add(worked);
-            times.waited.add(waited);
+            times.local.add(worked);
+            times.waiting.add(waited);
         }
     }
 
-    // RENAME waits add_pending
-    fn waits(&self, id: RequestId, kind: i16, since: Instant, worked: Duration) {
-        let mut near = self.connections_near(id.connection);
+    fn add_pending(&self, id: RequestId, kind: i16, since: Instant, worked: Duration) {
+        let mut near = self.lock_shard(id.connection);
         let connected = near.as_mut().and_then(|it| it.get_mut(&id.connection));
-        if let Some(Connected { waiting, .. }) = connected {
+        if let Some(ConnectionState {
+            pending: waiting, ..
+        }) = connected
+        {
             // Drop stale entries. An entry is never removed if another thread responded before it
             // was added.
-            waiting.retain(|it| it.sequence + WAITING_MAX > id.sequence);
-            waiting.push(Waiting {
+            waiting.retain(|it| it.sequence + PENDING_MAX > id.sequence);
+            waiting.push(PendingRequest {
                 sequence: id.sequence,
-                kind,
-                since,
-                worked,
+                api_key: kind,
+                started: since,
+                local_time: worked,
             });
         }
     }
 
     /// Records the latencies and authentication failures of deferred responses.
-    // RENAME look_through record_responses
-    fn look_through(&self, outputs: &[Output]) {
+    fn record_responses(&self, outputs: &[Output]) {
         for output in outputs {
-            if let Output::Reply(id, Reply::Refused(..)) = output {
+            if let Output::Reply(id, Reply::AuthenticationFailed(..)) = output {
                 self.authentication_failed(id.connection);
             }
             if let Output::Reply(id, Reply::Now(_) | Reply::Throttled(..) | Reply::Never) = output
-                && let Some(waiting) = self.take_waiting(*id)
+                && let Some(waiting) = self.take_pending(*id)
             {
-                let waited = waiting.since.elapsed().saturating_sub(waiting.worked);
-                self.answered(waiting.kind, waiting.worked, waited);
+                let waited = waiting.started.elapsed().saturating_sub(waiting.local_time);
+                self.record_latency(waiting.api_key, waiting.local_time, waited);
             }
         }
     }
 
-    // RENAME take_waiting take_pending
-    fn take_waiting(&self, id: RequestId) -> Option<Waiting> {
-        let mut near = self.connections_near(id.connection)?;
-        let waiting = &mut near.get_mut(&id.connection)?.waiting;
+    fn take_pending(&self, id: RequestId) -> Option<PendingRequest> {
+        let mut near = self.lock_shard(id.connection)?;
+        let waiting = &mut near.get_mut(&id.connection)?.pending;
         let place = waiting.iter().position(|it| it.sequence == id.sequence)?;
         Some(waiting.swap_remove(place))
     }
@@ -312,15 +287,15 @@ impl Watch {
             let failed = turnover.failed_authentications.sum();
             text.labelled(&metric::FAILED_AUTHENTICATIONS, &[listener], failed);
         }
-        let now = self.moment();
-        let mut past = lock(&self.past);
+        let now = self.snapshot();
+        let mut past = lock(&self.snapshots);
         let [older, newer] = &mut *past;
-        expose_turnover(text, older, &now);
-        let idle = idle(older, &now, self.threads);
+        expose_connection_rates(text, older, &now);
+        let idle = idle_ratio(older, &now, self.threads);
         text.value(&metric::NETWORK_IDLE, idle);
         text.value(&metric::HANDLER_IDLE, idle);
-        expose_times(text, older, &now);
-        if now.at.duration_since(newer.at) >= RECENTLY {
+        expose_latencies(text, older, &now);
+        if now.at.duration_since(newer.at) >= WINDOW {
             *older = std::mem::replace(newer, now);
         }
     }
@@ -328,7 +303,7 @@ impl Watch {
     fn expose_connections(&self, text: &mut Exposition) {
         let listeners = self.listeners.keys();
         let mut counts: BTreeMap<_, usize> = listeners.map(|it| (it.clone(), 0)).collect();
-        let mut clients = Clients::default();
+        let mut clients = ConnectionCounts::default();
         for connections in &self.connections {
             for connected in lock(connections).values() {
                 *counts.entry(connected.listener.to_string()).or_default() += 1;
@@ -346,24 +321,26 @@ impl Watch {
         }
     }
 
-    // RENAME moment snapshot
-    fn moment(&self) -> Moment {
+    fn snapshot(&self) -> Snapshot {
         let times = self.times.iter().enumerate();
         let times = times.filter_map(|(kind, times)| {
-            let Times {
+            let Latencies {
                 total,
-                worked,
-                waited,
+                local: worked,
+                waiting: waited,
             } = &**times.get()?;
-            Some((kind, [total, worked, waited].map(Durations::counted)))
+            Some((
+                kind,
+                [total, worked, waited].map(DurationHistogram::snapshot),
+            ))
         });
         let turnover = self.listeners.iter().map(|(listener, turnover)| {
-            let counts = [turnover.began.sum(), turnover.ended.sum()];
+            let counts = [turnover.opened.sum(), turnover.closed.sum()];
             (listener.clone(), counts)
         });
-        Moment {
+        Snapshot {
             at: Instant::now(),
-            worked: self.worked.sum(),
+            busy_nanos: self.busy_nanos.sum(),
             turnover: turnover.collect(),
             times: times.collect(),
         }
@@ -371,8 +348,7 @@ impl Watch {
 }
 
 /// Writes the rates of opened and closed connections between two snapshots.
-// RENAME expose_turnover expose_connection_rates
-fn expose_turnover(text: &mut Exposition, from: &Moment, to: &Moment) {
+fn expose_connection_rates(text: &mut Exposition, from: &Snapshot, to: &Snapshot) {
     let seconds = to.at.duration_since(from.at).as_secs_f64().max(1.0);
     let mut rates = |metric, of: fn(&[u64; 2]) -> u64| {
         for (listener, counts) in &to.turnover {
@@ -386,9 +362,8 @@ fn expose_turnover(text: &mut Exposition, from: &Moment, to: &Moment) {
 }
 
 /// Writes the latency quantiles of the requests between two snapshots.
-// RENAME expose_times expose_latencies
-fn expose_times(text: &mut Exposition, from: &Moment, to: &Moment) {
-    let mut quantiles = |metric, of: fn(&[Counted; 3]) -> &Counted| {
+fn expose_latencies(text: &mut Exposition, from: &Snapshot, to: &Snapshot) {
+    let mut quantiles = |metric, of: fn(&[HistogramSnapshot; 3]) -> &HistogramSnapshot| {
         for (kind, counted) in &to.times {
             let name = i16::try_from(*kind).ok().and_then(ApiKey::from_code);
             let Some(name) = name.map(ApiKey::name) else {
@@ -408,9 +383,8 @@ fn expose_times(text: &mut Exposition, from: &Moment, to: &Moment) {
 }
 
 /// Returns the fraction of time that the handler threads were idle between two snapshots.
-// RENAME idle idle_ratio
-fn idle(from: &Moment, to: &Moment, threads: usize) -> f64 {
-    let worked = Duration::from_nanos(to.worked.wrapping_sub(from.worked)).as_secs_f64();
+fn idle_ratio(from: &Snapshot, to: &Snapshot, threads: usize) -> f64 {
+    let worked = Duration::from_nanos(to.busy_nanos.wrapping_sub(from.busy_nanos)).as_secs_f64();
     let threads = u32::try_from(threads).unwrap_or(u32::MAX).max(1);
     let time = to.at.duration_since(from.at).as_secs_f64() * f64::from(threads);
     match time > 0.0 {
@@ -436,10 +410,9 @@ mod tests {
 
     /// A node that responds to every request on the next tick.
     #[derive(Default)]
-    // RENAME Slow DeferringNode
-    struct Slow(Mutex<Vec<RequestId>>);
+    struct DeferringNode(Mutex<Vec<RequestId>>);
 
-    impl Node for Slow {
+    impl Node for DeferringNode {
         fn handle(
             &self,
             _: Now,
@@ -464,8 +437,7 @@ mod tests {
         }
     }
 
-    // RENAME reported scrape
-    fn reported(watch: &Watch) -> String {
+    fn scrape(watch: &RequestMetrics) -> String {
         let mut text = Exposition::default();
         watch.expose(&mut text);
         text.finish()
@@ -473,10 +445,10 @@ mod tests {
 
     #[test]
     fn connections_and_latencies_are_reported_by_listener_and_api() {
-        let watch = Arc::new(Watch::new(vec!["CONTROLLER".to_owned()], 4));
-        let node = Watched {
-            node: Arc::new(Slow::default()),
-            watch: Arc::clone(&watch),
+        let watch = Arc::new(RequestMetrics::new(vec!["CONTROLLER".to_owned()], 4));
+        let node = MeteredNode {
+            node: Arc::new(DeferringNode::default()),
+            metrics: Arc::clone(&watch),
         };
         let from =
             ConnectionInfo::anonymous(ConnectionId(7), "PLAINTEXT".into(), false, "h".into());
@@ -489,23 +461,23 @@ mod tests {
             let fetch = Bytes::from_static(&[0, 1, 0, 12]);
             node.handle(NOW, &from, id(sequence), fetch, &mut out);
         }
-        let before = reported(&watch);
+        let before = scrape(&watch);
         assert!(before.contains("{listener=\"CONTROLLER\"} 0\n"), "{before}");
         assert!(before.contains("{listener=\"PLAINTEXT\"} 1\n"), "{before}");
         assert!(!before.contains("Fetch"), "{before}");
         node.tick(NOW, &mut out);
         assert_eq!(out.len(), 3);
         let fetches = watch.times[1].get();
-        let fetches = fetches.map(|times| times.waited.counted().count());
+        let fetches = fetches.map(|times| times.waiting.snapshot().count());
         assert_eq!(fetches, Some(3));
-        assert!(reported(&watch).contains("{request=\"Fetch\",quantile=\"0.99\"} "));
+        assert!(scrape(&watch).contains("{request=\"Fetch\",quantile=\"0.99\"} "));
         node.on(NOW, Event::Disconnected(from.id), &mut out);
-        assert!(!reported(&watch).contains("PLAINTEXT"));
+        assert!(!scrape(&watch).contains("PLAINTEXT"));
     }
 
     #[test]
     fn failed_authentications_are_counted_by_listener() {
-        let watch = Watch::new(vec!["A".to_owned(), "B".to_owned()], 1);
+        let watch = RequestMetrics::new(vec!["A".to_owned(), "B".to_owned()], 1);
         let connection = ConnectionId(7);
         watch.connected(&ConnectionInfo::anonymous(
             connection,
@@ -517,9 +489,10 @@ mod tests {
             connection,
             sequence: 1,
         };
-        let reply = Reply::Refused(codec::Frame::default(), "wrong password".to_owned());
-        watch.look_through(&[Output::Reply(id, reply)]);
-        let text = reported(&watch);
+        let reply =
+            Reply::AuthenticationFailed(codec::Frame::default(), "wrong password".to_owned());
+        watch.record_responses(&[Output::Reply(id, reply)]);
+        let text = scrape(&watch);
         assert!(
             text.contains("authentication_total{listener=\"A\"} 0\n"),
             "{text}"
@@ -532,18 +505,18 @@ mod tests {
 
     #[test]
     fn idle_ratio_is_averaged_over_threads() {
-        let from = Moment {
+        let from = Snapshot {
             at: Instant::now(),
-            worked: 5,
+            busy_nanos: 5,
             turnover: BTreeMap::new(),
             times: BTreeMap::new(),
         };
-        let to = Moment {
+        let to = Snapshot {
             at: from.at + Duration::from_secs(10),
-            worked: 10_000_000_005,
+            busy_nanos: 10_000_000_005,
             ..from.clone()
         };
-        assert!((idle(&from, &to, 4) - 0.75).abs() < 1e-9);
-        assert!((idle(&from, &from, 4) - 1.0).abs() < 1e-9);
+        assert!((idle_ratio(&from, &to, 4) - 0.75).abs() < 1e-9);
+        assert!((idle_ratio(&from, &from, 4) - 1.0).abs() < 1e-9);
     }
 }

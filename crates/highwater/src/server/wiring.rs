@@ -8,18 +8,19 @@ use std::time::Duration;
 use broker::ListenerSecurity;
 use environment::{Clock as _, Endpoint};
 use environment_os::{
-    AskLogins, Bound, ConnectionLimits, Driver, DriverSettings, Ended, Hosted, ListenerSpec,
-    NodeLogins, NodeTls, OsClock, OsDisk, OsEntropy, PeerLimits, raise_open_files_limit,
+    BoundListener, ConnectionLimits, CredentialsProvider, Driver, DriverSettings, ExitReason,
+    HostedNodeSpec, ListenerSpec, NodeCredentials, NodeTls, OsClock, OsDisk, OsEntropy, PeerLimits,
+    raise_open_files_limit,
 };
 use partition_log::LogDirectory;
 use settings::{BrokerConfig, ClientAuth, Properties};
 
 use crate::server::certificates::{Certificates, Expiries};
-use crate::server::dynamic_security::{self, OsSecurity, Restored};
-use crate::server::http::{self, Sources};
+use crate::server::dynamic_security::{self, OsSecurity, RestoredSettings};
+use crate::server::http::{self, MetricSources};
 use crate::server::lifecycle;
-use crate::server::oauth::{FetchedKeys, OwnTokens};
-use crate::server::request_metrics::{Watch, Watched};
+use crate::server::oauth::{KeySetCache, NodeTokens};
+use crate::server::request_metrics::{MeteredNode, RequestMetrics};
 
 mod check;
 mod own_address;
@@ -40,8 +41,7 @@ pub(crate) fn host_name() -> String {
 }
 
 /// Returns the node ID stored in the log directories, if any.
-// RENAME known_node stored_node_id
-pub(crate) fn known_node(config: &BrokerConfig) -> Option<String> {
+pub(crate) fn stored_node_id(config: &BrokerConfig) -> Option<String> {
     config.log_dirs.iter().find_map(|directory| {
         let text = std::fs::read_to_string(directory.join("meta.properties")).ok()?;
         let properties = Properties::parse(&text).ok()?;
@@ -56,7 +56,7 @@ pub(crate) fn known_node(config: &BrokerConfig) -> Option<String> {
 pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     lifecycle::on_start(&config);
     let clock = OsClock::new();
-    let Restored { saved, warnings } = dynamic_security::restore(&mut config)?;
+    let RestoredSettings { saved, warnings } = dynamic_security::restore(&mut config)?;
     saved.log_use();
     let found = check(&config);
     for warning in warnings.iter().chain(&found.warnings) {
@@ -75,10 +75,13 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     let scraped = scraped.transpose()?;
     let settings = driver_settings(&config);
     let listeners = config.listeners.iter().map(|it| it.name.clone());
-    let watch = Arc::new(Watch::new(listeners.collect(), settings.data_workers));
-    let (keys, tokens) = (FetchedKeys::default(), OwnTokens::begin(&config));
-    keys.begin(&config);
-    let ports = node::Ports {
+    let watch = Arc::new(RequestMetrics::new(
+        listeners.collect(),
+        settings.data_workers,
+    ));
+    let (keys, tokens) = (KeySetCache::default(), NodeTokens::start(&config));
+    keys.preload(&config);
+    let ports = node::NodeEnvironment {
         disk: Arc::new(OsDisk),
         entropy: Arc::new(OsEntropy),
         clock: Arc::new(clock),
@@ -86,19 +89,19 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
         key_servers: Arc::new(keys),
         security: Arc::new(OsSecurity::new(Arc::clone(&certificates), saved)),
     };
-    let (mut hosted, mut sources, kept) = host(config, &ports, bound, &watch)?;
+    let (mut hosted, mut sources, kept) = assemble_nodes(config, &ports, bound, &watch)?;
     sources.certificates = certificates.expiries.clone();
     let security = sources.broker.as_ref().map(|it| it.listener_security());
     if !at_startup.secured_listeners().is_empty() {
         dynamic_security::start_reloading(certificates, security.clone()).map_err(text)?;
     }
-    let logins = own_logins(Arc::clone(&at_startup), security.clone(), tokens);
+    let logins = outgoing_credentials(Arc::clone(&at_startup), security.clone(), tokens);
     for hosted in &mut hosted {
         hosted.tls = tls.clone();
-        hosted.logins = logins.clone();
+        hosted.credentials = logins.clone();
     }
     if scraped.is_some() {
-        watch_all(&mut hosted, &watch);
+        add_request_metrics(&mut hosted, &watch);
     }
     let driver = Driver::start(hosted, clock, settings).map_err(text)?;
     if let Some(listener) = scraped {
@@ -114,27 +117,26 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     let clean = driver.stop(STOP_GRACE);
     drop(kept);
     match ended {
-        Ended::Signal => {
+        ExitReason::Signal => {
             lifecycle::on_stopped(clean);
             Ok(())
         }
-        Ended::Exit(reason) => Err(reason),
+        ExitReason::Exit(reason) => Err(reason),
     }
 }
 
 /// Supplies the credentials for outgoing connections. They follow the dynamic settings if the node has a broker.
-// RENAME own_logins outgoing_credentials
-fn own_logins(
+fn outgoing_credentials(
     at_startup: Arc<BrokerConfig>,
     security: Option<Arc<ListenerSecurity>>,
-    tokens: OwnTokens,
-) -> AskLogins {
+    tokens: NodeTokens,
+) -> CredentialsProvider {
     Arc::new(move || {
         let config = match &security {
             Some(security) => security.config(),
             None => Arc::clone(&at_startup),
         };
-        tokens.complete(&config, node::node_logins(&config))
+        tokens.add_tokens(&config, node::node_credentials(&config))
     })
 }
 
@@ -156,8 +158,8 @@ fn limit_open_logs(config: &mut BrokerConfig, descriptors: u64) {
 
 /// Bound listeners, by role.
 struct BoundListeners {
-    broker: Vec<Bound>,
-    controller: Vec<Bound>,
+    broker: Vec<BoundListener>,
+    controller: Vec<BoundListener>,
 }
 
 /// Binds all listeners, and records their actual ports in `config`.
@@ -178,13 +180,14 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
             host: listener.host.clone(),
             port: listener.port,
             privileged,
-            tls: certificates.accepting(&listener.name),
+            tls: certificates.server_config(&listener.name),
             has_sasl: listener.protocol.has_sasl(),
             names: tls.map(|tls| tls.names.clone()).unwrap_or_default().into(),
         };
         let shown = listener.to_string();
-        let mut bound = Bound::bind(spec).map_err(|error| unbound("listeners", &shown, &error))?;
-        config.note_bound_port(&listener.name, bound.address().port());
+        let mut bound = BoundListener::bind(spec)
+            .map_err(|error| bind_error_message("listeners", &shown, &error))?;
+        config.set_bound_port(&listener.name, bound.address().port());
         let reported = match controllers {
             true => &config.advertised_controller_listeners,
             false => &config.advertised_listeners,
@@ -194,7 +197,7 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
             .iter()
             .filter(|reported| reported.name == listener.name)
         {
-            bound.also_known_as(Endpoint {
+            bound.add_alias(Endpoint {
                 host: reported.host.clone(),
                 port: reported.port,
             });
@@ -222,11 +225,11 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
 /// Returns the TLS configuration for outgoing connections. In ZooKeeper mode, the controller is
 /// reached through the inter-broker listener.
 fn node_tls(config: &BrokerConfig, certificates: &Certificates) -> NodeTls {
-    let brokers = certificates.connecting(&config.inter_broker_listener_name);
+    let brokers = certificates.client_config(&config.inter_broker_listener_name);
     let named = config.controller_listener_names.first();
     NodeTls {
         controllers: match named {
-            Some(name) => certificates.connecting(name),
+            Some(name) => certificates.client_config(name),
             None => brokers.clone(),
         },
         brokers,
@@ -234,8 +237,7 @@ fn node_tls(config: &BrokerConfig, certificates: &Certificates) -> NodeTls {
 }
 
 /// Returns the error message for a failure to bind `address`, which comes from the setting `key`.
-// RENAME unbound bind_error_message
-pub(crate) fn unbound(key: &str, address: &str, error: &std::io::Error) -> String {
+pub(crate) fn bind_error_message(key: &str, address: &str, error: &std::io::Error) -> String {
     let (why, remedy) = match error.kind() {
         ErrorKind::AddrInUse => (
             "another process uses this port".to_owned(),
@@ -258,9 +260,9 @@ fn driver_settings(config: &BrokerConfig) -> DriverSettings {
     DriverSettings {
         connection_limits: ConnectionLimits {
             request_bytes_max: size(network.request_bytes_max),
-            idle_max: network.idle_max.unwrap_or(Duration::MAX),
-            login_bytes_max: size(network.login_bytes_max),
-            refusal_delay: network.refused_login_delay,
+            idle_timeout: network.idle_max.unwrap_or(Duration::MAX),
+            unauthenticated_bytes_max: size(network.unauthenticated_request_bytes_max),
+            failed_authentication_delay: network.failed_authentication_delay,
             ..ConnectionLimits::default()
         },
         request_bytes_in_flight_max: network.queued_request_bytes_max,
@@ -270,7 +272,7 @@ fn driver_settings(config: &BrokerConfig) -> DriverSettings {
         receive_buffer_bytes: network.receive_buffer_bytes,
         listen_backlog: network.listen_backlog,
         peer_limits: PeerLimits {
-            dial_max: network.connect_timeout,
+            dial_timeout: network.connect_timeout,
             ..PeerLimits::default()
         },
         prefetched_hosts: other_voters.map(|voter| voter.host.clone()).collect(),
@@ -281,30 +283,28 @@ fn driver_settings(config: &BrokerConfig) -> DriverSettings {
 }
 
 /// Wraps each node to collect request metrics.
-// RENAME watch_all add_request_metrics
-fn watch_all(hosted: &mut [Hosted], watch: &Arc<Watch>) {
+fn add_request_metrics(hosted: &mut [HostedNodeSpec], watch: &Arc<RequestMetrics>) {
     for hosted in hosted {
-        hosted.node = Arc::new(Watched {
+        hosted.node = Arc::new(MeteredNode {
             node: Arc::clone(&hosted.node),
-            watch: Arc::clone(watch),
+            metrics: Arc::clone(watch),
         });
     }
 }
 
 /// Log directories that belong to the process instead of one node. They are dropped last.
-// RENAME Kept SharedDirectories
-type Kept = Vec<LogDirectory>;
+type SharedDirectories = Vec<LogDirectory>;
 
 /// Makes the controller's listeners also known by its voter address. A controller without a
 /// listener gets an in-memory one.
-fn complete_controller_listeners(config: &BrokerConfig, listeners: &mut Vec<Bound>) {
+fn complete_controller_listeners(config: &BrokerConfig, listeners: &mut Vec<BoundListener>) {
     if let Some(endpoint) = node::in_memory_controller(config) {
-        listeners.push(Bound::in_memory("CONTROLLER".into(), endpoint));
+        listeners.push(BoundListener::in_memory("CONTROLLER".into(), endpoint));
     }
     let own = |voter: &&settings::Voter| voter.id == config.node_id;
     for voter in config.quorum.voters.iter().filter(own) {
         for bound in &mut *listeners {
-            bound.also_known_as(Endpoint {
+            bound.add_alias(Endpoint {
                 host: voter.host.clone(),
                 port: voter.port,
             });
@@ -313,13 +313,12 @@ fn complete_controller_listeners(config: &BrokerConfig, listeners: &mut Vec<Boun
 }
 
 /// Assembles the broker and the controller, and gives each its listeners.
-// RENAME host assemble_nodes
-fn host(
+fn assemble_nodes(
     config: BrokerConfig,
-    ports: &node::Ports,
+    ports: &node::NodeEnvironment,
     mut bound_listeners: BoundListeners,
-    watch: &Arc<Watch>,
-) -> Result<(Vec<Hosted>, Sources, Kept), String> {
+    watch: &Arc<RequestMetrics>,
+) -> Result<(Vec<HostedNodeSpec>, MetricSources, SharedDirectories), String> {
     complete_controller_listeners(&config, &mut bound_listeners.controller);
     let sasl = config.sasl.clone();
     let mut assembled = node::assemble(config, ports).map_err(text)?;
@@ -327,10 +326,10 @@ fn host(
         tracing::warn!("{warning}");
     }
     lifecycle::on_directories(&assembled.log_dirs);
-    let sources = Sources {
+    let sources = MetricSources {
         broker: assembled.broker.clone(),
         controller: assembled.controller.as_ref().map(|it| it.node.clone()),
-        watch: Arc::clone(watch),
+        requests: Arc::clone(watch),
         certificates: Expiries::default(),
     };
     if let (Some(node), Some(broker), Some(controller)) = (
@@ -338,39 +337,39 @@ fn host(
         &assembled.broker,
         &mut assembled.controller,
     ) {
-        let hosted = Hosted {
+        let hosted = HostedNodeSpec {
             name: "node",
             node: node::guard_broker(node, broker, ports),
-            first: std::mem::take(&mut controller.first),
+            initial_outputs: std::mem::take(&mut controller.initial_outputs),
             listeners: bound_listeners.broker,
-            control: false,
+            uses_control_thread: false,
             tls: NodeTls::default(),
-            logins: Arc::new(NodeLogins::default),
+            credentials: Arc::new(NodeCredentials::default),
         };
-        return Ok((vec![hosted], sources, assembled.kept));
+        return Ok((vec![hosted], sources, assembled.held_directories));
     }
     let mut hosted = Vec::new();
     // List the broker first so that it stops first. It needs a controller to hand over its
     // leaderships.
-    hosted.extend(assembled.broker.as_ref().map(|broker| Hosted {
+    hosted.extend(assembled.broker.as_ref().map(|broker| HostedNodeSpec {
         name: "broker",
         node: node::guard_broker(broker.clone(), broker, ports),
-        first: Vec::new(),
+        initial_outputs: Vec::new(),
         listeners: bound_listeners.broker,
-        control: false,
+        uses_control_thread: false,
         tls: NodeTls::default(),
-        logins: Arc::new(NodeLogins::default),
+        credentials: Arc::new(NodeCredentials::default),
     }));
-    hosted.extend(assembled.controller.map(|controller| Hosted {
+    hosted.extend(assembled.controller.map(|controller| HostedNodeSpec {
         name: "controller",
         node: node::guard_controller(controller.node, sasl, assembled.broker.as_deref(), ports),
-        first: controller.first,
+        initial_outputs: controller.initial_outputs,
         listeners: bound_listeners.controller,
-        control: true,
+        uses_control_thread: true,
         tls: NodeTls::default(),
-        logins: Arc::new(NodeLogins::default),
+        credentials: Arc::new(NodeCredentials::default),
     }));
-    Ok((hosted, sources, assembled.kept))
+    Ok((hosted, sources, assembled.held_directories))
 }
 
 fn text(error: impl Display) -> String {
@@ -391,7 +390,10 @@ mod tests {
         assert_eq!(settings.send_buffer_bytes, Some(30_000));
         assert_eq!(settings.receive_buffer_bytes, Some(40_000));
         assert_eq!(settings.listen_backlog, 7);
-        assert_eq!(settings.peer_limits.dial_max, Duration::from_millis(2500));
+        assert_eq!(
+            settings.peer_limits.dial_timeout,
+            Duration::from_millis(2500)
+        );
         assert_eq!(settings.request_bytes_in_flight_max, 200_000_000);
         assert_eq!(settings.flush_parallelism, 3);
     }

@@ -64,9 +64,8 @@ impl Drop for Node {
 impl Node {
     /// Starts a node with the PEM key store `key_store` and extra settings, and waits until it is
     /// ready.
-    // RENAME own key_store
-    pub(crate) fn start(own: &str, more: &str) -> Self {
-        let mut node = Self::begin(own, more);
+    pub(crate) fn start(key_store: &str, more: &str) -> Self {
+        let mut node = Self::spawn(key_store, more);
         let ready = node.wait_for("is ready for clients on CLIENTS://");
         let (_, address) = ready.split_once("CLIENTS://").expect("an address");
         node.address = address.split(',').next().expect("an address").to_owned();
@@ -74,16 +73,14 @@ impl Node {
     }
 
     /// Like [`Node::start`], but does not wait until the node is ready.
-    // RENAME begin spawn
-    // RENAME own key_store
-    pub(crate) fn begin(own: &str, more: &str) -> Self {
+    pub(crate) fn spawn(key_store: &str, more: &str) -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let write = |name: &str, text: &str| {
             let path = dir.path().join(name);
             fs::write(&path, text).expect("written");
             path
         };
-        let keys = write("node.pem", own);
+        let keys = write("node.pem", key_store);
         let text = format!(
             "node.id=1\nlisteners=CLIENTS://127.0.0.1:0\nlistener.security.protocol.map=CLIENTS:SSL\nlog.dirs={}\n\
              ssl.keystore.location={}\n{}\n",
@@ -200,8 +197,7 @@ pub(crate) fn trusting(node: &Node, name: &str, certificates: &str) -> String {
     )
 }
 
-// RENAME assert_refused assert_rejected
-pub(crate) fn assert_refused(outcome: Result<(), String>, why: &str) {
+pub(crate) fn assert_rejected(outcome: Result<(), String>, why: &str) {
     let message = outcome.expect_err("refused");
     assert!(message.contains(why), "{message}");
 }

@@ -11,7 +11,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use codec::{FileRange, Frame, Piece};
 use environment::{ConnectionInfo, Disk, Event, File, Node, OpenMode, Output, Reply, RequestId};
-use environment_os::{Bound, Driver, DriverSettings, Hosted, ListenerSpec, OsClock, OsDisk};
+use environment_os::{
+    BoundListener, Driver, DriverSettings, HostedNodeSpec, ListenerSpec, OsClock, OsDisk,
+};
 use types::Now;
 
 const FILE_BYTES: u64 = 256 << 20;
@@ -65,7 +67,7 @@ fn main() -> std::io::Result<()> {
     let file = OsDisk.open(Path::new(&path), OpenMode::Truncate)?;
     file.reserve(FILE_BYTES)?;
     file.write_all_at(&[&vec![1; 1 << 20]], 0)?;
-    let bound = Bound::bind(ListenerSpec {
+    let bound = BoundListener::bind(ListenerSpec {
         name: "PLAINTEXT".into(),
         host: "127.0.0.1".into(),
         port: 0,
@@ -79,14 +81,14 @@ fn main() -> std::io::Result<()> {
         file,
         end: AtomicU64::new(0),
     });
-    let hosted = Hosted {
+    let hosted = HostedNodeSpec {
         name: "appender",
         node,
-        first: Vec::new(),
+        initial_outputs: Vec::new(),
         listeners: vec![bound],
-        control: false,
+        uses_control_thread: false,
         tls: environment_os::NodeTls::default(),
-        logins: Arc::new(environment_os::NodeLogins::default),
+        credentials: Arc::new(environment_os::NodeCredentials::default),
     };
     let settings = DriverSettings {
         catch_signals: true,

@@ -6,16 +6,14 @@ use std::cell::RefCell;
 use bytes::BytesMut;
 
 /// Maximum total capacity of a thread's pooled buffers, in bytes.
-// RENAME KEPT_BYTES_MAX POOLED_BYTES_MAX
-const KEPT_BYTES_MAX: usize = 2 << 20;
+const POOLED_BYTES_MAX: usize = 2 << 20;
 
 thread_local! {
     static BUFFERS: RefCell<Vec<BytesMut>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Returns an empty buffer with a capacity of at least `bytes`.
-// RENAME take acquire
-pub(crate) fn take(bytes: usize) -> BytesMut {
+pub(crate) fn acquire(bytes: usize) -> BytesMut {
     BUFFERS
         .with_borrow_mut(|buffers| {
             let place = buffers
@@ -27,12 +25,11 @@ pub(crate) fn take(bytes: usize) -> BytesMut {
 }
 
 /// Returns a buffer to the pool, evicting the least recently used buffers if the pool is full.
-// RENAME give release
-pub(crate) fn give(buffer: BytesMut) {
+pub(crate) fn release(buffer: BytesMut) {
     BUFFERS.with_borrow_mut(|buffers| {
         buffers.push(buffer);
         let mut kept: usize = buffers.iter().map(BytesMut::capacity).sum();
-        while kept > KEPT_BYTES_MAX {
+        while kept > POOLED_BYTES_MAX {
             kept -= buffers.remove(0).capacity();
         }
     });

@@ -180,8 +180,7 @@ impl OsFile {
     }
 
     /// Records and logs the error of a read or of `sendfile`, if it is the first storage error.
-    // RENAME note_read_error record_read_error
-    pub(crate) fn note_read_error(&self, error: &io::Error) {
+    pub(crate) fn record_read_error(&self, error: &io::Error) {
         let errno = Errno::from_io_error(error).filter(|errno| STORAGE_ERRORS.contains(errno));
         if errno.is_some_and(|errno| self.read_failure.set(errno).is_ok()) {
             let link = format!("/proc/self/fd/{}", self.file.as_raw_fd());
@@ -207,7 +206,7 @@ impl AsFd for OsFile {
 impl External for OsFile {
     fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()> {
         let read = self.file.read_exact_at(buffer, position);
-        read.inspect_err(|error| self.note_read_error(error))
+        read.inspect_err(|error| self.record_read_error(error))
     }
 
     fn as_any(&self) -> &dyn Any {
@@ -316,8 +315,8 @@ mod tests {
         let memory = OsDisk.open(Path::new("/proc/self/mem"), OpenMode::Read);
         let memory = memory.expect("the file opens");
         let file = memory.as_any().downcast_ref::<OsFile>().expect("a file");
-        file.note_read_error(&Errno::PIPE.into());
-        file.note_read_error(&io::ErrorKind::UnexpectedEof.into());
+        file.record_read_error(&Errno::PIPE.into());
+        file.record_read_error(&io::ErrorKind::UnexpectedEof.into());
         assert!(file.read_failure().is_none());
         file.read_exact_at(&mut [0], 0).expect_err("not mapped");
         let failure = file.read_failure().expect("a recorded failure");

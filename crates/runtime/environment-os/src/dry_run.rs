@@ -13,7 +13,7 @@ use environment::{Disk, DiskUsage, Entry, File, OpenMode};
 use rustix::fs::{Access, AtFlags, CWD};
 
 use crate::OsDisk;
-use crate::locks::{held, holder};
+use crate::locks::{holder, lock_held_error};
 
 /// An in-memory overlay on the local file system. A change fails if the process lacks permission
 /// for it or the volume is full.
@@ -28,8 +28,7 @@ pub struct DryRunDisk {
 /// The overlay's entry for a path.
 #[derive(Clone, Debug)]
 enum Change {
-    // RENAME Nothing Removed
-    Nothing,
+    Removed,
     Directory,
     File(Arc<DryRunFile>),
 }
@@ -53,41 +52,42 @@ impl DryRunDisk {
         lock(&self.changes)
     }
 
-    // RENAME change record_change
-    fn change(&self, path: &Path, change: Change) {
+    fn record_change(&self, path: &Path, change: Change) {
         self.changes().insert(path.to_owned(), change);
     }
 
     /// Returns the overlay's entry for `path`, or `None` if the path is unchanged.
-    // RENAME changed change_at
-    fn changed(&self, path: &Path) -> Option<Change> {
+    fn change_at(&self, path: &Path) -> Option<Change> {
         let changes = self.changes();
-        let is_removed = |parent| matches!(changes.get(parent), Some(Change::Nothing));
+        let is_removed = |parent| matches!(changes.get(parent), Some(Change::Removed));
         let found = changes.get(path).cloned();
         found.or_else(|| {
             let mut parents = path.ancestors().skip(1);
-            parents.any(is_removed).then_some(Change::Nothing)
+            parents.any(is_removed).then_some(Change::Removed)
         })
     }
 
     fn is_dir(&self, path: &Path) -> bool {
-        match self.changed(path) {
+        match self.change_at(path) {
             Some(change) => matches!(change, Change::Directory),
-            None => or_here(path).is_dir(),
+            None => or_current_dir(path).is_dir(),
         }
     }
 
     /// Checks that this process may create and remove files in the directory of `path`, and that the volume has space.
     fn check_writable(&self, path: &Path) -> io::Result<()> {
         let directory = path.parent().unwrap_or(path);
-        match self.changed(directory) {
+        match self.change_at(directory) {
             Some(Change::Directory) => return Ok(()),
-            Some(Change::Nothing) => return Err(io::ErrorKind::NotFound.into()),
+            Some(Change::Removed) => return Err(io::ErrorKind::NotFound.into()),
             Some(Change::File(_)) => return Err(io::ErrorKind::NotADirectory.into()),
             None => {}
         }
-        may_write(or_here(directory), Access::WRITE_OK | Access::EXEC_OK)?;
-        match is_full(or_here(directory))? {
+        check_access(
+            or_current_dir(directory),
+            Access::WRITE_OK | Access::EXEC_OK,
+        )?;
+        match is_full(or_current_dir(directory))? {
             true => Err(io::ErrorKind::StorageFull.into()),
             false => Ok(()),
         }
@@ -110,23 +110,21 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// Maps an empty path to the current directory.
-// RENAME or_here or_current_dir
-fn or_here(path: &Path) -> &Path {
+fn or_current_dir(path: &Path) -> &Path {
     match path.as_os_str().is_empty() {
         true => Path::new("."),
         false => path,
     }
 }
 
-// RENAME may_write check_access
-fn may_write(path: &Path, access: Access) -> io::Result<()> {
+fn check_access(path: &Path, access: Access) -> io::Result<()> {
     Ok(rustix::fs::accessat(CWD, path, access, AtFlags::EACCESS)?)
 }
 
 impl Disk for DryRunDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
         let creates = matches!(mode, OpenMode::Create | OpenMode::Truncate);
-        let file = match self.changed(path) {
+        let file = match self.change_at(path) {
             Some(Change::File(file)) => file,
             Some(Change::Directory) => return Err(io::ErrorKind::IsADirectory.into()),
             None if path.exists() => {
@@ -134,7 +132,7 @@ impl Disk for DryRunDisk {
                 if mode == OpenMode::Read {
                     return Ok(file);
                 }
-                may_write(path, Access::WRITE_OK)?;
+                check_access(path, Access::WRITE_OK)?;
                 let len = file.len()?;
                 Arc::new(DryRunFile(Mutex::new(Content::Stored { file, len })))
             }
@@ -147,13 +145,13 @@ impl Disk for DryRunDisk {
         if mode == OpenMode::Truncate {
             file.set_len(0)?;
         }
-        self.change(path, Change::File(Arc::clone(&file)));
+        self.record_change(path, Change::File(Arc::clone(&file)));
         Ok(file)
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<Entry>> {
-        let stored = match self.changed(path) {
-            Some(Change::Nothing) => return Err(io::ErrorKind::NotFound.into()),
+        let stored = match self.change_at(path) {
+            Some(Change::Removed) => return Err(io::ErrorKind::NotFound.into()),
             Some(Change::File(_)) => return Err(io::ErrorKind::NotADirectory.into()),
             Some(Change::Directory) => Vec::new(),
             None => OsDisk.list(path)?,
@@ -169,7 +167,7 @@ impl Disk for DryRunDisk {
             };
             let name = name.to_string_lossy().into_owned();
             let (is_dir, len) = match change {
-                Change::Nothing => {
+                Change::Removed => {
                     entries.remove(&name);
                     continue;
                 }
@@ -199,7 +197,7 @@ impl Disk for DryRunDisk {
         }
         for directory in missing.into_iter().rev() {
             self.check_writable(directory)?;
-            self.change(directory, Change::Directory);
+            self.record_change(directory, Change::Directory);
         }
         Ok(())
     }
@@ -213,7 +211,7 @@ impl Disk for DryRunDisk {
         self.check_writable(from)?;
         self.check_writable(to)?;
         let mut changes = self.changes();
-        if let Some(file) = changes.insert(from.to_owned(), Change::Nothing) {
+        if let Some(file) = changes.insert(from.to_owned(), Change::Removed) {
             changes.insert(to.to_owned(), file);
         }
         Ok(())
@@ -224,7 +222,7 @@ impl Disk for DryRunDisk {
             return Err(io::ErrorKind::NotFound.into());
         }
         self.check_writable(path)?;
-        self.change(path, Change::Nothing);
+        self.record_change(path, Change::Removed);
         Ok(())
     }
 
@@ -236,8 +234,8 @@ impl Disk for DryRunDisk {
     }
 
     fn exists(&self, path: &Path) -> bool {
-        match self.changed(path) {
-            Some(change) => !matches!(change, Change::Nothing),
+        match self.change_at(path) {
+            Some(change) => !matches!(change, Change::Removed),
             None => path.exists(),
         }
     }
@@ -250,8 +248,8 @@ impl Disk for DryRunDisk {
     }
 
     fn usage(&self, path: &Path) -> io::Result<DiskUsage> {
-        let stored = path.ancestors().find(|path| or_here(path).exists());
-        OsDisk.usage(or_here(stored.unwrap_or(path)))
+        let stored = path.ancestors().find(|path| or_current_dir(path).exists());
+        OsDisk.usage(or_current_dir(stored.unwrap_or(path)))
     }
 
     fn boot_and_mount_id(&self, path: &Path) -> io::Result<String> {
@@ -261,12 +259,12 @@ impl Disk for DryRunDisk {
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>> {
         match fs::metadata(path) {
             Ok(file) => {
-                may_write(path, Access::WRITE_OK)?;
+                check_access(path, Access::WRITE_OK)?;
                 match holder(&file) {
                     Some(process) if self.ignores_locks => {
                         lock(&self.holders).insert(process);
                     }
-                    Some(process) => return Err(held(Some(process))),
+                    Some(process) => return Err(lock_held_error(Some(process))),
                     None => {}
                 }
             }
@@ -291,8 +289,7 @@ enum Content {
 }
 
 impl Content {
-    // RENAME written make_writable
-    fn written(&mut self) -> io::Result<&mut Vec<u8>> {
+    fn make_writable(&mut self) -> io::Result<&mut Vec<u8>> {
         if let Self::Stored { file, len } = self {
             let mut bytes = vec![0; size(*len)?];
             file.read_exact_at(&mut bytes, 0)?;
@@ -343,7 +340,7 @@ impl File for DryRunFile {
 
     fn write_all_at(&self, parts: &[&[u8]], position: u64) -> io::Result<()> {
         let (mut content, start) = (self.content(), size(position)?);
-        let bytes = content.written()?;
+        let bytes = content.make_writable()?;
         let parts = parts.concat();
         let end = start + parts.len();
         if bytes.len() < end {
@@ -357,7 +354,7 @@ impl File for DryRunFile {
         let mut content = self.content();
         match &mut *content {
             Content::Stored { len, .. } if wanted <= *len => *len = wanted,
-            _ => content.written()?.resize(size(wanted)?, 0),
+            _ => content.make_writable()?.resize(size(wanted)?, 0),
         }
         Ok(())
     }
@@ -380,8 +377,7 @@ mod tests {
     use super::*;
 
     /// Applies every kind of change to a directory that contains `a/old` and `a/kept`.
-    // RENAME change apply_changes
-    fn change(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
+    fn apply_changes(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
         let (old, new) = (folder.join("a/old"), folder.join("b/c/new"));
         disk.write_atomically(&old, b"changed")?;
         disk.create_dir_all(&folder.join("b/c"))?;
@@ -421,10 +417,10 @@ mod tests {
         fs::write(folder.join("a/kept"), "kept").expect("written");
         let before = content(&OsDisk, folder);
         let dry = DryRunDisk::default();
-        change(&dry, folder).expect("allowed");
+        apply_changes(&dry, folder).expect("allowed");
         assert_eq!(content(&OsDisk, folder), before);
         let expected = content(&dry, folder);
-        change(&OsDisk, folder).expect("allowed");
+        apply_changes(&OsDisk, folder).expect("allowed");
         assert_eq!(content(&OsDisk, folder), expected);
     }
 

@@ -16,17 +16,19 @@ mod driver;
 mod dry_run;
 mod locks;
 mod read_ahead;
+mod reloadable_tls;
 mod text_file;
-// RENAME tls_rules reloadable_tls
-mod tls_rules;
 
 pub use bind::bind_listener;
 pub use clock::{OsClock, OsEntropy};
 pub use descriptors::raise_open_files_limit;
 pub use disk::{OsDisk, OsFile};
-pub use driver::{AskLogins, Bound, Driver, DriverSettings, Ended, Hosted, ListenerSpec, NodeTls};
+pub use driver::{
+    BoundListener, CredentialsProvider, Driver, DriverSettings, ExitReason, HostedNodeSpec,
+    ListenerSpec, NodeTls,
+};
 pub use dry_run::DryRunDisk;
-pub use peers::{Limits as PeerLimits, NodeLogins};
+pub use peers::{Limits as PeerLimits, NodeCredentials};
+pub use reloadable_tls::{Admission, ReloadableTls};
 pub use server::Limits as ConnectionLimits;
 pub use text_file::read_text;
-pub use tls_rules::{Admission, TlsRules};

@@ -40,7 +40,7 @@ impl FileLock {
     pub(crate) fn acquire(path: &Path) -> io::Result<Self> {
         let mut locked = locked_files();
         if fs::metadata(path).is_ok_and(|file| locked.contains(&file_id(&file))) {
-            return Err(held(Some(std::process::id())));
+            return Err(lock_held_error(Some(std::process::id())));
         }
         let file = fs::OpenOptions::new()
             .write(true)
@@ -50,7 +50,7 @@ impl FileLock {
         let metadata = file.metadata()?;
         if !lock_both(&file)? {
             drop(file);
-            return Err(held(holder(&metadata)));
+            return Err(lock_held_error(holder(&metadata)));
         }
         let (file, id) = (Some(file), file_id(&metadata));
         locked.insert(id);
@@ -113,8 +113,7 @@ pub(crate) fn holder(file: &Metadata) -> Option<u32> {
 }
 
 /// Returns the error for a lock that is already held.
-// RENAME held lock_held_error
-pub(crate) fn held(process: Option<u32>) -> io::Error {
+pub(crate) fn lock_held_error(process: Option<u32>) -> io::Error {
     let holder = process.map_or_else(
         || "another process".to_owned(),
         |process| format!("process {process}"),

@@ -20,8 +20,7 @@ pub(crate) struct ReadAhead {
     socket: TcpStream,
     buffer: BytesMut,
     /// Number of buffered bytes already returned to the reader.
-    // RENAME taken consumed
-    taken: usize,
+    consumed: usize,
     /// Bytes received so far. A client gets no buffer until it has sent enough data to fill one.
     received: usize,
 }
@@ -31,7 +30,7 @@ impl ReadAhead {
         Self {
             socket,
             buffer: BytesMut::new(),
-            taken: 0,
+            consumed: 0,
             received: 0,
         }
     }
@@ -53,18 +52,18 @@ impl AsyncRead for ReadAhead {
         let mut read = Poll::Ready(Ok(0));
         if this.buffer.is_empty() {
             ready!(this.socket.poll_read_ready(cx))?;
-            this.buffer = buffers::take(READ_BYTES);
+            this.buffer = buffers::acquire(READ_BYTES);
             let mut space = (&mut this.buffer).limit(READ_BYTES);
             read = pin!(this.socket.read_buf(&mut space)).poll(cx);
         }
-        let unread = &this.buffer[this.taken..];
+        let unread = &this.buffer[this.consumed..];
         let len = unread.len().min(into.remaining());
         into.put_slice(&unread[..len]);
-        this.taken += len;
-        if this.taken == this.buffer.len() {
-            this.taken = 0;
+        this.consumed += len;
+        if this.consumed == this.buffer.len() {
+            this.consumed = 0;
             this.buffer.clear();
-            buffers::give(std::mem::take(&mut this.buffer));
+            buffers::release(std::mem::take(&mut this.buffer));
         }
         read.map_ok(drop)
     }

@@ -9,11 +9,10 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 /// Reads a text file as UTF-8 or UTF-16, falling back to ISO-8859-1, which Java uses for properties
 /// files. Strips a byte order mark.
 pub fn read_text(path: &Path) -> io::Result<String> {
-    fs::read(path).map(decoded)
+    fs::read(path).map(decode)
 }
 
-// RENAME decoded decode
-fn decoded(bytes: Vec<u8>) -> String {
+fn decode(bytes: Vec<u8>) -> String {
     match *bytes.as_slice() {
         [0xff, 0xfe, ref rest @ ..] => utf16(rest, u16::from_le_bytes),
         [0xfe, 0xff, ref rest @ ..] => utf16(rest, u16::from_be_bytes),
@@ -65,8 +64,8 @@ mod tests {
             big,
             latin,
         ] {
-            assert_eq!(decoded(bytes.clone()), text, "{bytes:x?}");
+            assert_eq!(decode(bytes.clone()), text, "{bytes:x?}");
         }
-        assert_eq!(decoded(Vec::new()), "");
+        assert_eq!(decode(Vec::new()), "");
     }
 }

@@ -9,19 +9,19 @@ use bytes::Bytes;
 use codec::Frame;
 use environment::{ConnectionInfo, Event, Node, Output, Reply, RequestId};
 use environment_os::{
-    Bound, Driver, DriverSettings, Hosted, ListenerSpec, NodeLogins, NodeTls, OsClock, TlsRules,
+    BoundListener, Driver, DriverSettings, HostedNodeSpec, ListenerSpec, NodeCredentials, NodeTls,
+    OsClock, ReloadableTls,
 };
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tls::rustls::pki_types::{CertificateDer, ServerName};
 use tls::rustls::{ClientConnection, StreamOwned};
-use tls::{ClientTls, Identity, Offered, ServerTls, client_config, server_config};
+use tls::{ClientTls, EnabledProtocols, Identity, ServerTls, client_config, server_config};
 use types::Now;
 
 /// Responds to every request with the client's principal.
-// RENAME Tells PrincipalEcho
-struct Tells;
+struct PrincipalEcho;
 
-impl Node for Tells {
+impl Node for PrincipalEcho {
     fn handle(
         &self,
         _: Now,
@@ -62,8 +62,7 @@ fn signed(ca: &Ca, name: &str) -> Identity {
     tls::identity(text.as_bytes(), None, None).expect("an identity")
 }
 
-// RENAME ask request_principal
-fn ask(stream: &mut (impl Read + Write)) -> String {
+fn request_principal(stream: &mut (impl Read + Write)) -> String {
     let request = [0, 0, 0, 9, 0, 0, 0, 2, 0, 0, 0, 0, 1];
     stream.write_all(&request).expect("sent");
     let mut len = [0; 4];
@@ -73,17 +72,17 @@ fn ask(stream: &mut (impl Read + Write)) -> String {
     String::from_utf8(text).expect("text")
 }
 
-fn listener(tls: Option<ServerTls>) -> Bound {
+fn listener(tls: Option<ServerTls>) -> BoundListener {
     let spec = ListenerSpec {
         name: "CLIENTS".into(),
         host: "127.0.0.1".into(),
         port: 0,
         privileged: false,
-        tls: tls.map(|tls| TlsRules::new(server_config(tls).expect("rules"))),
+        tls: tls.map(|tls| ReloadableTls::new(server_config(tls).expect("rules"))),
         has_sasl: false,
         names: Arc::default(),
     };
-    Bound::bind(spec).expect("bound")
+    BoundListener::bind(spec).expect("bound")
 }
 
 #[test]
@@ -96,23 +95,23 @@ fn principal_comes_from_client_certificate_or_is_anonymous() {
         identity: signed(&ca, "node"),
         trusted: trusted.clone(),
         requires_certificate: false,
-        offered: Offered::default(),
+        offered: EnabledProtocols::default(),
     }));
     let (to_plain, to_encrypted) = (plain.address(), encrypted.address());
-    let hosted = Hosted {
+    let hosted = HostedNodeSpec {
         name: "tells",
-        node: Arc::new(Tells),
-        first: Vec::new(),
+        node: Arc::new(PrincipalEcho),
+        initial_outputs: Vec::new(),
         listeners: vec![plain, encrypted],
-        control: false,
+        uses_control_thread: false,
         tls: NodeTls::default(),
-        logins: Arc::new(NodeLogins::default),
+        credentials: Arc::new(NodeCredentials::default),
     };
     let driver = Driver::start(vec![hosted], OsClock::new(), DriverSettings::default());
     let driver = driver.expect("started");
 
     let mut stream = TcpStream::connect(to_plain).expect("connected");
-    assert_eq!(ask(&mut stream), "User:ANONYMOUS NotNeeded");
+    assert_eq!(request_principal(&mut stream), "User:ANONYMOUS NotNeeded");
     for (identity, name) in [
         (
             Some(signed(&ca, "alice")),
@@ -125,12 +124,15 @@ fn principal_comes_from_client_certificate_or_is_anonymous() {
             trusted: trusted.clone(),
             identity,
             verifies_host: true,
-            offered: Offered::default(),
+            offered: EnabledProtocols::default(),
         });
         let host = ServerName::try_from("localhost").expect("a name");
         let session = ClientConnection::new(client.expect("rules"), host).expect("a session");
         let stream = TcpStream::connect(to_encrypted).expect("connected");
-        assert_eq!(ask(&mut StreamOwned::new(session, stream)), name);
+        assert_eq!(
+            request_principal(&mut StreamOwned::new(session, stream)),
+            name
+        );
     }
     assert!(driver.stop(Duration::from_secs(5)));
 }

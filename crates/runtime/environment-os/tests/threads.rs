@@ -10,7 +10,9 @@ use environment::{
     Call, CallId, ConnectionInfo, Endpoint, Event, JobId, Lane, Node, Output, Reply, RequestId,
     Role,
 };
-use environment_os::{Bound, Driver, DriverSettings, Hosted, NodeLogins, NodeTls, OsClock};
+use environment_os::{
+    BoundListener, Driver, DriverSettings, HostedNodeSpec, NodeCredentials, NodeTls, OsClock,
+};
 use types::{BrokerId, Now};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -32,12 +34,12 @@ impl Node for ThreadReporter {
 
     fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
         match event {
-            Event::Called(..) | Event::Ran(..) => {
+            Event::CallCompleted(..) | Event::JobCompleted(..) => {
                 let name = std::thread::current().name().map(str::to_owned);
                 self.0.send(name.unwrap_or_default()).expect("a receiver");
             }
             Event::Stop => out.push(Output::Stopped),
-            Event::Disconnected(_) | Event::Ensemble(_) => {}
+            Event::Disconnected(_) | Event::Zookeeper(_) => {}
         }
     }
 
@@ -53,14 +55,17 @@ fn in_memory_endpoint() -> Endpoint {
 
 fn start() -> (Driver, Receiver<String>) {
     let (sender, threads) = channel();
-    let hosted = Hosted {
+    let hosted = HostedNodeSpec {
         name: "reporter",
         node: Arc::new(ThreadReporter(sender)),
-        first: Vec::new(),
-        listeners: vec![Bound::in_memory("PLAINTEXT".into(), in_memory_endpoint())],
-        control: false,
+        initial_outputs: Vec::new(),
+        listeners: vec![BoundListener::in_memory(
+            "PLAINTEXT".into(),
+            in_memory_endpoint(),
+        )],
+        uses_control_thread: false,
         tls: NodeTls::default(),
-        logins: Arc::new(NodeLogins::default),
+        credentials: Arc::new(NodeCredentials::default),
     };
     let driver = Driver::start(vec![hosted], OsClock::new(), DriverSettings::default());
     (driver.expect("started"), threads)
@@ -87,7 +92,7 @@ fn only_control_lanes_use_the_control_thread() {
             endpoint: in_memory_endpoint(),
             role: Role::Broker,
             lane,
-            question: Arc::new(Frame::from(Bytes::from_static(&[0; 8]))),
+            request: Arc::new(Frame::from(Bytes::from_static(&[0; 8]))),
             deadline: driver.now().instant + TIMEOUT,
         };
         driver.execute(0, vec![Output::Call(call)]);

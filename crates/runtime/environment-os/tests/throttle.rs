@@ -10,15 +10,15 @@ use bytes::Bytes;
 use codec::Frame;
 use environment::{ConnectionInfo, Event, Node, Output, Reply, RequestId};
 use environment_os::{
-    Bound, Driver, DriverSettings, Hosted, ListenerSpec, NodeLogins, NodeTls, OsClock,
+    BoundListener, Driver, DriverSettings, HostedNodeSpec, ListenerSpec, NodeCredentials, NodeTls,
+    OsClock,
 };
 use types::Now;
 
 /// Echoes every request and briefly throttles the client.
-// RENAME Throttles ThrottlingNode
-struct Throttles;
+struct ThrottlingNode;
 
-impl Node for Throttles {
+impl Node for ThrottlingNode {
     fn handle(
         &self,
         _: Now,
@@ -40,8 +40,7 @@ impl Node for Throttles {
     fn tick(&self, _: Now, _: &mut Vec<Output>) {}
 }
 
-// RENAME ask round_trip
-fn ask(stream: &mut TcpStream) {
+fn round_trip(stream: &mut TcpStream) {
     let request = [0, 0, 0, 9, 0, 0, 0, 2, 0, 0, 0, 0, 1];
     stream.write_all(&request).expect("sent");
     let mut answer = [0; 13];
@@ -60,16 +59,16 @@ fn throttled_client_is_served_again() {
         has_sasl: false,
         names: Arc::default(),
     };
-    let bound = Bound::bind(spec).expect("bound");
+    let bound = BoundListener::bind(spec).expect("bound");
     let address = bound.address();
-    let hosted = Hosted {
+    let hosted = HostedNodeSpec {
         name: "throttles",
-        node: Arc::new(Throttles),
-        first: Vec::new(),
+        node: Arc::new(ThrottlingNode),
+        initial_outputs: Vec::new(),
         listeners: vec![bound],
-        control: false,
+        uses_control_thread: false,
         tls: NodeTls::default(),
-        logins: Arc::new(NodeLogins::default),
+        credentials: Arc::new(NodeCredentials::default),
     };
     let driver = Driver::start(vec![hosted], OsClock::new(), DriverSettings::default());
     let driver = driver.expect("started");
@@ -77,7 +76,7 @@ fn throttled_client_is_served_again() {
     let limit = Some(Duration::from_secs(30));
     stream.set_read_timeout(limit).expect("a limit");
     for _ in 0..5 {
-        ask(&mut stream);
+        round_trip(&mut stream);
     }
     assert!(driver.stop(Duration::from_secs(5)));
 }

@@ -72,10 +72,8 @@ impl Versions {
 }
 
 /// A request that is encoded once its connection knows the peer's API versions.
-// RENAME Question OutgoingRequest
-pub trait Question: Send + Sync + fmt::Debug {
-    // RENAME api api_key
-    fn api(&self) -> i16;
+pub trait OutgoingRequest: Send + Sync + fmt::Debug {
+    fn api_key(&self) -> i16;
 
     fn versions(&self) -> Versions;
 
@@ -85,13 +83,13 @@ pub trait Question: Send + Sync + fmt::Debug {
 }
 
 /// A request that is already encoded.
-impl Question for Frame {
-    fn api(&self) -> i16 {
-        number_at(self, 0)
+impl OutgoingRequest for Frame {
+    fn api_key(&self) -> i16 {
+        read_i16_at(self, 0)
     }
 
     fn versions(&self) -> Versions {
-        Versions::Exactly(number_at(self, 2))
+        Versions::Exactly(read_i16_at(self, 2))
     }
 
     fn encode(&self, _: i16, _: i32) -> Result<Frame, EncodeError> {
@@ -101,14 +99,12 @@ impl Question for Frame {
 
 /// Reads the big-endian `i16` at byte offset `position`, which may span pieces. Missing bytes count
 /// as zero.
-// RENAME number_at read_i16_at
-// RENAME place position
-fn number_at(frame: &Frame, place: usize) -> i16 {
+fn read_i16_at(frame: &Frame, position: usize) -> i16 {
     let bytes = frame.pieces.iter().flat_map(|piece| match piece {
         Piece::Bytes(bytes) => &bytes[..],
         Piece::File(_) => &[],
     });
-    let mut bytes = bytes.skip(place).copied();
+    let mut bytes = bytes.skip(position).copied();
     let mut next = || bytes.next().unwrap_or(0);
     i16::from_be_bytes([next(), next()])
 }
@@ -135,8 +131,7 @@ pub struct Call {
     pub role: Role,
     /// Separates long polls from short requests.
     pub lane: Lane,
-    // RENAME question request
-    pub question: Arc<dyn Question>,
+    pub request: Arc<dyn OutgoingRequest>,
     /// When to report [`CallError::TimedOut`] if the call makes no progress.
     ///
     /// The time until the deadline is granted again when the connection is established, when the request is sent and, except on

@@ -8,21 +8,21 @@
 
 mod call;
 mod disk;
-// RENAME ensemble zookeeper
-mod ensemble;
 mod lane;
 mod node;
+mod zookeeper;
 
-pub use call::{Call, CallError, CallId, Endpoint, Question, Response, Role, Versions};
+pub use call::{Call, CallError, CallId, Endpoint, OutgoingRequest, Response, Role, Versions};
 pub use disk::{Disk, DiskUsage, Entry, File, Job, OpenMode, is_out_of_descriptors};
-pub use ensemble::{
-    Access, Answer, Change, EnsembleError, EnsembleEvent, EnsembleRequest, EnsembleSettings,
-    EnsembleTls, Grant, Login, Operation, OperationId, SessionNumber, SessionState, Stat, Write,
-};
 pub use lane::Lane;
 pub use node::{
-    ConnectionId, ConnectionInfo, ConnectionRates, Connections, Event, JobId, LoginState, Node,
-    Output, Reply, RequestId,
+    AuthenticationState, ConnectionId, ConnectionInfo, ConnectionRates, Connections, Event, JobId,
+    Node, Output, Reply, RequestId,
+};
+pub use zookeeper::{
+    AclPolicy, Change, Operation, OperationId, OperationResponse, SessionNumber, SessionState,
+    Stat, Write, ZnodeAcl, ZookeeperClientSettings, ZookeeperClientTls, ZookeeperCredentials,
+    ZookeeperError, ZookeeperEvent, ZookeeperRequest,
 };
 
 use types::Now;

@@ -12,7 +12,7 @@ use codec::Frame;
 use types::{BrokerId, Instant, Now, Principal};
 
 use crate::{
-    Call, CallError, CallId, EnsembleEvent, EnsembleRequest, File, Job, Lane, Response, Role,
+    Call, CallError, CallId, File, Job, Lane, Response, Role, ZookeeperEvent, ZookeeperRequest,
 };
 
 /// Identifies an accepted connection. IDs are never reused within a process.
@@ -40,7 +40,7 @@ pub struct ConnectionInfo {
     pub host: Arc<str>,
     pub principal: Arc<Principal>,
     /// How the principal was established.
-    pub login: LoginState,
+    pub login: AuthenticationState,
 }
 
 impl ConnectionInfo {
@@ -58,19 +58,18 @@ impl ConnectionInfo {
             privileged,
             host,
             principal: Arc::new(Principal::anonymous()),
-            login: LoginState::NotNeeded,
+            login: AuthenticationState::NotNeeded,
         }
     }
 
     /// Returns whether the client may send delegation token requests. It must have authenticated
     /// with SASL or a certificate, and not with a token.
     #[must_use]
-    // RENAME may_ask_for_tokens may_request_tokens
-    pub fn may_ask_for_tokens(&self) -> bool {
+    pub fn may_request_tokens(&self) -> bool {
         let is_identified = match self.login {
-            LoginState::Proven { .. } => true,
-            LoginState::NotNeeded => *self.principal != Principal::anonymous(),
-            LoginState::OwnProcess | LoginState::Missing => false,
+            AuthenticationState::Authenticated { .. } => true,
+            AuthenticationState::NotNeeded => *self.principal != Principal::anonymous(),
+            AuthenticationState::OwnProcess | AuthenticationState::Pending => false,
         };
         is_identified && !self.principal.token_authenticated
     }
@@ -78,8 +77,7 @@ impl ConnectionInfo {
 
 /// The authentication state of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME LoginState AuthenticationState
-pub enum LoginState {
+pub enum AuthenticationState {
     /// The listener does not use SASL. The principal comes from the client certificate, or is
     /// anonymous.
     NotNeeded,
@@ -87,11 +85,9 @@ pub enum LoginState {
     OwnProcess,
     /// The listener uses SASL and the client has not authenticated yet. Only SASL and ApiVersions
     /// requests are allowed.
-    // RENAME Missing Pending
-    Missing,
+    Pending,
     /// The client has authenticated with SASL.
-    // RENAME Proven Authenticated
-    Proven {
+    Authenticated {
         /// The name of the SASL mechanism.
         mechanism: &'static str,
         /// The deadline for re-authentication.
@@ -105,12 +101,10 @@ pub enum Reply {
     /// Send this response.
     Now(Frame),
     /// Authentication succeeded. Send the response and use this principal for later requests.
-    // RENAME Identified Authenticated
-    Identified(Frame, Arc<Principal>, LoginState),
+    Authenticated(Frame, Arc<Principal>, AuthenticationState),
     /// Authentication failed for the given reason. Send the response and close the connection,
     /// after a delay that slows down password guessing.
-    // RENAME Refused AuthenticationFailed
-    Refused(Frame, String),
+    AuthenticationFailed(Frame, String),
     /// The response will follow as an [`Output::Reply`].
     Later,
     /// Like [`Reply::Later`], but the node has dropped the request's buffer. It may also be sent as
@@ -190,8 +184,7 @@ pub enum Output {
     /// thread.
     Defer(JobId),
     /// Send a request to the ZooKeeper client.
-    // RENAME Ensemble Zookeeper
-    Ensemble(EnsembleRequest),
+    Zookeeper(ZookeeperRequest),
     /// Limit the number of open connections across all of the node's listeners.
     LimitConnections {
         /// `max.connections`.
@@ -217,15 +210,12 @@ pub enum Output {
 #[derive(Debug)]
 pub enum Event {
     /// A call received its response or failed.
-    // RENAME Called CallCompleted
-    Called(CallId, Result<Response, CallError>),
+    CallCompleted(CallId, Result<Response, CallError>),
     /// A flush or another job finished.
-    // RENAME Ran JobCompleted
-    Ran(JobId, io::Result<()>),
+    JobCompleted(JobId, io::Result<()>),
     /// An accepted connection closed, so its pending responses are no longer needed.
     Disconnected(ConnectionId),
-    // RENAME Ensemble Zookeeper
-    Ensemble(EnsembleEvent),
+    Zookeeper(ZookeeperEvent),
     /// Begin a graceful shutdown: transfer leadership, flush, write the clean shutdown marker, then
     /// emit [`Output::Stopped`]. Requests and calls continue until then.
     Stop,

@@ -10,15 +10,14 @@
 
 mod credentials;
 mod guaranteed;
-// RENAME login sasl
-mod login;
 mod lookup;
 mod peer;
 mod request;
+mod sasl;
 mod versions;
 
-pub use credentials::NodeLogins;
+pub use credentials::NodeCredentials;
 pub use lookup::lookup_grace;
-pub use peer::{CONNECT_RETRY_INTERVAL, Limits, Peer, PeerKey, Want};
-pub use request::{question, read_answer};
-pub use versions::KnownVersions;
+pub use peer::{CONNECT_RETRY_INTERVAL, Limits, Peer, PeerAction, PeerKey};
+pub use request::{negotiated_request, parse_response};
+pub use versions::VersionCache;

@@ -4,16 +4,18 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use authentication::Attempt;
+use authentication::SaslClient;
 use bytes::buf::Limit;
 use bytes::{BufMut, Bytes, BytesMut};
 use codec::framing::{FrameReader, FrameWriter};
 use codec::{Frame, Piece};
-use environment::{Call, CallError, CallId, Endpoint, Lane, Question, Response, Role, Versions};
+use environment::{
+    Call, CallError, CallId, Endpoint, Lane, OutgoingRequest, Response, Role, Versions,
+};
 use types::{BrokerId, Instant};
 
-use crate::login::Login;
-use crate::versions::{KnownVersions, Offered, question};
+use crate::sasl::SaslExchange;
+use crate::versions::{SupportedVersions, VersionCache, api_versions_request};
 
 /// How often a driver repeats a connection attempt that gets no response, until [`Limits::dial_max`] has passed.
 pub const CONNECT_RETRY_INTERVAL: Duration = Duration::from_millis(500);
@@ -24,14 +26,11 @@ pub struct Limits {
     /// Maximum response size in bytes.
     pub response_bytes_max: usize,
     /// Timeout of a dial. The dial continues even if the calls waiting for it have timed out.
-    // RENAME dial_max dial_timeout
-    pub dial_max: Duration,
+    pub dial_timeout: Duration,
     /// Minimum time between the starts of two dials.
-    // RENAME redial_after reconnect_backoff
-    pub redial_after: Duration,
+    pub reconnect_backoff: Duration,
     /// Time after which an unused connection is closed.
-    // RENAME idle_max idle_timeout
-    pub idle_max: Duration,
+    pub idle_timeout: Duration,
 }
 
 impl Default for Limits {
@@ -39,9 +38,9 @@ impl Default for Limits {
     fn default() -> Self {
         Self {
             response_bytes_max: i32::MAX as usize,
-            dial_max: Duration::from_secs(10),
-            redial_after: Duration::from_millis(1),
-            idle_max: Duration::from_secs(540),
+            dial_timeout: Duration::from_secs(10),
+            reconnect_backoff: Duration::from_millis(1),
+            idle_timeout: Duration::from_secs(540),
         }
     }
 }
@@ -71,18 +70,15 @@ impl PeerKey {
 
 /// The action that a connection needs from its driver.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Want PeerAction
-pub enum Want {
+pub enum PeerAction {
     /// Wait for I/O or the deadline.
     Wait,
     /// Open a connection and report the result.
     Dial,
     /// Close the socket or cancel the dial.
-    // RENAME Hang Close
-    Hang,
+    Close,
     /// Re-authenticate, because the SASL session is about to expire.
-    // RENAME LogIn Reauthenticate
-    LogIn,
+    Reauthenticate,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -97,11 +93,9 @@ enum State {
 }
 
 #[derive(Debug)]
-// RENAME Waiting PendingCall
-struct Waiting {
+struct PendingCall {
     id: CallId,
-    // RENAME question request
-    question: Arc<dyn Question>,
+    request: Arc<dyn OutgoingRequest>,
     lane: Lane,
     /// How long the call may go without progress.
     timeout: Duration,
@@ -111,8 +105,7 @@ struct Waiting {
 
 #[derive(Debug)]
 struct InFlight {
-    // RENAME asked kind
-    asked: Asked,
+    kind: RequestKind,
     version: i16,
     correlation_id: i32,
     deadline: Instant,
@@ -120,44 +113,37 @@ struct InFlight {
 
 /// The purpose of an in-flight request.
 #[derive(Debug)]
-// RENAME Asked RequestKind
-enum Asked {
-    Call(Waiting),
+enum RequestKind {
+    Call(PendingCall),
     /// The connection's own ApiVersions request.
-    // RENAME Versions ApiVersions
-    Versions,
+    ApiVersions,
     /// One of the connection's own SASL requests.
-    // RENAME Login Sasl
-    Login,
+    Sasl,
 }
 
-impl Asked {
-    fn call(&self) -> Option<&Waiting> {
+impl RequestKind {
+    fn call(&self) -> Option<&PendingCall> {
         match self {
             Self::Call(call) => Some(call),
-            Self::Versions | Self::Login => None,
+            Self::ApiVersions | Self::Sasl => None,
         }
     }
 
-    fn into_call(self) -> Option<Waiting> {
+    fn into_call(self) -> Option<PendingCall> {
         match self {
             Self::Call(call) => Some(call),
-            Self::Versions | Self::Login => None,
+            Self::ApiVersions | Self::Sasl => None,
         }
     }
 }
 
 /// The result of choosing the API version for a call.
-// RENAME Choice VersionChoice
-enum Choice {
-    // RENAME In Version
-    In(i16),
+enum VersionChoice {
+    Version(i16),
     /// The peer's versions are not known yet.
-    // RENAME Later Unknown
-    Later,
+    Unknown,
     /// The nodes have no version in common.
-    // RENAME Never Unsupported
-    Never,
+    Unsupported,
 }
 
 /// The state of one outgoing connection.
@@ -171,26 +157,20 @@ pub struct Peer {
     reader: FrameReader,
     writer: FrameWriter,
     endpoint: Endpoint,
-    // RENAME known version_cache
-    known: KnownVersions,
+    version_cache: VersionCache,
     /// The peer's API versions, from this connection or an earlier one.
-    // RENAME offered peer_versions
-    offered: Option<Arc<Offered>>,
+    peer_versions: Option<Arc<SupportedVersions>>,
     /// Whether ApiVersions has been requested on this connection.
-    // RENAME asked has_requested_versions
-    asked: bool,
+    has_requested_versions: bool,
     next_correlation_id: i32,
     /// The SASL exchange in progress. Calls wait until it completes.
-    // RENAME login sasl
-    login: Option<Login>,
+    sasl: Option<SaslExchange>,
     /// When re-authentication must start.
-    // RENAME login_again_at reauthenticate_at
-    login_again_at: Instant,
+    reauthenticate_at: Instant,
     /// The reason for the last authentication failure, until the driver takes it.
-    // RENAME refused authentication_error
-    refused: Option<String>,
+    authentication_error: Option<String>,
     /// Calls that are waiting for the connection, for authentication, or for the peer's versions.
-    queued: VecDeque<Waiting>,
+    queued: VecDeque<PendingCall>,
     /// Requests that have been passed to the writer, in order.
     in_flight: VecDeque<InFlight>,
     outcomes: VecDeque<(CallId, Result<Response, CallError>)>,
@@ -207,8 +187,7 @@ impl Peer {
     pub fn new(
         limits: Arc<Limits>,
         endpoint: Endpoint,
-        // RENAME known version_cache
-        known: KnownVersions,
+        version_cache: VersionCache,
         now: Instant,
     ) -> Self {
         Self {
@@ -217,13 +196,13 @@ impl Peer {
             state: State::Down,
             writer: FrameWriter::default(),
             endpoint,
-            known,
-            offered: None,
-            asked: false,
+            version_cache,
+            peer_versions: None,
+            has_requested_versions: false,
             next_correlation_id: 0,
-            login: None,
-            login_again_at: Instant::NEVER,
-            refused: None,
+            sasl: None,
+            reauthenticate_at: Instant::NEVER,
+            authentication_error: None,
             queued: VecDeque::new(),
             in_flight: VecDeque::new(),
             outcomes: VecDeque::new(),
@@ -236,9 +215,9 @@ impl Peer {
     /// Queues a call, and sends it if the connection is ready.
     pub fn call(&mut self, now: Instant, call: Call) {
         self.last_used = now;
-        self.queued.push_back(Waiting {
+        self.queued.push_back(PendingCall {
             id: call.id,
-            question: call.question,
+            request: call.request,
             lane: call.lane,
             timeout: call.deadline.since(now),
             deadline: call.deadline,
@@ -249,56 +228,60 @@ impl Peer {
     /// Sends queued calls in order, stopping at the first whose version cannot be chosen yet.
     fn send_queued(&mut self, now: Instant) {
         while self.state == State::Up
-            && self.login.is_none()
+            && self.sasl.is_none()
             && let Some(call) = self.queued.pop_front()
         {
-            match self.choose(&call) {
-                Choice::In(version) => self.send(now, call, version),
-                Choice::Later => return self.queued.push_front(call),
-                Choice::Never => self.end(call.id, Err(CallError::Unsupported)),
+            match self.choose_version(&call) {
+                VersionChoice::Version(version) => self.send(now, call, version),
+                VersionChoice::Unknown => return self.queued.push_front(call),
+                VersionChoice::Unsupported => {
+                    self.complete_call(call.id, Err(CallError::Unsupported))
+                }
             }
         }
     }
 
     /// Chooses the API version for a call. The first negotiated call on each connection triggers an
     /// ApiVersions request, because the peer may have restarted with a different release.
-    // RENAME choose choose_version
-    fn choose(&mut self, call: &Waiting) -> Choice {
-        let (api, versions) = (call.question.api(), call.question.versions());
+    fn choose_version(&mut self, call: &PendingCall) -> VersionChoice {
+        let (api, versions) = (call.request.api_key(), call.request.versions());
         let guaranteed = match versions {
-            Versions::Exactly(version) => return Choice::In(version),
+            Versions::Exactly(version) => return VersionChoice::Version(version),
             Versions::Between { guaranteed, .. } => guaranteed,
         };
-        if !std::mem::replace(&mut self.asked, true) {
-            self.ask_versions(call.deadline);
+        if !std::mem::replace(&mut self.has_requested_versions, true) {
+            self.request_versions(call.deadline);
         }
-        match &self.offered {
+        match &self.peer_versions {
             Some(offered) => offered
                 .choose(api, &versions)
-                .map_or(Choice::Never, Choice::In),
-            None => guaranteed.map_or(Choice::Later, Choice::In),
+                .map_or(VersionChoice::Unsupported, VersionChoice::Version),
+            None => guaranteed.map_or(VersionChoice::Unknown, VersionChoice::Version),
         }
     }
 
-    // RENAME ask_versions request_versions
-    fn ask_versions(&mut self, deadline: Instant) {
+    fn request_versions(&mut self, deadline: Instant) {
         let correlation_id = self.correlation_id();
-        self.ask(
-            Asked::Versions,
-            question(correlation_id),
+        self.send_internal(
+            RequestKind::ApiVersions,
+            api_versions_request(correlation_id),
             correlation_id,
             deadline,
         );
     }
 
     /// Sends an ApiVersions or SASL request.
-    // RENAME ask send_internal
-    // RENAME asked kind
-    fn ask(&mut self, asked: Asked, frame: Option<Frame>, correlation_id: i32, deadline: Instant) {
+    fn send_internal(
+        &mut self,
+        kind: RequestKind,
+        frame: Option<Frame>,
+        correlation_id: i32,
+        deadline: Instant,
+    ) {
         let is_sent = frame.is_some_and(|frame| self.writer.push(frame).is_ok());
         assert!(is_sent, "a connection's own requests are short");
         self.in_flight.push_back(InFlight {
-            asked,
+            kind,
             version: 0,
             correlation_id,
             deadline,
@@ -310,10 +293,10 @@ impl Peer {
         self.next_correlation_id
     }
 
-    fn send(&mut self, now: Instant, call: Waiting, version: i16) {
+    fn send(&mut self, now: Instant, call: PendingCall, version: i16) {
         let own = self.correlation_id();
-        let Ok(frame) = call.question.encode(version, own) else {
-            return self.end(call.id, Err(CallError::Unsupported));
+        let Ok(frame) = call.request.encode(version, own) else {
+            return self.complete_call(call.id, Err(CallError::Unsupported));
         };
         let sent = correlation_id(&frame).filter(|_| self.writer.push(frame).is_ok());
         match sent {
@@ -321,27 +304,26 @@ impl Peer {
                 version,
                 correlation_id,
                 deadline: now + call.timeout,
-                asked: Asked::Call(call),
+                kind: RequestKind::Call(call),
             }),
-            None => self.end(call.id, Err(CallError::Disconnected)),
+            None => self.complete_call(call.id, Err(CallError::Disconnected)),
         }
     }
 
-    // RENAME end complete_call
-    fn end(&mut self, id: CallId, outcome: Result<Response, CallError>) {
+    fn complete_call(&mut self, id: CallId, outcome: Result<Response, CallError>) {
         self.outcomes.push_back((id, outcome));
     }
 
     /// Handles the ApiVersions response. A request may already be in flight in a cached version
     /// that the peer no longer supports. The peer closes the connection on such a request, so those
     /// calls are retried on a new one.
-    // RENAME take_versions on_versions_response
-    // RENAME answer response
-    fn take_versions(&mut self, now: Instant, answer: Bytes) {
-        let offered = self.known.remember(&self.endpoint, Offered::read(answer));
+    fn on_versions_response(&mut self, now: Instant, response: Bytes) {
+        let offered = self
+            .version_cache
+            .insert(&self.endpoint, SupportedVersions::read(response));
         let is_refused = |sent: &InFlight| {
-            let call = sent.asked.call();
-            call.is_some_and(|call| !offered.has(call.question.api(), sent.version))
+            let call = sent.kind.call();
+            call.is_some_and(|call| !offered.supports(call.request.api_key(), sent.version))
         };
         if self.in_flight.iter().any(is_refused) {
             let (refused, others) = std::mem::take(&mut self.in_flight)
@@ -350,52 +332,51 @@ impl Peer {
             self.in_flight = others;
             let refused: VecDeque<InFlight> = refused;
             let refused = refused.into_iter().rev();
-            for call in refused.filter_map(|sent| sent.asked.into_call()) {
+            for call in refused.filter_map(|sent| sent.kind.into_call()) {
                 self.queued.push_front(call);
             }
-            self.fail();
+            self.fail_in_flight();
             self.state = State::Broken;
         }
-        self.offered = Some(offered);
+        self.peer_versions = Some(offered);
         self.send_queued(now);
     }
 
     /// Returns the action that the driver must take now. [`PeerAction::Dial`] and
     /// [`PeerAction::Close`] are returned only once.
-    // RENAME want next_action
-    pub fn want(&mut self, now: Instant) -> Want {
+    pub fn next_action(&mut self, now: Instant) -> PeerAction {
         match self.state {
             State::Broken => {
                 self.state = State::Down;
-                Want::Hang
+                PeerAction::Close
             }
             State::Down if !self.queued.is_empty() && now >= self.dial_not_before => {
                 self.state = State::Dialling {
-                    until: now + self.limits.dial_max,
+                    until: now + self.limits.dial_timeout,
                 };
-                self.dial_not_before = now + self.limits.redial_after;
-                Want::Dial
+                self.dial_not_before = now + self.limits.reconnect_backoff;
+                PeerAction::Dial
             }
-            State::Up if now >= self.login_again_at => {
-                self.login_again_at = Instant::NEVER;
-                Want::LogIn
+            State::Up if now >= self.reauthenticate_at => {
+                self.reauthenticate_at = Instant::NEVER;
+                PeerAction::Reauthenticate
             }
-            State::Down | State::Dialling { .. } | State::Up => Want::Wait,
+            State::Down | State::Dialling { .. } | State::Up => PeerAction::Wait,
         }
     }
 
     /// Handles a successful dial. `login` is required if the peer's listener uses SASL.
-    pub fn on_connected(&mut self, now: Instant, login: Option<Attempt>) {
+    pub fn on_connected(&mut self, now: Instant, login: Option<SaslClient>) {
         self.state = State::Up;
         self.last_used = now;
-        self.asked = false;
-        self.offered = self.known.of(&self.endpoint);
-        (self.login, self.login_again_at) = (None, Instant::NEVER);
+        self.has_requested_versions = false;
+        self.peer_versions = self.version_cache.get(&self.endpoint);
+        (self.sasl, self.reauthenticate_at) = (None, Instant::NEVER);
         for call in &mut self.queued {
             call.deadline = now + call.timeout;
         }
         match login {
-            Some(attempt) => self.log_in(now, attempt),
+            Some(attempt) => self.authenticate(now, attempt),
             None => self.send_queued(now),
         }
     }
@@ -405,14 +386,14 @@ impl Peer {
     pub fn on_dial_failed(&mut self, error: &CallError) {
         self.state = State::Down;
         for call in std::mem::take(&mut self.queued) {
-            self.end(call.id, Err(error.clone()));
+            self.complete_call(call.id, Err(error.clone()));
         }
     }
 
     /// Handles a closed connection. Fails the calls in flight and those waiting for the peer's
     /// versions.
     pub fn on_disconnected(&mut self) {
-        self.fail();
+        self.fail_in_flight();
         if self.state == State::Up {
             self.fail_queued();
         }
@@ -421,17 +402,16 @@ impl Peer {
 
     fn fail_queued(&mut self) {
         for call in std::mem::take(&mut self.queued) {
-            self.end(call.id, Err(CallError::Disconnected));
+            self.complete_call(call.id, Err(CallError::Disconnected));
         }
     }
 
-    // RENAME fail fail_in_flight
-    fn fail(&mut self) {
+    fn fail_in_flight(&mut self) {
         self.reader = FrameReader::new(self.limits.response_bytes_max);
         self.writer = FrameWriter::default();
         let lost = std::mem::take(&mut self.in_flight);
-        for call in lost.into_iter().filter_map(|sent| sent.asked.into_call()) {
-            self.end(call.id, Err(CallError::Disconnected));
+        for call in lost.into_iter().filter_map(|sent| sent.kind.into_call()) {
+            self.complete_call(call.id, Err(CallError::Disconnected));
         }
     }
 
@@ -454,18 +434,21 @@ impl Peer {
                     // cannot be trusted.
                     let is_next =
                         |first: &mut InFlight| Some(first.correlation_id) == correlation_id;
-                    let Some(InFlight { asked, version, .. }) =
-                        self.in_flight.pop_front_if(is_next)
+                    let Some(InFlight {
+                        kind: asked,
+                        version,
+                        ..
+                    }) = self.in_flight.pop_front_if(is_next)
                     else {
                         break;
                     };
                     match asked {
-                        Asked::Call(call) => {
+                        RequestKind::Call(call) => {
                             let frame = response;
-                            self.end(call.id, Ok(Response { version, frame }));
+                            self.complete_call(call.id, Ok(Response { version, frame }));
                         }
-                        Asked::Versions => self.take_versions(now, response),
-                        Asked::Login => self.take_login(now, response),
+                        RequestKind::ApiVersions => self.on_versions_response(now, response),
+                        RequestKind::Sasl => self.on_sasl_response(now, response),
                     }
                     if self.state == State::Broken {
                         return;
@@ -474,7 +457,7 @@ impl Peer {
                 Err(_) => break,
             }
         }
-        self.fail();
+        self.fail_in_flight();
         self.state = State::Broken;
     }
 
@@ -544,8 +527,7 @@ fn correlation_id(frame: &Frame) -> Option<i32> {
     (filled == 8).then(|| i32::from_be_bytes([a, b, c, d]))
 }
 
-// RENAME logging_in authenticate
-mod logging_in;
+mod authenticate;
 mod timeouts;
 
 #[cfg(test)]

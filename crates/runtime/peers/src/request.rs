@@ -4,22 +4,21 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use codec::{DecodeError, EncodeError, Frame};
-use environment::{Question, Response, Versions};
-use metadata::Level;
+use environment::{OutgoingRequest, Response, Versions};
+use metadata::MetadataVersion;
 use protocol::{Request, decode_response, encode_request};
 
-use crate::guaranteed::{guaranteed, unlisted};
+use crate::guaranteed::{guaranteed_version, unlisted_version};
 
 #[derive(Debug)]
-// RENAME Negotiated NegotiatedRequest
-struct Negotiated<R> {
+struct NegotiatedRequest<R> {
     request: R,
     client_id: &'static str,
     versions: Versions,
 }
 
-impl<R: Request + Debug + Send + Sync> Question for Negotiated<R> {
-    fn api(&self) -> i16 {
+impl<R: Request + Debug + Send + Sync> OutgoingRequest for NegotiatedRequest<R> {
+    fn api_key(&self) -> i16 {
         R::KEY.code()
     }
 
@@ -35,27 +34,28 @@ impl<R: Request + Debug + Send + Sync> Question for Negotiated<R> {
 /// Wraps a request so that it is sent in the highest version that both nodes support. `level` is
 /// the cluster's metadata version, if known. It determines the version to use until the peer has
 /// reported its own.
-// RENAME question negotiated_request
-pub fn question<R>(request: R, client_id: &'static str, level: Option<Level>) -> Arc<dyn Question>
+pub fn negotiated_request<R>(
+    request: R,
+    client_id: &'static str,
+    level: Option<MetadataVersion>,
+) -> Arc<dyn OutgoingRequest>
 where
     R: Request + Debug + Send + Sync + 'static,
 {
     let versions = R::KEY.versions();
-    Arc::new(Negotiated {
+    Arc::new(NegotiatedRequest {
         request,
         client_id,
         versions: Versions::Between {
             lowest: versions.lowest,
             highest: versions.highest,
-            guaranteed: level.and_then(|level| guaranteed(R::KEY, level)),
-            unlisted: unlisted(R::KEY),
+            guaranteed: level.and_then(|level| guaranteed_version(R::KEY, level)),
+            unlisted: unlisted_version(R::KEY),
         },
     })
 }
 
 /// Decodes the response to a request of type `R`.
-// RENAME read_answer parse_response
-// RENAME answer response
-pub fn read_answer<R: Request>(answer: Response) -> Result<R::Response, DecodeError> {
-    decode_response::<R>(answer.version, answer.frame).map(|(_, response)| response)
+pub fn parse_response<R: Request>(response: Response) -> Result<R::Response, DecodeError> {
+    decode_response::<R>(response.version, response.frame).map(|(_, response)| response)
 }

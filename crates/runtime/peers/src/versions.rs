@@ -10,30 +10,32 @@ use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::{decode_response, encode_request};
 
 /// The version of the ApiVersions request. Every possible cluster member supports it.
-// RENAME ASKED_IN API_VERSIONS_VERSION
-const ASKED_IN: i16 = 3;
+const API_VERSIONS_VERSION: i16 = 3;
 
 /// Encodes an ApiVersions request.
-// RENAME question api_versions_request
-pub(crate) fn question(correlation_id: i32) -> Option<Frame> {
+pub(crate) fn api_versions_request(correlation_id: i32) -> Option<Frame> {
     let request = ApiVersionsRequest {
         client_software_name: "highwater".into(),
         client_software_version: env!("CARGO_PKG_VERSION").into(),
         ..ApiVersionsRequest::default()
     };
-    encode_request(ASKED_IN, correlation_id, Some("highwater"), &request).ok()
+    encode_request(
+        API_VERSIONS_VERSION,
+        correlation_id,
+        Some("highwater"),
+        &request,
+    )
+    .ok()
 }
 
 /// The API key, lowest version and highest version of each API that a node supports, sorted by key.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-// RENAME Offered SupportedVersions
-pub(crate) struct Offered(Vec<(i16, i16, i16)>);
+pub(crate) struct SupportedVersions(Vec<(i16, i16, i16)>);
 
-impl Offered {
+impl SupportedVersions {
     /// Parses an ApiVersions response. A malformed or error response yields no APIs.
-    // RENAME answer frame
-    pub(crate) fn read(answer: Bytes) -> Self {
-        let response = decode_response::<ApiVersionsRequest>(ASKED_IN, answer);
+    pub(crate) fn read(frame: Bytes) -> Self {
+        let response = decode_response::<ApiVersionsRequest>(API_VERSIONS_VERSION, frame);
         let response = response.ok().map(|(_, response)| response);
         let keys = response.filter(|response| response.error_code == 0);
         let keys = keys.into_iter().flat_map(|response| response.api_keys);
@@ -53,8 +55,7 @@ impl Offered {
 
     /// Returns whether the node supports this version. An API that it does not list is assumed to
     /// be supported.
-    // RENAME has supports
-    pub(crate) fn has(&self, api: i16, version: i16) -> bool {
+    pub(crate) fn supports(&self, api: i16, version: i16) -> bool {
         let range = self.range(api);
         range.is_none_or(|(lowest, highest)| lowest <= version && version <= highest)
     }
@@ -80,21 +81,22 @@ impl Offered {
 /// The versions that peers reported on earlier connections. The cache is shared across the process,
 /// so that the first request on a new connection does not wait for ApiVersions.
 #[derive(Clone, Debug, Default)]
-// RENAME KnownVersions VersionCache
-pub struct KnownVersions(Arc<Mutex<BTreeMap<Endpoint, Arc<Offered>>>>);
+pub struct VersionCache(Arc<Mutex<BTreeMap<Endpoint, Arc<SupportedVersions>>>>);
 
-impl KnownVersions {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Endpoint, Arc<Offered>>> {
+impl VersionCache {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Endpoint, Arc<SupportedVersions>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    // RENAME of get
-    pub(crate) fn of(&self, endpoint: &Endpoint) -> Option<Arc<Offered>> {
+    pub(crate) fn get(&self, endpoint: &Endpoint) -> Option<Arc<SupportedVersions>> {
         self.lock().get(endpoint).cloned()
     }
 
-    // RENAME remember insert
-    pub(crate) fn remember(&self, endpoint: &Endpoint, offered: Offered) -> Arc<Offered> {
+    pub(crate) fn insert(
+        &self,
+        endpoint: &Endpoint,
+        offered: SupportedVersions,
+    ) -> Arc<SupportedVersions> {
         let offered = Arc::new(offered);
         self.lock().insert(endpoint.clone(), Arc::clone(&offered));
         offered

@@ -45,8 +45,7 @@ pub struct Budget {
     used_bytes: AtomicU64,
     client_reserve: Reserve,
     cluster_reserve: Reserve,
-    // RENAME anyone_waits has_waiters
-    anyone_waits: AtomicBool,
+    has_waiters: AtomicBool,
     waiting: Mutex<Vec<Waker>>,
 }
 
@@ -59,7 +58,7 @@ impl Budget {
             // Any request exhausts one byte, so clients get one overdraft at a time.
             client_reserve: Reserve::new(1),
             cluster_reserve: Reserve::new(bytes_max / 4),
-            anyone_waits: AtomicBool::new(false),
+            has_waiters: AtomicBool::new(false),
             waiting: Mutex::new(Vec::new()),
         }
     }
@@ -72,8 +71,7 @@ impl Budget {
 
     /// Returns whether the limit has been reached, so that only small requests are admitted.
     #[must_use]
-    // RENAME is_used_up is_exhausted
-    pub fn is_used_up(&self) -> bool {
+    pub fn is_exhausted(&self) -> bool {
         self.used_bytes() >= self.bytes_max
     }
 
@@ -121,17 +119,16 @@ impl Budget {
 
     /// Wakes `waker` once when memory may be available again. To avoid a lost wakeup, check for
     /// memory again after calling this.
-    // RENAME wake_later register_waker
-    pub fn wake_later(&self, waker: &Waker) {
+    pub fn register_waker(&self, waker: &Waker) {
         self.waiting
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .push(waker.clone());
-        self.anyone_waits.store(true, Ordering::SeqCst);
+        self.has_waiters.store(true, Ordering::SeqCst);
     }
 
     fn wake(&self) {
-        if self.anyone_waits.swap(false, Ordering::SeqCst) {
+        if self.has_waiters.swap(false, Ordering::SeqCst) {
             let waiting =
                 std::mem::take(&mut *self.waiting.lock().unwrap_or_else(PoisonError::into_inner));
             waiting.into_iter().for_each(Waker::wake);

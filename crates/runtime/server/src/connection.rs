@@ -8,19 +8,17 @@ use std::time::Duration;
 use bytes::{BufMut, Bytes, BytesMut};
 use codec::Frame;
 use codec::framing::{FrameError, FrameReader, FrameWriter};
-use environment::{ConnectionId, ConnectionInfo, LoginState, Reply, RequestId};
+use environment::{AuthenticationState, ConnectionId, ConnectionInfo, Reply, RequestId};
 use types::Instant;
 
 use crate::budget::Overdraft;
-use crate::turns::{Turn, Turns};
+use crate::pipelining::{Concurrency, Pipeline};
 use crate::{Budget, ForeignProtocol, SMALL_BYTES_MAX};
 
 /// How long a large, partly received request may stall while the budget is exhausted.
-// RENAME STALLED_MAX STALL_TIMEOUT
-const STALLED_MAX: Duration = Duration::from_secs(30);
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a client may take to authenticate.
-// RENAME LOGIN_MAX AUTHENTICATION_TIMEOUT
-const LOGIN_MAX: Duration = Duration::from_secs(30);
+const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Limits for an accepted connection.
 #[derive(Clone, Debug)]
@@ -28,19 +26,16 @@ pub struct Limits {
     /// `socket.request.max.bytes`: the maximum request size in bytes.
     pub request_bytes_max: usize,
     /// `connections.max.idle.ms`: how long a connection without pending requests may be idle.
-    // RENAME idle_max idle_timeout
-    pub idle_max: Duration,
+    pub idle_timeout: Duration,
     /// Maximum number of requests awaiting a response.
     pub pipelined_requests_max: usize,
     /// Number of unsent response bytes above which no more requests are read.
     pub outgoing_bytes_max: u64,
     /// `sasl.server.max.receive.size`: the maximum request size before authentication, in bytes.
-    // RENAME login_bytes_max unauthenticated_bytes_max
-    pub login_bytes_max: usize,
+    pub unauthenticated_bytes_max: usize,
     /// `connection.failed.authentication.delay.ms`: the delay of the response to a failed
     /// authentication.
-    // RENAME refusal_delay failed_authentication_delay
-    pub refusal_delay: Duration,
+    pub failed_authentication_delay: Duration,
 }
 
 impl Default for Limits {
@@ -48,11 +43,11 @@ impl Default for Limits {
     fn default() -> Self {
         Self {
             request_bytes_max: 100 << 20,
-            idle_max: Duration::from_secs(600),
+            idle_timeout: Duration::from_secs(600),
             pipelined_requests_max: 64,
             outgoing_bytes_max: 1 << 20,
-            login_bytes_max: 512 << 10,
-            refusal_delay: Duration::from_millis(100),
+            unauthenticated_bytes_max: 512 << 10,
+            failed_authentication_delay: Duration::from_millis(100),
         }
     }
 }
@@ -73,11 +68,9 @@ pub enum CloseReason {
     /// A large, partly received request stalled while others were waiting for its memory.
     Stalled,
     /// An unauthenticated client sent a request with an invalid length.
-    // RENAME FrameBeforeLogin FrameBeforeAuthentication
-    FrameBeforeLogin(FrameError),
+    FrameBeforeAuthentication(FrameError),
     /// The client did not authenticate in time.
-    // RENAME NoLogin AuthenticationTimeout
-    NoLogin,
+    AuthenticationTimeout,
 }
 
 impl fmt::Display for CloseReason {
@@ -108,17 +101,17 @@ impl fmt::Display for CloseReason {
                     f,
                     "the client sent only a part of a large request and then nothing for {} s, while other requests waited for its \
                      memory",
-                    STALLED_MAX.as_secs()
+                    STALL_TIMEOUT.as_secs()
                 )
             }
-            Self::FrameBeforeLogin(error) => write!(
+            Self::FrameBeforeAuthentication(error) => write!(
                 f,
                 "a request was refused: {error}. Before the login sasl.server.max.receive.size is the limit"
             ),
-            Self::NoLogin => write!(
+            Self::AuthenticationTimeout => write!(
                 f,
                 "the client did not log in within {} s",
-                LOGIN_MAX.as_secs()
+                AUTHENTICATION_TIMEOUT.as_secs()
             ),
         }
     }
@@ -128,15 +121,14 @@ impl fmt::Display for CloseReason {
 #[derive(Debug)]
 struct Slot {
     charged: usize,
-    turn: Turn,
+    turn: Concurrency,
     /// `None` until the request completes.
     reply: Option<Reply>,
 }
 
 /// A received request that must wait for earlier ones to complete.
 #[derive(Debug)]
-// RENAME Held BlockedRequest
-struct Held {
+struct BlockedRequest {
     charged: usize,
     frame: Bytes,
 }
@@ -161,28 +153,22 @@ pub struct Connection {
     reader: FrameReader,
     writer: FrameWriter,
     slots: VecDeque<Slot>,
-    // RENAME turns pipeline
-    turns: Turns,
-    // RENAME held blocked
-    held: Option<Held>,
+    pipeline: Pipeline,
+    blocked: Option<BlockedRequest>,
     /// Whether the first bytes have been checked and do not belong to another protocol.
     speaks_kafka: bool,
     /// Sequence number of the first slot.
     first_sequence: u64,
-    // RENAME charged_unanswered charged_pending
-    charged_unanswered: usize,
+    charged_pending: usize,
     overdraft: Option<Overdraft>,
     /// The last read was denied for lack of memory, so the client is not the cause of a stall.
     was_denied_memory: bool,
     last_progress: Instant,
-    // RENAME stall_looked_at last_stall_check
-    stall_looked_at: Instant,
+    last_stall_check: Instant,
     /// The deadline for authentication; `NEVER` once the client has authenticated.
-    // RENAME login_until authentication_deadline
-    login_until: Instant,
+    authentication_deadline: Instant,
     /// The delayed response to a failed authentication.
-    // RENAME refusal failed_authentication
-    refusal: Option<FailedAuthentication>,
+    failed_authentication: Option<FailedAuthentication>,
     /// A throttle time that has not started yet. It starts in the next `on_deadline`.
     throttle_time: Duration,
     /// The connection is muted until this time.
@@ -205,22 +191,22 @@ impl Connection {
             budget,
             writer: FrameWriter::default(),
             slots: VecDeque::new(),
-            turns: Turns::default(),
-            held: None,
+            pipeline: Pipeline::default(),
+            blocked: None,
             speaks_kafka: false,
             first_sequence: 0,
-            charged_unanswered: 0,
+            charged_pending: 0,
             overdraft: None,
             was_denied_memory: false,
             last_progress: now,
-            stall_looked_at: now,
-            login_until: Instant::NEVER,
+            last_stall_check: now,
+            authentication_deadline: Instant::NEVER,
             throttle_time: Duration::ZERO,
             throttled_until: Instant::default(),
-            refusal: None,
+            failed_authentication: None,
             closing: None,
         };
-        connection.follow_login();
+        connection.apply_authentication_limits();
         connection
     }
 
@@ -236,15 +222,17 @@ impl Connection {
     }
 
     /// Applies the size limit and deadline for the current authentication state.
-    // RENAME follow_login apply_authentication_limits
-    fn follow_login(&mut self) {
-        let is_missing = self.info.login == LoginState::Missing;
+    fn apply_authentication_limits(&mut self) {
+        let is_missing = self.info.login == AuthenticationState::Pending;
         let (bytes, until) = match is_missing {
-            true => (self.limits.login_bytes_max, self.last_progress + LOGIN_MAX),
+            true => (
+                self.limits.unauthenticated_bytes_max,
+                self.last_progress + AUTHENTICATION_TIMEOUT,
+            ),
             false => (self.limits.request_bytes_max, Instant::NEVER),
         };
         self.reader.limit(bytes.min(self.limits.request_bytes_max));
-        self.login_until = until;
+        self.authentication_deadline = until;
     }
 
     /// Returns the reason if the connection must be closed. No more requests are read or completed
@@ -261,17 +249,15 @@ impl Connection {
 
     /// Returns whether reading is paused until this connection makes progress.
     #[must_use]
-    // RENAME pauses is_paused
-    pub fn pauses(&self) -> bool {
-        self.held.is_some() || self.is_ahead()
+    pub fn is_paused(&self) -> bool {
+        self.blocked.is_some() || self.is_muted()
     }
 
     /// Returns whether no more requests may be read or started, because of backpressure, throttling
     /// or a pending close.
-    // RENAME is_ahead is_muted
-    fn is_ahead(&self) -> bool {
+    fn is_muted(&self) -> bool {
         self.closing.is_some()
-            || self.refusal.is_some()
+            || self.failed_authentication.is_some()
             || self.is_throttled()
             || self.slots.len() >= self.limits.pipelined_requests_max
             || self.writer.len() > self.limits.outgoing_bytes_max
@@ -284,8 +270,7 @@ impl Connection {
     }
 
     /// Starts a pending throttle time, or ends one that has elapsed.
-    // RENAME follow_throttle_time update_throttle
-    fn follow_throttle_time(&mut self, now: Instant) {
+    fn update_throttle(&mut self, now: Instant) {
         let time = std::mem::take(&mut self.throttle_time);
         if !time.is_zero() {
             self.throttled_until = self.throttled_until.max(now + time);
@@ -303,16 +288,16 @@ impl Connection {
     /// Returns the next request, unless the connection is muted or the request must wait for
     /// earlier ones.
     pub fn next_request(&mut self) -> Option<(RequestId, Bytes)> {
-        if self.is_ahead() {
+        if self.is_muted() {
             return None;
         }
-        let held = self.held.take().or_else(|| self.cut())?;
-        let turn = Turn::of(&held.frame);
-        if !self.turns.begin(turn) {
-            self.held = Some(held);
+        let held = self.blocked.take().or_else(|| self.split_request())?;
+        let turn = Concurrency::of(&held.frame);
+        if !self.pipeline.try_start(turn) {
+            self.blocked = Some(held);
             return None;
         }
-        let Held { charged, frame } = held;
+        let BlockedRequest { charged, frame } = held;
         let sequence = self.first_sequence + self.slots.len() as u64;
         self.slots.push_back(Slot {
             charged,
@@ -329,11 +314,10 @@ impl Connection {
     }
 
     /// Splits the next complete request off the read buffer.
-    // RENAME cut split_request
-    fn cut(&mut self) -> Option<Held> {
+    fn split_request(&mut self) -> Option<BlockedRequest> {
         if !self.speaks_kafka {
             let first = *self.reader.read_buffer(Some(1)).get_ref().first_chunk()?;
-            if let Some(protocol) = ForeignProtocol::of(first) {
+            if let Some(protocol) = ForeignProtocol::detect(first) {
                 self.close(CloseReason::Foreign(protocol));
                 return None;
             }
@@ -343,12 +327,12 @@ impl Connection {
         match self.reader.next_frame() {
             Ok(frame) => {
                 let charged = before - self.reader.buffered();
-                self.charged_unanswered += charged;
-                frame.map(|frame| Held { charged, frame })
+                self.charged_pending += charged;
+                frame.map(|frame| BlockedRequest { charged, frame })
             }
             Err(error) => {
                 self.close(match self.info.login {
-                    LoginState::Missing => CloseReason::FrameBeforeLogin(error),
+                    AuthenticationState::Pending => CloseReason::FrameBeforeAuthentication(error),
                     _ => CloseReason::Frame(error),
                 });
                 None
@@ -375,19 +359,20 @@ impl Connection {
         // The new principal applies to later requests immediately, even if this response is still
         // queued.
         let (reply, identity) = match reply {
-            Reply::Identified(frame, principal, login) => {
+            Reply::Authenticated(frame, principal, login) => {
                 (Reply::Now(frame), Some((principal, login)))
             }
             other => (other, None),
         };
         slot.reply = Some(reply);
-        self.turns.end(slot.turn);
+        self.pipeline.finish(slot.turn);
         if let Some(identity) = identity {
             (self.info.principal, self.info.login) = identity;
-            self.follow_login();
+            self.apply_authentication_limits();
         }
         let is_next_known = |it: &Self| it.slots.front().is_some_and(|slot| slot.reply.is_some());
-        while self.closing.is_none() && self.refusal.is_none() && is_next_known(self) {
+        while self.closing.is_none() && self.failed_authentication.is_none() && is_next_known(self)
+        {
             self.reduce_charge(0, 0);
             let Some(Slot { reply, .. }) = self.slots.pop_front() else {
                 return;
@@ -395,9 +380,9 @@ impl Connection {
             self.first_sequence += 1;
             match reply {
                 Some(Reply::Now(frame)) => self.write(frame),
-                Some(Reply::Refused(response, reason)) => {
-                    let send_at = self.last_progress + self.limits.refusal_delay;
-                    self.refusal = Some(FailedAuthentication {
+                Some(Reply::AuthenticationFailed(response, reason)) => {
+                    let send_at = self.last_progress + self.limits.failed_authentication_delay;
+                    self.failed_authentication = Some(FailedAuthentication {
                         response,
                         reason,
                         send_at,
@@ -411,7 +396,7 @@ impl Connection {
                     }
                 }
                 Some(
-                    Reply::Never | Reply::Later | Reply::Parked { .. } | Reply::Identified(..),
+                    Reply::Never | Reply::Later | Reply::Parked { .. } | Reply::Authenticated(..),
                 )
                 | None => {}
             }
@@ -438,13 +423,11 @@ impl Connection {
 
     /// Returns whether all received requests have completed and their responses have been sent.
     #[must_use]
-    // RENAME is_quiet is_drained
-    pub fn is_quiet(&self) -> bool {
-        self.slots.is_empty() && self.held.is_none() && self.writer.is_empty()
+    pub fn is_drained(&self) -> bool {
+        self.slots.is_empty() && self.blocked.is_none() && self.writer.is_empty()
     }
 
-    // RENAME holds_much_unfinished has_large_partial_request
-    fn holds_much_unfinished(&self) -> bool {
+    fn has_large_partial_request(&self) -> bool {
         self.reader.buffered() > SMALL_BYTES_MAX
     }
 
@@ -453,17 +436,20 @@ impl Connection {
     #[must_use]
     pub fn deadline(&self) -> Instant {
         let refusal = self
-            .refusal
+            .failed_authentication
             .as_ref()
             .map_or(Instant::NEVER, |it| it.send_at);
-        let idle = self.last_progress + self.limits.idle_max;
+        let idle = self.last_progress + self.limits.idle_timeout;
         let throttled = match (self.is_throttled(), self.throttle_time.is_zero()) {
             (false, _) => Instant::NEVER,
             (true, true) => self.throttled_until,
             (true, false) => Instant::default(),
         };
-        let idle = idle.min(self.login_until).min(refusal).min(throttled);
-        if self.holds_much_unfinished() {
+        let idle = idle
+            .min(self.authentication_deadline)
+            .min(refusal)
+            .min(throttled);
+        if self.has_large_partial_request() {
             idle.min(self.stall_deadline())
         } else {
             idle
@@ -471,37 +457,40 @@ impl Connection {
     }
 
     fn stall_deadline(&self) -> Instant {
-        self.last_progress.max(self.stall_looked_at) + STALLED_MAX
+        self.last_progress.max(self.last_stall_check) + STALL_TIMEOUT
     }
 
     /// Handles due timers: throttling, the delay after a failed authentication, and the
     /// authentication, stall and idle timeouts.
     pub fn on_deadline(&mut self, now: Instant) {
-        self.follow_throttle_time(now);
-        if let Some(failed) = self.refusal.take_if(|failed| failed.send_at <= now) {
+        self.update_throttle(now);
+        if let Some(failed) = self
+            .failed_authentication
+            .take_if(|failed| failed.send_at <= now)
+        {
             self.write(failed.response);
             return self.close(CloseReason::Node(failed.reason));
         }
-        if self.login_until <= now {
+        if self.authentication_deadline <= now {
             if self.slots.is_empty() {
-                return self.close(CloseReason::NoLogin);
+                return self.close(CloseReason::AuthenticationTimeout);
             }
             // The client is waiting for the server, so extend the deadline.
-            self.login_until = now + LOGIN_MAX;
+            self.authentication_deadline = now + AUTHENTICATION_TIMEOUT;
         }
-        if self.holds_much_unfinished() && now >= self.stall_deadline() {
-            self.stall_looked_at = now;
-            let is_reading = !self.pauses() && !self.was_denied_memory;
-            if is_reading && (self.overdraft.is_some() || self.budget.is_used_up()) {
+        if self.has_large_partial_request() && now >= self.stall_deadline() {
+            self.last_stall_check = now;
+            let is_reading = !self.is_paused() && !self.was_denied_memory;
+            if is_reading && (self.overdraft.is_some() || self.budget.is_exhausted()) {
                 return self.close(CloseReason::Stalled);
             }
         }
-        if now >= self.last_progress + self.limits.idle_max {
+        if now >= self.last_progress + self.limits.idle_timeout {
             if !self.slots.is_empty() && self.writer.is_empty() {
                 // A client that is waiting for a response is not idle.
                 self.last_progress = now;
             } else {
-                self.close(CloseReason::Idle(self.limits.idle_max));
+                self.close(CloseReason::Idle(self.limits.idle_timeout));
             }
         }
     }

@@ -20,8 +20,7 @@ const HTTP: [&[u8; 4]; 10] = [
 impl ForeignProtocol {
     /// Identifies the protocol from a connection's first four bytes, or returns `None` if it may be
     /// Kafka's. As a Kafka length prefix, each of these patterns would mean more than 200 MB.
-    // RENAME of detect
-    pub(crate) fn of(first: [u8; 4]) -> Option<Self> {
+    pub(crate) fn detect(first: [u8; 4]) -> Option<Self> {
         match &first {
             // A handshake record of SSL 3.0 to TLS 1.3.
             [0x16, 3, 0..=4, _] => Some(Self::Tls),

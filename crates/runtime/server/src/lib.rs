@@ -12,9 +12,8 @@
 mod budget;
 mod connection;
 mod foreign;
+mod pipelining;
 mod traffic;
-// RENAME turns pipelining
-mod turns;
 
 pub use budget::{Budget, SMALL_BYTES_MAX};
 pub use connection::{CloseReason, Connection, Limits};

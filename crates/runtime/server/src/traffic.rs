@@ -1,6 +1,6 @@
 //! Distinguishes the requests that keep the cluster running from those of clients.
 
-use environment::{ConnectionInfo, LoginState};
+use environment::{AuthenticationState, ConnectionInfo};
 use protocol::{ApiKey, Listener};
 
 /// Selects the reserve from which a request is read once the [`Budget`](crate::Budget) is exhausted.
@@ -16,7 +16,7 @@ impl Traffic {
     /// Classifies a request by its listener and API key. A Fetch request names its replica only at
     /// its end, so consumers on the inter-broker listener are classified like followers.
     pub(crate) fn of(from: &ConnectionInfo, request: &[u8]) -> Self {
-        if !from.privileged || from.login == LoginState::Missing {
+        if !from.privileged || from.login == AuthenticationState::Pending {
             return Self::Client;
         }
         let key = request.first_chunk().map(|key| i16::from_be_bytes(*key));

@@ -4,12 +4,9 @@
 //! socket or random number generator (the caller supplies the nonce), so they also run in the
 //! simulator.
 
-// RENAME attempt client
-mod attempt;
+mod client;
 mod client_text;
 mod delegation;
-// RENAME exchange server
-mod exchange;
 mod failure_limiter;
 mod mechanism;
 mod name_rules;
@@ -17,17 +14,18 @@ mod oauth;
 mod plain;
 mod scram;
 mod secret;
+mod server;
 
-pub use attempt::{Attempt, Credentials, Failed};
+pub use client::{Credentials, SaslClient, SaslClientError};
 pub use client_text::ClientText;
 pub use delegation::{DelegationToken, DelegationTokenKey};
-pub use exchange::{Exchange, Proven, Refusal, Step, Users};
 pub use failure_limiter::FailureLimiter;
 pub use mechanism::Mechanism;
 pub use name_rules::{JavaPattern, NameRules, NameRulesError};
 pub use oauth::{Bearer, KeySet, KeySetError, TokenRules, token_expiry};
 pub use scram::{Hash, ITERATIONS_MAX, ITERATIONS_MIN, ScramKeys};
 pub use secret::Secret;
+pub use server::{Authenticated, AuthenticationFailure, CredentialStore, SaslServer, Step};
 
 /// Formats a nonce. `random` must be cryptographically random.
 #[must_use]

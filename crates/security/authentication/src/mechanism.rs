@@ -43,8 +43,7 @@ impl Mechanism {
     }
 
     #[must_use]
-    // RENAME of from_name
-    pub fn of(name: &str) -> Option<Self> {
+    pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|it| it.name() == name)
     }
 }

@@ -3,7 +3,7 @@
 use types::Principal;
 
 use crate::ClientText;
-use crate::exchange::{Proven, Refusal, Step, Users};
+use crate::server::{Authenticated, AuthenticationFailure, CredentialStore, Step};
 
 /// Builds the client's only message: an empty authorization ID, the user name and the password,
 /// separated by NUL bytes.
@@ -11,8 +11,8 @@ pub(crate) fn message(user: &str, password: &str) -> Vec<u8> {
     format!("\0{user}\0{password}").into_bytes()
 }
 
-pub(crate) fn check(message: &[u8], users: &dyn Users) -> Step {
-    let refuse = |reported: &str| Step::Refused(Refusal::open(reported));
+pub(crate) fn check(message: &[u8], users: &dyn CredentialStore) -> Step {
+    let refuse = |reported: &str| Step::Failed(AuthenticationFailure::public(reported));
     let parts: Vec<&[u8]> = message.split(|byte| *byte == 0).take(4).collect();
     let [act_as, user, password] = parts[..] else {
         let reported = format!(
@@ -28,14 +28,15 @@ pub(crate) fn check(message: &[u8], users: &dyn Users) -> Step {
     if user.is_empty() {
         return refuse("Authentication failed: username not specified");
     }
-    let refuse = |reported: &str| Step::Refused(Refusal::open(reported).of(user));
+    let refuse =
+        |reported: &str| Step::Failed(AuthenticationFailure::public(reported).with_user(user));
     if password.is_empty() {
         return refuse("Authentication failed: password not specified");
     }
     if !users.has_password(user, password) {
-        return Step::Refused(Refusal {
-            reported: Some("Authentication failed: Invalid username or password".to_owned()),
-            why: format!(
+        return Step::Failed(AuthenticationFailure {
+            client_message: Some("Authentication failed: Invalid username or password".to_owned()),
+            reason: format!(
                 "there is no user {}, or the password is wrong",
                 ClientText::new(user)
             ),
@@ -51,9 +52,9 @@ pub(crate) fn check(message: &[u8], users: &dyn Users) -> Step {
     let principal = Principal::user(user);
     Step::Done(
         Vec::new(),
-        Proven {
+        Authenticated {
             principal,
-            until: None,
+            expires: None,
             token_id: None,
         },
     )
@@ -62,16 +63,16 @@ pub(crate) fn check(message: &[u8], users: &dyn Users) -> Step {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Exchange, Hash, Mechanism, ScramKeys};
+    use crate::{Hash, Mechanism, SaslServer, ScramKeys};
 
     struct Alice;
 
-    impl Users for Alice {
+    impl CredentialStore for Alice {
         fn has_password(&self, user: &str, password: &str) -> bool {
             user == "alice" && password == "secret"
         }
 
-        fn scram(&self, _: Hash, _: &str) -> Option<ScramKeys> {
+        fn scram_keys(&self, _: Hash, _: &str) -> Option<ScramKeys> {
             None
         }
 
@@ -79,18 +80,18 @@ mod tests {
             None
         }
 
-        fn bearer(&self, _: &str) -> Result<crate::Bearer, String> {
+        fn validate_bearer_token(&self, _: &str) -> Result<crate::Bearer, String> {
             Err("there are none".to_owned())
         }
     }
 
     #[test]
     fn plain_accepts_only_correct_password() {
-        let login = |message: &[u8]| match Exchange::new(Mechanism::Plain, String::new())
-            .next(message, &Alice)
+        let login = |message: &[u8]| match SaslServer::new(Mechanism::Plain, String::new())
+            .evaluate_response(message, &Alice)
         {
             Step::Done(answer, proven) if answer.is_empty() => Ok(proven.principal.to_string()),
-            Step::Refused(refusal) => Err(refusal.reported.expect("a reason")),
+            Step::Failed(refusal) => Err(refusal.client_message.expect("a reason")),
             other => panic!("{other:?}"),
         };
         assert_eq!(login(&message("alice", "secret")), Ok("User:alice".into()));

@@ -11,9 +11,8 @@ pub struct Secret(pub String);
 impl Secret {
     /// Compares with `given` in constant time.
     #[must_use]
-    // RENAME is matches
-    pub fn is(&self, given: &str) -> bool {
-        are_same(self.0.as_bytes(), given.as_bytes())
+    pub fn matches(&self, given: &str) -> bool {
+        constant_time_eq(self.0.as_bytes(), given.as_bytes())
     }
 }
 
@@ -24,8 +23,7 @@ impl fmt::Debug for Secret {
 }
 
 /// Compares two byte strings in constant time.
-// RENAME are_same constant_time_eq
-pub(crate) fn are_same(expected: &[u8], given: &[u8]) -> bool {
+pub(crate) fn constant_time_eq(expected: &[u8], given: &[u8]) -> bool {
     let key = hmac::Key::new(hmac::HMAC_SHA256, b"comparison");
     hmac::verify(&key, given, hmac::sign(&key, expected).as_ref()).is_ok()
 }

@@ -89,8 +89,7 @@ impl<'a> Access<'a> {
     /// Returns the allowed operations on a resource as a bit set, indexed by Kafka's operation
     /// codes.
     #[must_use]
-    // RENAME operations authorized_operations
-    pub fn operations(self, resource: Resource<'_>) -> i32 {
+    pub fn authorized_operations(self, resource: Resource<'_>) -> i32 {
         let operations = resource.resource_type.operations().iter();
         let allowed = operations.filter(|operation| self.may(**operation, resource));
         allowed.fold(0, |bits, operation| bits | 1 << operation.number())
@@ -101,7 +100,7 @@ impl<'a> Access<'a> {
     #[must_use]
     pub fn cluster_operations(self) -> i32 {
         match self.may(Operation::Describe, Resource::CLUSTER) {
-            true => self.operations(Resource::CLUSTER),
+            true => self.authorized_operations(Resource::CLUSTER),
             false => 0,
         }
     }

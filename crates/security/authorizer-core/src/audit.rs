@@ -18,8 +18,7 @@ pub struct AuditLine<'a> {
     /// The client that caused the event.
     pub client: &'a Client,
     /// Additional named fields.
-    // RENAME more fields
-    pub more: &'a [(&'static str, &'a dyn Display)],
+    pub fields: &'a [(&'static str, &'a dyn Display)],
 }
 
 impl Display for AuditLine<'_> {
@@ -29,7 +28,7 @@ impl Display for AuditLine<'_> {
             ("principal", &self.client.principal),
             ("host", &self.client.host),
         ];
-        for (name, value) in client.iter().chain(self.more) {
+        for (name, value) in client.iter().chain(self.fields) {
             write!(f, ",\"{name}\":\"{}\"", Escaped(*value))?;
         }
         f.write_char('}')
@@ -71,7 +70,7 @@ mod tests {
         let line = AuditLine {
             event: "denied",
             client: &client,
-            more: &[("resource", &"TOPIC x\n\u{1b}[31m")],
+            fields: &[("resource", &"TOPIC x\n\u{1b}[31m")],
         };
         assert_eq!(
             line.to_string(),

@@ -5,19 +5,17 @@ use std::fmt;
 use std::sync::LazyLock;
 
 use metadata::records::AccessControlEntryRecord;
-use metadata::{AccessControl, AccessControlEntry, EntriesOfPattern};
+use metadata::{AccessControl, AccessControlEntry, EntriesByPrincipal};
 use types::Principal;
 
 use crate::requester::Client;
 use crate::resource::{Operation, PatternType, Permission, Resource, ResourceType};
 
 /// The placeholder name that Kafka uses to test for access to every resource of a type.
-// RENAME NO_NAME PLACEHOLDER_NAME
-const NO_NAME: &str = "hardcode";
+const PLACEHOLDER_NAME: &str = "hardcode";
 
 /// `User:*`, which matches every principal.
-// RENAME EVERYBODY WILDCARD_PRINCIPAL
-static EVERYBODY: LazyLock<Principal> = LazyLock::new(|| Principal::user("*"));
+static WILDCARD_PRINCIPAL: LazyLock<Principal> = LazyLock::new(|| Principal::user("*"));
 
 /// Evaluates ACLs under the node's authorizer settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -109,10 +107,10 @@ impl<'s> Authorizer<'s> {
         let mut allowing = None;
         let mut has_entries = false;
         let resource_type = resource.resource_type.number();
-        for pattern in entries.of_resource(resource_type, resource.name) {
+        for pattern in entries.matching_resource(resource_type, resource.name) {
             has_entries = true;
-            for entry in of_client(pattern, client, &EVERYBODY) {
-                match says(&entry.record, operation) {
+            for entry in entries_for_client(pattern, client, &WILDCARD_PRINCIPAL) {
+                match permission_for(&entry.record, operation) {
                     Some(Permission::Deny) => return decided(false, Rule::Entry(&entry.record)),
                     Some(Permission::Allow) => allowing = allowing.or(Some(&*entry.record)),
                     None => {}
@@ -137,15 +135,15 @@ impl<'s> Authorizer<'s> {
     ) -> bool {
         let unnamed = Resource {
             resource_type,
-            name: NO_NAME,
+            name: PLACEHOLDER_NAME,
         };
         if self.decide(entries, client, operation, unnamed).is_allowed {
             return true;
         }
         let mut denied = BTreeSet::new();
         let mut allowed = Vec::new();
-        for (is_prefixed, name, pattern) in entries.of_type(resource_type.number()) {
-            for entry in of_client(pattern, client, &EVERYBODY) {
+        for (is_prefixed, name, pattern) in entries.patterns_for_type(resource_type.number()) {
+            for entry in entries_for_client(pattern, client, &WILDCARD_PRINCIPAL) {
                 let record = &entry.record;
                 if ![operation.number(), Operation::All.number()].contains(&record.operation) {
                     continue;
@@ -176,9 +174,8 @@ impl<'s> Authorizer<'s> {
 }
 
 /// Returns the entries of a pattern that match the client's principal and host.
-// RENAME of_client entries_for_client
-fn of_client<'a, 'c>(
-    pattern: &'a EntriesOfPattern,
+fn entries_for_client<'a, 'c>(
+    pattern: &'a EntriesByPrincipal,
     client: &'c Client,
     everybody: &Principal,
 ) -> impl Iterator<Item = &'a AccessControlEntry> + use<'a, 'c> {
@@ -191,8 +188,7 @@ fn of_client<'a, 'c>(
 
 /// Returns the permission that an entry gives for `operation`, if it applies. Allowing READ, WRITE,
 /// DELETE or ALTER implies DESCRIBE, but denying them does not deny it.
-// RENAME says permission_for
-fn says(entry: &AccessControlEntryRecord, operation: Operation) -> Option<Permission> {
+fn permission_for(entry: &AccessControlEntryRecord, operation: Operation) -> Option<Permission> {
     let permission = Permission::from_number(entry.permission_type)?;
     let own = Operation::from_number(entry.operation)?;
     let implies: &[Operation] = match (permission, operation) {

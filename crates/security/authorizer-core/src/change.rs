@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use metadata::records::{AccessControlEntryRecord, RemoveAccessControlEntryRecord};
-use metadata::{AddressRange, Image, METADATA_VERSION, NotARange, Record};
+use metadata::{AddressRange, Image, METADATA_VERSION, ParseRangeError, Record};
 use types::{Principal, Uuid};
 
 use crate::filter::AclFilter;
@@ -42,7 +42,7 @@ pub enum CreateAclError {
     NoHost,
     /// The host contains a slash but is not a valid address range.
     #[error("The host {0} is not a range of addresses: {1}.")]
-    Range(String, NotARange),
+    Range(String, ParseRangeError),
     /// The metadata version still allows brokers that do not understand address ranges.
     #[error(
         "Ranges of addresses need metadata.version {RANGES_LEVEL}, the cluster has {0}: upgrade all brokers, then run kafka-features upgrade."
@@ -62,18 +62,20 @@ pub struct TooManyAcls;
 #[must_use]
 pub fn decide_create_acls(
     image: &Image,
-    // RENAME asked entries
-    asked: &[AccessControlEntryRecord],
+    entries: &[AccessControlEntryRecord],
 ) -> (Vec<Record>, Vec<Result<(), CreateAclError>>) {
     let known = &image.security_and_quotas().access_control;
     let mut created: Vec<AccessControlEntryRecord> = Vec::new();
     let mut seen = BTreeSet::new();
-    let mut outcome = Vec::with_capacity(asked.len());
-    for entry in asked {
+    let mut outcome = Vec::with_capacity(entries.len());
+    for entry in entries {
         let checked = check(image, entry);
         if checked.is_ok() {
             let same = |other: &AccessControlEntryRecord| content(other) == content(entry);
-            let exists = known.alike(entry).iter().any(|known| same(&known.record));
+            let exists = known
+                .with_same_pattern_and_principal(entry)
+                .iter()
+                .any(|known| same(&known.record));
             if !exists && seen.insert(content(entry)) {
                 created.push(entry.clone());
             }

@@ -29,8 +29,7 @@ pub enum PatternFilter {
     /// Every literal, wildcard or prefixed pattern that applies to the name.
     Match,
     /// Only patterns of this type.
-    // RENAME Of Exactly
-    Of(PatternType),
+    Exactly(PatternType),
 }
 
 /// Selects ACLs. A `None` field matches every value.
@@ -67,7 +66,7 @@ impl<'a> AclFilter<'a> {
             ANY => PatternFilter::Any,
             MATCH => PatternFilter::Match,
             number => PatternType::from_number(number)
-                .map(PatternFilter::Of)
+                .map(PatternFilter::Exactly)
                 .ok_or(UnknownFilter::Pattern)?,
         };
         Ok(Self {
@@ -87,8 +86,7 @@ impl<'a> AclFilter<'a> {
 
     /// Returns the matching entries, grouped by resource type, pattern type and name.
     #[must_use]
-    // RENAME patterns group_by_pattern
-    pub fn patterns<'e>(
+    pub fn group_by_pattern<'e>(
         &self,
         entries: impl Iterator<Item = &'e AccessControlEntryRecord>,
     ) -> BTreeMap<(i8, i8, &'e str), Vec<&'e AccessControlEntryRecord>> {
@@ -126,7 +124,7 @@ impl<'a> AclFilter<'a> {
         let own = &*entry.resource_name;
         let is_prefixed = entry.pattern_type == PatternType::Prefixed.number();
         match (self.pattern_type, self.name) {
-            (PatternFilter::Of(wanted), _) if wanted.number() != entry.pattern_type => false,
+            (PatternFilter::Exactly(wanted), _) if wanted.number() != entry.pattern_type => false,
             (_, None) => true,
             (PatternFilter::Match, Some(name)) if is_prefixed => name.starts_with(own),
             (PatternFilter::Match, Some(name)) => name == own || own == "*",

@@ -126,8 +126,8 @@ impl Origin {
         );
     }
 
-    fn audit(&self, event: &'static str, more: &[(&'static str, &dyn Display)]) {
+    fn audit(&self, event: &'static str, fields: &[(&'static str, &dyn Display)]) {
         let client = &self.client;
-        tracing::info!(target: AUDIT, "{}", AuditLine { event, client, more });
+        tracing::info!(target: AUDIT, "{}", AuditLine { event, client, fields });
     }
 }

@@ -18,8 +18,7 @@ fn entry(id: u8) -> AccessControlEntryRecord {
     }
 }
 
-// RENAME after apply_records
-fn after(image: &Image, records: &[Record]) -> Image {
+fn apply_records(image: &Image, records: &[Record]) -> Image {
     let offset = image.position().offset.next();
     let written = replay(image, offset, ControllerEpoch(1), records);
     written.expect("replayed").0
@@ -31,7 +30,7 @@ fn acl_is_created_once_and_deleted_by_filter() {
     let (records, outcome) = decide_create_acls(&image, &[entry(1), entry(2)]);
     assert_eq!(outcome, [Ok(()), Ok(())]);
     assert_eq!(records, [entry(1).into()]);
-    let image = after(&image, &records);
+    let image = apply_records(&image, &records);
     let (records, outcome) = decide_create_acls(&image, &[entry(3)]);
     assert!(records.is_empty() && outcome == [Ok(())]);
 
@@ -44,7 +43,7 @@ fn acl_is_created_once_and_deleted_by_filter() {
     let (records, outcome) = decide_delete_acls(&image, &filters).expect("few");
     let counts: Vec<_> = outcome.iter().map(Vec::len).collect();
     assert_eq!((counts, records.len()), (vec![1, 0, 1], 1));
-    let image = after(&image, &records);
+    let image = apply_records(&image, &records);
     assert!(
         image
             .security_and_quotas()
@@ -64,7 +63,7 @@ fn invalid_acl_is_rejected_with_reason() {
         .into()
     };
     let refused = |feature_level, change: fn(&mut AccessControlEntryRecord)| {
-        let image = after(&Image::empty(), &[level(feature_level)]);
+        let image = apply_records(&Image::empty(), &[level(feature_level)]);
         let mut entry = entry(1);
         change(&mut entry);
         let (records, outcome) = decide_create_acls(&image, &[entry]);

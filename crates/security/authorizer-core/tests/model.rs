@@ -15,10 +15,9 @@ fn super_users() -> BTreeSet<Principal> {
 }
 
 /// A small linear congruential generator: the test needs variety, not quality.
-// RENAME Dice Rng
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn roll(&mut self, sides: usize) -> usize {
         self.0 = self
             .0
@@ -37,7 +36,7 @@ const PRINCIPALS: [&str; 4] = ["User:a", "User:b", "User:*", "Group:a"];
 const HOSTS: [&str; 5] = ["*", "10.0.0.1", "10.0.0.0/8", "10.0.0.2", "::1"];
 const TYPES: [ResourceType; 2] = [ResourceType::Topic, ResourceType::Group];
 
-fn entry(dice: &mut Dice, id: u128) -> AccessControlEntryRecord {
+fn entry(dice: &mut Rng, id: u128) -> AccessControlEntryRecord {
     AccessControlEntryRecord {
         id: Uuid(id.to_be_bytes()),
         resource_type: dice.pick(&TYPES).number(),
@@ -52,8 +51,7 @@ fn entry(dice: &mut Dice, id: u128) -> AccessControlEntryRecord {
 }
 
 /// The reference model: applies Kafka's documented rules to all entries.
-// RENAME by_rules is_allowed_by_model
-fn by_rules(
+fn is_allowed_by_model(
     entries: &[AccessControlEntryRecord],
     client: &Client,
     operation: Operation,
@@ -105,7 +103,7 @@ fn by_rules(
 #[test]
 fn indexed_authorizer_agrees_with_linear_scan() {
     for seed in 0..400 {
-        let mut dice = Dice(seed);
+        let mut dice = Rng(seed);
         let mut image = Image::empty();
         let mut entries: Vec<AccessControlEntryRecord> = Vec::new();
         let mut offset = 0;
@@ -143,7 +141,7 @@ fn indexed_authorizer_agrees_with_linear_scan() {
             };
             let operation = dice.pick(&Operation::ALL[1..9]);
             let decision = authorizer.decide(access, &client, operation, resource);
-            let expected = by_rules(&entries, &client, operation, resource, by_default);
+            let expected = is_allowed_by_model(&entries, &client, operation, resource, by_default);
             assert_eq!(
                 decision.is_allowed, expected,
                 "seed {seed}: {client:?} {operation} {resource}, {:?} decided. Entries: {entries:#?}",

@@ -4,39 +4,38 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use authentication::{ClientText, Exchange, Mechanism, Proven, Refusal, Step};
+use authentication::{
+    Authenticated, AuthenticationFailure, ClientText, Mechanism, SaslServer, Step,
+};
 use bytes::Bytes;
 use codec::{Frame, Message, Reader};
-use environment::{LoginState, Reply};
+use environment::{AuthenticationState, Reply};
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use protocol::{ErrorCode, RequestHeader, decode_request, decode_request_header, encode_response};
 use settings::SaslConfig;
 use types::{Instant, Principal};
 
-use crate::logins::Asked;
-use crate::registered::Registered;
+use crate::authenticator::AuthContext;
+use crate::credentials::ListenerCredentials;
 use crate::report::LoginReport;
 
 /// An authentication in progress.
-// RENAME Open SaslExchange
-pub(crate) struct Open {
+pub(crate) struct SaslExchange {
     settings: SaslConfig,
     mechanism: Mechanism,
-    exchange: Exchange,
+    exchange: SaslServer,
     /// Whether messages arrive in SaslAuthenticate requests. After SaslHandshake version 0 they are
     /// sent raw.
     is_wrapped: bool,
     /// The previous principal and mechanism, during re-authentication.
-    // RENAME before previous
-    before: Option<(Arc<Principal>, &'static str)>,
+    previous: Option<(Arc<Principal>, &'static str)>,
 }
 
-impl Open {
+impl SaslExchange {
     /// Handles SaslHandshake. Returns the reply, and the new exchange unless the handshake failed.
     pub(crate) fn begin(
-        // RENAME asked context
-        asked: &Asked<'_>,
+        context: &AuthContext<'_>,
         settings: SaslConfig,
         header: &RequestHeader,
         reader: Reader,
@@ -44,7 +43,7 @@ impl Open {
     ) -> (Reply, Option<Self>) {
         let request = match decode_request::<SaslHandshakeRequest>(header, reader) {
             Ok(request) => request,
-            Err(error) => return (unreadable(&error), None),
+            Err(error) => return (close_on_decode_error(&error), None),
         };
         let named = request.mechanism.as_str();
         let mut mechanisms = settings.mechanisms.iter().copied();
@@ -58,7 +57,7 @@ impl Open {
             error_code: error.code(),
             mechanisms: names.collect(),
         };
-        let frame = match encoded(header, &response) {
+        let frame = match encode(header, &response) {
             Ok(frame) => frame,
             Err(reply) => return (reply, None),
         };
@@ -69,37 +68,35 @@ impl Open {
                 ClientText::new(named),
                 names.join(", ")
             );
-            asked.report_refusal(named, &Refusal::open(&why));
-            return (Reply::Refused(frame, why), None);
+            context.report_failure(named, &AuthenticationFailure::public(&why));
+            return (Reply::AuthenticationFailed(frame, why), None);
         };
-        let (principal, before) = match asked.from.login {
-            LoginState::Proven { mechanism, .. } => {
-                let principal = Arc::clone(&asked.from.principal);
+        let (principal, before) = match context.from.login {
+            AuthenticationState::Authenticated { mechanism, .. } => {
+                let principal = Arc::clone(&context.from.principal);
                 (Some(Arc::clone(&principal)), Some((principal, mechanism)))
             }
             _ => (None, None),
         };
         let open = Self {
-            exchange: Exchange::new(mechanism, nonce),
+            exchange: SaslServer::new(mechanism, nonce),
             settings,
             mechanism,
             is_wrapped: header.api_version > 0,
-            before,
+            previous: before,
         };
         // A re-authenticating client may send no other requests until it is done.
         let reply = match principal {
-            Some(principal) => Reply::Identified(frame, principal, LoginState::Missing),
+            Some(principal) => Reply::Authenticated(frame, principal, AuthenticationState::Pending),
             None => Reply::Now(frame),
         };
         (reply, Some(open))
     }
 
     /// Handles the client's next message.
-    // RENAME next handle_message
-    // RENAME asked context
-    pub(crate) fn next(&mut self, asked: &Asked<'_>, request: Bytes) -> Reply {
+    pub(crate) fn handle_message(&mut self, context: &AuthContext<'_>, request: Bytes) -> Reply {
         if !self.is_wrapped {
-            return self.next_bare(asked, &request);
+            return self.handle_raw_message(context, &request);
         }
         let (header, reader) = match decode_request_header(request) {
             Ok(decoded) => decoded,
@@ -107,75 +104,76 @@ impl Open {
         };
         let message = match decode_request::<SaslAuthenticateRequest>(&header, reader) {
             Ok(request) => request.auth_bytes,
-            Err(error) => return unreadable(&error),
+            Err(error) => return close_on_decode_error(&error),
         };
         let mut response = SaslAuthenticateResponse::default();
-        match self.step(asked, &message) {
+        match self.step(context, &message) {
             Step::Continue(answer) => {
                 response.auth_bytes = answer.into();
-                encoded(&header, &response).map_or_else(|reply| reply, Reply::Now)
+                encode(&header, &response).map_or_else(|reply| reply, Reply::Now)
             }
             Step::Done(answer, proven) => {
-                let valid_for = self.valid_for(asked, &proven);
+                let valid_for = self.session_lifetime(context, &proven);
                 let lifetime = valid_for.unwrap_or_default().as_millis();
                 response.auth_bytes = answer.into();
                 response.session_lifetime_ms = i64::try_from(lifetime).unwrap_or(i64::MAX);
-                encoded(&header, &response).map_or_else(
+                encode(&header, &response).map_or_else(
                     |reply| reply,
-                    |frame| self.identified(asked, frame, proven, valid_for),
+                    |frame| self.complete(context, frame, proven, valid_for),
                 )
             }
-            Step::Refused(refusal) => {
+            Step::Failed(refusal) => {
                 response.error_code = ErrorCode::SaslAuthenticationFailed.code();
-                response.error_message = Some(self.reported(&refusal).into());
-                encoded(&header, &response).map_or_else(
+                response.error_message = Some(self.client_message(&refusal).into());
+                encode(&header, &response).map_or_else(
                     |reply| reply,
-                    |frame| Reply::Refused(frame, format!("login failed: {}", refusal.why)),
+                    |frame| {
+                        Reply::AuthenticationFailed(
+                            frame,
+                            format!("login failed: {}", refusal.reason),
+                        )
+                    },
                 )
             }
         }
     }
 
-    // RENAME next_bare handle_raw_message
-    // RENAME asked context
-    fn next_bare(&mut self, asked: &Asked<'_>, message: &[u8]) -> Reply {
+    fn handle_raw_message(&mut self, context: &AuthContext<'_>, message: &[u8]) -> Reply {
         let frame = |answer: Vec<u8>| Frame::from(Bytes::from(answer));
-        match self.step(asked, message) {
+        match self.step(context, message) {
             Step::Continue(answer) => Reply::Now(frame(answer)),
             Step::Done(answer, proven) => {
-                let valid_for = self.valid_for(asked, &proven);
-                self.identified(asked, frame(answer), proven, valid_for)
+                let valid_for = self.session_lifetime(context, &proven);
+                self.complete(context, frame(answer), proven, valid_for)
             }
-            Step::Refused(refusal) => Reply::Close(format!("login failed: {}", refusal.why)),
+            Step::Failed(refusal) => Reply::Close(format!("login failed: {}", refusal.reason)),
         }
     }
 
     /// Evaluates a message, and reports a rejection as soon as it is decided.
-    // RENAME asked context
-    fn step(&mut self, asked: &Asked<'_>, message: &[u8]) -> Step {
-        let is_reported = self.exchange.pending_refusal().is_some();
-        let step = self.evaluate(asked, message);
+    fn step(&mut self, context: &AuthContext<'_>, message: &[u8]) -> Step {
+        let is_reported = self.exchange.pending_failure().is_some();
+        let step = self.evaluate(context, message);
         let refusal = match &step {
-            Step::Refused(refusal) => Some(refusal),
-            Step::Continue(_) | Step::Done(..) => self.exchange.pending_refusal(),
+            Step::Failed(refusal) => Some(refusal),
+            Step::Continue(_) | Step::Done(..) => self.exchange.pending_failure(),
         };
         if let Some(refusal) = refusal.filter(|_| !is_reported) {
-            asked.report_refusal(self.mechanism.name(), refusal);
+            context.report_failure(self.mechanism.name(), refusal);
         }
         step
     }
 
-    // RENAME asked context
-    fn evaluate(&mut self, asked: &Asked<'_>, message: &[u8]) -> Step {
-        let refuse = |reported: String| Step::Refused(Refusal::open(&reported));
-        let (mechanism, before) = (self.mechanism.name(), &self.before);
+    fn evaluate(&mut self, context: &AuthContext<'_>, message: &[u8]) -> Step {
+        let refuse = |reported: String| Step::Failed(AuthenticationFailure::public(&reported));
+        let (mechanism, before) = (self.mechanism.name(), &self.previous);
         if let Some((_, earlier)) = before.as_ref().filter(|(_, it)| *it != mechanism) {
             return refuse(format!(
                 "SASL mechanism '{mechanism}' requested by client is not supported for re-authentication of mechanism '{earlier}'"
             ));
         }
-        let registered = Registered::new(&self.settings, asked);
-        let step = self.exchange.next(message, &registered);
+        let registered = ListenerCredentials::new(&self.settings, context);
+        let step = self.exchange.evaluate_response(message, &registered);
         match (&step, before) {
             (Step::Done(_, proven), Some((before, _))) if proven.principal != **before => {
                 let now = &proven.principal;
@@ -190,63 +188,64 @@ impl Open {
 
     /// Returns the error message for the client, which is the same for an unknown user and a wrong
     /// password.
-    // RENAME reported client_message
-    fn reported(&self, refusal: &Refusal) -> String {
-        let what = match self.before {
+    fn client_message(&self, refusal: &AuthenticationFailure) -> String {
+        let what = match self.previous {
             Some(_) => "re-authentication",
             None => "authentication",
         };
         let mechanism = self.mechanism;
-        refusal.reported.clone().unwrap_or_else(|| {
+        refusal.client_message.clone().unwrap_or_else(|| {
             format!("Authentication failed during {what} due to invalid credentials with SASL mechanism {mechanism}")
         })
     }
 
     /// Returns the session lifetime: the shorter of `connections.max.reauth.ms` and the token's
     /// remaining time. `None` if neither applies.
-    // RENAME valid_for session_lifetime
-    // RENAME asked context
-    fn valid_for(&self, asked: &Asked<'_>, proven: &Proven) -> Option<Duration> {
-        let limit = self.settings.valid_for.get(&self.mechanism).copied();
-        let left = proven.until.map(|until| {
-            let left = until.0.saturating_sub(asked.now.wall.0);
+    fn session_lifetime(
+        &self,
+        context: &AuthContext<'_>,
+        proven: &Authenticated,
+    ) -> Option<Duration> {
+        let limit = self
+            .settings
+            .session_lifetimes
+            .get(&self.mechanism)
+            .copied();
+        let left = proven.expires.map(|until| {
+            let left = until.0.saturating_sub(context.now.wall.0);
             Duration::from_millis(u64::try_from(left).unwrap_or(0))
         });
         limit.into_iter().chain(left).min()
     }
 
-    // RENAME identified complete
-    fn identified(
+    fn complete(
         &self,
-        // RENAME asked context
-        asked: &Asked<'_>,
+        context: &AuthContext<'_>,
         frame: Frame,
-        proven: Proven,
+        proven: Authenticated,
         valid_for: Option<Duration>,
     ) -> Reply {
-        asked.knows.on_login(LoginReport {
-            from: asked.from,
+        context.source.on_login(LoginReport {
+            from: context.from,
             principal: &proven.principal,
             mechanism: self.mechanism.name(),
             token_id: proven.token_id.as_deref(),
-            refused: None,
+            failure_reason: None,
             suppressed: 0,
         });
-        let login = LoginState::Proven {
+        let login = AuthenticationState::Authenticated {
             mechanism: self.mechanism.name(),
-            until: valid_for.map_or(Instant::NEVER, |limit| asked.now.instant + limit),
+            until: valid_for.map_or(Instant::NEVER, |limit| context.now.instant + limit),
         };
-        Reply::Identified(frame, Arc::new(proven.principal), login)
+        Reply::Authenticated(frame, Arc::new(proven.principal), login)
     }
 }
 
-// RENAME unreadable close_on_decode_error
-fn unreadable(error: &dyn std::fmt::Display) -> Reply {
+fn close_on_decode_error(error: &dyn std::fmt::Display) -> Reply {
     Reply::Close(format!("cannot decode a SASL request: {error}"))
 }
 
-// RENAME encoded encode
-fn encoded<M: Message>(header: &RequestHeader, response: &M) -> Result<Frame, Reply> {
+fn encode<M: Message>(header: &RequestHeader, response: &M) -> Result<Frame, Reply> {
     let Some(api) = protocol::ApiKey::from_code(header.api_key) else {
         return Err(Reply::Close("unknown API key".to_owned()));
     };

@@ -3,23 +3,24 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use authentication::{KeySet, Refusal};
+use authentication::{AuthenticationFailure, KeySet};
 use bytes::Bytes;
-use environment::{ConnectionInfo, Entropy, Event, LoginState, Node, Output, Reply, RequestId};
+use environment::{
+    AuthenticationState, ConnectionInfo, Entropy, Event, Node, Output, Reply, RequestId,
+};
 use metadata::Image;
 use protocol::ApiKey;
 use settings::{SaslConfig, Secret, SigningKeys};
 use types::Now;
 
-use crate::failures::Failures;
-use crate::logins::{Asked, Logins, api};
+use crate::authenticator::{AuthContext, Authenticator, api_key};
+use crate::credentials::ScramKeyCache;
+use crate::failures::FailureReporter;
 use crate::provisional::{Admission, HeldRequest, ProvisionalLogin, ProvisionalLogins};
-use crate::registered::KnownKeys;
 use crate::report::LoginReport;
 
 /// Supplies the credentials and settings for SASL authentication.
-// RENAME Knows CredentialSource
-pub trait Knows: Send + Sync {
+pub trait CredentialSource: Send + Sync {
     /// Returns a listener's current SASL settings. Called once per authentication.
     fn sasl(&self, listener: &str) -> Option<SaslConfig>;
 
@@ -57,55 +58,53 @@ pub enum Readiness {
 }
 
 /// A [`Node`] wrapper that requires authentication on SASL listeners.
-// RENAME Guard SaslGuard
-pub struct Guard {
+pub struct SaslGuard {
     node: Arc<dyn Node>,
-    logins: Logins,
-    keys: KnownKeys,
-    failures: Failures,
+    logins: Authenticator,
+    keys: ScramKeyCache,
+    failures: FailureReporter,
     provisional: ProvisionalLogins,
-    // RENAME knows source
-    knows: Box<dyn Knows>,
+    source: Box<dyn CredentialSource>,
     /// False until the node serves clients, because it may not have loaded its users before then.
     is_ready: AtomicBool,
     /// Requests that arrived before the node was ready.
-    // RENAME early early_requests
-    early: Mutex<Vec<HeldRequest>>,
+    early_requests: Mutex<Vec<HeldRequest>>,
 }
 
-impl Guard {
+impl SaslGuard {
     /// Wraps `node`.
     #[must_use]
     pub fn new(
         node: Arc<dyn Node>,
         entropy: Arc<dyn Entropy>,
         readiness: Readiness,
-        knows: impl Knows + 'static,
+        knows: impl CredentialSource + 'static,
     ) -> Self {
         let mut salt = [0; 18];
         entropy.fill(&mut salt);
         Self {
             node,
-            keys: KnownKeys::new(salt),
-            failures: Failures::default(),
+            keys: ScramKeyCache::new(salt),
+            failures: FailureReporter::default(),
             provisional: ProvisionalLogins::new(knows.is_caught_up()),
-            logins: Logins::new(entropy),
-            knows: Box::new(knows),
+            logins: Authenticator::new(entropy),
+            source: Box::new(knows),
             is_ready: AtomicBool::new(readiness == Readiness::Immediate),
-            early: Mutex::default(),
+            early_requests: Mutex::default(),
         }
     }
 
-    // RENAME early lock_early_requests
-    fn early(&self) -> MutexGuard<'_, Vec<HeldRequest>> {
-        self.early.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_early_requests(&self) -> MutexGuard<'_, Vec<HeldRequest>> {
+        self.early_requests
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn context<'a>(&'a self, now: Now, from: &'a ConnectionInfo) -> Asked<'a> {
-        Asked {
+    fn context<'a>(&'a self, now: Now, from: &'a ConnectionInfo) -> AuthContext<'a> {
+        AuthContext {
             now,
             from,
-            knows: &*self.knows,
+            source: &*self.source,
             keys: &self.keys,
             failures: &self.failures,
             provisional: &self.provisional,
@@ -120,7 +119,7 @@ impl Guard {
         id: RequestId,
         request: Bytes,
     ) -> Result<Bytes, Reply> {
-        if let LoginState::Proven { .. } = from.login {
+        if let AuthenticationState::Authenticated { .. } = from.login {
             match self.provisional.admit(from, id, &request) {
                 Admission::Allowed => {}
                 Admission::Held => return Err(Reply::Later),
@@ -137,14 +136,14 @@ impl Guard {
         from: &ConnectionInfo,
         login: &ProvisionalLogin,
     ) -> Result<(), Reply> {
-        if login.is_valid_in(&self.knows.image()) {
+        if login.is_valid_in(&self.source.image()) {
             self.provisional.remove(from.id);
             return Ok(());
         }
         let why = "its credentials were changed or removed after the snapshot from which this controller started";
-        if let LoginState::Proven { mechanism, .. } = from.login {
+        if let AuthenticationState::Authenticated { mechanism, .. } = from.login {
             let context = self.context(now, from);
-            context.report_refusal(mechanism, &Refusal::open(why));
+            context.report_failure(mechanism, &AuthenticationFailure::public(why));
         }
         Err(Reply::Close(why.to_owned()))
     }
@@ -161,12 +160,16 @@ impl Guard {
     }
 
     /// Holds a request until the node is ready. Returns it if it need not wait.
-    // RENAME keep hold_until_ready
-    fn keep(&self, from: &ConnectionInfo, id: RequestId, request: Bytes) -> Option<Bytes> {
-        if self.is_ready.load(Ordering::Acquire) || api(&request) == Some(ApiKey::ApiVersions) {
+    fn hold_until_ready(
+        &self,
+        from: &ConnectionInfo,
+        id: RequestId,
+        request: Bytes,
+    ) -> Option<Bytes> {
+        if self.is_ready.load(Ordering::Acquire) || api_key(&request) == Some(ApiKey::ApiVersions) {
             return Some(request);
         }
-        let mut early = self.early();
+        let mut early = self.lock_early_requests();
         if self.is_ready.load(Ordering::Acquire) {
             return Some(request);
         }
@@ -176,8 +179,7 @@ impl Guard {
 
     /// Calls the wrapped node, then resumes held requests if the node has become ready or has
     /// caught up.
-    // RENAME enter call_node
-    fn enter<T>(
+    fn call_node<T>(
         &self,
         now: Now,
         out: &mut Vec<Output>,
@@ -188,7 +190,7 @@ impl Guard {
         let mut new = out.iter().skip(before);
         if !self.is_ready.load(Ordering::Relaxed) && new.any(|it| matches!(it, Output::Ready)) {
             let early = {
-                let mut early = self.early();
+                let mut early = self.lock_early_requests();
                 self.is_ready.store(true, Ordering::Release);
                 std::mem::take(&mut *early)
             };
@@ -196,7 +198,7 @@ impl Guard {
                 self.resume(now, held, out);
             }
         }
-        if !self.provisional.is_caught_up() && self.knows.is_caught_up() {
+        if !self.provisional.is_caught_up() && self.source.is_caught_up() {
             for (login, held) in self.provisional.release() {
                 match self.verify(now, &held.0, &login) {
                     Ok(()) => self.resume(now, held, out),
@@ -208,7 +210,7 @@ impl Guard {
     }
 }
 
-impl Node for Guard {
+impl Node for SaslGuard {
     fn handle(
         &self,
         now: Now,
@@ -218,9 +220,9 @@ impl Node for Guard {
         out: &mut Vec<Output>,
     ) -> Reply {
         let request = match from.login {
-            LoginState::NotNeeded | LoginState::OwnProcess => request,
-            LoginState::Missing | LoginState::Proven { .. } => {
-                let Some(request) = self.keep(from, id, request) else {
+            AuthenticationState::NotNeeded | AuthenticationState::OwnProcess => request,
+            AuthenticationState::Pending | AuthenticationState::Authenticated { .. } => {
+                let Some(request) = self.hold_until_ready(from, id, request) else {
                     return Reply::Later;
                 };
                 match self.admit(now, from, id, request) {
@@ -232,7 +234,7 @@ impl Node for Guard {
                 }
             }
         };
-        self.enter(now, out, |node, out| {
+        self.call_node(now, out, |node, out| {
             node.handle(now, from, id, request, out)
         })
     }
@@ -241,16 +243,17 @@ impl Node for Guard {
         if let Event::Disconnected(connection) = event {
             self.logins.forget(connection);
             self.provisional.remove(connection);
-            self.early().retain(|(from, ..)| from.id != connection);
+            self.lock_early_requests()
+                .retain(|(from, ..)| from.id != connection);
         }
         if let Event::Stop = event {
-            self.failures.flush(&*self.knows);
+            self.failures.flush(&*self.source);
         }
-        self.enter(now, out, |node, out| node.on(now, event, out));
+        self.call_node(now, out, |node, out| node.on(now, event, out));
     }
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
-        self.failures.tick(now.instant, &*self.knows, out);
-        self.enter(now, out, |node, out| node.tick(now, out));
+        self.failures.tick(now.instant, &*self.source, out);
+        self.call_node(now, out, |node, out| node.tick(now, out));
     }
 }

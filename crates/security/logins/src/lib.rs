@@ -4,18 +4,16 @@
 //! itself, and lets only ApiVersions through on unauthenticated connections. The wrapped node never
 //! sees the SASL exchange, only the principal of each request.
 
+mod authenticator;
+mod credentials;
 mod exchange;
 mod failures;
 mod guard;
-// RENAME logins authenticator
-mod logins;
 mod node_user;
 mod provisional;
-// RENAME registered credentials
-mod registered;
 mod report;
 
-pub use guard::{Guard, Knows, Readiness};
+pub use guard::{CredentialSource, Readiness, SaslGuard};
 pub use node_user::reject_node_user_deletion;
 pub use report::LoginReport;
 

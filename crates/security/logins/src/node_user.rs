@@ -31,7 +31,10 @@ pub fn reject_node_user_deletion(
     request: &AlterUserScramCredentialsRequest,
 ) -> Option<AlterUserScramCredentialsResponse> {
     let (user, listener) = request.deletions.iter().find_map(|deletion| {
-        let (user, hash) = (deletion.name.as_str(), Hash::of(deletion.mechanism)?);
+        let (user, hash) = (
+            deletion.name.as_str(),
+            Hash::from_number(deletion.mechanism)?,
+        );
         let mut listeners = config.sasl.iter();
         let (listener, _) = listeners.find(|(_, sasl)| password(sasl, user, hash).is_some())?;
         Some((user, listener))

@@ -16,7 +16,7 @@ use environment::{ConnectionId, ConnectionInfo, RequestId};
 use metadata::Image;
 use protocol::ApiKey;
 
-use crate::logins::api;
+use crate::authenticator::api_key;
 
 /// Identifies a SCRAM user or a delegation token.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,7 +54,7 @@ impl ProvisionalLogin {
 
     fn allows(&self, request: &Bytes) -> bool {
         let is_user = matches!(self.credential, Credential::User(..));
-        match api(request) {
+        match api_key(request) {
             Some(ApiKey::ApiVersions | ApiKey::SaslHandshake) => true,
             Some(
                 ApiKey::Vote

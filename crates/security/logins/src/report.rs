@@ -16,8 +16,7 @@ pub struct LoginReport<'a> {
     /// The ID of the delegation token, if the client used one.
     pub token_id: Option<&'a str>,
     /// The reason for the failure, or `None` on success.
-    // RENAME refused failure_reason
-    pub refused: Option<&'a str>,
+    pub failure_reason: Option<&'a str>,
     /// Number of earlier failures that the rate limit suppressed.
     pub suppressed: u64,
 }

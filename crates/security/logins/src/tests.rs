@@ -6,12 +6,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use authentication::{
-    Attempt, Credentials, DelegationTokenKey, Hash, KeySet, Mechanism, ScramKeys, Secret,
+    Credentials, DelegationTokenKey, Hash, KeySet, Mechanism, SaslClient, ScramKeys, Secret,
 };
 use bytes::Bytes;
 use codec::Frame;
 use environment::{
-    ConnectionId, ConnectionInfo, Entropy, Event, LoginState, Node, Output, Reply, RequestId,
+    AuthenticationState, ConnectionId, ConnectionInfo, Entropy, Event, Node, Output, Reply,
+    RequestId,
 };
 use metadata::records::{
     DelegationTokenRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
@@ -49,10 +50,9 @@ const TOKEN: &str = "eyJhbGciOiJFUzI1NiIsImtpZCI6Im9uZSJ9.\
     T9oJtWAPdc1MQGyRJ9mrmKqcy6Hn0fTx1K7pMx3BBLDaFs-7DzHJYBO7fe0Jem0KAmNnUJ2KPKPAKc_IyDyKiA";
 
 /// Responds to every request with the sender's principal.
-// RENAME Tells EchoPrincipal
-struct Tells;
+struct EchoPrincipal;
 
-impl Node for Tells {
+impl Node for EchoPrincipal {
     fn handle(
         &self,
         _: Now,
@@ -75,8 +75,7 @@ impl Node for Tells {
 }
 
 #[derive(Clone)]
-// RENAME Memory FakeSource
-struct Memory {
+struct FakeSource {
     /// The JSON Web Key Set.
     keys: &'static str,
     sasl: SaslConfig,
@@ -87,7 +86,7 @@ struct Memory {
     reports: Arc<Mutex<Vec<String>>>,
 }
 
-impl Knows for Memory {
+impl CredentialSource for FakeSource {
     fn sasl(&self, listener: &str) -> Option<SaslConfig> {
         (listener == "CLIENTS").then(|| self.sasl.clone())
     }
@@ -122,7 +121,7 @@ impl Knows for Memory {
     }
 
     fn on_login(&self, report: LoginReport<'_>) {
-        let why = report.refused.unwrap_or("let in");
+        let why = report.failure_reason.unwrap_or("let in");
         let mut text = format!("{} {}: {why}", report.principal, report.mechanism);
         text.extend(report.token_id.map(|id| format!(" [token {id}]")));
         if report.suppressed > 0 {
@@ -136,10 +135,9 @@ fn token_secret() -> Secret {
     Secret("made with this".to_owned())
 }
 
-// RENAME Counting CountingEntropy
-struct Counting(Mutex<u8>);
+struct CountingEntropy(Mutex<u8>);
 
-impl Entropy for Counting {
+impl Entropy for CountingEntropy {
     fn fill(&self, buffer: &mut [u8]) {
         let mut last = self.0.lock().expect("sound");
         *last += 1;
@@ -147,11 +145,9 @@ impl Entropy for Counting {
     }
 }
 
-// RENAME Bench Fixture
-struct Bench {
-    guard: Guard,
-    // RENAME knows source
-    knows: Memory,
+struct Fixture {
+    guard: SaslGuard,
+    source: FakeSource,
     from: ConnectionInfo,
     now: Now,
 }
@@ -159,13 +155,12 @@ struct Bench {
 /// The result of sending a request.
 #[derive(Debug, PartialEq)]
 enum Outcome {
-    // RENAME Answer Response
-    Answer(Bytes),
+    Response(Bytes),
     Refused(Bytes, String),
     Closed(String),
 }
 
-impl Bench {
+impl Fixture {
     fn new(readiness: Readiness) -> Self {
         Self::with_settings(SETTINGS, readiness)
     }
@@ -174,7 +169,7 @@ impl Bench {
     fn with_settings(settings: &str, readiness: Readiness) -> Self {
         let properties = Properties::parse(settings).expect("properties");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");
-        let knows = Memory {
+        let knows = FakeSource {
             keys: KEYS,
             sasl: config.sasl["CLIENTS"].clone(),
             image: Arc::new(Mutex::new(Image::empty())),
@@ -182,14 +177,14 @@ impl Bench {
             is_caught_up: Arc::new(AtomicBool::new(true)),
             reports: Arc::default(),
         };
-        let entropy = Arc::new(Counting(Mutex::new(0)));
+        let entropy = Arc::new(CountingEntropy(Mutex::new(0)));
         let from = ConnectionInfo {
-            login: LoginState::Missing,
+            login: AuthenticationState::Pending,
             ..ConnectionInfo::anonymous(ConnectionId(1), "CLIENTS".into(), false, "h".into())
         };
         Self {
-            guard: Guard::new(Arc::new(Tells), entropy, readiness, knows.clone()),
-            knows,
+            guard: SaslGuard::new(Arc::new(EchoPrincipal), entropy, readiness, knows.clone()),
+            source: knows,
             from,
             now: Now {
                 instant: Instant(1_000_000_000),
@@ -198,9 +193,8 @@ impl Bench {
         }
     }
 
-    // RENAME records apply_records
-    fn records(&self, records: &[Record]) {
-        let mut image = self.knows.image.lock().expect("sound");
+    fn apply_records(&self, records: &[Record]) {
+        let mut image = self.source.image.lock().expect("sound");
         let next = Offset(image.position().offset.0 + 1);
         *image = replay(&image, next, ControllerEpoch(1), records)
             .expect("replayed")
@@ -208,16 +202,15 @@ impl Bench {
     }
 
     /// Applies a reply as the driver does: a new principal stays with the connection.
-    // RENAME take apply_reply
-    fn take(&mut self, reply: Reply) -> Outcome {
+    fn apply_reply(&mut self, reply: Reply) -> Outcome {
         let bytes = |frame: Frame| frame.into_bytes().expect("in memory");
         match reply {
-            Reply::Now(frame) => Outcome::Answer(bytes(frame)),
-            Reply::Identified(frame, principal, login) => {
+            Reply::Now(frame) => Outcome::Response(bytes(frame)),
+            Reply::Authenticated(frame, principal, login) => {
                 (self.from.principal, self.from.login) = (principal, login);
-                Outcome::Answer(bytes(frame))
+                Outcome::Response(bytes(frame))
             }
-            Reply::Refused(frame, why) => Outcome::Refused(bytes(frame), why),
+            Reply::AuthenticationFailed(frame, why) => Outcome::Refused(bytes(frame), why),
             Reply::Close(why) => Outcome::Closed(why),
             Reply::Later | Reply::Parked { .. } | Reply::Never | Reply::Throttled(..) => {
                 panic!("no answer")
@@ -234,11 +227,10 @@ impl Bench {
         let reply = self
             .guard
             .handle(self.now, &self.from, id, request, &mut out);
-        self.take(reply)
+        self.apply_reply(reply)
     }
 
-    // RENAME ask call
-    fn ask<R: Request>(&mut self, version: i16, request: &R) -> Outcome {
+    fn call<R: Request>(&mut self, version: i16, request: &R) -> Outcome {
         self.send(encoded(version, request))
     }
 
@@ -246,8 +238,8 @@ impl Bench {
         let request = SaslHandshakeRequest {
             mechanism: mechanism.into(),
         };
-        let outcome = self.ask(version, &request);
-        let (Outcome::Answer(answer) | Outcome::Refused(answer, _)) = outcome else {
+        let outcome = self.call(version, &request);
+        let (Outcome::Response(answer) | Outcome::Refused(answer, _)) = outcome else {
             panic!("{outcome:?}");
         };
         decode_response::<SaslHandshakeRequest>(version, answer)
@@ -260,8 +252,8 @@ impl Bench {
         let request = SaslAuthenticateRequest {
             auth_bytes: message.into(),
         };
-        let (answer, is_refused) = match self.ask(1, &request) {
-            Outcome::Answer(answer) => (answer, false),
+        let (answer, is_refused) = match self.call(1, &request) {
+            Outcome::Response(answer) => (answer, false),
             Outcome::Refused(answer, _) => (answer, true),
             Outcome::Closed(why) => return Err(why),
         };
@@ -278,12 +270,12 @@ impl Bench {
     fn log_in(&mut self, credentials: &Credentials) -> Result<SaslAuthenticateResponse, String> {
         let answer = self.handshake(1, credentials.mechanism.name());
         assert_eq!(answer.error_code, 0);
-        let mut attempt = Attempt::new(credentials, "client".to_owned());
-        let mut message = attempt.first();
+        let mut attempt = SaslClient::new(credentials, "client".to_owned());
+        let mut message = attempt.initial_response();
         loop {
             let answer = self.authenticate(message)?;
             match attempt
-                .next(&answer.auth_bytes)
+                .evaluate_challenge(&answer.auth_bytes)
                 .map_err(|failed| failed.0)?
             {
                 Some(next) => message = next,
@@ -293,10 +285,9 @@ impl Bench {
     }
 
     /// Returns the principal that the wrapped node sees.
-    // RENAME name principal
-    fn name(&mut self) -> Result<String, String> {
-        match self.ask(9, &MetadataRequest::default()) {
-            Outcome::Answer(name) => Ok(String::from_utf8(name.to_vec()).expect("text")),
+    fn principal(&mut self) -> Result<String, String> {
+        match self.call(9, &MetadataRequest::default()) {
+            Outcome::Response(name) => Ok(String::from_utf8(name.to_vec()).expect("text")),
             Outcome::Closed(why) => Err(why),
             other => panic!("{other:?}"),
         }
@@ -321,8 +312,8 @@ const SCRAM: Mechanism = Mechanism::Scram(Hash::Sha256);
 
 fn scram_user(name: &str, password: &str) -> Record {
     let iterations = NonZeroU32::new(4096).expect("some");
-    let salted = Hash::Sha256.salted(password, b"salt", iterations);
-    let keys = ScramKeys::of_salted(Hash::Sha256, &salted, b"salt".to_vec(), 4096);
+    let salted = Hash::Sha256.salt_password(password, b"salt", iterations);
+    let keys = ScramKeys::from_salted_password(Hash::Sha256, &salted, b"salt".to_vec(), 4096);
     UserScramCredentialRecord {
         name: name.into(),
         mechanism: Hash::Sha256.number(),
@@ -336,10 +327,10 @@ fn scram_user(name: &str, password: &str) -> Record {
 
 #[test]
 fn only_api_versions_and_handshake_are_allowed_before_authentication() {
-    let mut bench = Bench::new(Readiness::Immediate);
-    let versions = bench.ask(3, &ApiVersionsRequest::default());
-    assert!(matches!(versions, Outcome::Answer(_)), "{versions:?}");
-    let refused = bench.name().expect_err("no login");
+    let mut bench = Fixture::new(Readiness::Immediate);
+    let versions = bench.call(3, &ApiVersionsRequest::default());
+    assert!(matches!(versions, Outcome::Response(_)), "{versions:?}");
+    let refused = bench.principal().expect_err("no login");
     assert!(refused.contains("security.protocol"), "{refused}");
     let why = bench
         .authenticate(b"\0alice\0secret".to_vec())
@@ -353,14 +344,14 @@ fn only_api_versions_and_handshake_are_allowed_before_authentication() {
     );
     let names: Vec<&str> = answer.mechanisms.iter().map(|it| it.as_str()).collect();
     assert_eq!(names, ["PLAIN", "SCRAM-SHA-256", "OAUTHBEARER"]);
-    assert!(bench.name().is_err());
+    assert!(bench.principal().is_err());
     bench.handshake(1, "PLAIN");
-    assert!(bench.name().is_err(), "authentication is in progress");
+    assert!(bench.principal().is_err(), "authentication is in progress");
 }
 
 #[test]
 fn correct_password_sets_connection_principal() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     let plain = |user, password| credentials(Mechanism::Plain, user, password);
     let reported = bench
         .log_in(&plain("alice", "Secret"))
@@ -369,21 +360,21 @@ fn correct_password_sets_connection_principal() {
         reported,
         "Authentication failed: Invalid username or password"
     );
-    assert!(bench.name().is_err());
+    assert!(bench.principal().is_err());
     let answer = bench.log_in(&plain("alice", "secret")).expect("let in");
     assert_eq!(answer.session_lifetime_ms, 60_000);
-    assert_eq!(bench.name(), Ok("User:alice".to_owned()));
+    assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
 }
 
 #[test]
 fn handshake_v0_is_followed_by_raw_sasl_messages() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     bench.handshake(0, "PLAIN");
     let answer = bench.send(Bytes::from_static(b"\0alice\0secret"));
-    assert_eq!(answer, Outcome::Answer(Bytes::new()));
-    assert_eq!(bench.name(), Ok("User:alice".to_owned()));
+    assert_eq!(answer, Outcome::Response(Bytes::new()));
+    assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
 
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     bench.handshake(0, "PLAIN");
     let answer = bench.send(Bytes::from_static(b"\0alice\0"));
     assert!(matches!(answer, Outcome::Closed(_)), "{answer:?}");
@@ -391,49 +382,49 @@ fn handshake_v0_is_followed_by_raw_sasl_messages() {
 
 #[test]
 fn deleted_scram_user_stays_connected_until_reauthentication() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     let carol = credentials(SCRAM, "carol", "secret");
     let reported = bench.log_in(&carol).expect_err("unknown");
     let invalid = "Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-256";
     assert_eq!(reported, invalid);
-    bench.records(&[scram_user("carol", "secret")]);
+    bench.apply_records(&[scram_user("carol", "secret")]);
     let wrong = credentials(SCRAM, "carol", "Secret");
     assert_eq!(bench.log_in(&wrong).expect_err("wrong"), invalid);
     bench.log_in(&carol).expect("let in");
-    assert_eq!(bench.name(), Ok("User:carol".to_owned()));
+    assert_eq!(bench.principal(), Ok("User:carol".to_owned()));
 
     let removed = RemoveUserScramCredentialRecord {
         name: "carol".into(),
         mechanism: 1,
     };
-    bench.records(&[removed.into()]);
-    assert_eq!(bench.name(), Ok("User:carol".to_owned()));
+    bench.apply_records(&[removed.into()]);
+    assert_eq!(bench.principal(), Ok("User:carol".to_owned()));
     let reported = bench.log_in(&carol).expect_err("removed");
     assert!(reported.contains("re-authentication"), "{reported}");
 }
 
 #[test]
 fn session_expires_unless_same_user_reauthenticates() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     let plain = |user| credentials(Mechanism::Plain, user, "secret");
     bench.log_in(&plain("alice")).expect("let in");
     bench.now.instant = bench.now.instant + Duration::from_secs(50);
     bench.handshake(1, "PLAIN");
-    assert!(bench.name().is_err(), "nothing else until it is done");
-    let mut bench = Bench::new(Readiness::Immediate);
+    assert!(bench.principal().is_err(), "nothing else until it is done");
+    let mut bench = Fixture::new(Readiness::Immediate);
     bench.log_in(&plain("alice")).expect("let in");
     bench.now.instant = bench.now.instant + Duration::from_secs(50);
     bench.log_in(&plain("alice")).expect("let in again");
     bench.now.instant = bench.now.instant + Duration::from_secs(50);
-    assert_eq!(bench.name(), Ok("User:alice".to_owned()));
+    assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
     let reported = bench
         .log_in(&plain("bob"))
         .expect_err("a different principal");
     assert!(reported.contains("Cannot change principals"), "{reported}");
 
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     bench.log_in(&plain("alice")).expect("let in");
-    bench.records(&[scram_user("alice", "secret")]);
+    bench.apply_records(&[scram_user("alice", "secret")]);
     let reported = bench
         .log_in(&credentials(SCRAM, "alice", "secret"))
         .expect_err("a different mechanism");
@@ -442,43 +433,43 @@ fn session_expires_unless_same_user_reauthenticates() {
         "{reported}"
     );
 
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     bench.log_in(&plain("alice")).expect("let in");
     bench.now.instant = bench.now.instant + Duration::from_secs(61);
-    let why = bench.name().expect_err("too late");
+    let why = bench.principal().expect_err("too late");
     assert!(why.contains("expired"), "{why}");
 }
 
 #[test]
 fn oauth_session_lasts_until_token_expires() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     let token = |token: &str| credentials(Mechanism::OauthBearer, "", token);
     let forged = TOKEN.replace("T9oJ", "T9oK");
     let reported = bench.log_in(&token(&forged)).expect_err("not signed by it");
     assert!(reported.contains("invalid_token"), "{reported}");
-    assert!(bench.name().is_err());
+    assert!(bench.principal().is_err());
     let answer = bench.log_in(&token(TOKEN)).expect("let in");
     assert_eq!(answer.session_lifetime_ms, 45_000);
-    assert_eq!(bench.name(), Ok("User:alice".to_owned()));
+    assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
     bench.now.instant = bench.now.instant + Duration::from_secs(46);
-    let why = bench.name().expect_err("too late");
+    let why = bench.principal().expect_err("too late");
     assert!(why.contains("expired"), "{why}");
 
-    let mut bench = Bench::new(Readiness::Immediate);
-    bench.knows.keys = "{}";
-    let entropy = Arc::new(Counting(Mutex::new(0)));
-    bench.guard = Guard::new(
-        Arc::new(Tells),
+    let mut bench = Fixture::new(Readiness::Immediate);
+    bench.source.keys = "{}";
+    let entropy = Arc::new(CountingEntropy(Mutex::new(0)));
+    bench.guard = SaslGuard::new(
+        Arc::new(EchoPrincipal),
         entropy,
         Readiness::Immediate,
-        bench.knows.clone(),
+        bench.source.clone(),
     );
     assert!(bench.log_in(&token(TOKEN)).is_err(), "no keys, no logins");
 }
 
 #[test]
 fn delegation_token_authenticates_as_owner_until_expiry() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     let now = bench.now.wall.0;
     let token = |owner: &str, id: &str, left_ms: i64| DelegationTokenRecord {
         owner: owner.into(),
@@ -488,7 +479,7 @@ fn delegation_token_authenticates_as_owner_until_expiry() {
         expiration_timestamp: now + left_ms,
         ..DelegationTokenRecord::default()
     };
-    bench.records(&[
+    bench.apply_records(&[
         token("User:alice", "valid", 30_000).into(),
         token("User:alice", "expired", -1).into(),
         token("Group:admins", "of-a-group", 30_000).into(),
@@ -504,24 +495,24 @@ fn delegation_token_authenticates_as_owner_until_expiry() {
     assert!(bench.log_in(&with("valid", false)).is_err(), "no user");
     let answer = bench.log_in(&with("valid", true)).expect("let in");
     assert_eq!(answer.session_lifetime_ms, 30_000);
-    assert_eq!(bench.name(), Ok("User:alice".to_owned()));
+    assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
     assert!(bench.from.principal.token_authenticated);
     assert!(
-        !bench.from.may_ask_for_tokens(),
+        !bench.from.may_request_tokens(),
         "a token cannot create another token"
     );
 }
 
 #[test]
 fn every_authentication_is_reported_without_secrets() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     let plain = |password| credentials(Mechanism::Plain, "alice", password);
-    assert!(bench.name().is_err());
+    assert!(bench.principal().is_err());
     bench.handshake(1, "GSSAPI");
     assert!(bench.log_in(&plain("Secret")).is_err());
     bench.log_in(&plain("secret")).expect("let in");
     assert!(bench.log_in(&credentials(SCRAM, "bob", "secret")).is_err());
-    let reports = bench.knows.reports.lock().expect("sound").join("\n");
+    let reports = bench.source.reports.lock().expect("sound").join("\n");
     let expected = "User:ANONYMOUS : it did not log in\n\
         User:ANONYMOUS GSSAPI: the client requested the mechanism GSSAPI, and the listener has PLAIN, SCRAM-SHA-256, OAUTHBEARER\n\
         User:alice PLAIN: there is no user alice, or the password is wrong\n\
@@ -533,7 +524,7 @@ fn every_authentication_is_reported_without_secrets() {
 
 #[test]
 fn authentication_waits_until_broker_is_ready() {
-    let mut bench = Bench::new(Readiness::Announced);
+    let mut bench = Fixture::new(Readiness::Announced);
     let request = SaslHandshakeRequest {
         mechanism: "PLAIN".into(),
     };
@@ -554,9 +545,9 @@ fn authentication_waits_until_broker_is_ready() {
         panic!("{answered:?}");
     };
     assert_eq!(to, id);
-    assert!(matches!(bench.take(reply), Outcome::Answer(_)));
+    assert!(matches!(bench.apply_reply(reply), Outcome::Response(_)));
     bench
         .authenticate(b"\0alice\0secret".to_vec())
         .expect("let in");
-    assert_eq!(bench.name(), Ok("User:alice".to_owned()));
+    assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
 }

@@ -28,20 +28,16 @@ pub struct QuotaAlteration {
 pub enum AlterQuotaError {
     /// The request names the entity twice. The first change is still applied.
     #[error("The request names this entity twice. Only its first change counts.")]
-    // RENAME EntityTwice DuplicateEntity
-    EntityTwice,
+    DuplicateEntity,
     /// The request names a quota key twice for one entity.
     #[error("The request names {0} twice for this entity.")]
-    // RENAME KeyTwice DuplicateKey
-    KeyTwice(Arc<str>),
+    DuplicateKey(Arc<str>),
     #[error("A quota needs an entity: a user, a client-id or an ip.")]
     NoEntity,
     #[error("There are no quotas for {0}: use user, client-id or ip.")]
-    // RENAME UnknownKind UnknownEntityType
-    UnknownKind(Arc<str>),
+    UnknownEntityType(Arc<str>),
     #[error("The name of the {0} is empty.")]
-    // RENAME NoName EmptyName
-    NoName(Arc<str>),
+    EmptyName(Arc<str>),
     /// The entity combines an IP address with a user or client ID.
     #[error("A quota is for an ip, or for a user and a client-id, but not for both.")]
     AddressWithClient,
@@ -66,8 +62,7 @@ pub enum AlterQuotaError {
 }
 
 /// The result for each entity, in request order.
-// RENAME AlterQuotaAnswers AlterQuotaResults
-pub type AlterQuotaAnswers = Vec<(QuotaEntity, Result<(), AlterQuotaError>)>;
+pub type AlterQuotaResults = Vec<(QuotaEntity, Result<(), AlterQuotaError>)>;
 
 /// Returns the records that change the quotas, and the results. Each entity's changes are atomic. A
 /// change that has no effect succeeds without a record.
@@ -75,17 +70,17 @@ pub type AlterQuotaAnswers = Vec<(QuotaEntity, Result<(), AlterQuotaError>)>;
 pub fn decide_alter_client_quotas(
     image: &Image,
     alterations: &[QuotaAlteration],
-) -> (Vec<Record>, AlterQuotaAnswers) {
-    let mut answers = AlterQuotaAnswers::new();
+) -> (Vec<Record>, AlterQuotaResults) {
+    let mut answers = AlterQuotaResults::new();
     let mut places = BTreeMap::new();
     let mut records = Vec::new();
     for alteration in alterations {
         let place = places.entry(&alteration.entity).or_insert(answers.len());
         if let Some((_, answer)) = answers.get_mut(*place) {
-            *answer = Err(AlterQuotaError::EntityTwice);
+            *answer = Err(AlterQuotaError::DuplicateEntity);
             continue;
         }
-        let changes = changes(image, alteration);
+        let changes = alteration_records(image, alteration);
         let answer = changes.map(|changes| records.extend(changes));
         answers.push((alteration.entity.clone(), answer));
     }
@@ -98,12 +93,14 @@ pub fn decide_alter_client_quotas(
     (records, answers)
 }
 
-// RENAME changes alteration_records
-fn changes(image: &Image, alteration: &QuotaAlteration) -> Result<Vec<Record>, AlterQuotaError> {
+fn alteration_records(
+    image: &Image,
+    alteration: &QuotaAlteration,
+) -> Result<Vec<Record>, AlterQuotaError> {
     let QuotaAlteration { entity, values } = alteration;
     let mut seen = BTreeSet::new();
     if let Some((key, _)) = values.iter().find(|(key, _)| !seen.insert(key)) {
-        return Err(AlterQuotaError::KeyTwice(key.clone()));
+        return Err(AlterQuotaError::DuplicateKey(key.clone()));
     }
     let is_for_addresses = check_entity(entity)?;
     let quotas = &image.security_and_quotas().client_quotas;
@@ -124,10 +121,10 @@ fn changes(image: &Image, alteration: &QuotaAlteration) -> Result<Vec<Record>, A
 fn check_entity(entity: &QuotaEntity) -> Result<bool, AlterQuotaError> {
     for (kind, name) in entity {
         if ![USER, CLIENT_ID, IP].contains(&&**kind) {
-            return Err(AlterQuotaError::UnknownKind(kind.clone()));
+            return Err(AlterQuotaError::UnknownEntityType(kind.clone()));
         }
         if name.as_ref().is_some_and(|name| name.is_empty()) {
-            return Err(AlterQuotaError::NoName(kind.clone()));
+            return Err(AlterQuotaError::EmptyName(kind.clone()));
         }
     }
     let address = entity.iter().find(|(kind, _)| &**kind == IP);
@@ -154,7 +151,7 @@ fn check_value(key: &Arc<str>, value: f64, is_for_addresses: bool) -> Result<(),
     if value <= 0.0 {
         return Err(AlterQuotaError::NotPositive(key.clone()));
     }
-    match quota.whole_max() {
+    match quota.integer_max() {
         Some(max) if value > max => Err(AlterQuotaError::TooHigh(key.clone())),
         Some(_) if value.fract() > FRACTION_MAX => Err(AlterQuotaError::Fraction(key.clone())),
         _ => Ok(()),

@@ -10,8 +10,7 @@ use crate::limits::AddressLimits;
 use crate::rate::{Rate, Windows};
 
 /// Interval between removals of idle addresses.
-// RENAME TIDY_INTERVAL CLEANUP_INTERVAL
-const TIDY_INTERVAL: Duration = Duration::from_secs(10);
+const CLEANUP_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Maximum new connections per second. `None` means unlimited.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -32,8 +31,7 @@ pub struct ConnectionQuota {
     all: Rate,
     listeners: BTreeMap<String, Rate>,
     addresses: BTreeMap<IpAddr, Rate>,
-    // RENAME tidy_at next_cleanup
-    tidy_at: Instant,
+    next_cleanup: Instant,
 }
 
 impl ConnectionQuota {
@@ -71,8 +69,7 @@ impl ConnectionQuota {
 
     /// Records a connection from `address`. If the address exceeds its quota, returns the delay
     /// after which to close the connection, which then does not count toward any rate.
-    // RENAME refusal check_address
-    pub fn refusal(
+    pub fn check_address(
         &mut self,
         listener: &str,
         is_for_brokers: bool,
@@ -81,8 +78,8 @@ impl ConnectionQuota {
     ) -> Option<Duration> {
         let limit = self.limits.addresses.find(address)?;
         let windows = self.windows;
-        if now >= self.tidy_at {
-            self.tidy_at = now + TIDY_INTERVAL;
+        if now >= self.next_cleanup {
+            self.next_cleanup = now + CLEANUP_INTERVAL;
             self.addresses
                 .retain(|_, rate| !rate.is_unused(windows, now));
         }

@@ -21,14 +21,11 @@ pub enum EntityMatch {
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum QuotaFilterError {
     #[error("A component of the filter has no entity type.")]
-    // RENAME NoKind EmptyEntityType
-    NoKind,
+    EmptyEntityType,
     #[error("The filter names the entity type {0} twice.")]
-    // RENAME KindTwice DuplicateEntityType
-    KindTwice(String),
+    DuplicateEntityType(String),
     #[error("There are no quotas for the entity type {0}: use user, client-id or ip.")]
-    // RENAME UnknownKind UnknownEntityType
-    UnknownKind(String),
+    UnknownEntityType(String),
     #[error("There is no match type {0}.")]
     UnknownMatch(i8),
     #[error("An exact match needs a name.")]
@@ -67,14 +64,14 @@ impl QuotaFilter {
         name: Option<&str>,
     ) -> Result<(), QuotaFilterError> {
         if kind.is_empty() {
-            return Err(QuotaFilterError::NoKind);
+            return Err(QuotaFilterError::EmptyEntityType);
         }
         if self.components.contains_key(kind) {
-            return Err(QuotaFilterError::KindTwice(kind.to_owned()));
+            return Err(QuotaFilterError::DuplicateEntityType(kind.to_owned()));
         }
         let known = [USER, CLIENT_ID, IP].into_iter().find(|it| *it == kind);
         let Some(known) = known else {
-            return Err(QuotaFilterError::UnknownKind(kind.to_owned()));
+            return Err(QuotaFilterError::UnknownEntityType(kind.to_owned()));
         };
         let wanted = match (match_type, name) {
             (0, Some(name)) => EntityMatch::Name(name.to_owned()),

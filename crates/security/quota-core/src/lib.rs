@@ -19,7 +19,7 @@ mod replication;
 mod tokens;
 
 pub use change::{
-    AlterQuotaAnswers, AlterQuotaError, QUOTA_CHANGES_MAX, QuotaAlteration,
+    AlterQuotaError, AlterQuotaResults, QUOTA_CHANGES_MAX, QuotaAlteration,
     decide_alter_client_quotas,
 };
 pub use connections::{ConnectionLimits, ConnectionQuota};

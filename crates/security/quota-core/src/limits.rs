@@ -28,13 +28,12 @@ pub struct Limit<'a> {
 
 /// Values by name, with a default for all other names.
 #[derive(Clone, PartialEq, Debug)]
-// RENAME Named ByName
-struct Named<T> {
+struct ByName<T> {
     names: BTreeMap<Arc<str>, T>,
     default: Option<T>,
 }
 
-impl<T> Default for Named<T> {
+impl<T> Default for ByName<T> {
     fn default() -> Self {
         Self {
             names: BTreeMap::new(),
@@ -43,13 +42,13 @@ impl<T> Default for Named<T> {
     }
 }
 
-impl<T> Named<T> {
+impl<T> ByName<T> {
     fn find(&self, name: &str) -> Option<&T> {
         self.names.get(name).or(self.default.as_ref())
     }
 }
 
-impl<T: Default> Named<T> {
+impl<T: Default> ByName<T> {
     fn entry(&mut self, name: Option<&Arc<str>>) -> &mut T {
         match name {
             Some(name) => self.names.entry(name.clone()).or_default(),
@@ -62,21 +61,20 @@ impl<T: Default> Named<T> {
 #[derive(Clone, PartialEq, Debug, Default)]
 struct UserLimits {
     all_clients: Option<f64>,
-    clients: Named<f64>,
+    clients: ByName<f64>,
 }
 
 /// The user and client ID quotas of one type, indexed for lookup on every request.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct ClientLimits {
-    users: Named<UserLimits>,
-    clients: Named<f64>,
+    users: ByName<UserLimits>,
+    clients: ByName<f64>,
 }
 
 impl ClientLimits {
     /// Collects the configured quotas of one type.
     #[must_use]
-    // RENAME of from_metadata
-    pub fn of(quotas: &SecurityAndQuotas, quota_type: QuotaType) -> Self {
+    pub fn from_metadata(quotas: &SecurityAndQuotas, quota_type: QuotaType) -> Self {
         let mut limits = Self::default();
         let all = quotas.client_quotas.iter();
         for ((entity, _), rate) in all.filter(|((_, key), _)| &**key == quota_type.key()) {
@@ -145,8 +143,7 @@ pub struct AddressLimits {
 impl AddressLimits {
     /// Collects the configured IP quotas.
     #[must_use]
-    // RENAME of from_metadata
-    pub fn of(quotas: &SecurityAndQuotas) -> Self {
+    pub fn from_metadata(quotas: &SecurityAndQuotas) -> Self {
         let mut limits = Self::default();
         let all = quotas.client_quotas.iter();
         let key = QuotaType::ConnectionRate.key();

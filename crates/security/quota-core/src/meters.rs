@@ -9,22 +9,20 @@ use types::Instant;
 use crate::limits::ClientName;
 
 /// Interval between removals of idle meters.
-// RENAME TIDY_INTERVAL CLEANUP_INTERVAL
-const TIDY_INTERVAL: Duration = Duration::from_secs(10);
+const CLEANUP_INTERVAL: Duration = Duration::from_secs(10);
 
 /// One meter for each group of clients that shares a quota.
 #[derive(Clone, Debug)]
 pub(crate) struct Meters<M> {
     by_user: BTreeMap<Arc<str>, BTreeMap<Arc<str>, M>>,
-    // RENAME tidy_at next_cleanup
-    tidy_at: Instant,
+    next_cleanup: Instant,
 }
 
 impl<M> Default for Meters<M> {
     fn default() -> Self {
         Self {
             by_user: BTreeMap::new(),
-            tidy_at: Instant::default(),
+            next_cleanup: Instant::default(),
         }
     }
 }
@@ -45,13 +43,12 @@ impl<M> Meters<M> {
         name: ClientName<'_>,
         meter: M,
         now: Instant,
-        // RENAME is_new is_idle
-        is_new: impl Fn(&M) -> bool,
+        is_idle: impl Fn(&M) -> bool,
     ) {
-        if now >= self.tidy_at {
-            self.tidy_at = now + TIDY_INTERVAL;
+        if now >= self.next_cleanup {
+            self.next_cleanup = now + CLEANUP_INTERVAL;
             self.by_user.retain(|_, clients| {
-                clients.retain(|_, meter| !is_new(meter));
+                clients.retain(|_, meter| !is_idle(meter));
                 !clients.is_empty()
             });
         }

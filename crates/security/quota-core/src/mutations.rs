@@ -36,8 +36,7 @@ pub struct Allowance {
     tokens: Option<(f64, f64)>,
     enforcement: Enforcement,
     taken: f64,
-    // RENAME has_refused has_rejected
-    has_refused: bool,
+    has_rejected: bool,
 }
 
 impl Allowance {
@@ -47,7 +46,7 @@ impl Allowance {
             return true;
         };
         if self.enforcement == Enforcement::Strict && tokens < self.taken {
-            self.has_refused = true;
+            self.has_rejected = true;
             return false;
         }
         self.taken += f64::from(u32::try_from(partitions).unwrap_or(u32::MAX));
@@ -59,7 +58,7 @@ impl Allowance {
     pub fn throttle_time(&self) -> Duration {
         match self.tokens {
             Some((tokens, rate))
-                if self.enforcement == Enforcement::Permissive || self.has_refused =>
+                if self.enforcement == Enforcement::Permissive || self.has_rejected =>
             {
                 time_to_refill(tokens - self.taken, rate)
             }

@@ -55,8 +55,7 @@ impl QuotaType {
     }
 
     /// Returns the maximum value of an integer quota, or `None` if fractions are allowed.
-    // RENAME whole_max integer_max
-    pub(crate) fn whole_max(self) -> Option<f64> {
+    pub(crate) fn integer_max(self) -> Option<f64> {
         match self {
             // Kafka's `Long.MAX_VALUE` rounds up to 2^63 when it is compared with a double.
             Self::Produce | Self::Fetch => Some(9_223_372_036_854_775_808.0),

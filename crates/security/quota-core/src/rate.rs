@@ -55,7 +55,7 @@ pub struct Rate {
 impl Rate {
     /// Records usage. A negative value undoes earlier usage.
     pub fn record(&mut self, windows: Windows, value: f64, now: Instant) {
-        self.forget(windows, now);
+        self.drop_expired(windows, now);
         let current = self.windows.back_mut();
         match current.filter(|window| now.since(window.began) < windows.span) {
             Some(window) => {
@@ -76,8 +76,7 @@ impl Rate {
         }
     }
 
-    // RENAME forget drop_expired
-    fn forget(&mut self, windows: Windows, now: Instant) {
+    fn drop_expired(&mut self, windows: Windows, now: Instant) {
         let total = windows.total();
         self.windows
             .retain(|window| now.since(window.last_use) < total);
@@ -102,15 +101,14 @@ impl Rate {
     /// Returns the rate for client quotas. It is averaged over at least `count - 1` windows, so a
     /// new client may use their whole budget in one burst.
     pub fn per_second(&mut self, windows: Windows, now: Instant) -> f64 {
-        self.forget(windows, now);
+        self.drop_expired(windows, now);
         self.sum() / self.measured_over(windows, now).as_secs_f64()
     }
 
     /// Returns the rate for replication quotas. It is averaged over the time since the oldest
     /// retained usage, but at least one window.
-    // RENAME per_second_of_use simple_rate
-    pub fn per_second_of_use(&mut self, windows: Windows, now: Instant) -> f64 {
-        self.forget(windows, now);
+    pub fn simple_rate(&mut self, windows: Windows, now: Instant) -> f64 {
+        self.drop_expired(windows, now);
         self.sum() / self.elapsed(now).max(windows.span).as_secs_f64()
     }
 
@@ -137,14 +135,13 @@ impl Rate {
 
 impl Rate {
     /// Like [`Self::throttle_time`], but for [`Self::simple_rate`].
-    // RENAME throttle_time_of_use simple_throttle_time
-    pub(crate) fn throttle_time_of_use(
+    pub(crate) fn simple_throttle_time(
         &mut self,
         windows: Windows,
         limit: f64,
         now: Instant,
     ) -> Duration {
-        if self.per_second_of_use(windows, now) <= limit {
+        if self.simple_rate(windows, now) <= limit {
             return Duration::ZERO;
         }
         let seconds = self.sum() / limit - self.elapsed(now).as_secs_f64();

@@ -10,8 +10,7 @@ use crate::rate::{Rate, Windows};
 
 /// The usage of the clients that share a quota.
 #[derive(Clone, Debug)]
-// RENAME Used RateMeter
-struct Used {
+struct RateMeter {
     rate: Rate,
     /// The limit that applied at the last usage.
     limit: f64,
@@ -33,8 +32,7 @@ pub struct Usage<'a> {
 pub struct RateQuota {
     windows: Windows,
     limits: ClientLimits,
-    // RENAME used meters
-    used: Meters<Used>,
+    meters: Meters<RateMeter>,
 }
 
 impl RateQuota {
@@ -50,7 +48,7 @@ impl RateQuota {
     /// Replaces the limits and keeps the recorded usage.
     pub fn set_limits(&mut self, limits: ClientLimits) {
         if limits.is_empty() {
-            self.used.clear();
+            self.meters.clear();
         }
         self.limits = limits;
     }
@@ -61,28 +59,27 @@ impl RateQuota {
         let Some(limit) = limits.find(client) else {
             return Duration::ZERO;
         };
-        if let Some(used) = self.used.get_mut(limit.shared_by) {
+        if let Some(used) = self.meters.get_mut(limit.shared_by) {
             used.limit = limit.rate;
             used.rate.record(windows, value, now);
             return used.rate.throttle_time(windows, limit.rate, now);
         }
-        let mut used = Used {
+        let mut used = RateMeter {
             rate: Rate::default(),
             limit: limit.rate,
         };
         used.rate.record(windows, value, now);
         let throttle_time = used.rate.throttle_time(windows, limit.rate, now);
-        self.used.insert(limit.shared_by, used, now, |used| {
+        self.meters.insert(limit.shared_by, used, now, |used| {
             used.rate.is_unused(windows, now)
         });
         throttle_time
     }
 
     /// Undoes recorded usage, such as for a response that is not sent.
-    // RENAME take_back unrecord
-    pub fn take_back(&mut self, client: ClientName<'_>, value: f64, now: Instant) {
+    pub fn unrecord(&mut self, client: ClientName<'_>, value: f64, now: Instant) {
         let limit = self.limits.find(client);
-        if let Some(used) = limit.and_then(|limit| self.used.get_mut(limit.shared_by)) {
+        if let Some(used) = limit.and_then(|limit| self.meters.get_mut(limit.shared_by)) {
             used.rate.record(self.windows, -value, now);
         }
     }
@@ -100,8 +97,8 @@ impl RateQuota {
     /// Returns the usage of all metered clients, sorted by name.
     pub fn usage(&mut self, now: Instant) -> impl Iterator<Item = Usage<'_>> {
         let windows = self.windows;
-        let used = self.used.iter_mut();
-        used.map(move |(shared_by, Used { rate, limit })| Usage {
+        let used = self.meters.iter_mut();
+        used.map(move |(shared_by, RateMeter { rate, limit })| Usage {
             shared_by,
             rate: rate.per_second(windows, now),
             throttle_time: rate.throttle_time(windows, *limit, now),

@@ -12,15 +12,13 @@ use crate::rate::{Rate, Windows};
 pub enum ThrottledReplicas {
     All,
     /// Only the replicas of these partitions.
-    // RENAME Of Partitions
-    Of(BTreeSet<PartitionIndex>),
+    Partitions(BTreeSet<PartitionIndex>),
 }
 
 impl ThrottledReplicas {
     /// Parses `*` or a list of `partition:broker`, and keeps the entries for `broker`.
     #[must_use]
-    // RENAME read parse
-    pub fn read(text: &str, broker: BrokerId) -> Self {
+    pub fn parse(text: &str, broker: BrokerId) -> Self {
         if text.trim() == "*" {
             return Self::All;
         }
@@ -30,13 +28,13 @@ impl ThrottledReplicas {
             let partition = partition.parse().ok().filter(|_| is_here)?;
             Some(PartitionIndex(partition))
         });
-        Self::Of(replicas.collect())
+        Self::Partitions(replicas.collect())
     }
 
     fn contains(&self, partition: PartitionIndex) -> bool {
         match self {
             Self::All => true,
-            Self::Of(partitions) => partitions.contains(&partition),
+            Self::Partitions(partitions) => partitions.contains(&partition),
         }
     }
 }
@@ -80,6 +78,6 @@ impl ReplicationQuota {
     /// Returns how long replication of throttled replicas must pause.
     pub fn throttle_time(&mut self, now: Instant) -> Duration {
         self.rate
-            .throttle_time_of_use(self.windows, self.limit, now)
+            .simple_throttle_time(self.windows, self.limit, now)
     }
 }

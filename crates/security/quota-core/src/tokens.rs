@@ -12,8 +12,7 @@ pub struct TokenBucket {
     tokens: f64,
     /// The refill rate per second at the last withdrawal.
     rate: f64,
-    // RENAME at updated_at
-    at: Instant,
+    updated_at: Instant,
 }
 
 impl TokenBucket {
@@ -21,17 +20,17 @@ impl TokenBucket {
     #[must_use]
     pub fn full(windows: Windows, rate: f64, now: Instant) -> Self {
         Self {
-            tokens: size(windows, rate),
+            tokens: capacity(windows, rate),
             rate,
-            at: now,
+            updated_at: now,
         }
     }
 
     /// Returns the available tokens. Negative if the bucket is overdrawn.
     #[must_use]
     pub fn tokens(&self, windows: Windows, rate: f64, now: Instant) -> f64 {
-        let refilled = rate * now.since(self.at).as_secs_f64();
-        (self.tokens + refilled).min(size(windows, rate))
+        let refilled = rate * now.since(self.updated_at).as_secs_f64();
+        (self.tokens + refilled).min(capacity(windows, rate))
     }
 
     /// Takes `count` tokens, even if that overdraws the bucket.
@@ -39,17 +38,16 @@ impl TokenBucket {
         *self = Self {
             tokens: self.tokens(windows, rate, now) - count,
             rate,
-            at: now,
+            updated_at: now,
         };
     }
 
     pub(crate) fn is_full(&self, windows: Windows, now: Instant) -> bool {
-        self.tokens(windows, self.rate, now) >= size(windows, self.rate)
+        self.tokens(windows, self.rate, now) >= capacity(windows, self.rate)
     }
 }
 
-// RENAME size capacity
-fn size(windows: Windows, rate: f64) -> f64 {
+fn capacity(windows: Windows, rate: f64) -> f64 {
     rate * windows.total().as_secs_f64()
 }
 

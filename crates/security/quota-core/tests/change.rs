@@ -30,16 +30,14 @@ fn alteration(entity: QuotaEntity, values: &[(&str, Option<f64>)]) -> QuotaAlter
     }
 }
 
-// RENAME after apply_records
-fn after(image: &Image, records: &[Record]) -> Image {
+fn apply_records(image: &Image, records: &[Record]) -> Image {
     let offset = image.position().offset.next();
     let written = replay(image, offset, ControllerEpoch(1), records);
     written.expect("replayed").0
 }
 
 /// Returns the result of a single alteration.
-// RENAME answer alter
-fn answer(entity: &QuotaEntity, values: &[(&str, Option<f64>)]) -> Result<(), AlterQuotaError> {
+fn alter(entity: &QuotaEntity, values: &[(&str, Option<f64>)]) -> Result<(), AlterQuotaError> {
     let alteration = alteration(entity.clone(), values);
     let (records, mut answers) = decide_alter_client_quotas(&Image::empty(), &[alteration]);
     let (_, answer) = answers.pop().expect("an answer");
@@ -57,7 +55,7 @@ fn quotas_are_set_changed_and_removed() {
     let (records, answers) =
         decide_alter_client_quotas(&Image::empty(), std::slice::from_ref(&set));
     assert_eq!((records.len(), answers), (2, vec![(alice(), Ok(()))]));
-    let image = after(&Image::empty(), &records);
+    let image = apply_records(&Image::empty(), &records);
     assert_eq!(image.security_and_quotas().client_quotas.len(), 2);
 
     let (records, _) = decide_alter_client_quotas(&image, &[set]);
@@ -70,7 +68,7 @@ fn quotas_are_set_changed_and_removed() {
     ];
     let (records, _) = decide_alter_client_quotas(&image, &[alteration(alice(), &values)]);
     assert_eq!(records.len(), 2);
-    let image = after(&image, &records);
+    let image = apply_records(&image, &records);
     let left: Vec<f64> = image
         .security_and_quotas()
         .client_quotas
@@ -117,13 +115,13 @@ fn invalid_values_are_rejected() {
     for (key, value, refusal) in cases {
         let refused = Err(refusal(key.into()));
         assert_eq!(
-            answer(&alice(), &[(key, Some(value))]),
+            alter(&alice(), &[(key, Some(value))]),
             refused,
             "{key}={value}"
         );
     }
     let address = entity(&[("ip", Some("10.1.0.7"))]);
-    let rate = |value| answer(&address, &[("connection_creation_rate", Some(value))]);
+    let rate = |value| alter(&address, &[("connection_creation_rate", Some(value))]);
     let key: Arc<str> = "connection_creation_rate".into();
     assert_eq!(rate(f64::from(i32::MAX)), Ok(()));
     assert_eq!(
@@ -139,9 +137,9 @@ fn invalid_entities_are_rejected() {
         (&[][..], AlterQuotaError::NoEntity),
         (
             &[("group", None)][..],
-            AlterQuotaError::UnknownKind("group".into()),
+            AlterQuotaError::UnknownEntityType("group".into()),
         ),
-        (&[(user, Some(""))], AlterQuotaError::NoName(user.into())),
+        (&[(user, Some(""))], AlterQuotaError::EmptyName(user.into())),
         (
             &[(ip, None), (user, None)],
             AlterQuotaError::AddressWithClient,
@@ -151,11 +149,11 @@ fn invalid_entities_are_rejected() {
             AlterQuotaError::NotAnAddress("host1".into()),
         ),
     ] {
-        let refused = answer(&entity(parts), &[("producer_byte_rate", Some(1.0))]);
+        let refused = alter(&entity(parts), &[("producer_byte_rate", Some(1.0))]);
         assert_eq!(refused, Err(refusal));
     }
     let both = entity(&[(client, None), (user, Some("alice"))]);
-    assert_eq!(answer(&both, &[("producer_byte_rate", Some(1.0))]), Ok(()));
+    assert_eq!(alter(&both, &[("producer_byte_rate", Some(1.0))]), Ok(()));
 }
 
 #[test]
@@ -163,13 +161,13 @@ fn duplicates_are_rejected_but_first_entity_change_applies() {
     let key = "producer_byte_rate";
     let twice = [(key, Some(1.0)), (key, None)];
     assert_eq!(
-        answer(&alice(), &twice),
-        Err(AlterQuotaError::KeyTwice(key.into()))
+        alter(&alice(), &twice),
+        Err(AlterQuotaError::DuplicateKey(key.into()))
     );
     let changes = [1.0, 2.0].map(|value| alteration(alice(), &[(key, Some(value))]));
     let (records, answers) = decide_alter_client_quotas(&Image::empty(), &changes);
-    assert_eq!(answers, [(alice(), Err(AlterQuotaError::EntityTwice))]);
-    let image = after(&Image::empty(), &records);
+    assert_eq!(answers, [(alice(), Err(AlterQuotaError::DuplicateEntity))]);
+    let image = apply_records(&Image::empty(), &records);
     let values: Vec<_> = image.security_and_quotas().client_quotas.values().collect();
     assert_eq!(values, [&1.0]);
 }
@@ -216,10 +214,10 @@ fn entity_must_match_all_filter_components() {
 #[test]
 fn invalid_filters_are_rejected() {
     let add = |kind, match_type, name| QuotaFilter::new(false).add(kind, match_type, name);
-    assert_eq!(add("", 0, None), Err(QuotaFilterError::NoKind));
+    assert_eq!(add("", 0, None), Err(QuotaFilterError::EmptyEntityType));
     assert_eq!(
         add("group", 2, None),
-        Err(QuotaFilterError::UnknownKind("group".into()))
+        Err(QuotaFilterError::UnknownEntityType("group".into()))
     );
     assert_eq!(add("user", 0, None), Err(QuotaFilterError::NoName));
     assert_eq!(
@@ -231,7 +229,7 @@ fn invalid_filters_are_rejected() {
     assert_eq!(filter.add("user", 2, None), Ok(()));
     assert_eq!(
         filter.add("user", 2, None),
-        Err(QuotaFilterError::KindTwice("user".into()))
+        Err(QuotaFilterError::DuplicateEntityType("user".into()))
     );
     assert_eq!(filter.add("ip", 2, None), Ok(()));
     assert_eq!(filter.check(), Err(QuotaFilterError::AddressWithClient));

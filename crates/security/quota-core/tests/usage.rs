@@ -54,13 +54,13 @@ fn most_specific_quota_applies() {
     ];
     for (from, shared_by) in shared_by.into_iter().enumerate() {
         let quotas = quotas(QuotaType::Produce, &set[from..]);
-        let limits = ClientLimits::of(&quotas, QuotaType::Produce);
+        let limits = ClientLimits::from_metadata(&quotas, QuotaType::Produce);
         let found = limits.find(alice).expect("a limit");
         assert_eq!((found.rate, found.shared_by), (set[from].1, shared_by));
-        assert!(ClientLimits::of(&quotas, QuotaType::Fetch).is_empty());
+        assert!(ClientLimits::from_metadata(&quotas, QuotaType::Fetch).is_empty());
     }
     let quotas = quotas(QuotaType::Produce, &set);
-    let limits = ClientLimits::of(&quotas, QuotaType::Produce);
+    let limits = ClientLimits::from_metadata(&quotas, QuotaType::Produce);
     let rate = |user, client_id| limits.find(client(user, client_id)).map(|limit| limit.rate);
     assert_eq!(rate("alice", "other"), Some(2.0));
     assert_eq!(rate("bob", "app"), Some(4.0));
@@ -72,7 +72,7 @@ fn most_specific_quota_applies() {
 #[test]
 fn address_uses_own_quota_or_default() {
     let set: [(Entity<'_>, f64); 2] = [(&[("ip", Some("10.1.0.7"))], 5.0), (&[("ip", None)], 10.0)];
-    let limits = AddressLimits::of(&quotas(QuotaType::ConnectionRate, &set));
+    let limits = AddressLimits::from_metadata(&quotas(QuotaType::ConnectionRate, &set));
     let find = |address: &str| limits.find(address.parse().expect("an address"));
     assert_eq!(
         (find("10.1.0.7"), find("10.1.0.8")),
@@ -87,10 +87,10 @@ fn rate_covers_only_recent_windows() {
     rate.record(windows, 1000.0, at(0.0));
     // Even the first sample is averaged over ten full windows.
     assert_eq!(rate.per_second(windows, at(0.0)), 100.0);
-    assert_eq!(rate.per_second_of_use(windows, at(0.0)), 1000.0);
+    assert_eq!(rate.simple_rate(windows, at(0.0)), 1000.0);
     rate.record(windows, 1000.0, at(5.0));
     assert_eq!(rate.per_second(windows, at(5.0)), 200.0);
-    assert_eq!(rate.per_second_of_use(windows, at(5.0)), 400.0);
+    assert_eq!(rate.simple_rate(windows, at(5.0)), 400.0);
     // The first window is older than 11 s.
     assert_eq!(rate.per_second(windows, at(11.0)), 1000.0 / 10.0);
     assert_eq!(rate.per_second(windows, at(16.0)), 0.0);
@@ -100,14 +100,14 @@ fn rate_covers_only_recent_windows() {
 fn client_over_quota_is_throttled_until_rate_meets_limit() {
     let quotas = quotas(QuotaType::Produce, &[(&[("user", None)], 100.0)]);
     let mut quota = RateQuota::new(Windows::default());
-    quota.set_limits(ClientLimits::of(&quotas, QuotaType::Produce));
+    quota.set_limits(ClientLimits::from_metadata(&quotas, QuotaType::Produce));
     let (alice, bob) = (client("alice", "app"), client("bob", "app"));
     assert_eq!(quota.value_max(alice), Some(1000.0));
     assert_eq!(quota.record(alice, 1000.0, at(0.0)), Duration::ZERO);
     // 1500 bytes take 15 s at the limit, of which 10 s count as already elapsed.
     assert_eq!(quota.record(alice, 500.0, at(0.0)), Duration::from_secs(5));
     assert_eq!(quota.record(bob, 1000.0, at(0.0)), Duration::ZERO);
-    quota.take_back(alice, 500.0, at(0.0));
+    quota.unrecord(alice, 500.0, at(0.0));
     assert_eq!(quota.record(alice, 0.0, at(0.0)), Duration::ZERO);
     // A user's other client IDs share its quota.
     assert!(quota.record(client("alice", "other"), 1.0, at(0.0)) > Duration::ZERO);
@@ -127,7 +127,7 @@ fn client_that_honors_throttle_time_achieves_its_quota() {
         &[(&[("client-id", Some("app"))], 1_000_000.0)],
     );
     let mut quota = RateQuota::new(Windows::default());
-    quota.set_limits(ClientLimits::of(&quotas, QuotaType::Produce));
+    quota.set_limits(ClientLimits::from_metadata(&quotas, QuotaType::Produce));
     let (mut seconds, mut sent, mut sent_at_half) = (0.0, 0.0, 0.0);
     while seconds < 60.0 {
         sent += 16_384.0;
@@ -148,7 +148,10 @@ fn strict_mutation_quota_rejects_and_permissive_quota_throttles() {
         &[(&[("user", Some("alice"))], 2.0)],
     );
     let mut quota = MutationQuota::new(Windows::default());
-    quota.set_limits(ClientLimits::of(&quotas, QuotaType::ControllerMutation));
+    quota.set_limits(ClientLimits::from_metadata(
+        &quotas,
+        QuotaType::ControllerMutation,
+    ));
     let alice = client("alice", "");
 
     let mut strict = quota.allowance(alice, Enforcement::Strict, at(0.0));
@@ -172,7 +175,7 @@ fn strict_mutation_quota_rejects_and_permissive_quota_throttles() {
 fn idle_clients_are_evicted() {
     let quotas = quotas(QuotaType::Produce, &[(&[("client-id", None)], 100.0)]);
     let mut quota = RateQuota::new(Windows::default());
-    quota.set_limits(ClientLimits::of(&quotas, QuotaType::Produce));
+    quota.set_limits(ClientLimits::from_metadata(&quotas, QuotaType::Produce));
     for number in 0..1000 {
         let client_id = number.to_string();
         let _ = quota.record(client("alice", &client_id), 1.0, at(f64::from(number)));
@@ -207,7 +210,7 @@ fn listener_quota_delays_connections_and_ip_quota_closes_them() {
     quota.set_limits(windows, limits);
     assert_eq!(quota.delay("PLAINTEXT", false, at(20.0)), Duration::ZERO);
     let refusal = |quota: &mut ConnectionQuota, last| {
-        quota.refusal("PLAINTEXT", false, [10, 0, 0, last].into(), at(20.0))
+        quota.check_address("PLAINTEXT", false, [10, 0, 0, last].into(), at(20.0))
     };
     assert_eq!(refusal(&mut quota, 1), None);
     assert_eq!(refusal(&mut quota, 1), Some(Duration::from_secs(1)));
@@ -216,11 +219,11 @@ fn listener_quota_delays_connections_and_ip_quota_closes_them() {
 
 #[test]
 fn throttled_replicas_share_one_quota_per_broker() {
-    let read = |text| ThrottledReplicas::read(text, BrokerId(2));
+    let read = |text| ThrottledReplicas::parse(text, BrokerId(2));
     assert_eq!(read("*"), ThrottledReplicas::All);
     let partitions = |indexes: &[i32]| {
         let indexes = indexes.iter().map(|index| PartitionIndex(*index));
-        ThrottledReplicas::Of(indexes.collect())
+        ThrottledReplicas::Partitions(indexes.collect())
     };
     assert_eq!(read("0:1, 1:2,3:2"), partitions(&[1, 3]));
     assert_eq!(read(""), partitions(&[]));

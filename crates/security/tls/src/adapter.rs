@@ -16,7 +16,7 @@ use rustls::pki_types::{
 };
 use x509_parser::prelude::X509Certificate;
 
-use crate::certificate::{self, Signed};
+use crate::certificate::{self, SignedData};
 
 const VERSION: Tag = Tag::ContextSpecific {
     constructed: true,
@@ -38,16 +38,15 @@ const POLICY_EXTENSIONS: [ObjectIdentifier; 3] = [
 ];
 
 /// A certificate that a peer presented.
-// RENAME Presented PeerCertificate
-pub(crate) struct Presented<'a> {
+pub(crate) struct PeerCertificate<'a> {
     pub(crate) certificate: X509Certificate<'a>,
-    pub(crate) signed: Signed,
+    pub(crate) signed: SignedData,
     /// The copy for `webpki`.
     pub(crate) adapted: CertificateDer<'static>,
     adapted_content: Vec<u8>,
 }
 
-impl<'a> Presented<'a> {
+impl<'a> PeerCertificate<'a> {
     pub(crate) fn end_entity(der: &'a [u8]) -> Option<Self> {
         Self::new(der, true)
     }
@@ -58,7 +57,7 @@ impl<'a> Presented<'a> {
 
     /// Returns `None` if the certificate is malformed.
     fn new(der: &'a [u8], is_end_entity: bool) -> Option<Self> {
-        let signed = Signed::from_der(der).ok()?;
+        let signed = SignedData::from_der(der).ok()?;
         let content = adapt_content(&signed.content, is_end_entity).ok()?;
         let adapted_content = content.to_der().ok()?;
         let signature = Any::encode_from(&signed.signature).ok()?;
@@ -102,7 +101,7 @@ fn adapt_extensions(field: &Any, is_end_entity: bool) -> der::Result<Any> {
 pub(crate) struct OriginalContent<'a> {
     pub(crate) algorithm: &'static dyn SignatureVerificationAlgorithm,
     /// The end entity comes first, so it is never verified against the content of another certificate with the same adapted form.
-    pub(crate) chain: &'a [Presented<'a>],
+    pub(crate) chain: &'a [PeerCertificate<'a>],
 }
 
 impl std::fmt::Debug for OriginalContent<'_> {

@@ -15,7 +15,7 @@ use webpki::ring::{ECDSA_P256_SHA256, ECDSA_P256_SHA384, ECDSA_P384_SHA256, ECDS
 use x509_parser::prelude::X509Certificate;
 use x509_parser::public_key::PublicKey;
 
-use crate::certificate::Signed;
+use crate::certificate::SignedData;
 
 type Algorithm = &'static dyn SignatureVerificationAlgorithm;
 
@@ -46,8 +46,7 @@ static ECDSA_SCHEMES: [(SignatureScheme, &[Algorithm]); 3] = [
 
 /// Returns the algorithms for certificates, and the handshake schemes in order of preference.
 pub(crate) fn supported() -> WebPkiSupportedAlgorithms {
-    // RENAME of_ring ring_algorithms
-    fn of_ring() -> WebPkiSupportedAlgorithms {
+    fn ring_algorithms() -> WebPkiSupportedAlgorithms {
         rustls::crypto::ring::default_provider().signature_verification_algorithms
     }
     static ALL: LazyLock<Vec<Algorithm>> = LazyLock::new(|| {
@@ -58,10 +57,10 @@ pub(crate) fn supported() -> WebPkiSupportedAlgorithms {
             &P521_SHA384,
             &P521_SHA512,
         ];
-        [of_ring().all, &added].concat()
+        [ring_algorithms().all, &added].concat()
     });
     static MAPPING: LazyLock<Vec<(SignatureScheme, &[Algorithm])>> = LazyLock::new(|| {
-        let mut others = of_ring().mapping.to_vec();
+        let mut others = ring_algorithms().mapping.to_vec();
         others.retain(|(scheme, _)| ECDSA_SCHEMES.iter().all(|(ecdsa, _)| ecdsa != scheme));
         [&ECDSA_SCHEMES[..], &others].concat()
     });
@@ -71,17 +70,17 @@ pub(crate) fn supported() -> WebPkiSupportedAlgorithms {
     }
 }
 
-fn candidates(signed: &Signed) -> impl Iterator<Item = Algorithm> {
+fn candidates(signed: &SignedData) -> impl Iterator<Item = Algorithm> {
     let all = supported().all.iter().copied();
     all.filter(|algorithm| *algorithm.signature_alg_id() == *signed.algorithm.value())
 }
 
-pub(crate) fn is_supported(signed: &Signed) -> bool {
+pub(crate) fn is_supported(signed: &SignedData) -> bool {
     candidates(signed).next().is_some()
 }
 
 /// Returns whether the signature was made with `key`, an encoded `SubjectPublicKeyInfo`.
-pub(crate) fn verify(signed: &Signed, key: &[u8]) -> bool {
+pub(crate) fn verify(signed: &SignedData, key: &[u8]) -> bool {
     verify_any(
         candidates(signed),
         key,

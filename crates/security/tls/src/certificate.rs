@@ -51,7 +51,7 @@ pub(crate) fn is_issued_by(
     issuer: &X509Certificate<'_>,
 ) -> bool {
     certificate.issuer().as_raw() == issuer.subject().as_raw()
-        && Signed::from_der(certificate.as_raw()).is_ok_and(|signed| {
+        && SignedData::from_der(certificate.as_raw()).is_ok_and(|signed| {
             !algorithms::is_supported(&signed)
                 || algorithms::verify(&signed, issuer.public_key().raw)
         })
@@ -59,15 +59,14 @@ pub(crate) fn is_issued_by(
 
 /// The outer structure of a certificate or a revocation list.
 #[derive(Debug)]
-// RENAME Signed SignedData
-pub(crate) struct Signed {
+pub(crate) struct SignedData {
     /// The encoded `tbsCertificate` or `tbsCertList`.
     pub(crate) content: Vec<u8>,
     pub(crate) algorithm: Any,
     pub(crate) signature: BitString,
 }
 
-impl Signed {
+impl SignedData {
     pub(crate) fn from_der(bytes: &[u8]) -> der::Result<Self> {
         let fields = <[Any; 3]>::try_from(Vec::<Any>::from_der(bytes)?);
         let [content, algorithm, signature] = fields.map_err(|_| Tag::Sequence.length_error())?;

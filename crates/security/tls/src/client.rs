@@ -6,7 +6,7 @@ use rustls::ClientConfig;
 use rustls::client::Resumption;
 use rustls::pki_types::CertificateDer;
 
-use crate::suites::Offered;
+use crate::suites::EnabledProtocols;
 use crate::trust::TrustStore;
 use crate::verify::ServerVerifier;
 use crate::{Identity, RevocationLists, keys};
@@ -22,7 +22,7 @@ pub struct ClientTls {
     pub identity: Option<Identity>,
     /// Whether a server's certificate must name the host that was connected to.
     pub verifies_host: bool,
-    pub offered: Offered,
+    pub offered: EnabledProtocols,
 }
 
 /// Builds the rustls configuration. Fails if the settings are inconsistent, such as a key that does

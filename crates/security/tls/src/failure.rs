@@ -7,8 +7,7 @@ use rustls::{AlertDescription, CertificateError, Error, PeerIncompatible};
 use crate::rejection::Rejection;
 
 /// Returns whether the peer closed the connection without responding.
-// RENAME is_hang_up is_disconnect
-fn is_hang_up(error: &io::Error) -> bool {
+fn is_disconnect(error: &io::Error) -> bool {
     matches!(
         error.kind(),
         io::ErrorKind::UnexpectedEof
@@ -19,8 +18,7 @@ fn is_hang_up(error: &io::Error) -> bool {
 }
 
 /// Explains why the certificate of `peer`, which is "client" or "server", was rejected.
-// RENAME why_rejected explain_rejection
-fn why_rejected(peer: &str, error: &CertificateError) -> String {
+fn explain_rejection(peer: &str, error: &CertificateError) -> String {
     match (Rejection::from_error(error), error) {
         (Some(rejection), _) => {
             format!("the certificate of the {peer} is not trusted: {rejection}")
@@ -44,8 +42,7 @@ fn cause(error: &io::Error) -> Option<&Error> {
 
 /// Returns whether the peer aborted with a TLS alert, for example after rejecting a certificate.
 #[must_use]
-// RENAME is_refusal is_rejected_by_peer
-pub fn is_refusal(error: &io::Error) -> bool {
+pub fn is_rejected_by_peer(error: &io::Error) -> bool {
     matches!(cause(error), Some(Error::AlertReceived(_)))
 }
 
@@ -60,10 +57,9 @@ pub fn is_untrusted_client(error: &io::Error) -> bool {
 
 /// Explains a client's failed handshake, for the server's log.
 #[must_use]
-// RENAME why_client_failed explain_client_failure
-pub fn why_client_failed(error: &io::Error) -> String {
+pub fn explain_client_failure(error: &io::Error) -> String {
     let Some(cause) = cause(error) else {
-        return match is_hang_up(error) {
+        return match is_disconnect(error) {
             true => {
                 "the client ended the connection. It may not trust the certificate of this listener"
                     .to_owned()
@@ -72,7 +68,7 @@ pub fn why_client_failed(error: &io::Error) -> String {
         };
     };
     let advice = match cause {
-        Error::InvalidCertificate(error) => return why_rejected("client", error),
+        Error::InvalidCertificate(error) => return explain_rejection("client", error),
         Error::InvalidMessage(_) => {
             "the client does not speak TLS. Set security.protocol in its settings to SSL, or to SASL_SSL where it logs in"
         }
@@ -109,10 +105,9 @@ pub fn why_client_failed(error: &io::Error) -> String {
 
 /// Explains a failed handshake with a server, for the client's user.
 #[must_use]
-// RENAME why_server_failed explain_server_failure
-pub fn why_server_failed(error: &io::Error) -> String {
+pub fn explain_server_failure(error: &io::Error) -> String {
     let Some(cause) = cause(error) else {
-        return match is_hang_up(error) {
+        return match is_disconnect(error) {
             true => "the server ended the connection. Its listener may not have TLS: then set security.protocol to PLAINTEXT or \
                      SASL_PLAINTEXT"
                 .to_owned(),
@@ -120,7 +115,7 @@ pub fn why_server_failed(error: &io::Error) -> String {
         };
     };
     let advice = match cause {
-        Error::InvalidCertificate(error) => return why_rejected("server", error),
+        Error::InvalidCertificate(error) => return explain_rejection("server", error),
         Error::InvalidMessage(_) => "the server does not speak TLS. Check the port",
         Error::AlertReceived(AlertDescription::CertificateRequired) => {
             "the server asks for a certificate. Set ssl.keystore.location"

@@ -93,8 +93,7 @@ mod tests {
     use super::*;
 
     /// The common name zk1.example, and no alternative names.
-    // RENAME ONE COMMON_NAME_ONLY
-    const ONE: &str = "\
+    const COMMON_NAME_ONLY: &str = "\
 -----BEGIN CERTIFICATE-----
 MIIBLjCB1KADAgECAhRpaojOGqLlqBMvZTakhD5SU2PtSDAKBggqhkjOPQQDAjAW
 MRQwEgYDVQQDDAt6azEuZXhhbXBsZTAgFw0yNjEyMTgwNDA5MzlaGA8yMTI2MTEy
@@ -105,8 +104,7 @@ uU88V3gMI/nea2oICTmgKiqoQG9PgY5xjO3bI5OFggIhAJyVBUcx2u8iqYWaT8O+
 /l+zRb5BkMV6jA4IVZTayQyc
 -----END CERTIFICATE-----";
     /// The common name *.example, and no alternative names.
-    // RENAME ANY WILDCARD
-    const ANY: &str = "\
+    const WILDCARD: &str = "\
 -----BEGIN CERTIFICATE-----
 MIIBKTCB0KADAgECAhQPwY8/BYofWc8DN+n2cIElyp33/TAKBggqhkjOPQQDAjAU
 MRIwEAYDVQQDDAkqLmV4YW1wbGUwIBcNMjYxMjE4MDQwOTM5WhgPMjEyNjExMjQw
@@ -131,13 +129,13 @@ kBxr86hOwx/iEBkCIQDHhmuWepkfenA5SKFm0YYM6i8V/i8LJjyHTmu6RNY4eQ==
     #[test]
     fn common_name_is_used_only_without_alternative_names() {
         let cases = [
-            (ONE, "zk1.example", true),
-            (ONE, "ZK1.example", true),
-            (ONE, "zk2.example", false),
-            (ONE, "127.0.0.1", false),
-            (ANY, "zk7.example", true),
-            (ANY, "example", false),
-            (ANY, "a.zk7.example", false),
+            (COMMON_NAME_ONLY, "zk1.example", true),
+            (COMMON_NAME_ONLY, "ZK1.example", true),
+            (COMMON_NAME_ONLY, "zk2.example", false),
+            (COMMON_NAME_ONLY, "127.0.0.1", false),
+            (WILDCARD, "zk7.example", true),
+            (WILDCARD, "example", false),
+            (WILDCARD, "a.zk7.example", false),
             (ALTERNATIVE, "zk2.example", true),
             (ALTERNATIVE, "zk1.example", false),
         ];

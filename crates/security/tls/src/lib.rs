@@ -22,12 +22,14 @@ mod verify;
 
 pub use certificate::expires_at;
 pub use client::{ClientTls, client_config};
-pub use failure::{is_refusal, is_untrusted_client, why_client_failed, why_server_failed};
+pub use failure::{
+    explain_client_failure, explain_server_failure, is_rejected_by_peer, is_untrusted_client,
+};
 pub use hosts::alternative_names;
 pub use names::subject;
 pub use revocation::RevocationLists;
 pub use rustls;
 pub use server::{ServerTls, server_config};
-pub use stores::{Identity, StoreError, identity, identity_of_texts, trusted};
-pub use suites::Offered;
+pub use stores::{Identity, StoreError, identity, identity_from_pem, trusted};
+pub use suites::EnabledProtocols;
 pub use trust::{Role, anchors_for_host, check_own_certificate, check_trusted};

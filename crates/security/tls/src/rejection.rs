@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rustls::{CertificateError, OtherError};
 use x509_parser::prelude::X509Certificate;
 
-use crate::adapter::Presented;
+use crate::adapter::PeerCertificate;
 use crate::algorithms;
 use crate::certificate::{is_ca, is_self_issued};
 use crate::names::quoted;
@@ -98,7 +98,7 @@ fn invalid(certificate: &X509Certificate<'_>, problem: &str) -> Rejection {
 /// Translates an error of path validation into a reason that an operator can act on.
 pub(crate) fn diagnose(
     error: &webpki::Error,
-    chain: &[Presented<'_>],
+    chain: &[PeerCertificate<'_>],
     trust: &TrustStore,
     role: Role,
 ) -> Rejection {
@@ -154,7 +154,7 @@ fn unsupported_extension(certificate: &X509Certificate<'_>) -> Option<Rejection>
 }
 
 /// Searches the issuers that the chain names for the cause of a failure.
-fn check_issuers(chain: &[Presented<'_>], trust: &TrustStore) -> Result<(), Rejection> {
+fn check_issuers(chain: &[PeerCertificate<'_>], trust: &TrustStore) -> Result<(), Rejection> {
     let names: Vec<String> = chain
         .iter()
         .map(|it| quoted(it.certificate.issuer()))
@@ -167,7 +167,7 @@ fn check_issuers(chain: &[Presented<'_>], trust: &TrustStore) -> Result<(), Reje
     }
     for (
         index,
-        Presented {
+        PeerCertificate {
             certificate,
             signed,
             ..

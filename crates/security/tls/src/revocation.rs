@@ -12,7 +12,7 @@ use x509_parser::prelude::{
     X509Certificate,
 };
 
-use crate::certificate::{Signed, timestamp};
+use crate::certificate::{SignedData, timestamp};
 use crate::names::quoted;
 use crate::rejection::Rejection;
 use crate::{algorithms, stores};
@@ -28,7 +28,7 @@ pub struct RevocationLists {
 struct List {
     /// The issuer's name, for messages.
     issuer: String,
-    signed: Signed,
+    signed: SignedData,
     /// The public key that has verified the signature. The issuer may be an intermediate CA that only a handshake supplies.
     signer: OnceLock<Vec<u8>>,
     next_update: Option<ASN1Time>,
@@ -81,8 +81,7 @@ impl RevocationLists {
             .collect()
     }
 
-    // RENAME of_issuer lists_for
-    fn of_issuer(&self, certificate: &X509Certificate<'_>) -> &[List] {
+    fn lists_for(&self, certificate: &X509Certificate<'_>) -> &[List] {
         self.by_issuer
             .get(certificate.issuer().as_raw())
             .map_or(&[], Vec::as_slice)
@@ -91,7 +90,7 @@ impl RevocationLists {
     /// Returns whether a list with the issuer's name contains the certificate. Does not verify the
     /// list's signature.
     pub(crate) fn contains(&self, certificate: &X509Certificate<'_>) -> bool {
-        self.of_issuer(certificate)
+        self.lists_for(certificate)
             .iter()
             .any(|list| list.contains(certificate))
     }
@@ -104,7 +103,7 @@ impl RevocationLists {
         issuer: &X509Certificate<'_>,
         now: UnixTime,
     ) -> Result<(), Rejection> {
-        let mut lists: Vec<&List> = self.of_issuer(certificate).iter().collect();
+        let mut lists: Vec<&List> = self.lists_for(certificate).iter().collect();
         lists.retain(|list| list.is_signed_by(issuer.public_key().raw));
         if lists.iter().any(|list| list.contains(certificate)) {
             return Err(Rejection::Revoked);
@@ -131,7 +130,7 @@ impl List {
     /// The error text continues a sentence about the list.
     fn new(list: &CertificateRevocationList<'_>) -> Result<Self, String> {
         let signed =
-            Signed::from_der(list.as_raw()).map_err(|error| format!("is corrupt: {error}"))?;
+            SignedData::from_der(list.as_raw()).map_err(|error| format!("is corrupt: {error}"))?;
         if !algorithms::is_supported(&signed) {
             return Err(algorithms::describe_signature(&list.signature_algorithm));
         }

@@ -6,7 +6,7 @@ use rustls::ServerConfig;
 use rustls::pki_types::CertificateDer;
 use rustls::server::NoServerSessionStorage;
 
-use crate::suites::Offered;
+use crate::suites::EnabledProtocols;
 use crate::trust::TrustStore;
 use crate::verify::ClientVerifier;
 use crate::{Identity, RevocationLists, keys};
@@ -22,7 +22,7 @@ pub struct ServerTls {
     pub revocation_lists: Option<Arc<RevocationLists>>,
     /// Whether a client without a certificate is rejected.
     pub requires_certificate: bool,
-    pub offered: Offered,
+    pub offered: EnabledProtocols,
 }
 
 /// Builds the rustls configuration. It has its own session cache, so sessions of an earlier

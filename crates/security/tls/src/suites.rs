@@ -7,15 +7,14 @@ use rustls::{SupportedCipherSuite, SupportedProtocolVersion, version};
 
 /// The enabled TLS versions and cipher suites.
 #[derive(Clone, Debug)]
-// RENAME Offered EnabledProtocols
-pub struct Offered {
+pub struct EnabledProtocols {
     pub tls_1_2: bool,
     pub tls_1_3: bool,
     /// Names of the enabled cipher suites. Empty enables all.
     pub cipher_suites: Vec<String>,
 }
 
-impl Default for Offered {
+impl Default for EnabledProtocols {
     fn default() -> Self {
         Self {
             tls_1_2: true,
@@ -30,7 +29,7 @@ fn standard_name(suite: &SupportedCipherSuite) -> String {
     name.replacen("TLS13_", "TLS_", 1)
 }
 
-impl Offered {
+impl EnabledProtocols {
     /// Returns whether both allow a common cipher suite under a common TLS version.
     #[must_use]
     pub fn overlaps(&self, other: &Self) -> bool {

@@ -11,7 +11,7 @@ use webpki::{
 };
 use x509_parser::prelude::X509Certificate;
 
-use crate::adapter::{OriginalContent, Presented};
+use crate::adapter::{OriginalContent, PeerCertificate};
 use crate::certificate::{is_ca, is_issued_by, is_self_issued, parse, timestamp};
 use crate::hosts::check_host;
 use crate::rejection::{Rejection, check_key, diagnose};
@@ -138,13 +138,13 @@ impl TrustStore {
                 "its chain has {length} certificates, and the limit is {CHAIN_LENGTH_MAX}. Remove the unrelated ones"
             )));
         }
-        let leaf = Presented::end_entity(end_entity).ok_or_else(Rejection::malformed)?;
+        let leaf = PeerCertificate::end_entity(end_entity).ok_or_else(Rejection::malformed)?;
         check_key(&leaf.certificate)?;
         let mut chain = vec![leaf];
         chain.extend(
             intermediates
                 .iter()
-                .filter_map(|der| Presented::intermediate(der)),
+                .filter_map(|der| PeerCertificate::intermediate(der)),
         );
         let leaf = &chain[0].certificate;
         if self.trusted.contains(end_entity) {
@@ -157,7 +157,7 @@ impl TrustStore {
 
     fn validate_path(
         &self,
-        chain: &[Presented<'_>],
+        chain: &[PeerCertificate<'_>],
         role: Role,
         now: UnixTime,
     ) -> Result<(), Rejection> {
@@ -203,7 +203,7 @@ impl TrustStore {
     /// Adds the checks that `webpki` omits to a path that it has validated: the key usage of CAs, and revocation.
     fn check_path(
         &self,
-        chain: &[Presented<'_>],
+        chain: &[PeerCertificate<'_>],
         path: &VerifiedPath<'_>,
         now: UnixTime,
     ) -> Result<(), Rejection> {
@@ -239,7 +239,7 @@ impl TrustStore {
     fn check_not_listed(
         &self,
         trusted: &X509Certificate<'_>,
-        chain: &[Presented<'_>],
+        chain: &[PeerCertificate<'_>],
     ) -> Result<(), Rejection> {
         let Some(lists) = &self.revocation_lists else {
             return Ok(());

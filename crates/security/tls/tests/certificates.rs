@@ -8,7 +8,7 @@ use handshake::{Pair, chain, client, file, identity, server};
 use tls::rustls::crypto::ring::sign::any_supported_type;
 use tls::rustls::pki_types::CertificateDer;
 use tls::rustls::sign::{CertifiedKey, SingleCertAndKey};
-use tls::{Identity, Offered, StoreError, client_config, server_config};
+use tls::{EnabledProtocols, Identity, StoreError, client_config, server_config};
 
 /// The advice for a certificate whose signer is not in the trust store.
 const ADD_SIGNER: &str = "Add the certificate that signs it";
@@ -17,9 +17,9 @@ const ADD_SIGNER: &str = "Add the certificate that signs it";
 /// In the second, the roles are reversed.
 fn pairs(peer: &Identity, trusted: &[CertificateDer<'static>], tls_1_3: bool) -> [Pair; 2] {
     let pair = |mut client: tls::ClientTls, server| {
-        client.offered = Offered {
+        client.offered = EnabledProtocols {
             tls_1_3,
-            ..Offered::default()
+            ..EnabledProtocols::default()
         };
         Pair::new(client, server)
     };
@@ -308,7 +308,7 @@ fn unsupported_key_encryption_is_not_reported_as_corruption() {
         let error = tls::identity(&store, None, Some("secret")).expect_err(key);
         let why = error.to_string();
         assert!(why.contains("openssl pkcs8 -topk8"), "{why}");
-        assert!(!matches!(error, StoreError::Damaged(_)), "{why}");
+        assert!(!matches!(error, StoreError::Corrupt(_)), "{why}");
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use handshake::{NOW, Pair, chain, client, file, identity, server};
 use tls::rustls::HandshakeKind;
-use tls::{Offered, RevocationLists};
+use tls::{EnabledProtocols, RevocationLists};
 
 const NO_LIST: &str = "has no revocation list";
 const REVOKED: &str = "revokes it";
@@ -174,9 +174,9 @@ fn session_resumption_does_not_bypass_a_new_configuration() {
         let pair = |trusted: &str, revocation_lists| {
             let mut server = server(identity("policy"), chain(trusted));
             server.revocation_lists = revocation_lists;
-            server.offered = Offered {
+            server.offered = EnabledProtocols {
                 tls_1_3,
-                ..Offered::default()
+                ..EnabledProtocols::default()
             };
             Pair::new(client(identity("plain"), chain("root")), server)
         };

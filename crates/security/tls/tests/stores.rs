@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use tls::{
-    Identity, Offered, ServerTls, StoreError, identity, identity_of_texts, server_config, trusted,
+    EnabledProtocols, Identity, ServerTls, StoreError, identity, identity_from_pem, server_config,
+    trusted,
 };
 
 const PASSWORD: Option<&str> = Some("secret");
@@ -77,7 +78,7 @@ fn key_store_used_as_trust_store_trusts_only_its_leaf() {
 fn pem_without_line_breaks_is_accepted() {
     let text = String::from_utf8(read("node.pem")).expect("text");
     let joined = text.replace('\n', " ");
-    let found = identity_of_texts(&joined, &joined, None).expect("an identity");
+    let found = identity_from_pem(&joined, &joined, None).expect("an identity");
     assert_eq!(chain_of(&found), expected_chain());
 }
 
@@ -134,7 +135,7 @@ fn requiring_client_certificates_needs_trust_store() {
         trusted: Vec::new(),
         revocation_lists: None,
         requires_certificate: true,
-        offered: Offered::default(),
+        offered: EnabledProtocols::default(),
     });
     let why = config.expect_err("refused");
     assert!(why.contains("none is trusted"), "{why}");

@@ -3,7 +3,7 @@
 
 use types::{Offset, ProducerId};
 
-use crate::snapshot::{Fields, StateFileError};
+use crate::snapshot::{FieldReader, StateFileError};
 
 /// Size of an encoded entry in bytes.
 pub const ABORTED_TRANSACTION_LEN: usize = 34;
@@ -37,7 +37,7 @@ impl AbortedTransaction {
 
     /// Decodes an entry. Fails if its version is unknown.
     pub fn decode(bytes: &[u8; ABORTED_TRANSACTION_LEN]) -> Result<Self, StateFileError> {
-        let mut fields = Fields(bytes);
+        let mut fields = FieldReader(bytes);
         match fields.i16() {
             VERSION => Ok(Self {
                 producer_id: ProducerId(fields.i64()),

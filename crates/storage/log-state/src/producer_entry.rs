@@ -15,15 +15,14 @@ pub(crate) const NO_COORDINATOR_EPOCH: i32 = -1;
 
 /// Sequence numbers and offsets of a recent batch, used to detect duplicates.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME BatchRange BatchMetadata
-pub(crate) struct BatchRange {
+pub(crate) struct BatchMetadata {
     pub(crate) last_sequence: i32,
     pub(crate) last_offset: Offset,
     pub(crate) offset_delta: i32,
     pub(crate) timestamp: Timestamp,
 }
 
-impl BatchRange {
+impl BatchMetadata {
     pub(crate) fn base_offset(&self) -> Offset {
         self.last_offset + -i64::from(self.offset_delta)
     }
@@ -47,7 +46,7 @@ pub(crate) struct ProducerEntry {
     pub(crate) coordinator_epoch: i32,
     pub(crate) last_timestamp: Timestamp,
     pub(crate) transaction_first_offset: Option<Offset>,
-    pub(crate) batches: VecDeque<BatchRange>,
+    pub(crate) batches: VecDeque<BatchMetadata>,
     pub(crate) activity: Activity,
 }
 
@@ -75,7 +74,7 @@ impl ProducerEntry {
         origin: AppendOrigin,
     ) -> Result<SequenceOutcome, SequenceError> {
         if origin == AppendOrigin::Client
-            && let Some(batch) = self.duplicate_of(append)
+            && let Some(batch) = self.find_duplicate(append)
         {
             return Ok(SequenceOutcome::Duplicate {
                 base_offset: batch.base_offset(),
@@ -95,8 +94,7 @@ impl ProducerEntry {
         Ok(SequenceOutcome::New)
     }
 
-    // RENAME duplicate_of find_duplicate
-    fn duplicate_of(&self, append: &ProducerAppend) -> Option<&BatchRange> {
+    fn find_duplicate(&self, append: &ProducerAppend) -> Option<&BatchMetadata> {
         if append.producer_epoch != self.epoch {
             return None;
         }
@@ -152,13 +150,12 @@ impl ProducerEntry {
         }
     }
 
-    // RENAME remember add_batch
-    pub(crate) fn remember(&mut self, append: &ProducerAppend, base_offset: Offset) {
+    pub(crate) fn add_batch(&mut self, append: &ProducerAppend, base_offset: Offset) {
         self.set_epoch(append.producer_epoch);
         if self.batches.len() == BATCHES_MAX {
             self.batches.pop_front();
         }
-        self.batches.push_back(BatchRange {
+        self.batches.push_back(BatchMetadata {
             last_sequence: append.last_sequence,
             last_offset: base_offset + i64::from(append.last_offset_delta),
             offset_delta: append.last_offset_delta,

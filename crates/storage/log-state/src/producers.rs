@@ -100,7 +100,7 @@ impl Producers {
             .entries
             .entry(append.producer_id)
             .or_insert_with(|| ProducerEntry::new(append.producer_epoch));
-        entry.remember(append, base_offset);
+        entry.add_batch(append, base_offset);
         if append.transactional && entry.transaction_first_offset.is_none() {
             entry.transaction_first_offset = Some(base_offset);
             self.ongoing.insert(base_offset, append.producer_id);
@@ -127,8 +127,7 @@ impl Producers {
     ///
     /// If the coordinator bumps the epoch to end each transaction, a marker with the current epoch
     /// can only be a retry, and must not end an open transaction.
-    // RENAME check_end check_marker
-    pub fn check_end(
+    pub fn check_marker(
         &self,
         end: &TransactionEnd,
         policy: EpochPolicy,
@@ -160,8 +159,7 @@ impl Producers {
     ///
     /// # Panics
     /// If the marker has no producer ID.
-    // RENAME replay_end replay_marker
-    pub fn replay_end(
+    pub fn replay_marker(
         &mut self,
         end: &TransactionEnd,
         offset: Offset,
@@ -268,8 +266,7 @@ impl Producers {
 
     /// Returns whether a snapshot entry has a negative or duplicate producer ID, or a duplicate
     /// transaction start offset.
-    // RENAME contradicts conflicts_with
-    pub(crate) fn contradicts(&self, producer_id: ProducerId, first: Option<Offset>) -> bool {
+    pub(crate) fn conflicts_with(&self, producer_id: ProducerId, first: Option<Offset>) -> bool {
         producer_id.0 < 0
             || self.entries.contains_key(&producer_id)
             || first.is_some_and(|first| self.ongoing.contains_key(&first))

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::activity::Activity;
-use crate::producer_entry::{BatchRange, ProducerEntry};
+use crate::producer_entry::{BatchMetadata, ProducerEntry};
 use crate::producers::Producers;
 
 const VERSION: i16 = 1;
@@ -25,8 +25,7 @@ pub enum StateFileError {
     BadLength(usize),
     /// A producer ID is negative or appears twice, or two transactions start at the same offset.
     #[error("producer {0} contradicts another entry")]
-    // RENAME Contradiction ConflictingEntry
-    Contradiction(ProducerId),
+    ConflictingEntry(ProducerId),
     /// A line of a text file is malformed.
     #[error("line {line} is not {expected}")]
     BadLine {
@@ -38,10 +37,9 @@ pub enum StateFileError {
 }
 
 /// Reads big-endian integers from a buffer whose length the caller has checked.
-// RENAME Fields FieldReader
-pub(crate) struct Fields<'a>(pub(crate) &'a [u8]);
+pub(crate) struct FieldReader<'a>(pub(crate) &'a [u8]);
 
-impl Fields<'_> {
+impl FieldReader<'_> {
     fn take<const N: usize>(&mut self) -> [u8; N] {
         match self.0.split_first_chunk::<N>() {
             Some((field, rest)) => {
@@ -66,8 +64,7 @@ impl Fields<'_> {
 }
 
 /// Prefixes `body` with the version and its CRC.
-// RENAME seal add_header
-pub(crate) fn seal(version: i16, body: &[u8]) -> Vec<u8> {
+pub(crate) fn add_header(version: i16, body: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(CRC_END + body.len());
     out.extend_from_slice(&version.to_be_bytes());
     out.extend_from_slice(&crc32c::crc32c(body).to_be_bytes());
@@ -76,8 +73,7 @@ pub(crate) fn seal(version: i16, body: &[u8]) -> Vec<u8> {
 }
 
 /// Verifies the version and the CRC, and returns the body.
-// RENAME unseal verify_header
-pub(crate) fn unseal(version: i16, bytes: &[u8]) -> Result<&[u8], StateFileError> {
+pub(crate) fn verify_header(version: i16, bytes: &[u8]) -> Result<&[u8], StateFileError> {
     let too_short = || StateFileError::BadLength(bytes.len());
     let (found, rest) = bytes.split_first_chunk::<2>().ok_or_else(too_short)?;
     let found = i16::from_be_bytes(*found);
@@ -114,7 +110,7 @@ impl Producers {
             let first = entry.transaction_first_offset.unwrap_or(Offset::NONE);
             body.extend_from_slice(&first.0.to_be_bytes());
         }
-        seal(VERSION, &body)
+        add_header(VERSION, &body)
     }
 
     /// Decodes a snapshot. Fails on an unknown version, a CRC mismatch, a wrong length or
@@ -123,7 +119,7 @@ impl Producers {
     /// A snapshot holds only each producer's latest batch; [`Producers::restore_windows`] adds the
     /// others. Call [`Producers::expire`] afterwards.
     pub fn decode_snapshot(bytes: &[u8]) -> Result<Self, StateFileError> {
-        let body = unseal(VERSION, bytes)?;
+        let body = verify_header(VERSION, bytes)?;
         let bad_length = StateFileError::BadLength(bytes.len());
         let (count, entries) = body.split_first_chunk::<4>().ok_or(bad_length)?;
         let count = usize::try_from(i32::from_be_bytes(*count)).map_err(|_| bad_length)?;
@@ -132,7 +128,7 @@ impl Producers {
         }
         let mut producers = Self::new();
         for entry in entries.chunks_exact(ENTRY_LEN) {
-            let mut fields = Fields(entry);
+            let mut fields = FieldReader(entry);
             let id = ProducerId(fields.i64());
             let epoch = ProducerEpoch(fields.i16());
             let last_sequence = fields.i32();
@@ -141,7 +137,7 @@ impl Producers {
             let last_timestamp = Timestamp(fields.i64());
             let coordinator_epoch = fields.i32();
             let first = Offset(fields.i64());
-            let newest = BatchRange {
+            let newest = BatchMetadata {
                 last_sequence,
                 last_offset,
                 offset_delta,
@@ -153,8 +149,8 @@ impl Producers {
                 VecDeque::new()
             };
             let transaction_first_offset = (first.0 >= 0).then_some(first);
-            if producers.contradicts(id, transaction_first_offset) {
-                return Err(StateFileError::Contradiction(id));
+            if producers.conflicts_with(id, transaction_first_offset) {
+                return Err(StateFileError::ConflictingEntry(id));
             }
             producers.insert(
                 id,

@@ -23,8 +23,7 @@ pub enum Verification {
     /// itself.
     Off,
     /// No verification was requested, so the transaction must already be open in this log.
-    // RENAME NotAsked NotRequested
-    NotAsked,
+    NotRequested,
     /// The coordinator confirmed that the partition is part of the transaction.
     Verified(VerificationGuard),
 }
@@ -40,11 +39,9 @@ pub struct FirstBatch {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Question PendingVerification
-struct Question {
+struct PendingVerification {
     guard: VerificationGuard,
-    // RENAME asked_at started_at
-    asked_at: Timestamp,
+    started_at: Timestamp,
     epoch: ProducerEpoch,
     /// Lowest sequence number seen. That batch may be retried, and later batches must not overtake
     /// it.
@@ -57,8 +54,7 @@ struct Question {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Verifications {
     last_guard: u64,
-    // RENAME questions pending
-    questions: BTreeMap<ProducerId, Question>,
+    pending: BTreeMap<ProducerId, PendingVerification>,
 }
 
 impl Verifications {
@@ -70,11 +66,11 @@ impl Verifications {
         now: Timestamp,
     ) -> VerificationGuard {
         let last_guard = &mut self.last_guard;
-        let pending = self.questions.entry(batch.producer_id).or_insert_with(|| {
+        let pending = self.pending.entry(batch.producer_id).or_insert_with(|| {
             *last_guard += 1;
-            Question {
+            PendingVerification {
                 guard: VerificationGuard(*last_guard),
-                asked_at: now,
+                started_at: now,
                 epoch: batch.producer_epoch,
                 lowest_sequence: batch.base_sequence,
                 policy,
@@ -97,14 +93,11 @@ impl Verifications {
         producer_id: ProducerId,
         verification: Verification,
     ) -> Result<(), SequenceError> {
-        let known = self
-            .questions
-            .get(&producer_id)
-            .map(|pending| pending.guard);
+        let known = self.pending.get(&producer_id).map(|pending| pending.guard);
         match verification {
             Verification::Off => Ok(()),
             Verification::Verified(guard) if known == Some(guard) => Ok(()),
-            Verification::Verified(_) | Verification::NotAsked => {
+            Verification::Verified(_) | Verification::NotRequested => {
                 Err(SequenceError::NotVerified { producer_id })
             }
         }
@@ -116,7 +109,7 @@ impl Verifications {
         append: &ProducerAppend,
         producers: &Producers,
     ) -> Result<(), SequenceError> {
-        let Some(pending) = self.questions.get(&append.producer_id) else {
+        let Some(pending) = self.pending.get(&append.producer_id) else {
             return Ok(());
         };
         let is_new = producers.has_no_batch_of(append.producer_id);
@@ -134,13 +127,13 @@ impl Verifications {
 
     /// Invalidates the pending verification after the producer has appended a batch.
     pub fn end(&mut self, producer_id: ProducerId) {
-        self.questions.remove(&producer_id);
+        self.pending.remove(&producer_id);
     }
 
     /// Invalidates the pending verification when a marker is appended, unless it belongs to the
     /// producer's next transaction, which uses the marker's epoch.
     pub fn end_transaction(&mut self, producer_id: ProducerId, marker_epoch: ProducerEpoch) {
-        let pending = self.questions.get(&producer_id);
+        let pending = self.pending.get(&producer_id);
         let is_of_next =
             pending.is_some_and(|it| it.policy == EpochPolicy::Bump && it.epoch >= marker_epoch);
         if !is_of_next {
@@ -150,12 +143,12 @@ impl Verifications {
 
     /// Invalidates all pending verifications after a leader change.
     pub fn clear(&mut self) {
-        self.questions.clear();
+        self.pending.clear();
     }
 
     /// Removes verifications that started at least `expiration_ms` ago.
     pub fn expire(&mut self, now: Timestamp, expiration_ms: i64) {
-        self.questions
-            .retain(|_, pending| now.0.saturating_sub(pending.asked_at.0) < expiration_ms);
+        self.pending
+            .retain(|_, pending| now.0.saturating_sub(pending.started_at.0) < expiration_ms);
     }
 }

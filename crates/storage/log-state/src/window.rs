@@ -6,9 +6,9 @@
 
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use crate::producer_entry::{BATCHES_MAX, BatchRange, ProducerEntry};
+use crate::producer_entry::{BATCHES_MAX, BatchMetadata, ProducerEntry};
 use crate::producers::Producers;
-use crate::snapshot::{Fields, StateFileError, seal, unseal};
+use crate::snapshot::{FieldReader, StateFileError, add_header, verify_header};
 
 const VERSION: i16 = 0;
 /// Size of an entry: producer ID, epoch, last sequence number, last offset, offset delta and
@@ -30,7 +30,7 @@ impl Producers {
                 body.extend_from_slice(&batch.timestamp.0.to_be_bytes());
             }
         }
-        seal(VERSION, &body)
+        add_header(VERSION, &body)
     }
 
     /// Adds the batches from [`Producers::encode_windows`] to a freshly decoded snapshot, before
@@ -38,15 +38,15 @@ impl Producers {
     ///
     /// Fails without adding anything on an unknown version, a CRC mismatch or a wrong length.
     pub fn restore_windows(&mut self, bytes: &[u8]) -> Result<(), StateFileError> {
-        let body = unseal(VERSION, bytes)?;
+        let body = verify_header(VERSION, bytes)?;
         if body.len() % BATCH_LEN != 0 {
             return Err(StateFileError::BadLength(bytes.len()));
         }
         for batch in body.chunks_exact(BATCH_LEN) {
-            let mut fields = Fields(batch);
+            let mut fields = FieldReader(batch);
             let id = ProducerId(fields.i64());
             let epoch = ProducerEpoch(fields.i16());
-            let range = BatchRange {
+            let range = BatchMetadata {
                 last_sequence: fields.i32(),
                 last_offset: Offset(fields.i64()),
                 offset_delta: fields.i32(),
@@ -63,7 +63,7 @@ impl Producers {
     }
 }
 
-fn precedes(entry: &ProducerEntry, range: &BatchRange) -> bool {
+fn precedes(entry: &ProducerEntry, range: &BatchMetadata) -> bool {
     entry.batches.len() < BATCHES_MAX
         && entry
             .batches

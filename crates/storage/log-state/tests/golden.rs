@@ -50,7 +50,7 @@ fn corrupt_snapshot_is_rejected() {
     let crc = crc32c::crc32c(&twice[6..]);
     twice[2..6].copy_from_slice(&crc.to_be_bytes());
     let error = Producers::decode_snapshot(&twice);
-    assert_eq!(error, Err(StateFileError::Contradiction(ProducerId(1))));
+    assert_eq!(error, Err(StateFileError::ConflictingEntry(ProducerId(1))));
 }
 
 #[test]

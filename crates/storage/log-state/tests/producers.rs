@@ -148,14 +148,14 @@ fn duplicates_are_detected_for_last_five_batches_only() {
         );
     }
     assert!(check(&producers, &append(1, 0, 0, 1)).is_err());
-    // RENAME kafka_s from_snapshot
-    let kafka_s = Producers::decode_snapshot(&producers.encode_snapshot()).expect("valid file");
+    let from_snapshot =
+        Producers::decode_snapshot(&producers.encode_snapshot()).expect("valid file");
     assert!(matches!(
-        check(&kafka_s, &append(1, 0, 5, 1)),
+        check(&from_snapshot, &append(1, 0, 5, 1)),
         Ok(SequenceOutcome::Duplicate { .. })
     ));
     assert!(
-        check(&kafka_s, &append(1, 0, 4, 1)).is_err(),
+        check(&from_snapshot, &append(1, 0, 4, 1)).is_err(),
         "Kafka's file holds one batch"
     );
 }
@@ -190,7 +190,7 @@ fn open_and_unreplicated_transactions_limit_last_stable_offset() {
         Some((Offset(10), Timestamp(100)))
     );
     let aborted = producers
-        .replay_end(&end(1, 5, false), Offset(22))
+        .replay_marker(&end(1, 5, false), Offset(22))
         .expect("it has records");
     assert_eq!(
         (aborted.first_offset, aborted.last_offset),
@@ -210,13 +210,13 @@ fn open_and_unreplicated_transactions_limit_last_stable_offset() {
     producers.on_high_watermark(Offset(23));
     assert_eq!(producers.last_stable_offset(Offset(23)), Offset(20));
     let committed = producers
-        .replay_end(&end(2, 5, true), Offset(23))
+        .replay_marker(&end(2, 5, true), Offset(23))
         .expect("it has records");
     assert_eq!(committed.last_stable_offset, Offset(24));
     producers.on_high_watermark(Offset(24));
     assert_eq!(producers.first_unstable_offset(), None);
     assert_eq!(
-        producers.replay_end(&end(2, 5, true), Offset(24)),
+        producers.replay_marker(&end(2, 5, true), Offset(24)),
         None,
         "nothing was open"
     );
@@ -243,7 +243,7 @@ fn transaction_below_log_start_does_not_limit_last_stable_offset() {
     producers.replay(&transactional(1, 2), Offset(40));
     assert_eq!(producers.first_unstable_offset(), Some(Offset(40)));
     let aborted = producers
-        .replay_end(&end(1, 5, false), Offset(41))
+        .replay_marker(&end(1, 5, false), Offset(41))
         .expect("it has a record");
     assert_eq!(aborted.first_offset, Offset(40));
 }
@@ -259,14 +259,14 @@ fn fenced_coordinator_and_non_transactional_batch_are_rejected() {
             producer_id: ProducerId(1)
         })
     );
-    producers.replay_end(&end(1, 5, true), Offset(1));
+    producers.replay_marker(&end(1, 5, true), Offset(1));
     assert!(
         producers
-            .check_end(&end(1, 5, true), EpochPolicy::Reuse)
+            .check_marker(&end(1, 5, true), EpochPolicy::Reuse)
             .is_ok()
     );
     let error = producers
-        .check_end(&end(1, 4, true), EpochPolicy::Reuse)
+        .check_marker(&end(1, 4, true), EpochPolicy::Reuse)
         .expect_err("older");
     assert!(matches!(
         error,

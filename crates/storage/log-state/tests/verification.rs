@@ -93,7 +93,7 @@ fn stale_verification_guard_cannot_open_transaction() {
         rejected
     );
     assert_eq!(
-        verifications.check(PRODUCER, Verification::NotAsked),
+        verifications.check(PRODUCER, Verification::NotRequested),
         rejected
     );
     assert_eq!(
@@ -170,17 +170,20 @@ fn unused_verification_expires() {
 fn retried_marker_does_not_end_next_transaction() {
     let mut producers = Producers::new();
     producers.replay(&append(0, 0), Offset(0));
-    assert!(producers.check_end(&end(0), Bump).is_err());
+    assert!(producers.check_marker(&end(0), Bump).is_err());
     assert!(
-        producers.check_end(&end(0), Reuse).is_ok(),
+        producers.check_marker(&end(0), Reuse).is_ok(),
         "an older producer keeps its epoch"
     );
-    assert!(producers.check_end(&end(1), Bump).is_ok());
-    producers.replay_end(&end(1), Offset(1));
-    assert!(producers.check_end(&end(1), Bump).is_ok(), "again");
+    assert!(producers.check_marker(&end(1), Bump).is_ok());
+    producers.replay_marker(&end(1), Offset(1));
+    assert!(producers.check_marker(&end(1), Bump).is_ok(), "again");
     producers.replay(&append(1, 0), Offset(2));
-    assert!(producers.check_end(&end(1), Bump).is_err(), "late");
-    assert!(producers.check_end(&end(0), Reuse).is_err(), "later still");
+    assert!(producers.check_marker(&end(1), Bump).is_err(), "late");
+    assert!(
+        producers.check_marker(&end(0), Reuse).is_err(),
+        "later still"
+    );
     assert!(producers.has_open_transaction(PRODUCER, ProducerEpoch(1)));
     assert!(!producers.has_open_transaction(PRODUCER, ProducerEpoch(0)));
 }

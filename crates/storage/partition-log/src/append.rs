@@ -6,11 +6,11 @@ use records::{Batch, BatchHeader, HEADER_LEN, TimestampType, Validated};
 use types::{LeaderEpoch, Now, Offset, Timestamp};
 
 use crate::environment::{LogState, RECOVERY_POINTS};
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::log::{PartitionLog, Writer};
 use crate::names::FileKind;
 use crate::segment::Segment;
-use crate::state::{note_epoch, note_producer, parse_marker};
+use crate::state::{parse_marker, update_epochs, update_producers};
 
 /// A batch to append as the leader.
 #[derive(Clone, Copy, Debug)]
@@ -36,8 +36,7 @@ impl<'a> LeaderBatch<'a> {
 
 /// The result of a successful append.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Appended AppendInfo
-pub struct Appended {
+pub struct AppendInfo {
     /// Offset of the first record.
     pub first_offset: Offset,
     /// Offset of the last record.
@@ -53,8 +52,7 @@ pub struct Appended {
 }
 
 /// A batch and the header that it will have in the log.
-// RENAME Placed PreparedBatch
-struct Placed<'a> {
+struct PreparedBatch<'a> {
     header: BatchHeader,
     /// The encoded header, if it replaces the received one.
     patched: Option<[u8; HEADER_LEN]>,
@@ -71,7 +69,7 @@ impl PartitionLog {
         batches: &[LeaderBatch<'_>],
         leader_epoch: LeaderEpoch,
         now: Now,
-    ) -> Result<Appended, LogError> {
+    ) -> Result<AppendInfo, LogError> {
         let mut next = self.log_end;
         let mut placed = Vec::with_capacity(batches.len());
         for LeaderBatch { batch, validated } in batches {
@@ -81,7 +79,7 @@ impl PartitionLog {
             } = *validated;
             let header = batch.placed_at(next, leader_epoch, timestamp_type, max_timestamp);
             next = header.next_offset();
-            placed.push(Placed {
+            placed.push(PreparedBatch {
                 header,
                 patched: Some(header.to_bytes()),
                 batch,
@@ -100,7 +98,7 @@ impl PartitionLog {
         &mut self,
         batches: &[Batch],
         now: Now,
-    ) -> Result<Appended, LogError> {
+    ) -> Result<AppendInfo, LogError> {
         let mut expected = self.log_end;
         let mut has_gap = false;
         let mut epoch = self
@@ -135,11 +133,11 @@ impl PartitionLog {
             epoch = header.leader_epoch;
         }
         if has_gap {
-            self.note_gap()?;
+            self.mark_compacted()?;
         }
         let placed: Vec<_> = batches
             .iter()
-            .map(|batch| Placed {
+            .map(|batch| PreparedBatch {
                 header: *batch.header(),
                 patched: None,
                 batch,
@@ -148,7 +146,7 @@ impl PartitionLog {
         self.append(&placed, now)
     }
 
-    fn append(&mut self, batches: &[Placed<'_>], now: Now) -> Result<Appended, LogError> {
+    fn append(&mut self, batches: &[PreparedBatch<'_>], now: Now) -> Result<AppendInfo, LogError> {
         let (Some(first), Some(last)) = (batches.first(), batches.last()) else {
             return Err(LogError::InvalidBatch(
                 "there are no batches to append".into(),
@@ -177,7 +175,7 @@ impl PartitionLog {
         }
         let newest = batches.iter().map(|batch| batch.header.max_timestamp).max();
         let stamped = first.header.timestamp_type() == TimestampType::LogAppendTime;
-        let mut appended = Appended {
+        let mut appended = AppendInfo {
             first_offset: first.header.base_offset,
             last_offset: last.header.last_offset(),
             max_timestamp: newest.unwrap_or(Timestamp::NONE),
@@ -192,14 +190,14 @@ impl PartitionLog {
         let (before, segments_before) = (self.log_end, self.segments.len());
         let mut rest = batches;
         while let Some(next) = rest.first() {
-            let group = match self.make_space(&next.header, now) {
-                Ok(()) => rest.split_at(self.fitting(rest)),
-                Err(error) => return self.undo(before, now, error),
+            let group = match self.maybe_roll(&next.header, now) {
+                Ok(()) => rest.split_at(self.count_fitting_batches(rest)),
+                Err(error) => return self.roll_back_append(before, now, error),
             };
             if let Err(error) = self.write(group.0) {
-                return self.undo(before, now, error);
+                return self.roll_back_append(before, now, error);
             }
-            self.note_appended(group.0, now)?;
+            self.apply_appended(group.0, now)?;
             rest = group.1;
         }
         appended.rolled = segments_before > 0 && self.segments.len() > segments_before;
@@ -214,8 +212,12 @@ impl PartitionLog {
     }
 
     /// Rolls back a partially written append, unless the disk has failed.
-    // RENAME undo roll_back_append
-    fn undo(&mut self, before: Offset, now: Now, error: LogError) -> Result<Appended, LogError> {
+    fn roll_back_append(
+        &mut self,
+        before: Offset,
+        now: Now,
+        error: LogError,
+    ) -> Result<AppendInfo, LogError> {
         if !error.is_disk_failure() && self.log_end > before {
             self.truncate_to(before, now)?;
         }
@@ -224,14 +226,13 @@ impl PartitionLog {
 
     /// Rolls a new segment if there is none, or if the active segment is too full or too old for
     /// the batch.
-    // RENAME make_space maybe_roll
-    fn make_space(&mut self, next: &BatchHeader, now: Now) -> Result<(), LogError> {
+    fn maybe_roll(&mut self, next: &BatchHeader, now: Now) -> Result<(), LogError> {
         let roll = match self.segments.last() {
             None => true,
             Some(_) if self.must_roll => true,
             Some(segment) => {
-                !segment.takes(next, 0, 0, &self.config)
-                    || segment.is_over_time(
+                !segment.has_room_for(next, 0, 0, &self.config)
+                    || segment.is_due_for_roll(
                         next.max_timestamp,
                         now.wall,
                         &self.config,
@@ -258,15 +259,15 @@ impl PartitionLog {
 
     /// Returns how many batches fit into the active segment. The first always does, because
     /// `maybe_roll` has run.
-    // RENAME fitting count_fitting_batches
-    fn fitting(&self, batches: &[Placed<'_>]) -> usize {
+    fn count_fitting_batches(&self, batches: &[PreparedBatch<'_>]) -> usize {
         let Some(segment) = self.segments.last() else {
             return 1;
         };
         let mut bytes = 0;
         let mut count = 0_usize;
         for batch in batches {
-            if count > 0 && !segment.takes(&batch.header, bytes, count as u64, &self.config) {
+            if count > 0 && !segment.has_room_for(&batch.header, bytes, count as u64, &self.config)
+            {
                 break;
             }
             bytes += batch.header.size_in_bytes() as u64;
@@ -275,7 +276,7 @@ impl PartitionLog {
         count
     }
 
-    fn write(&mut self, batches: &[Placed<'_>]) -> Result<(), LogError> {
+    fn write(&mut self, batches: &[PreparedBatch<'_>]) -> Result<(), LogError> {
         let index = self.segments.len().saturating_sub(1);
         let Some(segment) = self.segments.get(index) else {
             return Err(LogError::InvalidBatch(
@@ -300,12 +301,12 @@ impl PartitionLog {
         if let Err(error) = file.write_all_at(&parts, size) {
             let error = LogError::storage(format!("writing {}", self.segment_name(index)), error);
             if matches!(error, LogError::DiskFull { .. }) {
-                self.files.environment.note_refused(bytes as u64);
+                self.files.environment.record_rejected_append(bytes as u64);
             }
             if !error.is_disk_failure() {
                 // Remove the partial write, so that it cannot be mistaken for a batch.
                 file.set_len(size)
-                    .doing(|| format!("truncating {}", self.segment_name(index)))?;
+                    .context(|| format!("truncating {}", self.segment_name(index)))?;
                 self.writer = Some(Writer::default());
             }
             return Err(error);
@@ -314,8 +315,7 @@ impl PartitionLog {
     }
 
     /// Updates the indexes, leader epochs and producer state for batches that were just written.
-    // RENAME note_appended apply_appended
-    fn note_appended(&mut self, batches: &[Placed<'_>], now: Now) -> Result<(), LogError> {
+    fn apply_appended(&mut self, batches: &[PreparedBatch<'_>], now: Now) -> Result<(), LogError> {
         let config = Arc::clone(&self.config);
         for placed in batches {
             let header = &placed.header;
@@ -326,12 +326,12 @@ impl PartitionLog {
             segment.index_batch(header, &config);
             segment.appended = now.wall;
             let (base, size) = (segment.base, segment.size);
-            self.positions.note(header.base_offset, base, position);
+            self.positions.insert(header.base_offset, base, position);
             self.log_end = header.next_offset();
-            self.positions.note(self.log_end, base, size);
+            self.positions.insert(self.log_end, base, size);
             if header.leader_epoch >= LeaderEpoch(0)
                 && let Some(epochs) = &mut self.epochs
-                && note_epoch(epochs, header)
+                && update_epochs(epochs, header)
             {
                 self.epochs_unsaved = true;
             }
@@ -343,7 +343,7 @@ impl PartitionLog {
                 } else {
                     None
                 };
-                if let Some(aborted) = note_producer(producers, header, marker) {
+                if let Some(aborted) = update_producers(producers, header, marker) {
                     self.write_aborted(&aborted)?;
                 }
             }
@@ -376,14 +376,14 @@ impl PartitionLog {
         }
         let file = self.files.create(base, FileKind::Log)?;
         // A rolled-back append may have left a file with this name.
-        if file.len().doing(|| "reading a segment".into())? > 0 {
-            file.set_len(0).doing(|| "truncating a segment".into())?;
+        if file.len().context(|| "reading a segment".into())? > 0 {
+            file.set_len(0).context(|| "truncating a segment".into())?;
         }
         self.segments.push(Segment::new(base, now.wall));
         self.writer = Some(Writer::default());
         self.must_roll = false;
         self.flush.directory_changed = true;
-        self.note(LogState::Open);
+        self.publish_state(LogState::Open);
         Ok(())
     }
 

@@ -57,8 +57,7 @@ impl PartitionLog {
         std::mem::take(&mut self.deletions)
     }
 
-    // RENAME note_deletion record_deletion
-    pub(crate) fn note_deletion(
+    pub(crate) fn record_deletion(
         &mut self,
         cause: DeletionCause,
         bytes: u64,

@@ -1,17 +1,15 @@
 //! A log directory (one entry of `log.dirs`): its lock, identity, shutdown markers, checkpoints and
 //! partitions.
 
-// RENAME asked pending_registration
-mod asked;
 mod checkpointing;
-// RENAME controllers controller_epoch
-mod controllers;
+mod controller_epoch;
 mod expected_ends;
 mod handle;
 pub(crate) mod identity;
 mod losses;
 pub(crate) mod new_logs;
 mod opening;
+mod pending_registration;
 mod restart;
 pub(crate) mod strays;
 
@@ -33,16 +31,16 @@ pub use restart::Restart;
 
 use crate::config::LogConfig;
 use crate::environment::{
-    CLEANER_OFFSETS, CheckpointFile, Checkpoints, Environment, HIGH_WATERMARKS, LOG_STARTS,
+    CLEANER_OFFSETS, CheckpointFile, Checkpoints, DirectoryState, HIGH_WATERMARKS, LOG_STARTS,
     RECOVERY_POINTS,
 };
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::file_cache::FileCache;
 use crate::log::{PartitionLog, Recovery};
 use crate::names::{
     DirectoryKind, PARTITION_METADATA, marked_directory_name, parse_directory_name,
 };
-use crate::text;
+use crate::text_files;
 use expected_ends::ExpectedEnds;
 use identity::Identity;
 use new_logs::NewLogs;
@@ -58,17 +56,15 @@ pub struct ListedDirectory {
 
 /// An open log directory. It is locked against other processes until the value is dropped.
 pub struct LogDirectory {
-    environment: Arc<Environment>,
+    environment: Arc<DirectoryState>,
     directory_id: DirectoryId,
     restart: Restart,
-    // RENAME asked pending_registration
-    asked: Option<String>,
+    pending_registration: Option<String>,
     listed: Vec<ListedDirectory>,
     expected_ends: ExpectedEnds,
     warnings: Vec<String>,
     /// Boot and mount ID, which lets the next start tell a process crash from a machine crash.
-    // RENAME boot boot_id
-    boot: Option<String>,
+    boot_id: Option<String>,
     /// An open file that tells the driver on which disk checkpoint jobs run.
     disk_handle: OnceLock<Arc<dyn File>>,
     _lock: Box<dyn Send + Sync>,
@@ -98,26 +94,27 @@ impl LogDirectory {
         identity: &ClusterIdentity,
     ) -> Result<Self, LogError> {
         let disk = Arc::clone(files.disk());
-        make_durably(&*disk, path).doing(|| format!("creating {}", path.display()))?;
+        create_dir_durably(&*disk, path).context(|| format!("creating {}", path.display()))?;
         let lock = disk
             .lock(&path.join(LOCK))
             .map_err(|error| lock_error(path, error))?;
         let mut warnings = Vec::new();
         let entries = disk
             .list(path)
-            .doing(|| format!("listing {}", path.display()))?;
+            .context(|| format!("listing {}", path.display()))?;
         let mut listed: Vec<_> = entries
             .iter()
             .filter(|entry| entry.is_dir)
-            .filter_map(listed)
+            .filter_map(parse_listed_directory)
             .collect();
         listed.sort_by(|one, other| one.partition.cmp(&other.partition));
 
-        let identity = Identity::take(&*disk, entropy, path, identity, !listed.is_empty())?;
+        let identity =
+            Identity::load_or_create(&*disk, entropy, path, identity, !listed.is_empty())?;
         let boot = disk.boot_and_mount_id(path).ok();
-        let restart = Restart::find(&*disk, path, boot.as_deref(), identity.is_new)?;
-        let asked = asked::read(&*disk, path, restart)?;
-        let new_logs = NewLogs::find(&*disk, path, restart)?;
+        let restart = Restart::detect(&*disk, path, boot.as_deref(), identity.is_new)?;
+        let asked = pending_registration::read(&*disk, path, restart)?;
+        let new_logs = NewLogs::load(&*disk, path, restart)?;
 
         let mut offsets = |name: &str| read_checkpoint(&*disk, path, name, &mut warnings);
         let (points, starts) = (offsets(RECOVERY_POINTS)?, offsets(LOG_STARTS)?);
@@ -125,14 +122,14 @@ impl LogDirectory {
         let expected_ends = ExpectedEnds::new(restart, [&points, &marks]);
         let directory_id = identity.directory_id;
         let path = path.to_owned();
-        let strays = Strays::find(&*disk, &path, &listed)?;
+        let strays = Strays::load(&*disk, &path, &listed)?;
         let checkpoints = Checkpoints::new(points, starts, marks);
         let cleaned = CheckpointFile::new(CLEANER_OFFSETS, cleaned);
-        let mut environment = Environment::new(files, path, identity, checkpoints, cleaned);
+        let mut environment = DirectoryState::new(files, path, identity, checkpoints, cleaned);
         environment.strays = strays;
         environment.new_logs = new_logs;
         if restart == Restart::Unclean
-            && let Err(error) = environment.believe_what_is_flushed()
+            && let Err(error) = environment.cap_high_watermarks_at_recovery_points()
         {
             // A full disk must not prevent startup. The next checkpoint writes the file.
             warnings.push(error.to_string());
@@ -150,11 +147,11 @@ impl LogDirectory {
             environment,
             directory_id,
             restart,
-            asked,
+            pending_registration: asked,
             listed,
             expected_ends,
             warnings,
-            boot,
+            boot_id: boot,
             disk_handle: OnceLock::new(),
             _lock: lock,
         })
@@ -207,18 +204,17 @@ impl LogDirectory {
     /// shutdown, the next restart counts as unclean too.
     pub fn set_broker_epoch(&self, broker_epoch: BrokerEpoch) -> Result<(), LogError> {
         let is_unclean = self.restart == Restart::Unclean && !self.all_recovered();
-        let boot = self.boot.as_deref().filter(|_| !is_unclean);
+        let boot = self.boot_id.as_deref().filter(|_| !is_unclean);
         let written = restart::write_running(self.disk(), self.path(), boot, broker_epoch);
-        asked::forget(self.disk(), self.path());
+        pending_registration::remove(self.disk(), self.path());
         written
     }
 
     /// Stores a broker registration, in the caller's encoding, before it is sent. Does nothing if
     /// no previous broker epoch is known, because the next start could not rule out data loss.
-    // RENAME note_asked save_pending_registration
-    pub fn note_asked(&self, asked: &str) -> Result<(), LogError> {
+    pub fn save_pending_registration(&self, asked: &str) -> Result<(), LogError> {
         if self.restart.broker_epoch() > BrokerEpoch::NONE {
-            asked::write(self.disk(), self.path(), self.restart, asked)?;
+            pending_registration::write(self.disk(), self.path(), self.restart, asked)?;
         }
         Ok(())
     }
@@ -226,9 +222,8 @@ impl LogDirectory {
     /// Returns the registration that the previous run sent without getting a response, provided
     /// that no data was lost since.
     #[must_use]
-    // RENAME asked pending_registration
-    pub fn asked(&self) -> Option<&str> {
-        self.asked.as_deref()
+    pub fn pending_registration(&self) -> Option<&str> {
+        self.pending_registration.as_deref()
     }
 
     /// Returns whether every log that existed at startup has been opened.
@@ -292,7 +287,9 @@ impl LogDirectory {
             .join(partition.to_string())
             .join(PARTITION_METADATA);
         let content = read_if_present(self.disk(), &path)?;
-        Ok(content.as_deref().and_then(text::read_partition_metadata))
+        Ok(content
+            .as_deref()
+            .and_then(text_files::read_partition_metadata))
     }
 
     /// Sets the disk reserve, which is capped at 2% of the volume. Appends that would use it fail
@@ -320,15 +317,14 @@ impl LogDirectory {
 
     /// Records that a metadata record removed a topic, or this broker's replica of `partition`.
     /// Matching stray directories may be deleted after their retention time.
-    // RENAME note_removed mark_strays_removed
-    pub fn note_removed(
+    pub fn mark_strays_removed(
         &self,
         topic_id: TopicId,
         partition: Option<PartitionIndex>,
         wall: Timestamp,
     ) -> Result<(), LogError> {
         let strays = &self.environment.strays;
-        strays.note_removed(self.disk(), topic_id, partition, wall)
+        strays.mark_removed(self.disk(), topic_id, partition, wall)
     }
 
     /// Schedules the removal of stray directories that a metadata record has removed and that are
@@ -373,7 +369,7 @@ impl LogDirectory {
         let lost_end = log.log_end_offset()..self.expected_ends.take(partition);
         if !lost_end.is_empty() {
             recovery.missing = Some(lost_end);
-            log.note_lost_files()?;
+            log.record_lost_files()?;
         }
         Ok((log, recovery))
     }
@@ -395,7 +391,7 @@ impl LogDirectory {
         now: Now,
     ) -> Result<(PartitionLog, Recovery), LogError> {
         let environment = Arc::clone(&self.environment);
-        environment.set_apart(partition);
+        environment.set_metadata_partition(partition);
         let restart = match self.restart {
             Restart::Clean { .. } => Restart::Unclean,
             other => other,
@@ -427,7 +423,7 @@ impl LogDirectory {
     /// Releases a directory whose disk has failed. Tries to remove the running marker, so that the
     /// next start does not count as a warm restart: the state of the files is unknown.
     pub fn abandon(self) {
-        restart::forget_running(self.disk(), self.path());
+        restart::remove_running(self.disk(), self.path());
     }
 
     fn disk(&self) -> &dyn Disk {
@@ -435,8 +431,7 @@ impl LogDirectory {
     }
 }
 
-// RENAME listed parse_listed_directory
-fn listed(entry: &environment::Entry) -> Option<ListedDirectory> {
+fn parse_listed_directory(entry: &environment::Entry) -> Option<ListedDirectory> {
     let (partition, kind) = parse_directory_name(&entry.name)?;
     Some(ListedDirectory {
         partition,
@@ -447,8 +442,7 @@ fn listed(entry: &environment::Entry) -> Option<ListedDirectory> {
 
 /// Creates a directory and its missing parents, and flushes them so that they survive a machine
 /// crash.
-// RENAME make_durably create_dir_durably
-fn make_durably(disk: &dyn Disk, path: &Path) -> std::io::Result<()> {
+fn create_dir_durably(disk: &dyn Disk, path: &Path) -> std::io::Result<()> {
     let missing = |path: &&Path| !path.as_os_str().is_empty() && !disk.exists(path);
     let made: Vec<_> = path.ancestors().take_while(missing).collect();
     disk.create_dir_all(path)?;
@@ -484,7 +478,7 @@ fn read_checkpoint(
     let Some(content) = read_if_present(disk, &path)?.filter(|it| !it.is_empty()) else {
         return Ok(Vec::new());
     };
-    Ok(text::read_offsets(&content).unwrap_or_else(|| {
+    Ok(text_files::read_offsets(&content).unwrap_or_else(|| {
         warnings.push(format!(
             "{} is corrupt: ignoring it, and rebuilding it from the logs",
             path.display()
@@ -506,20 +500,19 @@ pub(crate) fn read_if_present(disk: &dyn Disk, path: &Path) -> Result<Option<Vec
 
 /// Marks a partition's directory as stray.
 pub(crate) fn mark_stray(
-    environment: &Environment,
+    environment: &DirectoryState,
     partition: &TopicPartition,
     topic_id: TopicId,
     wall: Timestamp,
 ) -> Result<(), LogError> {
-    let path = move_away(environment, partition, topic_id, DirectoryKind::Stray)?;
+    let path = rename_partition_directory(environment, partition, topic_id, DirectoryKind::Stray)?;
     let disk = &**environment.files.disk();
     environment.strays.add(disk, &path, partition, wall)
 }
 
 /// Renames a partition's directory with the suffix for `kind`, and returns the new path.
-// RENAME move_away rename_partition_directory
-pub(crate) fn move_away(
-    environment: &Environment,
+pub(crate) fn rename_partition_directory(
+    environment: &DirectoryState,
     partition: &TopicPartition,
     topic_id: TopicId,
     kind: DirectoryKind,
@@ -536,7 +529,7 @@ pub(crate) fn move_away(
         number = number.wrapping_add(1);
     };
     disk.rename(&from, &to)
-        .doing(|| format!("renaming {}", from.display()))?;
+        .context(|| format!("renaming {}", from.display()))?;
     environment.forget(partition);
     Ok(to)
 }

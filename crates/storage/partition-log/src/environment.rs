@@ -20,13 +20,12 @@ pub(crate) use checkpoints::{
 use crate::directory::identity::Identity;
 use crate::directory::new_logs::NewLogs;
 use crate::directory::strays::Strays;
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::file_cache::FileCache;
 
 /// State shared by the logs of one directory. No log is locked while one of its locks is held.
 #[derive(Debug)]
-// RENAME Environment DirectoryState
-pub(crate) struct Environment {
+pub(crate) struct DirectoryState {
     pub(crate) files: Arc<FileCache>,
     pub(crate) path: PathBuf,
     identity: Mutex<Identity>,
@@ -37,17 +36,15 @@ pub(crate) struct Environment {
     /// Topic IDs of recently created logs.
     pub(crate) new_logs: NewLogs,
     /// The `cleaner-offset-checkpoint` file.
-    // RENAME cleaned cleaner_offsets
-    pub(crate) cleaned: CheckpointFile,
+    pub(crate) cleaner_offsets: CheckpointFile,
     /// Serializes writes to the list of lost records.
     pub(crate) loss_writer: Mutex<()>,
-    space: Space,
+    space: FreeSpace,
     /// Total bytes that all logs have preallocated beyond their ends.
     pub(crate) reserved: Arc<AtomicU64>,
     /// The metadata log, which may use the disk reserve and does not prevent a clean shutdown,
     /// because its owner closes it later.
-    // RENAME apart metadata_partition
-    apart: Mutex<Option<TopicPartition>>,
+    metadata_partition: Mutex<Option<TopicPartition>>,
     /// Whether the directory is closed. Further writes would invalidate the clean shutdown marker.
     closed: AtomicBool,
 }
@@ -56,7 +53,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl Environment {
+impl DirectoryState {
     pub(crate) fn new(
         files: Arc<FileCache>,
         path: PathBuf,
@@ -73,11 +70,11 @@ impl Environment {
             clock: Mutex::default(),
             strays: Strays::default(),
             new_logs: NewLogs::default(),
-            cleaned,
+            cleaner_offsets: cleaned,
             loss_writer: Mutex::default(),
-            space: Space::default(),
+            space: FreeSpace::default(),
             reserved: Arc::default(),
-            apart: Mutex::default(),
+            metadata_partition: Mutex::default(),
             closed: AtomicBool::new(false),
         }
     }
@@ -101,21 +98,26 @@ impl Environment {
         if reserve == 0 {
             return true;
         }
-        let since = self.space.taken_since.fetch_add(bytes, Ordering::Relaxed) + bytes;
-        let step = (reserve / 4).clamp(1, Space::STEP_MAX);
+        let since = self
+            .space
+            .appended_since_check
+            .fetch_add(bytes, Ordering::Relaxed)
+            + bytes;
+        let step = (reserve / 4).clamp(1, FreeSpace::CHECK_INTERVAL_BYTES_MAX);
         if since < step && !self.space.is_low.load(Ordering::Relaxed) {
             return true;
         }
-        self.space.taken_since.store(0, Ordering::Relaxed);
+        self.space.appended_since_check.store(0, Ordering::Relaxed);
         // If the free space is unknown, let the write itself fail.
         let usage = self.files.disk().usage(&self.path).ok();
         let is_low = usage.is_some_and(|usage| {
-            usage.available.saturating_sub(bytes) < reserve.min(usage.total / Space::SHARE_MAX)
+            usage.available.saturating_sub(bytes)
+                < reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR)
         });
         self.space.is_low.store(is_low, Ordering::Relaxed);
-        let has_space = !is_low || lock(&self.apart).as_ref() == Some(partition);
+        let has_space = !is_low || lock(&self.metadata_partition).as_ref() == Some(partition);
         if !has_space {
-            self.note_refused(bytes);
+            self.record_rejected_append(bytes);
         }
         has_space
     }
@@ -127,20 +129,22 @@ impl Environment {
         // If the free space is unknown, let the write itself fail.
         let usage = self.files.disk().usage(&self.path).ok();
         usage.is_none_or(|usage| {
-            usage.available.saturating_sub(bytes) >= reserve.min(usage.total / Space::SHARE_MAX)
+            usage.available.saturating_sub(bytes)
+                >= reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR)
         })
     }
 
     /// Records that an append of `bytes` was rejected for lack of space.
-    // RENAME note_refused record_rejected_append
-    pub(crate) fn note_refused(&self, bytes: u64) {
-        self.space.refused.store(bytes.max(1), Ordering::Relaxed);
+    pub(crate) fn record_rejected_append(&self, bytes: u64) {
+        self.space
+            .rejected_bytes
+            .store(bytes.max(1), Ordering::Relaxed);
     }
 
     /// Returns whether the volume is full. That is the case from a rejected append until there is
     /// room for another of the same size plus a margin, which prevents flapping.
     pub(crate) fn is_full(&self) -> bool {
-        let refused = self.space.refused.load(Ordering::Relaxed);
+        let refused = self.space.rejected_bytes.load(Ordering::Relaxed);
         if refused == 0 {
             return false;
         }
@@ -148,18 +152,17 @@ impl Environment {
             return true;
         };
         let reserve = self.space.reserve.load(Ordering::Relaxed);
-        let reserve = reserve.min(usage.total / Space::SHARE_MAX);
+        let reserve = reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR);
         let is_full = usage.available < refused + reserve + reserve / 4;
         if !is_full {
-            self.space.refused.store(0, Ordering::Relaxed);
+            self.space.rejected_bytes.store(0, Ordering::Relaxed);
         }
         is_full
     }
 
     /// Registers the metadata log.
-    // RENAME set_apart set_metadata_partition
-    pub(crate) fn set_apart(&self, partition: &TopicPartition) {
-        *lock(&self.apart) = Some(partition.clone());
+    pub(crate) fn set_metadata_partition(&self, partition: &TopicPartition) {
+        *lock(&self.metadata_partition) = Some(partition.clone());
     }
 
     /// Rejects further appends to all logs except the metadata log.
@@ -169,7 +172,8 @@ impl Environment {
 
     /// Returns whether the log must no longer be written to.
     pub(crate) fn is_closed_for(&self, partition: &TopicPartition) -> bool {
-        self.closed.load(Ordering::SeqCst) && lock(&self.apart).as_ref() != Some(partition)
+        self.closed.load(Ordering::SeqCst)
+            && lock(&self.metadata_partition).as_ref() != Some(partition)
     }
 
     pub(crate) fn schedule_removal(&self, path: PathBuf, due: Instant) {
@@ -182,39 +186,33 @@ impl Environment {
         let due: Vec<_> = lock(&self.removals).extract_if(..later, |_| true).collect();
         for (_, path) in due {
             crate::files::allow_missing(self.files.disk().remove_dir_all(&path))
-                .doing(|| format!("removing {}", path.display()))?;
+                .context(|| format!("removing {}", path.display()))?;
         }
         Ok(lock(&self.removals).first().map(|(at, _)| *at))
     }
 
     /// Returns the wall-clock time for retention, with jumps filtered out by [`WallClock`].
-    // RENAME bounded_wall retention_time
-    pub(crate) fn bounded_wall(&self, now: Now) -> Timestamp {
+    pub(crate) fn retention_time(&self, now: Now) -> Timestamp {
         lock(&self.clock).read(now)
     }
 }
 
 /// The disk reserve and the result of the last free space check.
 #[derive(Debug, Default)]
-// RENAME Space FreeSpace
-struct Space {
+struct FreeSpace {
     /// Size of the reserve in bytes, or zero if it is disabled.
     reserve: AtomicU64,
-    // RENAME taken_since appended_since_check
-    taken_since: AtomicU64,
+    appended_since_check: AtomicU64,
     is_low: AtomicBool,
     /// Size of the last rejected append, or zero if there is enough space again.
-    // RENAME refused rejected_bytes
-    refused: AtomicU64,
+    rejected_bytes: AtomicU64,
 }
 
-impl Space {
+impl FreeSpace {
     /// Maximum number of bytes appended between two free space checks.
-    // RENAME STEP_MAX CHECK_INTERVAL_BYTES_MAX
-    const STEP_MAX: u64 = 16 << 20;
+    const CHECK_INTERVAL_BYTES_MAX: u64 = 16 << 20;
     /// The reserve is at most the volume size divided by this number.
-    // RENAME SHARE_MAX RESERVE_DIVISOR
-    const SHARE_MAX: u64 = 50;
+    const RESERVE_DIVISOR: u64 = 50;
 }
 
 /// A wall clock that ignores short-lived jumps.
@@ -233,8 +231,7 @@ struct WallClock {
 
 impl WallClock {
     const STEP_MAX: Duration = Duration::from_secs(600);
-    // RENAME BELIEVED_AFTER ACCEPT_JUMP_AFTER
-    const BELIEVED_AFTER: Duration = Duration::from_secs(3600);
+    const ACCEPT_JUMP_AFTER: Duration = Duration::from_secs(3600);
 
     fn read(&mut self, now: Now) -> Timestamp {
         let Some(base) = self.base else {
@@ -251,7 +248,7 @@ impl WallClock {
             Some(stepped) if is_near(now.wall, advance(stepped, now.instant)) => stepped,
             _ => now,
         };
-        if now.instant.since(stepped.instant) >= Self::BELIEVED_AFTER {
+        if now.instant.since(stepped.instant) >= Self::ACCEPT_JUMP_AFTER {
             self.base = Some(now);
             self.stepped = None;
             return now.wall;

@@ -29,8 +29,7 @@ pub enum LogError {
     TooManyOpenFiles { operation: String },
     /// A range of records is corrupt on disk. The rest of the log is readable.
     #[error("the records from offset {} up to {} (exclusive) are corrupt on disk: {reason}", .offsets.start, .offsets.end)]
-    // RENAME Damaged Corrupt
-    Damaged {
+    Corrupt {
         /// The offsets that cannot be read.
         offsets: Range<Offset>,
         reason: String,
@@ -84,14 +83,12 @@ impl LogError {
 }
 
 /// Converts an I/O error to a [`LogError`] that describes the failed operation.
-// RENAME Doing IoContext
-pub(crate) trait Doing<T> {
-    // RENAME doing context
-    fn doing(self, operation: impl FnOnce() -> String) -> Result<T, LogError>;
+pub(crate) trait IoContext<T> {
+    fn context(self, operation: impl FnOnce() -> String) -> Result<T, LogError>;
 }
 
-impl<T> Doing<T> for io::Result<T> {
-    fn doing(self, operation: impl FnOnce() -> String) -> Result<T, LogError> {
+impl<T> IoContext<T> for io::Result<T> {
+    fn context(self, operation: impl FnOnce() -> String) -> Result<T, LogError> {
         self.map_err(|source| LogError::storage(operation(), source))
     }
 }

@@ -1,7 +1,6 @@
 //! A bounded cache of open segment files, which keeps the process within its file descriptor limit.
 
-// RENAME sparing evicting_disk
-mod sparing;
+mod evicting_disk;
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::io;
@@ -12,7 +11,7 @@ use environment::{Disk, File, OpenMode};
 use types::Offset;
 
 use crate::names::FileKind;
-use sparing::SparingDisk;
+use evicting_disk::EvictingDisk;
 
 /// Identifies a file while its log is open, even if the log's directory is renamed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -31,16 +30,15 @@ pub(crate) struct FileKey {
 pub struct FileCache {
     disk: Arc<dyn Disk>,
     capacity: usize,
-    cached: Arc<Cached>,
+    cached: Arc<SharedEntries>,
 }
 
 /// The cache entries, protected by a leaf lock.
 #[derive(Debug, Default)]
-// RENAME Cached SharedEntries
-struct Cached(Mutex<Open>);
+struct SharedEntries(Mutex<CacheEntries>);
 
-impl Cached {
-    fn lock(&self) -> MutexGuard<'_, Open> {
+impl SharedEntries {
+    fn lock(&self) -> MutexGuard<'_, CacheEntries> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -54,7 +52,7 @@ impl Cached {
         {
             closed.extend(open.files.remove(&oldest));
         }
-        open.note_evicted(&closed);
+        open.track_evicted(&closed);
         // Release the lock first, because closing a file is a system call.
         drop(open);
         !closed.is_empty()
@@ -62,8 +60,7 @@ impl Cached {
 }
 
 #[derive(Debug, Default)]
-// RENAME Open CacheEntries
-struct Open {
+struct CacheEntries {
     files: HashMap<FileKey, Slot>,
     /// Eviction queue. Contains every key of `files`, and possibly stale keys.
     order: VecDeque<FileKey>,
@@ -72,9 +69,8 @@ struct Open {
     next_log: u64,
 }
 
-impl Open {
-    // RENAME note_evicted track_evicted
-    fn note_evicted(&mut self, slots: &[Slot]) {
+impl CacheEntries {
+    fn track_evicted(&mut self, slots: &[Slot]) {
         if self.evicted.len() == self.evicted.capacity() {
             self.forget_closed();
         }
@@ -98,9 +94,9 @@ impl FileCache {
     /// Creates a cache that keeps at most `capacity` files of `disk` open.
     #[must_use]
     pub fn new(disk: Arc<dyn Disk>, capacity: usize) -> Self {
-        let cached = Arc::<Cached>::default();
+        let cached = Arc::<SharedEntries>::default();
         Self {
-            disk: Arc::new(SparingDisk {
+            disk: Arc::new(EvictingDisk {
                 disk,
                 cached: Arc::clone(&cached),
             }),
@@ -130,7 +126,7 @@ impl FileCache {
         open.evicted.len()
     }
 
-    fn lock(&self) -> MutexGuard<'_, Open> {
+    fn lock(&self) -> MutexGuard<'_, CacheEntries> {
         self.cached.lock()
     }
 
@@ -182,8 +178,8 @@ impl FileCache {
                 closed.extend(open.files.remove(&oldest));
             }
         }
-        open.note_evicted(&closed);
-        let Open { files, order, .. } = &mut *open;
+        open.track_evicted(&closed);
+        let CacheEntries { files, order, .. } = &mut *open;
         if order.len() > 2 * files.len() + 64 {
             let mut seen = HashSet::with_capacity(files.len());
             order.retain(|key| files.contains_key(key) && seen.insert(*key));

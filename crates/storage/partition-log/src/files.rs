@@ -6,8 +6,8 @@ use std::sync::Arc;
 use environment::{Disk, File, OpenMode};
 use types::{Offset, TopicPartition};
 
-use crate::environment::Environment;
-use crate::error::{Doing, LogError};
+use crate::environment::DirectoryState;
+use crate::error::{IoContext, LogError};
 use crate::file_cache::FileKey;
 use crate::names::{FileKind, file_name};
 
@@ -15,13 +15,13 @@ use crate::names::{FileKind, file_name};
 /// cache.
 #[derive(Clone, Debug)]
 pub(crate) struct LogFiles {
-    pub(crate) environment: Arc<Environment>,
+    pub(crate) environment: Arc<DirectoryState>,
     pub(crate) partition: TopicPartition,
     log: u64,
 }
 
 impl LogFiles {
-    pub(crate) fn new(environment: Arc<Environment>, partition: TopicPartition) -> Self {
+    pub(crate) fn new(environment: Arc<DirectoryState>, partition: TopicPartition) -> Self {
         let log = environment.files.register_log();
         Self {
             environment,
@@ -72,7 +72,7 @@ impl LogFiles {
         self.environment
             .files
             .get(self.key(base, kind), path, mode)
-            .doing(|| format!("opening {}", path().display()))
+            .context(|| format!("opening {}", path().display()))
     }
 
     /// Removes a file from the cache, because it is about to be renamed or deleted or will not be
@@ -89,7 +89,7 @@ impl LogFiles {
             let path = self.path(&name);
             let deleted = self.path(&format!("{name}{}", crate::names::DELETED));
             allow_missing(self.disk().rename(&path, &deleted))
-                .doing(|| format!("renaming {}", path.display()))?;
+                .context(|| format!("renaming {}", path.display()))?;
         }
         Ok(())
     }
@@ -99,14 +99,14 @@ impl LogFiles {
         let path = self.path(from);
         self.disk()
             .rename(&path, &self.path(to))
-            .doing(|| format!("renaming {}", path.display()))
+            .context(|| format!("renaming {}", path.display()))
     }
 
     /// Flushes the partition directory (blocking).
     pub(crate) fn sync_directory(&self) -> Result<(), LogError> {
         let directory = self.directory();
         let flushed = self.disk().sync_dir(&directory);
-        flushed.doing(|| format!("flushing {}", directory.display()))
+        flushed.context(|| format!("flushing {}", directory.display()))
     }
 
     /// Returns whether the log must no longer be written to, because its log directory is closed.
@@ -118,7 +118,7 @@ impl LogFiles {
     pub(crate) fn names(&self) -> Result<Vec<String>, LogError> {
         let directory = self.directory();
         let entries = self.disk().list(&directory);
-        let entries = entries.doing(|| format!("listing {}", directory.display()))?;
+        let entries = entries.context(|| format!("listing {}", directory.display()))?;
         Ok(entries.into_iter().map(|entry| entry.name).collect())
     }
 
@@ -135,7 +135,7 @@ impl LogFiles {
     pub(crate) fn remove(&self, name: &str) -> Result<(), LogError> {
         let path = self.path(name);
         allow_missing(self.disk().remove_file(&path))
-            .doing(|| format!("removing {}", path.display()))
+            .context(|| format!("removing {}", path.display()))
     }
 }
 

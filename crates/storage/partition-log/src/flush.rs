@@ -13,7 +13,7 @@ use environment::{Disk, File};
 use types::{Instant, Offset};
 
 use crate::environment::LogState;
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::log::{Flush, FlushScope, FlushState, PartitionLog};
 use crate::names::{FileKind, LEADER_EPOCHS, PARTITION_METADATA, file_name};
 
@@ -157,7 +157,7 @@ impl PartitionLog {
                 .files
                 .disk()
                 .open(&path, environment::OpenMode::ReadWrite);
-            files.push(file.doing(|| format!("opening {}", path.display()))?);
+            files.push(file.context(|| format!("opening {}", path.display()))?);
             self.flush.epochs_written = false;
         }
         for segment in self.segments.iter_mut().take(next).skip(first) {
@@ -169,7 +169,7 @@ impl PartitionLog {
                 .files
                 .disk()
                 .open(&path, environment::OpenMode::ReadWrite);
-            files.push(file.doing(|| format!("opening {}", path.display()))?);
+            files.push(file.context(|| format!("opening {}", path.display()))?);
             self.flush.directory_changed = true;
         }
         let changed = std::mem::take(&mut self.flush.directory_changed);
@@ -200,7 +200,7 @@ impl PartitionLog {
         let flushed = in_flight.min(up_to);
         if flushed > self.recovery_point {
             self.recovery_point = flushed;
-            self.note(LogState::Open);
+            self.publish_state(LogState::Open);
         }
     }
 
@@ -209,7 +209,7 @@ impl PartitionLog {
     ///
     /// After an error, the log does not count as cleanly closed.
     pub fn close_clean(&mut self) -> Result<(), LogError> {
-        if self.exists && self.is_behind() {
+        if self.exists && self.has_unflushed_state() {
             self.flush_blocking()?;
         }
         self.finish_close();
@@ -219,13 +219,13 @@ impl PartitionLog {
     /// Writes all in-memory state without flushing. The caller must then flush the whole volume and
     /// call [`PartitionLog::finish_close`], with no appends in between.
     pub fn begin_close(&mut self) -> Result<(), LogError> {
-        if self.exists && self.is_behind() {
+        if self.exists && self.has_unflushed_state() {
             if self.epochs_unsaved && self.epochs.is_some() {
                 // Remove the old file first, because ext4 flushes a file that is renamed over
                 // another. After a crash in between, the epochs are rebuilt from the batches.
                 self.files.remove(LEADER_EPOCHS)?;
             }
-            self.write_last()?;
+            self.write_in_memory_state()?;
             self.release_files();
         }
         Ok(())
@@ -238,24 +238,22 @@ impl PartitionLog {
         }
         self.recovery_point = self.log_end;
         self.flush = FlushState {
-            found_end: self.flush.found_end,
+            startup_end_offset: self.flush.startup_end_offset,
             ..FlushState::default()
         };
         self.release_files();
-        self.forget_loaded();
-        self.note(LogState::Closed);
+        self.unload_state();
+        self.publish_state(LogState::Closed);
     }
 
     /// Returns whether any data or state may not be durable yet.
-    // RENAME is_behind has_unflushed_state
-    fn is_behind(&self) -> bool {
+    fn has_unflushed_state(&self) -> bool {
         let beside = self.epochs_unsaved || self.flush.epochs_written || self.flush.id_written;
         self.writer.is_some() || self.log_end > self.recovery_point || beside
     }
 
     /// Writes the state that exists only in memory. Returns the active segment's index files.
-    // RENAME write_last write_in_memory_state
-    fn write_last(&mut self) -> Result<Vec<Arc<dyn File>>, LogError> {
+    fn write_in_memory_state(&mut self) -> Result<Vec<Arc<dyn File>>, LogError> {
         let mut files = Vec::new();
         if self.writer.is_some() {
             self.seal()?;
@@ -274,7 +272,7 @@ impl PartitionLog {
     }
 
     fn flush_blocking(&mut self) -> Result<(), LogError> {
-        let mut files = self.write_last()?;
+        let mut files = self.write_in_memory_state()?;
         files.extend(self.files_to_flush(self.log_end)?);
         for kind in [FileKind::Snapshot, FileKind::Window] {
             let path = self.files.path(&file_name(self.log_end, kind));
@@ -287,7 +285,7 @@ impl PartitionLog {
         }
         for file in files {
             file.sync_data()
-                .doing(|| format!("flushing {}", self.path().display()))?;
+                .context(|| format!("flushing {}", self.path().display()))?;
         }
         Ok(())
     }
@@ -309,12 +307,11 @@ impl PartitionLog {
             self.save_epochs()?;
             self.release_reserved()?;
         }
-        self.forget_loaded();
+        self.unload_state();
         Ok(())
     }
 
-    // RENAME forget_loaded unload_state
-    fn forget_loaded(&mut self) {
+    fn unload_state(&mut self) {
         self.writer = None;
         self.producers = None;
         if !self.epochs_unsaved {

@@ -3,7 +3,7 @@
 use environment::{Entry, OpenMode};
 use types::{Now, Offset};
 
-use crate::error::{Doing as _, LogError};
+use crate::error::{IoContext as _, LogError};
 use crate::log::PartitionLog;
 use crate::names::{INCOMPLETE, LOST_FILES, START_ADVANCED};
 
@@ -48,8 +48,7 @@ impl PartitionLog {
 
     /// Durably records that files have disappeared, because the next start could not detect it
     /// again.
-    // RENAME note_lost_files record_lost_files
-    pub(crate) fn note_lost_files(&mut self) -> Result<(), LogError> {
+    pub(crate) fn record_lost_files(&mut self) -> Result<(), LogError> {
         self.has_lost_files = true;
         let written = self.ensure_directory();
         match written.and_then(|()| self.write_marker(LOST_FILES)) {
@@ -60,8 +59,7 @@ impl PartitionLog {
     }
 
     /// Records that the lost records were restored, or that no other replica can supply them.
-    // RENAME forget_lost_files clear_lost_files
-    pub fn forget_lost_files(&mut self) -> Result<(), LogError> {
+    pub fn clear_lost_files(&mut self) -> Result<(), LogError> {
         match std::mem::take(&mut self.has_lost_files) {
             true => self.files.remove(LOST_FILES),
             false => Ok(()),
@@ -77,9 +75,8 @@ impl PartitionLog {
 
     /// Records that the start was advanced on purpose. Logs that were never compacted need no
     /// marker, and a full disk must not prevent the deletion that frees it.
-    // RENAME note_start_advanced record_start_advanced
-    pub(crate) fn note_start_advanced(&mut self) -> Result<(), LogError> {
-        if self.exists && !self.was_start_advanced && self.may_have_holes() {
+    pub(crate) fn record_start_advanced(&mut self) -> Result<(), LogError> {
+        if self.exists && !self.was_start_advanced && self.may_have_gaps() {
             match self.create_start_marker() {
                 Err(error) if error.is_disk_failure() => return Err(error),
                 written => self.was_start_advanced = written.is_ok(),
@@ -93,16 +90,16 @@ impl PartitionLog {
     fn create_start_marker(&self) -> Result<(), LogError> {
         let path = self.files.path(START_ADVANCED);
         let opened = self.files.disk().open(&path, OpenMode::Truncate);
-        let file = opened.doing(|| format!("creating {}", path.display()))?;
+        let file = opened.context(|| format!("creating {}", path.display()))?;
         let environment = &self.files.environment;
         environment.flush_before_log_starts(self.files.directory());
         let written = file.write_all_at(&[b"0\n"], 0);
-        written.doing(|| format!("writing {}", path.display()))
+        written.context(|| format!("writing {}", path.display()))
     }
 
     fn write_marker(&self, name: &str) -> Result<(), LogError> {
         let path = self.files.path(name);
         let written = self.files.disk().write_atomically(&path, b"0\n");
-        written.doing(|| format!("writing {}", path.display()))
+        written.context(|| format!("writing {}", path.display()))
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use environment::File;
 
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 
 /// A fixed-size index entry.
 pub(crate) trait Entry: Copy + std::fmt::Debug {
@@ -103,8 +103,7 @@ const BLOCK_ENTRIES: u32 = 512;
 
 impl<E: Entry> Index<E> {
     /// Creates an index for an existing file of size `bytes`, ignoring a trailing partial entry.
-    // RENAME stored from_file_size
-    pub(crate) fn stored(bytes: u64) -> Self {
+    pub(crate) fn from_file_size(bytes: u64) -> Self {
         let on_disk = u32::try_from(bytes / E::SIZE).unwrap_or(u32::MAX);
         Self {
             on_disk,
@@ -151,8 +150,7 @@ impl<E: Entry> Index<E> {
 
     /// Returns the number of entries that satisfy `holds`, and the last of them. As for
     /// [`slice::partition_point`], those entries must form a prefix.
-    // RENAME prefix partition_point
-    pub(crate) fn prefix(
+    pub(crate) fn partition_point(
         &self,
         holds: impl Fn(&E) -> bool,
         file: impl FnOnce() -> Result<Arc<dyn File>, LogError>,
@@ -185,7 +183,7 @@ impl<E: Entry> Index<E> {
         }
         let position = u64::from(self.on_disk) * E::SIZE;
         file.write_all_at(&[&bytes], position)
-            .doing(|| "writing an index".into())?;
+            .context(|| "writing an index".into())?;
         self.on_disk += u32::try_from(self.tail.len()).unwrap_or(u32::MAX);
         self.tail = Vec::new();
         Ok(())
@@ -203,7 +201,7 @@ impl<E: Entry> Index<E> {
         if entries < u64::from(self.on_disk) {
             file()?
                 .set_len(entries * E::SIZE)
-                .doing(|| "truncating an index".into())?;
+                .context(|| "truncating an index".into())?;
             self.on_disk = u32::try_from(entries).unwrap_or(u32::MAX);
             self.tail = Vec::new();
         } else {
@@ -221,7 +219,7 @@ fn read_entry<E: Entry>(file: &dyn File, number: u32) -> Result<E, LogError> {
     let size = usize::try_from(E::SIZE).unwrap_or(bytes.len());
     let (entry, _) = bytes.split_at_mut(size);
     file.read_exact_at(entry, u64::from(number) * E::SIZE)
-        .doing(|| "reading an index".into())?;
+        .context(|| "reading an index".into())?;
     Ok(E::decode(entry))
 }
 
@@ -245,7 +243,7 @@ fn search<E: Entry>(
     let size = usize::try_from(E::SIZE).unwrap_or(1);
     let mut bytes = vec![0; usize::try_from(high - from).unwrap_or(0) * size];
     file.read_exact_at(&mut bytes, u64::from(from) * E::SIZE)
-        .doing(|| "reading an index".into())?;
+        .context(|| "reading an index".into())?;
     let block: Vec<E> = bytes.chunks_exact(size).map(E::decode).collect();
     let held = block.partition_point(holds);
     let count = u64::from(from) + held as u64;

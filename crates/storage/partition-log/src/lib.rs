@@ -20,8 +20,7 @@
 mod append;
 mod compaction;
 mod config;
-// RENAME damage corruption
-mod damage;
+mod corruption;
 mod deletion;
 mod directory;
 mod environment;
@@ -49,15 +48,13 @@ mod scan;
 mod scrub;
 mod segment;
 mod state;
-// RENAME text text_files
-mod text;
-// RENAME times time_lookup
-mod times;
+mod text_files;
+mod time_lookup;
 mod transaction_index;
 mod truncation;
 
-pub use append::{Appended, LeaderBatch};
-pub use compaction::{Cleanable, Cleaned, Cleaning, CleaningProgress, CleaningTerms};
+pub use append::{AppendInfo, LeaderBatch};
+pub use compaction::{Cleanable, Cleaning, CleaningOptions, CleaningProgress, CleaningStats};
 pub use config::LogConfig;
 pub use deletion::{Deletion, DeletionCause};
 pub use directory::{
@@ -68,9 +65,10 @@ pub use error::LogError;
 pub use extent::Extent;
 pub use file_cache::FileCache;
 pub use log::{
-    Flush, FlushScope, FoundTimestamp, PartitionLog, ReadOutcome, ReadRequest, Recovery, Retained,
+    Flush, FlushScope, PartitionLog, ReadOutcome, ReadRequest, Recovery, RetentionOutcome,
+    TimestampAndOffset,
 };
 pub use names::DirectoryKind;
 pub use removal::Removal;
 pub use repair::Repair;
-pub use scrub::{Scrub, ScrubPlace, Scrubbed};
+pub use scrub::{Scrub, ScrubOutcome, ScrubPosition};

@@ -13,17 +13,17 @@ use types::{Instant, LeaderEpoch, Offset, Timestamp, TopicId, TopicPartition};
 
 use crate::compaction::ClaimSlot;
 use crate::config::LogConfig;
-use crate::damage::Damage;
+use crate::corruption::CorruptRange;
 use crate::deletion::Deletion;
-use crate::directory::{mark_stray, move_away};
+use crate::directory::{mark_stray, rename_partition_directory};
 use crate::environment::LogState;
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
 use crate::names::{DirectoryKind, FileKind, PARTITION_METADATA, file_name};
 use crate::read::PositionCache;
 use crate::reservation::Reservation;
 use crate::segment::Segment;
-use crate::text;
+use crate::text_files;
 
 /// The result of log recovery.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -31,17 +31,14 @@ pub struct Recovery {
     /// Whether the log was scanned. A cleanly closed log is not.
     pub scanned: bool,
     /// Size of the torn or incomplete unflushed tail that was truncated.
-    // RENAME cut_bytes truncated_bytes
-    pub cut_bytes: u64,
+    pub truncated_bytes: u64,
     /// The offset at which the log was truncated, if it was.
-    // RENAME cut_at truncated_at
-    pub cut_at: Option<Offset>,
+    pub truncated_at: Option<Offset>,
     /// After a machine crash, the offset below which the log is exactly as it was last written.
     /// Above it, truncated records may have reappeared. `None` if no write can have been lost.
     pub flushed_end: Option<Offset>,
     /// Corrupt offset ranges. Reading them fails, but the rest of the log is readable.
-    // RENAME damaged corrupt_ranges
-    pub damaged: Vec<Range<Offset>>,
+    pub corrupt_ranges: Vec<Range<Offset>>,
     /// Offsets below the start or above the end of the log whose files have disappeared.
     pub missing: Option<Range<Offset>>,
 }
@@ -75,8 +72,7 @@ pub struct ReadOutcome {
 
 /// The result of a timestamp lookup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME FoundTimestamp TimestampAndOffset
-pub struct FoundTimestamp {
+pub struct TimestampAndOffset {
     pub timestamp: Timestamp,
     pub offset: Offset,
     /// Leader epoch of the record's batch.
@@ -85,8 +81,7 @@ pub struct FoundTimestamp {
 
 /// The result of a retention pass.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-// RENAME Retained RetentionOutcome
-pub struct Retained {
+pub struct RetentionOutcome {
     /// Number of deleted segments.
     pub dropped_segments: usize,
     /// Total size of the deleted segments.
@@ -139,11 +134,9 @@ pub struct PartitionLog {
     /// Offsets of the producer snapshots found at startup. Cleared when a snapshot is written.
     pub(crate) found_snapshots: Option<Box<[Offset]>>,
     /// Known corrupt ranges, sorted by offset.
-    // RENAME damaged corrupt_ranges
-    pub(crate) damaged: Vec<Damage>,
+    pub(crate) corrupt_ranges: Vec<CorruptRange>,
     /// Caches, by the start of a corrupt range, the first offset of the oldest transaction open there.
-    // RENAME open_at_damage open_transaction_cache
-    pub(crate) open_at_damage: Vec<(Offset, Option<Offset>)>,
+    pub(crate) open_transaction_cache: Vec<(Offset, Option<Offset>)>,
     /// Removal deadline and base offset of each deleted segment whose files still exist.
     pub(crate) dropped: VecDeque<(Instant, Offset)>,
     /// Deletions that `take_deletions` has not returned yet.
@@ -198,8 +191,7 @@ pub(crate) struct FlushState {
     pub(crate) id_written: bool,
     /// Log end offset at startup, lowered by truncations. Records below it may be on disk even if
     /// they are above the recovery point.
-    // RENAME found_end startup_end_offset
-    pub(crate) found_end: Offset,
+    pub(crate) startup_end_offset: Offset,
 }
 
 impl PartitionLog {
@@ -287,9 +279,8 @@ impl PartitionLog {
 
     /// Returns the known corrupt offset ranges in ascending order.
     #[must_use]
-    // RENAME damaged corrupt_ranges
-    pub fn damaged(&self) -> Vec<Range<Offset>> {
-        self.damaged
+    pub fn corrupt_ranges(&self) -> Vec<Range<Offset>> {
+        self.corrupt_ranges
             .iter()
             .map(|damage| damage.offsets.clone())
             .collect()
@@ -309,17 +300,17 @@ impl PartitionLog {
         self.files
             .disk()
             .create_dir_all(&directory)
-            .doing(|| format!("creating {}", directory.display()))?;
-        match self.topic_id.filter(|_| self.is_named()) {
+            .context(|| format!("creating {}", directory.display()))?;
+        match self.topic_id.filter(|_| self.is_in_new_logs_file()) {
             Some(topic_id) => {
                 let path = self.files.path(PARTITION_METADATA);
                 self.files
                     .disk()
                     .open(&path, environment::OpenMode::Truncate)
                     .and_then(|file| {
-                        file.write_all_at(&[&text::write_partition_metadata(topic_id)], 0)
+                        file.write_all_at(&[&text_files::write_partition_metadata(topic_id)], 0)
                     })
-                    .doing(|| format!("writing {}", path.display()))?;
+                    .context(|| format!("writing {}", path.display()))?;
                 self.flush.id_written = true;
             }
             None => self.write_topic_id()?,
@@ -327,17 +318,16 @@ impl PartitionLog {
         self.exists = true;
         self.flush.directory_changed = true;
         self.flush.parent_changed = true;
-        self.note(LogState::Open);
+        self.publish_state(LogState::Open);
         Ok(())
     }
 
     /// Returns whether the topic ID is durable in `.highwater-new-logs`, so that
     /// `partition.metadata` can be restored after a machine crash.
-    // RENAME is_named is_in_new_logs_file
-    pub(crate) fn is_named(&self) -> bool {
+    pub(crate) fn is_in_new_logs_file(&self) -> bool {
         let new_logs = &self.files.environment.new_logs;
         self.topic_id
-            .is_some_and(|topic_id| new_logs.holds(&self.files.partition, topic_id))
+            .is_some_and(|topic_id| new_logs.contains(&self.files.partition, topic_id))
     }
 
     /// Writes and flushes `partition.metadata`. It must be durable before any record, so that a
@@ -347,7 +337,7 @@ impl PartitionLog {
             return Ok(());
         };
         let path = self.files.path(PARTITION_METADATA);
-        let content = text::write_partition_metadata(topic_id);
+        let content = text_files::write_partition_metadata(topic_id);
         let write = || {
             let file = self
                 .files
@@ -357,17 +347,16 @@ impl PartitionLog {
             file.sync_data()?;
             self.files.disk().sync_dir(&self.files.directory())
         };
-        write().doing(|| format!("writing {}", path.display()))
+        write().context(|| format!("writing {}", path.display()))
     }
 
     /// Publishes the log's offsets and state to the log directory for the next checkpoint.
-    // RENAME note publish_state
-    pub(crate) fn note(&self, state: LogState) {
+    pub(crate) fn publish_state(&self, state: LogState) {
         if self.exists {
             // Checkpoint the log start offset even if it equals the first segment's base offset,
             // because a crash may restore deleted segments.
             let log_start = Some(self.log_start).filter(|start| *start > Offset::ZERO);
-            self.files.environment.note(
+            self.files.environment.publish_log_state(
                 &self.files.partition,
                 self.recovery_point,
                 log_start,
@@ -387,7 +376,8 @@ impl PartitionLog {
                 &self.files.partition,
                 self.topic_id.unwrap_or(TopicId::ZERO),
             );
-            let path = move_away(environment, partition, id, DirectoryKind::Delete)?;
+            let path =
+                rename_partition_directory(environment, partition, id, DirectoryKind::Delete)?;
             environment.schedule_removal(path, due);
         }
         self.abandon();
@@ -436,8 +426,8 @@ impl PartitionLog {
             epochs_unsaved: false,
             producers: None,
             found_snapshots: None,
-            damaged: Vec::new(),
-            open_at_damage: Vec::new(),
+            corrupt_ranges: Vec::new(),
+            open_transaction_cache: Vec::new(),
             dropped: VecDeque::new(),
             deletions: Vec::new(),
             positions: PositionCache::default(),
@@ -461,8 +451,7 @@ impl PartitionLog {
     /// segment may never be scanned again, so a crash must not restore the removed bytes. Below the
     /// startup end offset, the same batches may be appended again with another leader epoch, and no
     /// CRC would detect a page that mixes both versions.
-    // RENAME cut_log_file truncate_log_file
-    pub(crate) fn cut_log_file(
+    pub(crate) fn truncate_log_file(
         &mut self,
         index: usize,
         position: u64,
@@ -474,10 +463,10 @@ impl PartitionLog {
         };
         let file = self.files.open(base, FileKind::Log)?;
         file.set_len(position)
-            .doing(|| format!("truncating {name}"))?;
-        if offset <= self.recovery_point || offset < self.flush.found_end {
-            self.flush.found_end = self.flush.found_end.min(offset);
-            file.sync_data().doing(|| format!("flushing {name}"))?;
+            .context(|| format!("truncating {name}"))?;
+        if offset <= self.recovery_point || offset < self.flush.startup_end_offset {
+            self.flush.startup_end_offset = self.flush.startup_end_offset.min(offset);
+            file.sync_data().context(|| format!("flushing {name}"))?;
         }
         // A flush in flight may have run before the truncation.
         self.flush.in_flight = self.flush.in_flight.map(|end| end.min(base));

@@ -9,7 +9,7 @@ use std::ops::Range;
 use environment::Entry;
 use types::Offset;
 
-use crate::damage::Damage;
+use crate::corruption::CorruptRange;
 use crate::error::LogError;
 use crate::log::PartitionLog;
 use crate::names::{DELETED, FileKind, parse_file_name};
@@ -37,8 +37,7 @@ pub(crate) fn suspect_segments(entries: &[Entry]) -> BTreeSet<Offset> {
 impl PartitionLog {
     /// Returns the offsets of lost segments below the first one. `recorded_start` is the log start
     /// offset in the checkpoint.
-    // RENAME lost_start find_lost_prefix
-    pub(crate) fn lost_start(
+    pub(crate) fn find_lost_prefix(
         &self,
         suspects: &BTreeSet<Offset>,
         recorded_start: Offset,
@@ -61,7 +60,7 @@ impl PartitionLog {
                 continue;
             };
             let (segment, size, next) = (segment.base, segment.size, next.base);
-            if next <= self.log_start || self.damage_at(base).is_some() {
+            if next <= self.log_start || self.corrupt_range_at(base).is_some() {
                 continue;
             }
             let end = match self.find_end_of(index) {
@@ -71,20 +70,25 @@ impl PartitionLog {
             };
             // Otherwise the index was left behind by a truncation or by compaction.
             if end == base {
-                self.damaged.push(Damage {
+                self.corrupt_ranges.push(CorruptRange {
                     offsets: base..next,
                     segment,
                     bytes: size..size,
                 });
-                self.damaged.sort_by_key(|damage| damage.offsets.start);
-                self.save_damage()?;
+                self.corrupt_ranges
+                    .sort_by_key(|damage| damage.offsets.start);
+                self.save_corrupt_ranges()?;
             }
         }
         Ok(())
     }
 
     /// Moves a lost range into a new segment if `len` more bytes do not fit into the one before it.
-    pub(crate) fn make_room_for(&mut self, damage: Damage, len: u64) -> Result<Damage, LogError> {
+    pub(crate) fn make_room_for(
+        &mut self,
+        damage: CorruptRange,
+        len: u64,
+    ) -> Result<CorruptRange, LogError> {
         let Some((index, previous)) = self.segment_at(damage.segment) else {
             return Ok(damage);
         };
@@ -106,15 +110,19 @@ impl PartitionLog {
             self.truncations += 1;
             self.positions.clear();
         }
-        let moved = Damage {
+        let moved = CorruptRange {
             offsets: damage.offsets.clone(),
             segment: base,
             bytes: 0..0,
         };
-        for known in self.damaged.iter_mut().filter(|known| **known == damage) {
+        for known in self
+            .corrupt_ranges
+            .iter_mut()
+            .filter(|known| **known == damage)
+        {
             known.clone_from(&moved);
         }
-        self.save_damage()?;
+        self.save_corrupt_ranges()?;
         Ok(moved)
     }
 }

@@ -64,8 +64,7 @@ pub(crate) const LEADER_EPOCHS: &str = "leader-epoch-checkpoint";
 /// Contains the topic ID.
 pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
 /// Lists the known corrupt ranges. Kafka ignores it.
-// RENAME DAMAGED_RANGES CORRUPT_RANGES
-pub(crate) const DAMAGED_RANGES: &str = "damaged-ranges";
+pub(crate) const CORRUPT_RANGES: &str = "damaged-ranges";
 /// Present while a log is copied from its leader again; ignored by Kafka.
 pub(crate) const INCOMPLETE: &str = "incomplete-copy";
 /// Present once records of a compacted log were deleted on purpose; ignored by Kafka.

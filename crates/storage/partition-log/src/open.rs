@@ -10,13 +10,13 @@ use types::{Now, Offset, Timestamp, TopicId, TopicPartition};
 
 use crate::config::LogConfig;
 use crate::directory::Restart;
-use crate::environment::{Environment, LogState};
-use crate::error::{Doing, LogError};
+use crate::environment::{DirectoryState, LogState};
+use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
 use crate::log::{PartitionLog, Recovery, Writer};
 use crate::lost_segments::suspect_segments;
 use crate::names::{
-    CLEANED, DAMAGED_RANGES, DELETED, FileKind, SWAP, TEMPORARY, file_name, file_path,
+    CLEANED, CORRUPT_RANGES, DELETED, FileKind, SWAP, TEMPORARY, file_name, file_path,
     parse_file_name,
 };
 use crate::scan::{BatchScan, HeaderScan};
@@ -24,8 +24,7 @@ use crate::segment::Segment;
 use crate::state::snapshots_among;
 
 /// Sizes of a segment's files, by kind.
-// RENAME Lengths FileSizes
-type Lengths = BTreeMap<FileKind, u64>;
+type FileSizes = BTreeMap<FileKind, u64>;
 
 /// The content of a partition directory.
 struct Listing {
@@ -36,7 +35,7 @@ struct Listing {
 
 impl PartitionLog {
     pub(crate) fn open(
-        environment: Arc<Environment>,
+        environment: Arc<DirectoryState>,
         partition: &TopicPartition,
         topic_id: Option<TopicId>,
         config: Arc<LogConfig>,
@@ -44,20 +43,20 @@ impl PartitionLog {
         now: Now,
     ) -> Result<(Self, Recovery), LogError> {
         // Take the first clock reading, against which later jumps are detected.
-        environment.bounded_wall(now);
-        let known = environment.known(partition);
+        environment.retention_time(now);
+        let known = environment.log_offsets(partition);
         let files = LogFiles::new(environment, partition.clone());
         let mut log = Self::absent(files, config, topic_id);
-        let Some(Listing { entries, suspects }) = log.tidy()? else {
+        let Some(Listing { entries, suspects }) = log.clean_up_and_list()? else {
             return Ok((log, Recovery::default()));
         };
         log.exists = true;
         log.load_markers(&entries);
-        log.flush.id_written = log.is_named();
-        let orphans = log.find_segments(&entries, now.wall);
+        log.flush.id_written = log.is_in_new_logs_file();
+        let orphans = log.load_segments(&entries, now.wall);
         log.found_snapshots = Some(snapshots_among(entries.iter().map(|it| &it.name)).into());
-        if entries.iter().any(|entry| entry.name == DAMAGED_RANGES) {
-            log.load_damage()?;
+        if entries.iter().any(|entry| entry.name == CORRUPT_RANGES) {
+            log.load_corrupt_ranges()?;
         }
         let first = log
             .segments
@@ -84,9 +83,9 @@ impl PartitionLog {
                 ..log.recover(recovery_point, warm)?
             }
         };
-        recovery.missing = log.lost_start(&suspects, known.log_start.unwrap_or_default());
+        recovery.missing = log.find_lost_prefix(&suspects, known.log_start.unwrap_or_default());
         if recovery.missing.is_some() {
-            log.note_lost_files()?;
+            log.record_lost_files()?;
         }
         log.mark_lost_segments(&suspects)?;
         // Orphaned indexes are the evidence of a lost segment, so remove them only after the loss
@@ -95,22 +94,21 @@ impl PartitionLog {
         if has_lost_indexes {
             match log.rebuild_malformed_indexes() {
                 // The first read that needs an index tries again.
-                Err(LogError::DiskFull { .. } | LogError::Damaged { .. }) => {}
+                Err(LogError::DiskFull { .. } | LogError::Corrupt { .. }) => {}
                 other => other?,
             }
         }
-        recovery.damaged = log.damaged();
-        log.flush.found_end = log.log_end;
-        log.start_at_least(now)?;
+        recovery.corrupt_ranges = log.corrupt_ranges();
+        log.flush.startup_end_offset = log.log_end;
+        log.ensure_end_reaches_start(now)?;
         log.assert_invariants();
-        log.note(LogState::Open);
+        log.publish_state(LogState::Open);
         Ok((log, recovery))
     }
 
     /// Cleans up operations that an earlier run did not finish. Returns `None` if the directory
     /// does not exist.
-    // RENAME tidy clean_up_and_list
-    fn tidy(&self) -> Result<Option<Listing>, LogError> {
+    fn clean_up_and_list(&self) -> Result<Option<Listing>, LogError> {
         let directory = self.files.directory();
         let list = || match self.files.disk().list(&directory) {
             Ok(entries) => Ok(Some(entries)),
@@ -184,7 +182,7 @@ impl PartitionLog {
             self.files
                 .disk()
                 .rename(&from, &to)
-                .doing(|| format!("renaming {}", from.display()))?;
+                .context(|| format!("renaming {}", from.display()))?;
         }
         Ok(())
     }
@@ -194,7 +192,7 @@ impl PartitionLog {
         let path = self.files.path(name);
         let file = self.files.disk().open(&path, environment::OpenMode::Read);
         let mut scan = BatchScan::new(
-            file.doing(|| format!("opening {}", path.display()))?,
+            file.context(|| format!("opening {}", path.display()))?,
             0,
             len,
         );
@@ -206,10 +204,9 @@ impl PartitionLog {
     }
 
     /// Loads the segments, and returns the files that have no matching `.log` file.
-    // RENAME find_segments load_segments
-    fn find_segments(&mut self, entries: &[Entry], now: Timestamp) -> Vec<(Offset, FileKind)> {
+    fn load_segments(&mut self, entries: &[Entry], now: Timestamp) -> Vec<(Offset, FileKind)> {
         let mut orphans = Vec::new();
-        let mut found: BTreeMap<Offset, Lengths> = BTreeMap::new();
+        let mut found: BTreeMap<Offset, FileSizes> = BTreeMap::new();
         for entry in entries.iter().filter(|entry| !entry.is_dir) {
             if let Some((base, kind)) = parse_file_name(&entry.name) {
                 found.entry(base).or_default().insert(kind, entry.len);
@@ -222,7 +219,7 @@ impl PartitionLog {
             };
             let length = |kind| lengths.get(&kind).copied();
             let (index, times) = (length(FileKind::OffsetIndex), length(FileKind::TimeIndex));
-            let mut segment = Segment::found(base, size, index, times, now);
+            let mut segment = Segment::from_file_sizes(base, size, index, times, now);
             segment.has_aborted = length(FileKind::TransactionIndex).is_some_and(|len| len > 0);
             self.segments.push(segment);
         }
@@ -249,7 +246,7 @@ impl PartitionLog {
             return Ok(true);
         };
         let damaged_end = self
-            .damaged
+            .corrupt_ranges
             .last()
             .map_or(Offset::ZERO, |damage| damage.offsets.end);
         let point = recovery_point.filter(|point| *point > base);
@@ -262,7 +259,7 @@ impl PartitionLog {
             (Err(LogError::Inconsistent(_)), Some(_)) => return Ok(false),
             (found, _) => found?,
         };
-        self.must_roll = damaged_end == self.log_end && !self.damaged.is_empty();
+        self.must_roll = damaged_end == self.log_end && !self.corrupt_ranges.is_empty();
         self.recovery_point = self.log_end;
         Ok(true)
     }
@@ -295,7 +292,7 @@ impl PartitionLog {
         limit: u64,
         offset: Offset,
     ) -> Result<Offset, LogError> {
-        let mut position = self.floor(index, offset)?;
+        let mut position = self.floor_position(index, offset)?;
         let Some(segment) = self.segments.get(index) else {
             return Ok(self.log_end);
         };
@@ -305,13 +302,13 @@ impl PartitionLog {
         let mut scan = HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
         let mut end = segment.base;
         while position < segment.size.min(limit) {
-            if let Some(damage) = self.damage_from(segment.base, position)
+            if let Some(damage) = self.next_corrupt_range(segment.base, position)
                 && damage.bytes.contains(&position)
             {
                 (position, end) = (damage.bytes.end, damage.offsets.end);
                 continue;
             }
-            let header = scan.at(position, segment.base, end)?.map_err(|bad| {
+            let header = scan.read_at(position, segment.base, end)?.map_err(|bad| {
                 LogError::Inconsistent(format!(
                     "{} at byte {} of {}, although the log was closed cleanly: delete the file .kafka_cleanshutdown from the log \
                      directory and start again, so that the log is recovered",
@@ -333,7 +330,7 @@ impl PartitionLog {
         }
         // Publish first and check second, so that either a concurrent close of the directory sees
         // an open log, or this log sees the close.
-        self.note(LogState::Open);
+        self.publish_state(LogState::Open);
         let environment = &self.files.environment;
         if environment.is_closed_for(&self.files.partition) {
             return Err(LogError::Closed);
@@ -357,7 +354,7 @@ impl PartitionLog {
             if segment.first_timestamp.is_none() && segment.size > 0 {
                 let file = self.files.open(segment.base, FileKind::Log)?;
                 let first =
-                    HeaderScan::new(file, segment.size).at(0, segment.base, segment.base)?;
+                    HeaderScan::new(file, segment.size).read_at(0, segment.base, segment.base)?;
                 segment.first_timestamp = first.ok().map(|header| header.max_timestamp);
             }
         }
@@ -381,13 +378,13 @@ impl PartitionLog {
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
         let mut expected = base;
         while rebuilt.size < size {
-            if let Some(damage) = self.damage_from(base, rebuilt.size)
+            if let Some(damage) = self.next_corrupt_range(base, rebuilt.size)
                 && damage.bytes.contains(&rebuilt.size)
             {
                 (rebuilt.size, expected) = (damage.bytes.end, damage.offsets.end);
                 continue;
             }
-            match scan.at(rebuilt.size, base, expected)? {
+            match scan.read_at(rebuilt.size, base, expected)? {
                 Ok(header) => {
                     rebuilt.index_batch(&header, &config);
                     expected = header.next_offset();
@@ -414,8 +411,7 @@ impl PartitionLog {
 
     /// Restarts the log at its log start offset if that is above the log end offset. This happens
     /// when a crash loses the tail of the log after records were deleted.
-    // RENAME start_at_least ensure_end_reaches_start
-    fn start_at_least(&mut self, now: Now) -> Result<(), LogError> {
+    fn ensure_end_reaches_start(&mut self, now: Now) -> Result<(), LogError> {
         if self.log_start > self.log_end {
             let start = self.log_start;
             self.truncate_fully_and_start_at(start, now)?;

@@ -12,7 +12,7 @@ use codec::{Piece, Records};
 use environment::{Entry, OpenMode};
 use types::{Now, Offset};
 
-use crate::error::{Doing as _, LogError};
+use crate::error::{IoContext as _, LogError};
 use crate::files::allow_missing;
 use crate::log::PartitionLog;
 use crate::names::{DELETED, FileKind, ORPHANED, PREVIOUS, file_name, parse_file_name};
@@ -39,7 +39,7 @@ impl PartitionLog {
         if self.previous_segments.is_empty() && self.size_bytes() > 0 {
             let path = self.files.path(&log_name(self.log_end, PREVIOUS));
             let created = self.files.disk().open(&path, OpenMode::Create);
-            created.doing(|| format!("creating {}", path.display()))?;
+            created.context(|| format!("creating {}", path.display()))?;
             self.previous_segments.push(self.log_end);
         }
         Ok(self.previous_segments.first().copied().unwrap_or_default())
@@ -61,7 +61,7 @@ impl PartitionLog {
             && *self.previous_segments.get(1).unwrap_or(&base) <= offset
         {
             self.release_first_previous(&log_name(base, DELETED))?;
-            self.drop_later(base, &[], now)?;
+            self.schedule_segment_removal(base, &[], now)?;
         }
         Ok(())
     }
@@ -87,7 +87,7 @@ impl PartitionLog {
         let base = self.previous_segments.remove(0);
         let from = self.files.path(&log_name(base, PREVIOUS));
         allow_missing(self.files.disk().rename(&from, &self.files.path(new_name)))
-            .doing(|| format!("renaming {}", from.display()))
+            .context(|| format!("renaming {}", from.display()))
     }
 
     /// Reads valid batches from the previous segments, starting with the first that ends above
@@ -123,13 +123,13 @@ impl PartitionLog {
         let file = match self.files.disk().open(&path, OpenMode::Read) {
             // An operator may have deleted it to free space.
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            opened => opened.doing(reading)?,
+            opened => opened.context(reading)?,
         };
-        let len = file.len().doing(reading)?;
+        let len = file.len().context(reading)?;
         let mut headers = HeaderScan::new(Arc::clone(&file), len);
         let mut position = 0;
         while position < len {
-            match headers.at(position, base, base)? {
+            match headers.read_at(position, base, base)? {
                 Ok(header) if header.next_offset() <= from => {
                     position += header.size_in_bytes() as u64;
                 }

@@ -14,18 +14,17 @@ use crate::files::LogFiles;
 use crate::index::OffsetEntry;
 use crate::log::{PartitionLog, ReadOutcome, ReadRequest};
 use crate::names::FileKind;
-use crate::scan::{Bad, HeaderScan};
+use crate::scan::{HeaderScan, InvalidBytes};
 use crate::segment::Segment;
 
 /// Recently seen batch positions, which save sequential and tailing readers an index lookup.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PositionCache {
-    positions: VecDeque<KnownPosition>,
+    positions: VecDeque<CachedPosition>,
 }
 
 #[derive(Clone, Copy, Debug)]
-// RENAME KnownPosition CachedPosition
-struct KnownPosition {
+struct CachedPosition {
     /// The first batch at or after this offset starts at `position`, or will be appended there.
     offset: Offset,
     segment: Offset,
@@ -35,22 +34,21 @@ struct KnownPosition {
 impl PositionCache {
     const COUNT_MAX: usize = 16;
 
-    // RENAME note insert
-    pub(crate) fn note(&mut self, offset: Offset, segment: Offset, position: u64) {
+    pub(crate) fn insert(&mut self, offset: Offset, segment: Offset, position: u64) {
         if self.find(offset).is_some() {
             return;
         }
         if self.positions.len() == Self::COUNT_MAX {
             self.positions.pop_front();
         }
-        self.positions.push_back(KnownPosition {
+        self.positions.push_back(CachedPosition {
             offset,
             segment,
             position,
         });
     }
 
-    fn find(&self, offset: Offset) -> Option<KnownPosition> {
+    fn find(&self, offset: Offset) -> Option<CachedPosition> {
         self.positions
             .iter()
             .rev()
@@ -65,8 +63,7 @@ impl PositionCache {
 
 /// The location of a batch.
 #[derive(Clone, Copy, Debug)]
-// RENAME Located BatchLocation
-pub(crate) struct Located {
+pub(crate) struct BatchLocation {
     pub(crate) segment: usize,
     pub(crate) position: u64,
     /// `None` if the position was known without reading the header.
@@ -117,7 +114,7 @@ impl PartitionLog {
     /// Collects whole batches from `located` on, across segments.
     fn read_spans(
         &mut self,
-        located: &Located,
+        located: &BatchLocation,
         first_offset: Offset,
         request: &ReadRequest,
     ) -> Result<ReadOutcome, LogError> {
@@ -133,21 +130,21 @@ impl PartitionLog {
         let mut reached_end = false;
         while let Some(segment) = self.segments.get(cursor.segment) {
             let (base, size) = (segment.base, segment.size);
-            let span = match self.span(&mut cursor, up_to, budget, at_least_one) {
+            let span = match self.next_span(&mut cursor, up_to, budget, at_least_one) {
                 Ok(span) => span,
                 // Return the valid batches so far. The next read reports the corruption.
-                Err(LogError::Damaged { .. }) if !records.pieces.is_empty() => break,
+                Err(LogError::Corrupt { .. }) if !records.pieces.is_empty() => break,
                 Err(error) => return Err(error),
             };
             if span.len > 0 {
-                records.pieces.push(self.piece(base, &span)?);
+                records.pieces.push(self.file_range(base, &span)?);
                 budget = budget.saturating_sub(span.len);
                 at_least_one = false;
             }
             reached_end = span.reached_end;
             let more =
                 cursor.position == size && cursor.expected < up_to && budget > 0 && span.len > 0;
-            let is_damaged = self.damage_at(cursor.expected).is_some();
+            let is_damaged = self.corrupt_range_at(cursor.expected).is_some();
             if reached_end || !more || is_damaged || cursor.segment + 1 >= self.segments.len() {
                 break;
             }
@@ -159,7 +156,8 @@ impl PartitionLog {
         }
         if let Some(segment) = self.segments.get(cursor.segment) {
             let base = segment.base;
-            self.positions.note(cursor.expected, base, cursor.position);
+            self.positions
+                .insert(cursor.expected, base, cursor.position);
         }
         Ok(ReadOutcome {
             records,
@@ -171,7 +169,7 @@ impl PartitionLog {
 
     /// Fails if a batch begins above `expected` and overlaps what follows it. No checksum covers
     /// the base offset, and a reader would skip the records in between.
-    fn verify_gap(&self, located: &Located, expected: Offset) -> Result<(), LogError> {
+    fn verify_gap(&self, located: &BatchLocation, expected: Offset) -> Result<(), LogError> {
         let header = self.header_of(located)?;
         let Some(segment) = self.segments.get(located.segment) else {
             return Ok(());
@@ -183,20 +181,21 @@ impl PartitionLog {
         let mut limit = self.segment_end(located.segment);
         if next < segment.size {
             let file = self.files.open(segment.base, FileKind::Log)?;
-            let following = HeaderScan::new(file, segment.size).at(next, segment.base, expected)?;
+            let following =
+                HeaderScan::new(file, segment.size).read_at(next, segment.base, expected)?;
             limit = following.map_or(limit, |following| following.base_offset);
         }
         if header.next_offset() <= limit {
             return Ok(());
         }
-        let bad = Bad {
+        let bad = InvalidBytes {
             position: located.position,
             reason: format!(
                 "a batch ends at offset {}, but offset {limit} follows",
                 header.last_offset()
             ),
         };
-        Err(self.damaged_here(located.segment, expected, &bad))
+        Err(self.corruption_error(located.segment, expected, &bad))
     }
 
     pub(crate) fn out_of_range(&self, offset: Offset) -> LogError {
@@ -208,8 +207,7 @@ impl PartitionLog {
     }
 
     /// Converts a span to a file range for the response.
-    // RENAME piece file_range
-    fn piece(&self, base: Offset, span: &Span) -> Result<Piece, LogError> {
+    fn file_range(&self, base: Offset, span: &Span) -> Result<Piece, LogError> {
         let file = self.files.open(base, FileKind::Log)?;
         if let Some(error) = file.read_failure() {
             let path = self
@@ -229,8 +227,7 @@ impl PartitionLog {
 
     /// Determines the byte range to return from the cursor's segment, and advances the cursor past
     /// it.
-    // RENAME span next_span
-    fn span(
+    fn next_span(
         &mut self,
         cursor: &mut Cursor,
         up_to: Offset,
@@ -251,8 +248,8 @@ impl PartitionLog {
         let (limit, limit_offset) = match end {
             Ok(end) => end,
             // Corruption hides the end position, so advance batch by batch until it is reached.
-            Err(LogError::Damaged { .. }) => {
-                self.whole_batches(cursor, (size, up_to), budget, at_least_one)?;
+            Err(LogError::Corrupt { .. }) => {
+                self.advance_by_batches(cursor, (size, up_to), budget, at_least_one)?;
                 return Ok(Span {
                     start,
                     len: cursor.position - start,
@@ -262,7 +259,7 @@ impl PartitionLog {
             Err(error) => return Err(error),
         };
         let damage = self
-            .damage_from(base, start)
+            .next_corrupt_range(base, start)
             .map(|damage| (damage.bytes.start, damage.offsets.start));
         let (limit, limit_offset) = match damage {
             // Lost segments take no bytes, so they begin at the end of the file.
@@ -279,7 +276,7 @@ impl PartitionLog {
                 reached_end: ends_here,
             });
         }
-        self.whole_batches(cursor, (limit, limit_offset), budget, at_least_one)?;
+        self.advance_by_batches(cursor, (limit, limit_offset), budget, at_least_one)?;
         Ok(Span {
             start,
             len: cursor.position - start,
@@ -289,8 +286,7 @@ impl PartitionLog {
 
     /// Advances the cursor over the whole batches that fit into `budget`, stopping at the given
     /// position and offset or at corruption.
-    // RENAME whole_batches advance_by_batches
-    fn whole_batches(
+    fn advance_by_batches(
         &mut self,
         cursor: &mut Cursor,
         (limit, limit_offset): (u64, Offset),
@@ -299,7 +295,7 @@ impl PartitionLog {
     ) -> Result<(), LogError> {
         let start = cursor.position;
         let end = limit.min(start.saturating_add(budget));
-        let indexed = self.indexed(cursor.segment, |segment, files| {
+        let indexed = self.verified_index_lookup(cursor.segment, |segment, files| {
             segment.floor_of_position(files, end)
         })?;
         let Some(segment) = self.segments.get(cursor.segment) else {
@@ -314,7 +310,7 @@ impl PartitionLog {
             (position, expected) = (indexed, base);
         }
         loop {
-            let header = match scan.at(position, base, expected)? {
+            let header = match scan.read_at(position, base, expected)? {
                 Ok(header) => header,
                 // Return the valid batches so far. The next read reports the corruption.
                 Err(_) if cursor.position > start => return Ok(()),
@@ -324,7 +320,7 @@ impl PartitionLog {
                     (position, expected) = (start, cursor.expected);
                     continue;
                 }
-                Err(bad) => return Err(self.damaged_here(cursor.segment, expected, &bad)),
+                Err(bad) => return Err(self.corruption_error(cursor.segment, expected, &bad)),
             };
             if header.base_offset >= limit_offset {
                 if cursor.position == start && position > start {
@@ -368,7 +364,7 @@ impl PartitionLog {
         let size = self.segments.get(index).map_or(0, |segment| segment.size);
         Ok(match self.locate_in(index, up_to)? {
             Some(located) => {
-                self.positions.note(up_to, base, located.position);
+                self.positions.insert(up_to, base, located.position);
                 (located.position, up_to)
             }
             None => (size, up_to),
@@ -377,11 +373,11 @@ impl PartitionLog {
 
     /// Finds the batch that contains `offset`, or else the next batch. Returns `None` at the end of
     /// the log.
-    pub(crate) fn locate(&mut self, offset: Offset) -> Result<Option<Located>, LogError> {
+    pub(crate) fn locate(&mut self, offset: Offset) -> Result<Option<BatchLocation>, LogError> {
         if offset >= self.log_end {
             return Ok(None);
         }
-        if let Some(damage) = self.damage_at(offset) {
+        if let Some(damage) = self.corrupt_range_at(offset) {
             return Err(damage.error());
         }
         let Some(first) = self.segment_of(offset) else {
@@ -396,7 +392,7 @@ impl PartitionLog {
             && segment.base == mark.segment
             && mark.position < segment.size
         {
-            return Ok(Some(Located {
+            return Ok(Some(BatchLocation {
                 segment: first,
                 position: mark.position,
                 header: None,
@@ -411,16 +407,14 @@ impl PartitionLog {
     }
 
     /// Returns the position of a batch at or before the one that contains `offset`.
-    // RENAME floor floor_position
-    pub(crate) fn floor(&mut self, index: usize, offset: Offset) -> Result<u64, LogError> {
-        self.indexed(index, |segment, files| segment.floor(files, offset))
+    pub(crate) fn floor_position(&mut self, index: usize, offset: Offset) -> Result<u64, LogError> {
+        self.verified_index_lookup(index, |segment, files| segment.floor(files, offset))
     }
 
     /// Looks up a position in a segment's offset index. Indexes have no checksum and may contain
     /// garbage after a crash, so the entry is verified against the batch, and the index is rebuilt
     /// on a mismatch.
-    // RENAME indexed verified_index_lookup
-    fn indexed(
+    fn verified_index_lookup(
         &mut self,
         index: usize,
         look_up: impl Fn(&Segment, &LogFiles) -> Result<Option<OffsetEntry>, LogError>,
@@ -437,7 +431,7 @@ impl PartitionLog {
             if segment.size > 0 && position < segment.size {
                 let mut scan =
                     HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
-                let found = scan.at(position, segment.base, segment.base)?;
+                let found = scan.read_at(position, segment.base, segment.base)?;
                 if found
                     .is_ok_and(|header| segment.relative(header.last_offset()) == entry.relative)
                 {
@@ -454,13 +448,13 @@ impl PartitionLog {
         &mut self,
         index: usize,
         offset: Offset,
-    ) -> Result<Option<Located>, LogError> {
+    ) -> Result<Option<BatchLocation>, LogError> {
         let Some(segment) = self.segments.get(index) else {
             return Ok(None);
         };
         let (base, size) = (segment.base, segment.size);
         let mut position = if offset > base {
-            self.floor(index, offset)?
+            self.floor_position(index, offset)?
         } else {
             0
         };
@@ -473,27 +467,27 @@ impl PartitionLog {
         let mut follows = position == 0;
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
         while position < size {
-            if let Some(damage) = self.damage_from(base, position)
+            if let Some(damage) = self.next_corrupt_range(base, position)
                 && damage.bytes.contains(&position)
             {
                 (position, expected) = (damage.bytes.end, damage.offsets.end);
                 continue;
             }
-            let header = match scan.at(position, base, expected)? {
+            let header = match scan.read_at(position, base, expected)? {
                 Ok(header) => header,
-                Err(bad) => return Err(self.damaged_here(index, expected, &bad)),
+                Err(bad) => return Err(self.corruption_error(index, expected, &bad)),
             };
             let next = position + header.size_in_bytes() as u64;
             if follows && header.base_offset > expected && next < size {
                 // The CRC does not cover the base offset, so confirm the gap with the next batch.
-                let after = scan.at(next, base, header.next_offset())?;
+                let after = scan.read_at(next, base, header.next_offset())?;
                 if let Err(bad) = after {
-                    return Err(self.damaged_here(index, expected, &bad));
+                    return Err(self.corruption_error(index, expected, &bad));
                 }
             }
             follows = true;
             if header.last_offset() >= offset {
-                return Ok(Some(Located {
+                return Ok(Some(BatchLocation {
                     segment: index,
                     position,
                     header: Some(header),
@@ -520,7 +514,7 @@ impl PartitionLog {
         }
     }
 
-    pub(crate) fn header_of(&self, located: &Located) -> Result<BatchHeader, LogError> {
+    pub(crate) fn header_of(&self, located: &BatchLocation) -> Result<BatchHeader, LogError> {
         if let Some(header) = located.header {
             return Ok(header);
         }
@@ -531,8 +525,8 @@ impl PartitionLog {
         };
         let file = self.files.open(segment.base, FileKind::Log)?;
         let mut scan = HeaderScan::new(file, segment.size);
-        scan.at(located.position, segment.base, segment.base)?
-            .map_err(|bad| self.damaged_here(located.segment, segment.base, &bad))
+        scan.read_at(located.position, segment.base, segment.base)?
+            .map_err(|bad| self.corruption_error(located.segment, segment.base, &bad))
     }
 }
 

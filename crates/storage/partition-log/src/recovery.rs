@@ -12,8 +12,7 @@
 //! [`BatchScan::find_continuation`] finds the later batches that continue the log.
 
 mod header_checks;
-// RENAME rebuilt state
-mod rebuilt;
+mod state;
 
 use std::sync::Arc;
 
@@ -22,18 +21,17 @@ use records::{Batch, BatchHeader};
 use types::{LeaderEpoch, Offset};
 
 use crate::config::LogConfig;
-use crate::damage::Damage;
-use crate::error::{Doing, LogError};
+use crate::corruption::CorruptRange;
+use crate::error::{IoContext, LogError};
 use crate::log::{PartitionLog, Recovery};
 use crate::names::{FileKind, file_name};
-use crate::scan::{Bad, BatchScan};
+use crate::scan::{BatchScan, InvalidBytes};
 use crate::segment::Segment;
-use crate::state::{note_epoch, note_producer, parse_marker};
-use rebuilt::Rebuilt;
+use crate::state::{parse_marker, update_epochs, update_producers};
+use state::RecoveryState;
 
 /// Moves the scan to `position`, and returns the base offset and leader epoch of the batch there.
-// RENAME go_on_at resume_scan_at
-fn go_on_at(
+fn resume_scan_at(
     scan: &mut BatchScan,
     position: u64,
     base: Offset,
@@ -51,36 +49,28 @@ fn go_on_at(
 /// How the scan of a segment ended.
 enum ScanEnd {
     /// The segment was scanned to its end.
-    // RENAME Whole Complete
-    Whole,
+    Complete,
     /// The segment was truncated, and all later segments must be removed.
-    // RENAME Cut Truncated
-    Cut,
+    Truncated,
 }
 
 /// How recovery handles invalid bytes.
-// RENAME Verdict RecoveryAction
-enum Verdict {
+enum RecoveryAction {
     /// Mark the bytes up to this position as corrupt, and resume there.
     SkipTo(u64),
     /// Mark the rest of the segment as corrupt, up to this offset.
-    // RENAME RestUpTo SkipRest
-    RestUpTo(Offset),
+    SkipRest(Offset),
     /// The batches after this earlier corrupt range are misplaced. Extend the range to this
     /// position, and resume there.
-    // RENAME AllFrom ExtendToPosition
-    AllFrom(Damage, u64),
+    ExtendToPosition(CorruptRange, u64),
     /// The batches after this earlier corrupt range are misplaced. Extend the range to the end of
     /// the segment and to this offset.
-    // RENAME RestFromUpTo ExtendToOffset
-    RestFromUpTo(Damage, Offset),
+    ExtendToOffset(CorruptRange, Offset),
     /// Extend this earlier corrupt range over everything scanned so far and the rest of the
     /// segment.
-    // RENAME RestFrom ExtendToSegmentEnd
-    RestFrom(Damage),
+    ExtendToSegmentEnd(CorruptRange),
     /// Truncate the log here.
-    // RENAME Cut Truncate
-    Cut,
+    Truncate,
 }
 
 impl PartitionLog {
@@ -97,8 +87,8 @@ impl PartitionLog {
                 self.snapshot_at_base(index, &rebuilt.producers)?;
             }
             let mut end = self.scan_segment(index, warm, &mut rebuilt)?;
-            if !warm && matches!(end, ScanEnd::Whole) {
-                end = self.check_hole(index, &mut rebuilt.recovery);
+            if !warm && matches!(end, ScanEnd::Complete) {
+                end = self.check_segment_gap(index, &mut rebuilt.recovery);
             }
             let is_last = index + 1 >= self.segments.len();
             if let Some(sealed) = self.segments.get_mut(index).filter(|_| !is_last) {
@@ -106,14 +96,14 @@ impl PartitionLog {
                 sealed.save_indexes(&self.files)?;
             }
             index += 1;
-            if matches!(end, ScanEnd::Cut) {
+            if matches!(end, ScanEnd::Truncated) {
                 self.drop_segments_from(index)?;
             }
         }
-        self.release_left_over()?;
-        self.lost_end();
-        if !self.damaged.is_empty() {
-            self.save_damage()?;
+        self.release_stale_reservation()?;
+        self.mark_lost_tail();
+        if !self.corrupt_ranges.is_empty() {
+            self.save_corrupt_ranges()?;
         }
         self.finish(rebuilt)
     }
@@ -124,20 +114,20 @@ impl PartitionLog {
     /// Deriving that state may read batches below the recovery point. If they are corrupt, their
     /// segment is scanned too, because only a scan can delimit the corruption and continue after
     /// it.
-    fn begin_scan(&mut self) -> Result<(usize, Rebuilt), LogError> {
+    fn begin_scan(&mut self) -> Result<(usize, RecoveryState), LogError> {
         let mut first = self.segment_of(self.recovery_point).unwrap_or(0);
         loop {
             let segment = self.segments.get(first);
             let base = segment.map_or(self.log_start, |segment| segment.base);
             self.log_end = base;
             // The scan detects the corrupt ranges in these segments again.
-            self.damaged.retain(|damage| damage.segment < base);
+            self.corrupt_ranges.retain(|damage| damage.segment < base);
             match self.state_below(base) {
                 Ok(rebuilt) => {
                     self.remove_snapshots_from(base.next())?;
                     return Ok((first, rebuilt));
                 }
-                Err(LogError::Damaged { offsets, .. }) if first > 0 => {
+                Err(LogError::Corrupt { offsets, .. }) if first > 0 => {
                     let damaged = self.segment_of(offsets.start).unwrap_or(0);
                     first = damaged.min(first - 1);
                 }
@@ -147,17 +137,17 @@ impl PartitionLog {
     }
 
     /// Loads the leader epochs and the producer state as of offset `base`.
-    fn state_below(&mut self, base: Offset) -> Result<Rebuilt, LogError> {
-        let written = self.written_epochs()?.unwrap_or_default();
+    fn state_below(&mut self, base: Offset) -> Result<RecoveryState, LogError> {
+        let written = self.read_epoch_checkpoint()?.unwrap_or_default();
         let epochs = self.read_epochs(base)?;
         let producers = self.read_producers(base)?;
         let recovery = Recovery {
             scanned: true,
             ..Recovery::default()
         };
-        Ok(Rebuilt {
+        Ok(RecoveryState {
             epochs,
-            written,
+            checkpointed_epochs: written,
             producers,
             gap: None,
             recovery,
@@ -182,11 +172,11 @@ impl PartitionLog {
         &mut self,
         index: usize,
         warm: bool,
-        rebuilt: &mut Rebuilt,
+        rebuilt: &mut RecoveryState,
     ) -> Result<ScanEnd, LogError> {
         let config = Arc::clone(&self.config);
         let Some(segment) = self.segments.get_mut(index) else {
-            return Ok(ScanEnd::Whole);
+            return Ok(ScanEnd::Complete);
         };
         let base = segment.base;
         if base < self.log_end {
@@ -200,7 +190,7 @@ impl PartitionLog {
         self.log_end = base;
         rebuilt.gap = None;
         let file = self.files.open(base, FileKind::Log)?;
-        let len = file.len().doing(|| "reading a segment".into())?;
+        let len = file.len().context(|| "reading a segment".into())?;
         let mut scan = BatchScan::new(file, 0, len);
         while let Some(next) = scan.next(base, self.log_end)? {
             let placed = match next {
@@ -212,7 +202,7 @@ impl PartitionLog {
                 Err(bad) => {
                     scan.seek(bad.position);
                     if let Some(end) =
-                        self.handle_bad(index, &bad, &mut scan, len, warm, rebuilt)?
+                        self.handle_invalid_bytes(index, &bad, &mut scan, len, warm, rebuilt)?
                     {
                         return Ok(end);
                     }
@@ -222,42 +212,42 @@ impl PartitionLog {
             let header = batch.header();
             let position = self.segments.get(index).map_or(0, |segment| segment.size);
             // Legacy messages have no leader epoch.
-            let is_left_over = !batch.is_old_format() && self.is_left_over(header, &rebuilt.epochs);
+            let is_left_over =
+                !batch.is_old_format() && self.is_stale_batch(header, &rebuilt.epochs);
             if !warm && is_left_over {
-                self.cut_file(index, position, len, rebuilt)?;
-                return Ok(ScanEnd::Cut);
+                self.truncate_recovered_segment(index, position, len, rebuilt)?;
+                return Ok(ScanEnd::Truncated);
             }
-            if self.reaches_into_next(index, header) {
+            if self.overlaps_next_segment(index, header) {
                 if self.next_is_newer(index + 1, header.leader_epoch)? {
-                    self.cut_file(index, position, len, rebuilt)?;
-                    return Ok(ScanEnd::Whole);
+                    self.truncate_recovered_segment(index, position, len, rebuilt)?;
+                    return Ok(ScanEnd::Complete);
                 }
                 self.drop_segments_from(index + 1)?;
             }
-            self.take_in(index, &batch, &config, rebuilt)?;
+            self.apply_recovered_batch(index, &batch, &config, rebuilt)?;
         }
-        Ok(ScanEnd::Whole)
+        Ok(ScanEnd::Complete)
     }
 
     /// Updates the indexes, leader epochs and producer state for a valid batch.
-    // RENAME take_in apply_recovered_batch
-    fn take_in(
+    fn apply_recovered_batch(
         &mut self,
         index: usize,
         batch: &Batch,
         config: &LogConfig,
-        rebuilt: &mut Rebuilt,
+        rebuilt: &mut RecoveryState,
     ) -> Result<(), LogError> {
         let header = batch.header();
         let has_gap = header.base_offset > self.log_end;
-        let may_have_holes = has_gap && self.may_have_holes();
+        let may_have_holes = has_gap && self.may_have_gaps();
         if may_have_holes {
             // Only the checkpoint knows about epochs whose batches were all removed by compaction.
-            rebuilt.note_epochs_within(&(self.log_end..header.base_offset), header.leader_epoch);
+            rebuilt.restore_epochs_within(&(self.log_end..header.base_offset), header.leader_epoch);
         }
         if let Some(segment) = self.segments.get_mut(index) {
             if has_gap && !may_have_holes {
-                rebuilt.gap.get_or_insert(Damage {
+                rebuilt.gap.get_or_insert(CorruptRange {
                     offsets: self.log_end..header.base_offset,
                     segment: segment.base,
                     bytes: segment.size..segment.size,
@@ -265,7 +255,7 @@ impl PartitionLog {
             }
             segment.index_batch(header, config);
         }
-        note_epoch(&mut rebuilt.epochs, header);
+        update_epochs(&mut rebuilt.epochs, header);
         self.log_end = header.next_offset();
         if header.has_producer() {
             let marker = if header.is_control() {
@@ -273,7 +263,7 @@ impl PartitionLog {
             } else {
                 None
             };
-            if let Some(aborted) = note_producer(&mut rebuilt.producers, header, marker) {
+            if let Some(aborted) = update_producers(&mut rebuilt.producers, header, marker) {
                 self.write_aborted(&aborted)?;
             }
         }
@@ -283,121 +273,118 @@ impl PartitionLog {
     /// Handles a gap between the end of a segment and the next segment's base offset. Unless
     /// compaction explains the gap, the segment has lost its tail. The log is truncated there if
     /// the tail was unflushed; otherwise the gap is recorded as corrupt.
-    // RENAME check_hole check_segment_gap
-    fn check_hole(&mut self, index: usize, recovery: &mut Recovery) -> ScanEnd {
+    fn check_segment_gap(&mut self, index: usize, recovery: &mut Recovery) -> ScanEnd {
         let Some(next) = self.segments.get(index + 1).map(|next| next.base) else {
-            return ScanEnd::Whole;
+            return ScanEnd::Complete;
         };
         let (from, point) = (self.log_end, self.recovery_point);
         if from >= next {
-            return ScanEnd::Whole;
+            return ScanEnd::Complete;
         }
         if self.is_cleaned_to(next) {
-            return ScanEnd::Whole;
+            return ScanEnd::Complete;
         }
         if from >= point {
-            recovery.cut_at.get_or_insert(from);
-            return ScanEnd::Cut;
+            recovery.truncated_at.get_or_insert(from);
+            return ScanEnd::Truncated;
         }
-        if !self.may_have_holes()
+        if !self.may_have_gaps()
             && let Some(segment) = self.segments.get(index)
         {
-            self.damaged.push(Damage {
+            self.corrupt_ranges.push(CorruptRange {
                 offsets: from..next,
                 segment: segment.base,
                 bytes: segment.size..segment.size,
             });
         }
-        ScanEnd::Whole
+        ScanEnd::Complete
     }
 
     /// Chooses and applies the action for invalid bytes. Returns `None` if the scan of this segment
     /// continues.
-    // RENAME handle_bad handle_invalid_bytes
-    fn handle_bad(
+    fn handle_invalid_bytes(
         &mut self,
         index: usize,
-        bad: &Bad,
+        bad: &InvalidBytes,
         scan: &mut BatchScan,
         len: u64,
         warm: bool,
-        rebuilt: &mut Rebuilt,
+        rebuilt: &mut RecoveryState,
     ) -> Result<Option<ScanEnd>, LogError> {
         let (base, from) = (self.base_of(index), self.log_end);
-        match self.judge(index, scan, warm, rebuilt.gap.as_ref())? {
-            Verdict::SkipTo(position) => {
-                let (next, epoch) = go_on_at(scan, position, base, from)?;
-                self.damaged.push(Damage {
+        match self.choose_action(index, scan, warm, rebuilt.gap.as_ref())? {
+            RecoveryAction::SkipTo(position) => {
+                let (next, epoch) = resume_scan_at(scan, position, base, from)?;
+                self.corrupt_ranges.push(CorruptRange {
                     offsets: from..next,
                     segment: base,
                     bytes: bad.position..position,
                 });
-                rebuilt.note_epochs_within(&(from..next), epoch);
+                rebuilt.restore_epochs_within(&(from..next), epoch);
                 self.set_size(index, position);
                 self.log_end = next;
                 Ok(None)
             }
-            Verdict::RestUpTo(end) if end == from => {
+            RecoveryAction::SkipRest(end) if end == from => {
                 // No offsets are missing, so these bytes are not part of the log.
-                self.cut_file(index, bad.position, len, rebuilt)?;
-                Ok(Some(ScanEnd::Whole))
+                self.truncate_recovered_segment(index, bad.position, len, rebuilt)?;
+                Ok(Some(ScanEnd::Complete))
             }
-            Verdict::RestUpTo(end) => {
-                self.damaged.push(Damage {
+            RecoveryAction::SkipRest(end) => {
+                self.corrupt_ranges.push(CorruptRange {
                     offsets: from..end,
                     segment: base,
                     bytes: bad.position..len,
                 });
-                rebuilt.note_epochs_within(&(from..end), LeaderEpoch(i32::MAX));
+                rebuilt.restore_epochs_within(&(from..end), LeaderEpoch(i32::MAX));
                 self.set_size(index, len);
                 self.log_end = end;
                 self.must_roll = index + 1 == self.segments.len();
-                Ok(Some(ScanEnd::Whole))
+                Ok(Some(ScanEnd::Complete))
             }
-            Verdict::AllFrom(first, position) => {
-                let (next, epoch) = go_on_at(scan, position, base, from)?;
+            RecoveryAction::ExtendToPosition(first, position) => {
+                let (next, epoch) = resume_scan_at(scan, position, base, from)?;
                 if next > from {
-                    rebuilt.note_again(&(first.offsets.start..next), epoch);
+                    rebuilt.reset_epochs_within(&(first.offsets.start..next), epoch);
                 }
-                self.give_up_from(index, first, position, next)?;
+                self.extend_corrupt_range(index, first, position, next)?;
                 rebuilt.gap = None;
                 Ok(None)
             }
-            Verdict::RestFromUpTo(first, end) => {
-                rebuilt.note_again(&(first.offsets.start..end), LeaderEpoch(i32::MAX));
-                self.give_up_from(index, first, len, end)?;
+            RecoveryAction::ExtendToOffset(first, end) => {
+                rebuilt.reset_epochs_within(&(first.offsets.start..end), LeaderEpoch(i32::MAX));
+                self.extend_corrupt_range(index, first, len, end)?;
                 rebuilt.gap = None;
                 self.must_roll = index + 1 == self.segments.len();
-                Ok(Some(ScanEnd::Whole))
+                Ok(Some(ScanEnd::Complete))
             }
-            Verdict::RestFrom(first) => {
-                self.give_up_from(index, first, len, from)?;
+            RecoveryAction::ExtendToSegmentEnd(first) => {
+                self.extend_corrupt_range(index, first, len, from)?;
                 self.must_roll = index + 1 == self.segments.len();
-                Ok(Some(ScanEnd::Whole))
+                Ok(Some(ScanEnd::Complete))
             }
-            Verdict::Cut => {
-                self.cut_file(index, bad.position, len, rebuilt)?;
-                Ok(Some(ScanEnd::Cut))
+            RecoveryAction::Truncate => {
+                self.truncate_recovered_segment(index, bad.position, len, rebuilt)?;
+                Ok(Some(ScanEnd::Truncated))
             }
         }
     }
 
     /// Extends the corrupt range `first` to `position`, where the log continues at offset `next`.
-    // RENAME give_up_from extend_corrupt_range
-    fn give_up_from(
+    fn extend_corrupt_range(
         &mut self,
         index: usize,
-        first: Damage,
+        first: CorruptRange,
         position: u64,
         next: Offset,
     ) -> Result<(), LogError> {
         self.log_end = next;
-        self.damaged
+        self.corrupt_ranges
             .retain(|it| it.segment != first.segment || it.offsets.start < first.offsets.start);
         if let Some(segment) = self.segments.get_mut(index) {
-            segment.cut(&self.files, first.bytes.start, first.offsets.start)?;
+            segment.truncate(&self.files, first.bytes.start, first.offsets.start)?;
         }
-        self.damaged.push(Damage {
+        self.corrupt_ranges.push(CorruptRange {
             offsets: first.offsets.start..next,
             bytes: first.bytes.start..position,
             ..first
@@ -408,16 +395,14 @@ impl PartitionLog {
 
     /// Returns whether a valid batch was truncated earlier and has reappeared after a crash. Its
     /// leader epoch is then lower than that of the preceding batches.
-    // RENAME is_left_over is_stale_batch
-    fn is_left_over(&self, header: &BatchHeader, epochs: &LeaderEpochs) -> bool {
+    fn is_stale_batch(&self, header: &BatchHeader, epochs: &LeaderEpochs) -> bool {
         let latest = epochs
             .latest()
             .map_or(LeaderEpoch::NONE, |latest| latest.epoch);
         header.base_offset >= self.recovery_point && header.leader_epoch < latest
     }
 
-    // RENAME reaches_into_next overlaps_next_segment
-    fn reaches_into_next(&self, index: usize, header: &BatchHeader) -> bool {
+    fn overlaps_next_segment(&self, index: usize, header: &BatchHeader) -> bool {
         self.segments
             .get(index + 1)
             .is_some_and(|next| header.last_offset() >= next.base)
@@ -435,29 +420,27 @@ impl PartitionLog {
         Ok(matches!(first, Some(Ok(batch)) if batch.header().leader_epoch > epoch))
     }
 
-    // RENAME cut_file truncate_recovered_segment
-    fn cut_file(
+    fn truncate_recovered_segment(
         &mut self,
         index: usize,
         position: u64,
         len: u64,
-        rebuilt: &mut Rebuilt,
+        rebuilt: &mut RecoveryState,
     ) -> Result<(), LogError> {
-        self.cut_log_file(index, position, self.log_end)?;
-        rebuilt.recovery.cut_bytes += len - position;
-        rebuilt.recovery.cut_at.get_or_insert(self.log_end);
+        self.truncate_log_file(index, position, self.log_end)?;
+        rebuilt.recovery.truncated_bytes += len - position;
+        rebuilt.recovery.truncated_at.get_or_insert(self.log_end);
         Ok(())
     }
 
     /// Chooses the action for the invalid bytes at the scan's position.
-    // RENAME judge choose_action
-    fn judge(
+    fn choose_action(
         &self,
         index: usize,
         scan: &mut BatchScan,
         warm: bool,
-        gap: Option<&Damage>,
-    ) -> Result<Verdict, LogError> {
+        gap: Option<&CorruptRange>,
+    ) -> Result<RecoveryAction, LogError> {
         let expected = self.log_end;
         let base = self.base_of(index);
         let was_flushed = expected < self.recovery_point;
@@ -467,13 +450,13 @@ impl PartitionLog {
             false => None,
         };
         // Batches after a corrupt range may be misplaced even if their offsets are in order.
-        let damaged = self.damaged.iter();
+        let damaged = self.corrupt_ranges.iter();
         let damaged = damaged.filter(|damage| damage.segment == base);
         let first = damaged.chain(gap).min_by_key(|it| it.offsets.start);
         if let Some(first) = first
-            && let Some(position) = scan.find_from(expected, base, found)?
+            && let Some(position) = scan.find_continuation(expected, base, found)?
         {
-            return Ok(Verdict::AllFrom(first.clone(), position));
+            return Ok(RecoveryAction::ExtendToPosition(first.clone(), position));
         }
         let next = self.segments.get(index + 1).filter(|_| must_be_there);
         let end = match next {
@@ -486,22 +469,22 @@ impl PartitionLog {
         if let (Some(gap), Some(first)) = (gap, first)
             && let Some(end) = end.or(must_be_there.then_some(expected))
             && (found.is_none() && end == expected
-                || scan.goes_back(base, gap.offsets.start..expected, found)?)
+                || scan.has_earlier_offsets_ahead(base, gap.offsets.start..expected, found)?)
         {
             return Ok(match found {
-                Some(position) => Verdict::AllFrom(first.clone(), position),
-                None => Verdict::RestFromUpTo(first.clone(), end),
+                Some(position) => RecoveryAction::ExtendToPosition(first.clone(), position),
+                None => RecoveryAction::ExtendToOffset(first.clone(), end),
             });
         }
         Ok(match (found, end, first) {
-            (Some(position), ..) => Verdict::SkipTo(position),
-            (None, Some(end), _) => Verdict::RestUpTo(end),
+            (Some(position), ..) => RecoveryAction::SkipTo(position),
+            (None, Some(end), _) => RecoveryAction::SkipRest(end),
             // No flushed offsets are missing, so the log ends here, unless the preceding batches
             // are misplaced.
             (None, None, Some(first)) if !scan.may_be_torn_at(expected)? => {
-                Verdict::RestFrom(first.clone())
+                RecoveryAction::ExtendToSegmentEnd(first.clone())
             }
-            _ => Verdict::Cut,
+            _ => RecoveryAction::Truncate,
         })
     }
 
@@ -519,14 +502,13 @@ impl PartitionLog {
 
     /// Records a corrupt range if the files end below the recovery point, which means that flushed
     /// records were lost.
-    // RENAME lost_end mark_lost_tail
-    fn lost_end(&mut self) {
+    fn mark_lost_tail(&mut self) {
         if self.log_end < self.recovery_point {
             let last = self.segments.last();
             let (segment, size) =
                 last.map_or((self.log_end, 0), |last: &Segment| (last.base, last.size));
             let offsets = self.log_end..self.recovery_point;
-            self.damaged.push(Damage {
+            self.corrupt_ranges.push(CorruptRange {
                 offsets,
                 segment,
                 bytes: size..size,
@@ -556,14 +538,13 @@ impl PartitionLog {
 
     /// Flushes the rebuilt transaction indexes. A later flush might skip them, because the recovery
     /// point may already be at the end of their segment.
-    // RENAME flush_aborted flush_transaction_indexes
-    fn flush_aborted(&mut self) -> Result<(), LogError> {
+    fn flush_transaction_indexes(&mut self) -> Result<(), LogError> {
         let mut is_any = false;
         for segment in &mut self.segments {
             if std::mem::take(&mut segment.has_unflushed_aborted) {
                 let file = self.files.open(segment.base, FileKind::TransactionIndex)?;
                 file.sync_data()
-                    .doing(|| "flushing a transaction index".into())?;
+                    .context(|| "flushing a transaction index".into())?;
                 is_any = true;
             }
         }
@@ -573,8 +554,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    fn finish(&mut self, mut rebuilt: Rebuilt) -> Result<Recovery, LogError> {
-        self.flush_aborted()?;
+    fn finish(&mut self, mut rebuilt: RecoveryState) -> Result<Recovery, LogError> {
+        self.flush_transaction_indexes()?;
         rebuilt.epochs.truncate_from_start(self.log_start);
         self.epochs = Some(Box::new(rebuilt.epochs));
         self.epochs_unsaved = true;
@@ -582,7 +563,7 @@ impl PartitionLog {
         self.producers = Some(Box::new(rebuilt.producers));
         self.recovery_point = self.recovery_point.min(self.log_end);
         self.flush.directory_changed = true;
-        rebuilt.recovery.damaged = self.damaged();
+        rebuilt.recovery.corrupt_ranges = self.corrupt_ranges();
         Ok(rebuilt.recovery)
     }
 }

@@ -13,8 +13,8 @@ use environment::File;
 use records::Batch;
 use types::{LeaderEpoch, Offset};
 
-use crate::damage::Damage;
-use crate::error::{Doing, LogError};
+use crate::corruption::CorruptRange;
+use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::{BatchScan, HeaderScan};
@@ -51,12 +51,14 @@ impl PartitionLog {
     /// leader epoch or size, an offset gap or an invalid CRC.
     pub fn repair(&mut self, from: Offset, batches: &[Batch]) -> Result<Repair, LogError> {
         let Some(damage) = self
-            .damaged
+            .corrupt_ranges
             .iter()
             .find(|damage| damage.offsets.start == from)
             .cloned()
         else {
-            return Err(refused(format!("no damaged range begins at offset {from}")));
+            return Err(invalid_replacement(format!(
+                "no damaged range begins at offset {from}"
+            )));
         };
         let whole = batches
             .iter()
@@ -74,20 +76,20 @@ impl PartitionLog {
         // corruption.
         let is_exact = fits && end == damage.offsets.end;
         if !is_exact && self.may_be_compacted_differently(from..end, &batches) {
-            return Err(refused(format!(
+            return Err(invalid_replacement(format!(
                 "offsets {from} to {end} are compacted differently on the other replica"
             )));
         }
-        let is_rest = self.is_rest(&damage);
+        let is_rest = self.is_segment_tail(&damage);
         // A missing tail is no reason to suspect the preceding batch.
         let is_lost = is_rest && damage.bytes.is_empty();
         if !fits && !is_lost && self.widen(&damage)? {
-            return Err(refused(format!(
+            return Err(invalid_replacement(format!(
                 "offsets {from} to {end} take {len} bytes on the other replica: the records next to them are damaged too"
             )));
         }
         if !fits && !is_rest {
-            return Err(refused(format!(
+            return Err(invalid_replacement(format!(
                 "offsets {} to {} take {len} bytes on the other replica, but {} bytes are damaged here: move the directory {} away \
                  and restart this broker, which then copies the whole replica",
                 from,
@@ -99,7 +101,7 @@ impl PartitionLog {
         let file = self.files.open(damage.segment, FileKind::Log)?;
         let parts: Vec<&[u8]> = batches.iter().map(|batch| batch.bytes().as_ref()).collect();
         file.write_all_at(&parts, written.start)
-            .doing(|| format!("repairing {}", self.path().display()))?;
+            .context(|| format!("repairing {}", self.path().display()))?;
         if is_rest && end == damage.offsets.end {
             self.end_segment_at(&damage, &*file, written.end)?;
         }
@@ -116,14 +118,13 @@ impl PartitionLog {
     fn may_be_compacted_differently(&self, range: Range<Offset>, batches: &[&Batch]) -> bool {
         let records = batches.iter().map(|it| i64::from(it.header().record_count));
         let lacks_records = records.sum::<i64>() < range.end - range.start;
-        self.may_have_holes() && (lacks_records || range.start < self.cleaned_end())
+        self.may_have_gaps() && (lacks_records || range.start < self.cleaned_end())
     }
 
     /// Returns whether a corrupt range extends to the end of its segment. Its size then need not
     /// match the replacement, because the file may have lost its tail or may end with unflushed
     /// garbage.
-    // RENAME is_rest is_segment_tail
-    fn is_rest(&self, damage: &Damage) -> bool {
+    fn is_segment_tail(&self, damage: &CorruptRange) -> bool {
         let found = self.segment_at(damage.segment);
         found.is_some_and(|(index, segment)| {
             damage.bytes.end == segment.size
@@ -134,7 +135,7 @@ impl PartitionLog {
     /// Truncates a segment after its repaired last batch.
     fn end_segment_at(
         &mut self,
-        damage: &Damage,
+        damage: &CorruptRange,
         file: &dyn File,
         end: u64,
     ) -> Result<(), LogError> {
@@ -142,13 +143,13 @@ impl PartitionLog {
             return Ok(());
         }
         file.set_len(end)
-            .doing(|| format!("repairing {}", self.path().display()))?;
+            .context(|| format!("repairing {}", self.path().display()))?;
         for segment in &mut self.segments {
             if segment.base == damage.segment {
                 segment.size = end;
             }
         }
-        for known in &mut self.damaged {
+        for known in &mut self.corrupt_ranges {
             if known == damage {
                 known.bytes.end = end;
             }
@@ -161,37 +162,38 @@ impl PartitionLog {
     ///
     /// The range is extended forward to the next corrupt range or offset gap in the segment. If
     /// there is none, it is extended backward to the previous gap, or by one batch.
-    fn widen(&mut self, damage: &Damage) -> Result<bool, LogError> {
-        let Some(mut wider) = self.widened_on(damage)? else {
+    fn widen(&mut self, damage: &CorruptRange) -> Result<bool, LogError> {
+        let Some(mut wider) = self.widen_forward(damage)? else {
             return Ok(false);
         };
         if wider == *damage {
-            let Some(start) = self.missing_before(damage)? else {
+            let Some(start) = self.widen_backward(damage)? else {
                 return Ok(false);
             };
             (wider.bytes.start, wider.offsets.start) = start;
         }
-        let within =
-            |it: &Damage| it.segment == wider.segment && wider.offsets.contains(&it.offsets.start);
-        self.damaged.retain(|it| !within(it) && it != damage);
-        self.damaged.push(wider);
-        self.damaged.sort_by_key(|damage| damage.offsets.start);
+        let within = |it: &CorruptRange| {
+            it.segment == wider.segment && wider.offsets.contains(&it.offsets.start)
+        };
+        self.corrupt_ranges.retain(|it| !within(it) && it != damage);
+        self.corrupt_ranges.push(wider);
+        self.corrupt_ranges
+            .sort_by_key(|damage| damage.offsets.start);
         self.positions.clear();
-        self.save_damage()?;
+        self.save_corrupt_ranges()?;
         Ok(true)
     }
 
     /// Returns the range extended to the next corrupt range or offset gap. Returns it unchanged if
     /// the rest of the segment is in order, and `None` if unknown corruption prevents a decision.
-    // RENAME widened_on widen_forward
-    fn widened_on(&self, damage: &Damage) -> Result<Option<Damage>, LogError> {
+    fn widen_forward(&self, damage: &CorruptRange) -> Result<Option<CorruptRange>, LogError> {
         let Some((index, segment)) = self.segment_at(damage.segment) else {
             return Ok(None);
         };
         let mut scan = HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
         let (mut position, mut expected) = (damage.bytes.end, damage.offsets.end);
         let (place, end) = loop {
-            if let Some(next) = self.damage_from(segment.base, position)
+            if let Some(next) = self.next_corrupt_range(segment.base, position)
                 && next.bytes.contains(&position)
             {
                 break (next.bytes.end, next.offsets.end);
@@ -199,11 +201,11 @@ impl PartitionLog {
             if position >= segment.size {
                 break (segment.size, self.segment_end(index));
             }
-            let Ok(header) = scan.at(position, segment.base, expected)? else {
+            let Ok(header) = scan.read_at(position, segment.base, expected)? else {
                 // The next corrupt range may have been recorded before the preceding batches were
                 // overwritten, so match it by offset. Unknown corruption is left for the next
                 // scrub.
-                let next = self.damage_from(segment.base, position);
+                let next = self.next_corrupt_range(segment.base, position);
                 match next.filter(|next| next.offsets.start == expected) {
                     Some(next) => break (next.bytes.end, next.offsets.end),
                     None => return Ok(None),
@@ -228,22 +230,21 @@ impl PartitionLog {
     /// That batch is suspect because its first bytes, which the CRC does not cover, may be followed
     /// by the body of another batch. It is not added if the range already starts with a valid
     /// batch, because that step was taken before.
-    // RENAME missing_before widen_backward
-    fn missing_before(&self, damage: &Damage) -> Result<Option<(u64, Offset)>, LogError> {
+    fn widen_backward(&self, damage: &CorruptRange) -> Result<Option<(u64, Offset)>, LogError> {
         let base = damage.segment;
         let file = self.files.open(base, FileKind::Log)?;
         let mut scan = HeaderScan::new(file, damage.bytes.start);
         let (mut position, mut expected) = (0, base);
         let (mut missing, mut last) = (None, None);
         while position < damage.bytes.start {
-            if let Some(before) = self.damage_from(base, position)
+            if let Some(before) = self.next_corrupt_range(base, position)
                 && before.bytes.contains(&position)
             {
                 (position, expected) = (before.bytes.end, before.offsets.end);
                 (missing, last) = (None, None);
                 continue;
             }
-            let Ok(header) = scan.at(position, base, expected)? else {
+            let Ok(header) = scan.read_at(position, base, expected)? else {
                 return Ok(None);
             };
             if header.base_offset > expected {
@@ -254,17 +255,16 @@ impl PartitionLog {
             expected = header.next_offset();
         }
         Ok(match missing {
-            None if !self.begins_whole(damage)? => last,
+            None if !self.starts_with_valid_batch(damage)? => last,
             missing => missing,
         })
     }
 
     /// Returns whether a corrupt range starts with a valid batch that has the expected base offset.
-    // RENAME begins_whole starts_with_valid_batch
-    fn begins_whole(&self, damage: &Damage) -> Result<bool, LogError> {
+    fn starts_with_valid_batch(&self, damage: &CorruptRange) -> Result<bool, LogError> {
         let Range { start, end } = damage.bytes;
         let file = self.files.open(damage.segment, FileKind::Log)?;
-        let len = file.len().doing(|| "reading a segment".into())?;
+        let len = file.len().context(|| "reading a segment".into())?;
         let scan = BatchScan::new(file, start, end.min(len).max(start));
         let first = scan.peek(damage.segment, damage.offsets.start)?;
         Ok(first.is_some_and(|first| first.base_offset == damage.offsets.start))
@@ -276,7 +276,7 @@ impl PartitionLog {
         range: &Range<Offset>,
         batches: &[&Batch],
     ) -> Result<Offset, LogError> {
-        let compacted = self.may_have_holes();
+        let compacted = self.may_have_gaps();
         let epochs = self.epochs()?;
         // If an epoch started within the corrupt range, recovery recorded its start after the
         // range.
@@ -286,11 +286,11 @@ impl PartitionLog {
             let header = batch.header();
             batch
                 .verify_crc()
-                .map_err(|error| refused(error.to_string()))?;
+                .map_err(|error| invalid_replacement(error.to_string()))?;
             let follows =
                 header.base_offset == expected || (compacted && header.base_offset > expected);
             if !follows || header.last_offset() >= range.end || header.last_offset_delta < 0 {
-                return Err(refused(format!(
+                return Err(invalid_replacement(format!(
                     "the other replica has a batch of offsets {} to {}, but offset {expected} is next",
                     header.base_offset,
                     header.last_offset()
@@ -300,7 +300,7 @@ impl PartitionLog {
                 && epoch != header.leader_epoch
                 && following != Some(header.leader_epoch)
             {
-                return Err(refused(format!(
+                return Err(invalid_replacement(format!(
                     "offset {} has leader epoch {} on the other replica, but {epoch} on this one",
                     header.base_offset, header.leader_epoch
                 )));
@@ -308,7 +308,7 @@ impl PartitionLog {
             expected = header.next_offset();
         }
         if batches.is_empty() {
-            return Err(refused(
+            return Err(invalid_replacement(
                 "the other replica does not have these records".into(),
             ));
         }
@@ -337,13 +337,13 @@ impl PartitionLog {
                 .filter(|(epoch, _)| *epoch == start.0)
                 .or(Some(start));
         }
-        let is_same = |damage: &Damage| {
+        let is_same = |damage: &CorruptRange| {
             damage.segment == *segment
                 && damage.offsets.start == offsets.start
                 && damage.bytes.start == bytes.start
         };
         let Some(place) = self
-            .damaged
+            .corrupt_ranges
             .iter()
             .position(is_same)
             .filter(|_| end == offsets.end)
@@ -354,35 +354,36 @@ impl PartitionLog {
             let start = start.max(self.log_start);
             self.epochs_unsaved |= self.epochs_mut()?.lower_start(epoch, start);
         }
-        let original = self.damaged.remove(place);
+        let original = self.corrupt_ranges.remove(place);
         let mut rest = original.clone();
         rest.offsets.start = end;
         rest.bytes = bytes.end..rest.bytes.end.max(bytes.end);
         let is_complete = rest.offsets.is_empty();
         if !is_complete {
-            self.damaged.insert(place, rest.clone());
+            self.corrupt_ranges.insert(place, rest.clone());
         }
-        self.note_repaired(*segment, bytes.end);
+        self.invalidate_after_repair(*segment, bytes.end);
         // Batches without markers can wait for the replay that follows the last part of the range.
         if (is_complete || has_marker)
-            && let Err(error) = self.past_damage(|log| log.rebuild_derived_state(offsets))
+            && let Err(error) =
+                self.retry_skipping_corruption(|log| log.rebuild_derived_state(offsets))
         {
-            self.damaged.retain(|damage| *damage != rest);
-            self.damaged.push(Damage {
+            self.corrupt_ranges.retain(|damage| *damage != rest);
+            self.corrupt_ranges.push(CorruptRange {
                 bytes: original.bytes.start..rest.bytes.end,
                 ..original
             });
-            self.damaged.sort_by_key(|damage| damage.offsets.start);
+            self.corrupt_ranges
+                .sort_by_key(|damage| damage.offsets.start);
             return Err(error);
         }
-        self.save_damage()?;
+        self.save_corrupt_ranges()?;
         Ok(true)
     }
 
-    // RENAME note_repaired invalidate_after_repair
-    fn note_repaired(&mut self, base: Offset, end: u64) {
+    fn invalidate_after_repair(&mut self, base: Offset, end: u64) {
         self.positions.clear();
-        self.open_at_damage.clear();
+        self.open_transaction_cache.clear();
         let last = self.segments.last().map(|segment| segment.base);
         if let Some(segment) = self
             .segments
@@ -397,7 +398,6 @@ impl PartitionLog {
     }
 }
 
-// RENAME refused invalid_replacement
-fn refused(reason: String) -> LogError {
+fn invalid_replacement(reason: String) -> LogError {
     LogError::InvalidBatch(reason)
 }

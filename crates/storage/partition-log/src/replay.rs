@@ -7,7 +7,7 @@ use types::Offset;
 
 use crate::error::LogError;
 use crate::log::PartitionLog;
-use crate::state::{note_producer, parse_marker};
+use crate::state::{parse_marker, update_producers};
 
 impl PartitionLog {
     /// Applies the batches of segment `index` below `end` to `producers`, and returns the
@@ -28,13 +28,13 @@ impl PartitionLog {
             if header.is_control() {
                 // A single flipped bit would turn an abort into a commit.
                 let batch = batch()?;
-                batch.verify_crc().map_err(|error| LogError::Damaged {
+                batch.verify_crc().map_err(|error| LogError::Corrupt {
                     offsets: header.base_offset..header.next_offset(),
                     reason: error.to_string(),
                 })?;
                 marker = parse_marker(&batch);
             }
-            aborted.extend(note_producer(producers, header, marker));
+            aborted.extend(update_producers(producers, header, marker));
             Ok(ControlFlow::Continue(()))
         })?;
         Ok(aborted)

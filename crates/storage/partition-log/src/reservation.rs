@@ -6,18 +6,16 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 
 /// Minimum segment size for preallocation, so that small topics stay small on disk.
-// RENAME FROM_BYTES SEGMENT_BYTES_MIN
-const FROM_BYTES: u64 = 1 << 20;
+const SEGMENT_BYTES_MIN: u64 = 1 << 20;
 /// Maximum size of one reservation.
 const STEP_BYTES_MAX: u64 = 64 << 20;
 /// The total of all reservations is at most the free space divided by this number.
-// RENAME SHARE_MAX FREE_SPACE_DIVISOR
-const SHARE_MAX: u64 = 8;
+const FREE_SPACE_DIVISOR: u64 = 8;
 
 /// The space that one log has preallocated. It counts toward the total in full until it is dropped.
 #[derive(Debug)]
@@ -63,7 +61,7 @@ impl PartitionLog {
             }
         }
         let whole = self.config.preallocate;
-        if end < FROM_BYTES && !whole {
+        if end < SEGMENT_BYTES_MIN && !whole {
             return;
         }
         let rest = self.config.segment_bytes.saturating_sub(end);
@@ -75,12 +73,14 @@ impl PartitionLog {
         } else {
             let usage = self.files.disk().usage(&self.files.environment.path);
             let free = usage.map_or(0, |usage| usage.available);
-            let share = (free / SHARE_MAX).saturating_sub(total.load(Ordering::Relaxed));
-            end.clamp(FROM_BYTES, STEP_BYTES_MAX).min(rest).min(share)
+            let share = (free / FREE_SPACE_DIVISOR).saturating_sub(total.load(Ordering::Relaxed));
+            end.clamp(SEGMENT_BYTES_MIN, STEP_BYTES_MAX)
+                .min(rest)
+                .min(share)
         };
         // Record even a failed or empty reservation, so that a full volume does not cost system
         // calls on every append.
-        let noted = bytes.max(FROM_BYTES.min(rest));
+        let noted = bytes.max(SEGMENT_BYTES_MIN.min(rest));
         writer.reservation = Some(Reservation::new(end + noted, bytes, total));
         if bytes > 0 {
             let _ = file.reserve(end + bytes);
@@ -96,24 +96,23 @@ impl PartitionLog {
         if reservation.bytes > 0 && reservation.end > segment.size {
             let file = self.files.open(segment.base, FileKind::Log)?;
             file.set_len(segment.size)
-                .doing(|| "releasing reserved space of a segment".into())?;
+                .context(|| "releasing reserved space of a segment".into())?;
         }
         Ok(())
     }
 
     /// Releases space that a killed process had preallocated in the active segment.
-    // RENAME release_left_over release_stale_reservation
-    pub(crate) fn release_left_over(&self) -> Result<(), LogError> {
+    pub(crate) fn release_stale_reservation(&self) -> Result<(), LogError> {
         let Some(last) = self.segments.last() else {
             return Ok(());
         };
-        if last.size < FROM_BYTES && !self.config.preallocate {
+        if last.size < SEGMENT_BYTES_MIN && !self.config.preallocate {
             return Ok(());
         }
         let file = self.files.open(last.base, FileKind::Log)?;
         file.len()
             .and_then(|len| file.set_len(len))
-            .doing(|| "releasing reserved space of a segment".into())
+            .context(|| "releasing reserved space of a segment".into())
     }
 
     /// Releases the preallocated space if nothing was appended since the last call, unless

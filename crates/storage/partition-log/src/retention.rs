@@ -6,7 +6,7 @@ use types::{Now, Offset};
 
 use crate::deletion::DeletionCause;
 use crate::error::LogError;
-use crate::log::{PartitionLog, Retained};
+use crate::log::{PartitionLog, RetentionOutcome};
 use crate::segment::FUTURE_SLACK_MS;
 
 /// Maximum number of segments that one pass deletes by time, which limits the harm of a wrong
@@ -24,8 +24,8 @@ impl PartitionLog {
         &mut self,
         high_watermark: Offset,
         now: Now,
-    ) -> Result<Retained, LogError> {
-        let mut retained = Retained::default();
+    ) -> Result<RetentionOutcome, LogError> {
+        let mut retained = RetentionOutcome::default();
         if self.segments.is_empty() || self.is_being_cleaned() {
             return Ok(retained);
         }
@@ -50,9 +50,9 @@ impl PartitionLog {
         &mut self,
         high_watermark: Offset,
         now: Now,
-        retained: &mut Retained,
+        retained: &mut RetentionOutcome,
     ) -> Result<(), LogError> {
-        let wall = self.files.environment.bounded_wall(now);
+        let wall = self.files.environment.retention_time(now);
         let Some(retention) = self.config.retention_ms else {
             return Ok(());
         };
@@ -69,7 +69,7 @@ impl PartitionLog {
                 limit: retention,
                 age: Duration::from_millis(age.unsigned_abs()),
             };
-            self.drop_one(cause, now, retained)?;
+            self.drop_oldest_segment(cause, now, retained)?;
         }
         Ok(())
     }
@@ -78,7 +78,7 @@ impl PartitionLog {
         &mut self,
         high_watermark: Offset,
         now: Now,
-        retained: &mut Retained,
+        retained: &mut RetentionOutcome,
     ) -> Result<(), LogError> {
         let Some(limit) = self.config.retention_bytes else {
             return Ok(());
@@ -89,7 +89,8 @@ impl PartitionLog {
             && first.size <= excess
             && first.size > 0
         {
-            excess -= self.drop_one(DeletionCause::RetentionSize(limit), now, retained)?;
+            excess -=
+                self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, retained)?;
         }
         Ok(())
     }
@@ -103,12 +104,11 @@ impl PartitionLog {
         has_records && end <= high_watermark
     }
 
-    // RENAME drop_one drop_oldest_segment
-    fn drop_one(
+    fn drop_oldest_segment(
         &mut self,
         cause: DeletionCause,
         now: Now,
-        retained: &mut Retained,
+        retained: &mut RetentionOutcome,
     ) -> Result<u64, LogError> {
         if self.segments.len() == 1 {
             // The active segment can be deleted too, after rolling an empty one.

@@ -12,7 +12,7 @@ use environment::File;
 use records::{BATCH_PREFIX, Batch, BatchError, BatchHeader, HEADER_LEN};
 use types::Offset;
 
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 
 /// Read size in bytes when scanning whole batches.
 const CHUNK_BYTES: u64 = 1 << 20;
@@ -23,8 +23,7 @@ const HEADER_BLOCK_BYTES: u64 = 4096;
 
 /// A position that does not hold the expected batch, and the reason.
 #[derive(Debug)]
-// RENAME Bad InvalidBytes
-pub(crate) struct Bad {
+pub(crate) struct InvalidBytes {
     pub(crate) position: u64,
     pub(crate) reason: String,
 }
@@ -55,8 +54,7 @@ pub(crate) fn check_order(
 
 /// Parses the first batch in `bytes` and verifies its CRC and offsets. Only this full check
 /// distinguishes a legacy message from a corrupt batch.
-// RENAME whole_batch parse_verified_batch
-fn whole_batch(bytes: &Bytes, base: Offset, expected: Offset) -> Result<Batch, String> {
+fn parse_verified_batch(bytes: &Bytes, base: Offset, expected: Offset) -> Result<Batch, String> {
     let batch = Batch::stored(bytes).and_then(|batch| batch.verify_crc().map(|()| batch));
     let batch = batch.map_err(|error| error.to_string())?;
     check_order(batch.header(), base, expected)?;
@@ -75,8 +73,7 @@ struct Run {
     bytes: Range<u64>,
     offsets: Range<Offset>,
     /// Whether the run reaches the end of the scan or is longer than any single write.
-    // RENAME goes_on is_unbounded
-    goes_on: bool,
+    is_unbounded: bool,
 }
 
 impl Run {
@@ -97,8 +94,7 @@ impl AsRef<[u8]> for Buffer {
 
 impl Buffer {
     /// Returns exclusive access to `len` bytes, allocating if the buffer is shared or too small.
-    // RENAME own make_mut
-    fn own(&mut self, len: usize) -> &mut [u8] {
+    fn make_mut(&mut self, len: usize) -> &mut [u8] {
         let is_free = Arc::get_mut(&mut self.0).is_some_and(|bytes| bytes.len() >= len);
         if !is_free {
             self.0 = Arc::new(vec![0; len]);
@@ -120,8 +116,7 @@ pub(crate) struct BatchScan {
     buffer: Buffer,
     /// Whether a legacy message was seen. Only then does the search after corruption consider
     /// legacy formats.
-    // RENAME met_old_format has_seen_old_format
-    met_old_format: bool,
+    has_seen_old_format: bool,
 }
 
 impl BatchScan {
@@ -132,7 +127,7 @@ impl BatchScan {
             position: start,
             chunk: Bytes::new(),
             buffer: Buffer::default(),
-            met_old_format: false,
+            has_seen_old_format: false,
         }
     }
 
@@ -176,7 +171,7 @@ impl BatchScan {
             let mut there = vec![0; usize::try_from(len).unwrap_or(0)];
             self.file
                 .read_exact_at(&mut there, position)
-                .doing(|| "reading a segment".into())?;
+                .context(|| "reading a segment".into())?;
             let is_new = there.iter().zip(wanted).all(|(there, new)| there == new);
             if !is_new && there.iter().any(|byte| *byte != 0) {
                 return Ok(false);
@@ -191,8 +186,8 @@ impl BatchScan {
         let len = usize::try_from(remaining.min(needed.max(CHUNK_BYTES))).unwrap_or(0);
         self.chunk = Bytes::new();
         self.file
-            .read_exact_at(self.buffer.own(len), self.position)
-            .doing(|| "reading a segment".into())?;
+            .read_exact_at(self.buffer.make_mut(len), self.position)
+            .context(|| "reading a segment".into())?;
         self.chunk = Bytes::from_owner(self.buffer.clone()).slice(..len);
         Ok(())
     }
@@ -203,14 +198,14 @@ impl BatchScan {
         &mut self,
         base: Offset,
         expected: Offset,
-    ) -> Result<Option<Result<Batch, Bad>>, LogError> {
+    ) -> Result<Option<Result<Batch, InvalidBytes>>, LogError> {
         if self.position >= self.end {
             return Ok(None);
         }
         if self.chunk.len() < HEADER_LEN {
             self.fill(0)?;
         }
-        let bad = |position, reason| Ok(Some(Err(Bad { position, reason })));
+        let bad = |position, reason| Ok(Some(Err(InvalidBytes { position, reason })));
         let size = match BatchHeader::parse(&self.chunk) {
             Ok(header) => {
                 if let Err(reason) = check_order(&header, base, expected) {
@@ -231,12 +226,12 @@ impl BatchScan {
         if size > self.chunk.len() as u64 {
             self.fill(size)?;
         }
-        let checked = whole_batch(&self.chunk, base, expected);
+        let checked = parse_verified_batch(&self.chunk, base, expected);
         match checked {
             Ok(batch) => {
                 self.position += size;
                 self.chunk = self.chunk.slice(batch.bytes().len()..);
-                self.met_old_format |= batch.is_old_format();
+                self.has_seen_old_format |= batch.is_old_format();
                 Ok(Some(Ok(batch)))
             }
             Err(reason) => bad(self.position, reason),
@@ -259,12 +254,12 @@ impl BatchScan {
         let Some(mut found) = self.next_run(base, least)? else {
             return Ok(None);
         };
-        while !found.goes_on {
+        while !found.is_unbounded {
             self.seek(found.bytes.end);
             let Some(next) = self.next_run(base, least)? else {
                 break;
             };
-            let is_longer = next.goes_on || next.len() > found.len();
+            let is_longer = next.is_unbounded || next.len() > found.len();
             if next.offsets.start >= found.offsets.end || !is_longer {
                 break;
             }
@@ -280,8 +275,7 @@ impl BatchScan {
     /// The invalid bytes held at least one offset, so such a run shows that the earlier batches
     /// ending at `offset` are misplaced. The run is trusted if it is unbounded, or if `found`, the
     /// next valid position otherwise, is absent or lies within it.
-    // RENAME find_from find_continuation
-    pub(crate) fn find_from(
+    pub(crate) fn find_continuation(
         &mut self,
         offset: Offset,
         base: Offset,
@@ -291,7 +285,8 @@ impl BatchScan {
         let mut place = None;
         while let Some(run) = self.next_run(base, offset)? {
             if run.offsets.start == offset {
-                let is_in_place = run.goes_on || found.is_none_or(|at| run.bytes.contains(&at));
+                let is_in_place =
+                    run.is_unbounded || found.is_none_or(|at| run.bytes.contains(&at));
                 place = is_in_place.then_some(run.bytes.start);
                 break;
             }
@@ -303,8 +298,7 @@ impl BatchScan {
 
     /// Returns whether a batch with a base offset in `passed` appears at or after the current
     /// position, and before `end` if given.
-    // RENAME goes_back has_earlier_offsets_ahead
-    pub(crate) fn goes_back(
+    pub(crate) fn has_earlier_offsets_ahead(
         &mut self,
         base: Offset,
         passed: Range<Offset>,
@@ -324,7 +318,7 @@ impl BatchScan {
     /// Returns the next run after the invalid bytes at the current position whose offsets are at
     /// least `least`.
     fn next_run(&mut self, base: Offset, least: Offset) -> Result<Option<Run>, LogError> {
-        let Some(start) = self.next_whole(base, least)? else {
+        let Some(start) = self.find_next_batch(base, least)? else {
             return Ok(None);
         };
         self.seek(start);
@@ -340,7 +334,7 @@ impl BatchScan {
         }
         let bytes = start..self.position;
         Ok(Some(Run {
-            goes_on: bytes.end >= self.end || bytes.end - start >= CHUNK_BYTES,
+            is_unbounded: bytes.end >= self.end || bytes.end - start >= CHUNK_BYTES,
             bytes,
             offsets,
         }))
@@ -351,8 +345,7 @@ impl BatchScan {
     ///
     /// The corrupt batch's length field is tried before a byte-wise search, because its records may
     /// contain anything, even another batch.
-    // RENAME next_whole find_next_batch
-    fn next_whole(&mut self, base: Offset, expected: Offset) -> Result<Option<u64>, LogError> {
+    fn find_next_batch(&mut self, base: Offset, expected: Offset) -> Result<Option<u64>, LogError> {
         let damaged = self.position;
         if let Some(next) = self.stated_end(base, expected)? {
             return Ok(Some(next));
@@ -363,7 +356,7 @@ impl BatchScan {
             let mut chunk = vec![0; usize::try_from(len).unwrap_or(0)];
             self.file
                 .read_exact_at(&mut chunk, start)
-                .doing(|| "reading a segment".into())?;
+                .context(|| "reading a segment".into())?;
             let last = chunk.len() - HEADER_LEN;
             for at in 0..=last {
                 let candidate = chunk.get(at..).unwrap_or_default();
@@ -384,7 +377,7 @@ impl BatchScan {
         match bytes.get(16) {
             Some(2) => BatchHeader::parse(bytes)
                 .is_ok_and(|header| check_order(&header, base, expected).is_ok()),
-            Some(0 | 1) if self.met_old_format => {
+            Some(0 | 1) if self.has_seen_old_format => {
                 let offset = bytes.first_chunk().map(|it| i64::from_be_bytes(*it));
                 offset.is_some_and(|offset| {
                     offset >= expected.0 && offset - base.0 <= i64::from(i32::MAX)
@@ -402,7 +395,7 @@ impl BatchScan {
         }
         self.file
             .read_exact_at(&mut prefix, damaged)
-            .doing(|| "reading a segment".into())?;
+            .context(|| "reading a segment".into())?;
         let length = prefix
             .last_chunk()
             .map_or(0, |bytes| i32::from_be_bytes(*bytes));
@@ -448,14 +441,13 @@ impl HeaderScan {
 
     /// Returns the header at `position`, and checks that the batch fits into the file. A legacy
     /// message is read completely.
-    // RENAME at read_at
-    pub(crate) fn at(
+    pub(crate) fn read_at(
         &mut self,
         position: u64,
         base: Offset,
         expected: Offset,
-    ) -> Result<Result<BatchHeader, Bad>, LogError> {
-        let bad = |reason| Ok(Err(Bad { position, reason }));
+    ) -> Result<Result<BatchHeader, InvalidBytes>, LogError> {
+        let bad = |reason| Ok(Err(InvalidBytes { position, reason }));
         let remaining = self.end.saturating_sub(position);
         let wanted = usize::try_from(remaining.min(HEADER_LEN as u64)).unwrap_or(0);
         let in_block = position
@@ -470,12 +462,14 @@ impl HeaderScan {
                 self.block_start = position;
                 self.file
                     .read_exact_at(&mut self.block, position)
-                    .doing(|| "reading a segment".into())?;
+                    .context(|| "reading a segment".into())?;
                 BatchHeader::parse(&self.block)
             }
         };
         match parsed {
-            Err(BatchError::UnsupportedMagic(0 | 1)) => self.old_at(position, base, expected),
+            Err(BatchError::UnsupportedMagic(0 | 1)) => {
+                self.read_legacy_at(position, base, expected)
+            }
             Err(_) if wanted < HEADER_LEN => {
                 bad("the file ends within the header of a batch".into())
             }
@@ -492,14 +486,13 @@ impl HeaderScan {
 
     /// Reads the legacy message that starts in the buffered block, and returns an equivalent batch
     /// header.
-    // RENAME old_at read_legacy_at
-    fn old_at(
+    fn read_legacy_at(
         &self,
         position: u64,
         base: Offset,
         expected: Offset,
-    ) -> Result<Result<BatchHeader, Bad>, LogError> {
-        let bad = |reason| Ok(Err(Bad { position, reason }));
+    ) -> Result<Result<BatchHeader, InvalidBytes>, LogError> {
+        let bad = |reason| Ok(Err(InvalidBytes { position, reason }));
         let start = usize::try_from(position - self.block_start).unwrap_or(usize::MAX);
         let there = self.block.get(start..).unwrap_or_default();
         let size = stated_size(there);
@@ -513,11 +506,11 @@ impl HeaderScan {
                 let mut message = vec![0; len];
                 self.file
                     .read_exact_at(&mut message, position)
-                    .doing(|| "reading a segment".into())?;
+                    .context(|| "reading a segment".into())?;
                 message.into()
             }
         };
-        match whole_batch(&message, base, expected) {
+        match parse_verified_batch(&message, base, expected) {
             Ok(batch) => Ok(Ok(*batch.header())),
             Err(reason) => bad(reason),
         }

@@ -15,8 +15,8 @@ use log_state::LeaderEpochs;
 use records::BatchHeader;
 use types::Offset;
 
-use crate::damage::Damage;
-use crate::error::{Doing, LogError};
+use crate::corruption::CorruptRange;
+use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::BatchScan;
@@ -24,8 +24,7 @@ use markers::Markers;
 
 /// The position at which a scrub pass continues.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME ScrubPlace ScrubPosition
-pub struct ScrubPlace {
+pub struct ScrubPosition {
     segment: Offset,
     position: u64,
     expected: Offset,
@@ -37,10 +36,9 @@ pub struct ScrubPlace {
 
 /// The result of scrubbing one slice.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Scrubbed ScrubOutcome
-pub struct Scrubbed {
+pub struct ScrubOutcome {
     /// The position of the next slice, or `None` if the pass is complete.
-    pub next: Option<ScrubPlace>,
+    pub next: Option<ScrubPosition>,
     /// Number of bytes verified.
     pub bytes: u64,
     /// Newly detected corrupt offsets.
@@ -51,31 +49,28 @@ pub struct Scrubbed {
 #[derive(Debug)]
 pub struct Scrub {
     file: Arc<dyn File>,
-    from: ScrubPlace,
+    from: ScrubPosition,
     /// Size of the segment in bytes.
     end: u64,
     end_offset: Offset,
     bytes_max: u64,
     /// Known corrupt byte ranges, each with the offset at which the log resumes.
-    // RENAME damaged corrupt_ranges
-    damaged: Vec<(Range<u64>, Offset)>,
+    corrupt_ranges: Vec<(Range<u64>, Offset)>,
     epochs: LeaderEpochs,
     compacted: bool,
-    outcome: Mutex<Option<Checked>>,
+    outcome: Mutex<Option<SliceResult>>,
     markers: Mutex<Markers>,
 }
 
 #[derive(Clone, Copy, Debug)]
-// RENAME Checked SliceResult
-struct Checked {
-    at: ScrubPlace,
+struct SliceResult {
+    at: ScrubPosition,
     bytes: u64,
-    // RENAME is_bad is_corrupt
-    is_bad: bool,
+    is_corrupt: bool,
 }
 
 impl Scrub {
-    fn outcome(&self) -> MutexGuard<'_, Option<Checked>> {
+    fn outcome(&self) -> MutexGuard<'_, Option<SliceResult>> {
         self.outcome.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -83,9 +78,9 @@ impl Scrub {
         self.markers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn check(&self) -> Result<Checked, LogError> {
+    fn check(&self) -> Result<SliceResult, LogError> {
         // A file that is too short counts as corruption, not as a disk failure.
-        let there = self.file.len().doing(|| "reading a segment".into())?;
+        let there = self.file.len().context(|| "reading a segment".into())?;
         let end = self.end.min(there);
         let base = self.from.segment;
         let mut at = self.from;
@@ -94,7 +89,7 @@ impl Scrub {
         let mut markers = self.markers();
         *markers = Markers::default();
         while bytes < self.bytes_max && at.position < self.end && at.expected < self.from.up_to {
-            let known = self.damaged.iter();
+            let known = self.corrupt_ranges.iter();
             let known = known.filter(|(bytes, _)| bytes.contains(&at.position));
             if let Some((damaged, offset)) = known.max_by_key(|(bytes, _)| bytes.end) {
                 (at.position, at.expected) = (damaged.end, *offset);
@@ -109,14 +104,14 @@ impl Scrub {
                 Some(Err(_)) | None => None,
             };
             let placed = match &next {
-                Some(header) => self.is_placed(header, at.expected, &scan)?,
+                Some(header) => self.has_valid_header(header, at.expected, &scan)?,
                 None => false,
             };
             let Some(header) = next.filter(|_| placed) else {
-                return Ok(Checked {
+                return Ok(SliceResult {
                     at,
                     bytes,
-                    is_bad: true,
+                    is_corrupt: true,
                 });
             };
             let size = header.size_in_bytes() as u64;
@@ -124,17 +119,16 @@ impl Scrub {
             at.position += size;
             at.expected = header.next_offset();
         }
-        Ok(Checked {
+        Ok(SliceResult {
             at,
             bytes,
-            is_bad: false,
+            is_corrupt: false,
         })
     }
 
     /// Checks the header fields that the CRC does not cover. The leader epoch must match the epoch
     /// cache, and a base offset that leaves a gap must be consistent with the next batch.
-    // RENAME is_placed has_valid_header
-    fn is_placed(
+    fn has_valid_header(
         &self,
         header: &BatchHeader,
         expected: Offset,
@@ -177,7 +171,7 @@ impl PartitionLog {
     /// Unflushed data is skipped, because it may be torn.
     pub fn begin_scrub(
         &mut self,
-        from: Option<ScrubPlace>,
+        from: Option<ScrubPosition>,
         bytes_max: u64,
     ) -> Result<Option<Scrub>, LogError> {
         // Skip segments that are entirely below the log start offset.
@@ -206,18 +200,19 @@ impl PartitionLog {
         if base >= up_to {
             return Ok(None);
         }
-        let start = ScrubPlace {
+        let start = ScrubPosition {
             segment: base,
             position: 0,
             expected: base,
             up_to,
             replacements: self.replacements,
         };
-        let is_there =
-            |place: &ScrubPlace| place.segment == base && place.replacements == self.replacements;
+        let is_there = |place: &ScrubPosition| {
+            place.segment == base && place.replacements == self.replacements
+        };
         let from = from.filter(is_there).unwrap_or(start);
         if from.position >= end || from.expected >= up_to {
-            let after = ScrubPlace {
+            let after = ScrubPosition {
                 segment: base.next(),
                 position: 0,
                 expected: base.next(),
@@ -227,18 +222,21 @@ impl PartitionLog {
             return self.begin_scrub(Some(after), bytes_max);
         }
         let epochs = self.epochs()?.clone();
-        let damaged = self.damaged.iter().filter(|damage| damage.segment == base);
+        let damaged = self
+            .corrupt_ranges
+            .iter()
+            .filter(|damage| damage.segment == base);
         Ok(Some(Scrub {
             file: self.files.open(base, FileKind::Log)?,
             from,
             end,
             end_offset: self.segment_end(index),
             bytes_max: bytes_max.max(1),
-            damaged: damaged
+            corrupt_ranges: damaged
                 .map(|damage| (damage.bytes.clone(), damage.offsets.end))
                 .collect(),
             epochs,
-            compacted: self.may_have_holes(),
+            compacted: self.may_have_gaps(),
             outcome: Mutex::default(),
             markers: Mutex::default(),
         }))
@@ -247,9 +245,9 @@ impl PartitionLog {
     /// Applies the result of a scrub job. Corruption is recorded, so that reads stop before it, and
     /// is not truncated. A transaction index that contradicts the markers in the slice is rebuilt
     /// (blocking).
-    pub fn finish_scrub(&mut self, scrub: &Scrub) -> Result<Scrubbed, LogError> {
+    pub fn finish_scrub(&mut self, scrub: &Scrub) -> Result<ScrubOutcome, LogError> {
         let scrubbed = self.record_scrub(scrub)?;
-        let checked = scrub.outcome().filter(|checked| !checked.is_bad);
+        let checked = scrub.outcome().filter(|checked| !checked.is_corrupt);
         if let Some(checked) = checked
             && scrub.from.replacements == self.replacements
         {
@@ -259,7 +257,7 @@ impl PartitionLog {
                 Err(
                     LogError::DiskFull { .. }
                     | LogError::TooManyOpenFiles { .. }
-                    | LogError::Damaged { .. },
+                    | LogError::Corrupt { .. },
                 ) => {}
                 other => other?,
             }
@@ -268,10 +266,10 @@ impl PartitionLog {
     }
 
     /// Records the corrupt range that a slice has found, if any.
-    fn record_scrub(&mut self, scrub: &Scrub) -> Result<Scrubbed, LogError> {
+    fn record_scrub(&mut self, scrub: &Scrub) -> Result<ScrubOutcome, LogError> {
         let checked = *scrub.outcome();
         if scrub.from.replacements != self.replacements {
-            return Ok(Scrubbed {
+            return Ok(ScrubOutcome {
                 next: Some(scrub.from),
                 bytes: checked.map_or(0, |checked| checked.bytes),
                 found: None,
@@ -281,23 +279,23 @@ impl PartitionLog {
             // The slice could not be verified, so skip to the next segment.
             let mut next = scrub.from;
             next.position = scrub.end;
-            return Ok(Scrubbed {
+            return Ok(ScrubOutcome {
                 next: Some(next),
                 bytes: 0,
                 found: None,
             });
         };
-        let mut scrubbed = Scrubbed {
+        let mut scrubbed = ScrubOutcome {
             next: Some(checked.at),
             bytes: checked.bytes,
             found: None,
         };
-        if checked.is_bad {
+        if checked.is_corrupt {
             scrubbed.found = self.quarantine(checked.at)?;
             if scrubbed.found.is_none() {
                 // The range is already known or no longer exists. Skip the rest of the segment
                 // until the next pass.
-                scrubbed.next = Some(ScrubPlace {
+                scrubbed.next = Some(ScrubPosition {
                     position: scrub.end,
                     ..checked.at
                 });
@@ -310,8 +308,7 @@ impl PartitionLog {
     /// that the corrupt range is skipped.
     ///
     /// Fails with [`LogError::Corrupt`] if the corruption is above the recovery point.
-    // RENAME past_damage retry_skipping_corruption
-    pub(crate) fn past_damage<T>(
+    pub(crate) fn retry_skipping_corruption<T>(
         &mut self,
         mut read: impl FnMut(&mut Self) -> Result<T, LogError>,
     ) -> Result<T, LogError> {
@@ -320,7 +317,7 @@ impl PartitionLog {
                 Ok(found) => return Ok(found),
                 Err(error) => error,
             };
-            let LogError::Damaged { offsets, .. } = &error else {
+            let LogError::Corrupt { offsets, .. } = &error else {
                 return Err(error);
             };
             let met = self.segment_of(offsets.start);
@@ -337,7 +334,7 @@ impl PartitionLog {
     /// Scrubs the flushed part of a segment (blocking), and returns whether new corruption was
     /// found.
     fn scrub_segment(&mut self, base: Offset) -> Result<bool, LogError> {
-        let mut place = ScrubPlace {
+        let mut place = ScrubPosition {
             segment: base,
             position: 0,
             expected: base,
@@ -349,7 +346,7 @@ impl PartitionLog {
             && slice.from.segment == base
         {
             let checked = slice.run();
-            checked.doing(|| format!("reading {}", self.path().display()))?;
+            checked.context(|| format!("reading {}", self.path().display()))?;
             let scrubbed = self.record_scrub(&slice)?;
             found |= scrubbed.found.is_some();
             let Some(next) = scrubbed.next else { break };
@@ -364,7 +361,7 @@ impl PartitionLog {
     }
 
     /// Determines the extent of the corruption that a scrub job reported, and records it.
-    fn quarantine(&mut self, at: ScrubPlace) -> Result<Option<Range<Offset>>, LogError> {
+    fn quarantine(&mut self, at: ScrubPosition) -> Result<Option<Range<Offset>>, LogError> {
         let Some((index, segment)) = self.segment_at(at.segment) else {
             return Ok(None);
         };
@@ -373,7 +370,7 @@ impl PartitionLog {
             return Ok(None);
         }
         let file = self.files.open(base, FileKind::Log)?;
-        let there = file.len().doing(|| "reading a segment".into())?.min(size);
+        let there = file.len().context(|| "reading a segment".into())?.min(size);
         let mut scan = BatchScan::new(file, at.position, there);
         let next = if at.position < there {
             scan.find_next_valid(base, at.expected)?
@@ -393,19 +390,20 @@ impl PartitionLog {
             None => (at.position..size, segment_end),
         };
         let offsets = at.expected..end;
-        if offsets.is_empty() || self.damage_at(offsets.start).is_some() {
+        if offsets.is_empty() || self.corrupt_range_at(offsets.start).is_some() {
             return Ok(None);
         }
-        self.damaged.push(Damage {
+        self.corrupt_ranges.push(CorruptRange {
             offsets: offsets.clone(),
             segment: base,
             bytes,
         });
-        self.damaged.sort_by_key(|damage| damage.offsets.start);
+        self.corrupt_ranges
+            .sort_by_key(|damage| damage.offsets.start);
         self.positions.clear();
         // Do not append directly after a corrupt tail.
         self.must_roll |= end == self.log_end;
-        match self.save_damage() {
+        match self.save_corrupt_ranges() {
             // The range is still repaired. If the broker restarts first, a later pass finds it
             // again.
             Err(LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. }) => {}

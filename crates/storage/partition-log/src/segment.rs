@@ -20,8 +20,7 @@ pub(crate) const FUTURE_SLACK_MS: i64 = 24 * 3600 * 1000;
 
 /// A largest timestamp, and the last offset of the first batch that has it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Largest MaxTimestamp
-pub(crate) struct Largest {
+pub(crate) struct MaxTimestamp {
     pub(crate) timestamp: Timestamp,
     pub(crate) offset: Offset,
 }
@@ -39,7 +38,7 @@ pub(crate) struct Segment {
     /// Max timestamp of the first batch, from which `segment.ms` counts. `None` until it is read.
     pub(crate) first_timestamp: Option<Timestamp>,
     /// Largest timestamp in the segment. `None` until it is read.
-    pub(crate) largest: Option<Largest>,
+    pub(crate) largest: Option<MaxTimestamp>,
     pub(crate) offsets: Index<OffsetEntry>,
     pub(crate) times: Index<TimeEntry>,
     /// Whether the indexes are missing or invalid, and must be rebuilt before use.
@@ -60,7 +59,7 @@ impl Segment {
             created: now,
             appended: now,
             first_timestamp: None,
-            largest: Some(Largest {
+            largest: Some(MaxTimestamp {
                 timestamp: Timestamp::NONE,
                 offset: base,
             }),
@@ -74,8 +73,7 @@ impl Segment {
     }
 
     /// Creates a segment from the sizes of its existing files. `None` stands for a missing index.
-    // RENAME found from_file_sizes
-    pub(crate) fn found(
+    pub(crate) fn from_file_sizes(
         base: Offset,
         size: u64,
         index: Option<u64>,
@@ -92,8 +90,8 @@ impl Segment {
             segment.largest = None;
         }
         if usable && size > 0 {
-            segment.offsets = Index::stored(index.unwrap_or(0));
-            segment.times = Index::stored(times.unwrap_or(0));
+            segment.offsets = Index::from_file_size(index.unwrap_or(0));
+            segment.times = Index::from_file_size(times.unwrap_or(0));
         }
         segment
     }
@@ -110,12 +108,12 @@ impl Segment {
         if self.first_timestamp.is_none() && position == 0 {
             self.first_timestamp = Some(header.max_timestamp);
         }
-        let so_far = self.largest.unwrap_or(Largest {
+        let so_far = self.largest.unwrap_or(MaxTimestamp {
             timestamp: Timestamp::NONE,
             offset: self.base,
         });
         if header.max_timestamp > so_far.timestamp {
-            self.largest = Some(Largest {
+            self.largest = Some(MaxTimestamp {
                 timestamp: header.max_timestamp,
                 offset: header.last_offset(),
             });
@@ -180,8 +178,7 @@ impl Segment {
 
     /// Returns whether a batch fits after `batches` pending batches that total `bytes`. An empty
     /// segment accepts a batch of any size.
-    // RENAME takes has_room_for
-    pub(crate) fn takes(
+    pub(crate) fn has_room_for(
         &self,
         next: &BatchHeader,
         bytes: u64,
@@ -209,18 +206,18 @@ impl Segment {
     }
 
     /// Returns the segment's largest timestamp, which is [`Timestamp::NONE`] if no record has one.
-    pub(crate) fn largest(&mut self, files: &LogFiles) -> Result<Largest, LogError> {
+    pub(crate) fn largest(&mut self, files: &LogFiles) -> Result<MaxTimestamp, LogError> {
         if let Some(largest) = self.largest {
             return Ok(largest);
         }
         let base = self.base;
         let last = self.times.last(|| files.open(base, FileKind::TimeIndex))?;
         let largest = last.map_or(
-            Largest {
+            MaxTimestamp {
                 timestamp: Timestamp::NONE,
                 offset: base,
             },
-            |entry| Largest {
+            |entry| MaxTimestamp {
                 timestamp: Timestamp(entry.timestamp),
                 offset: base + i64::from(entry.relative),
             },
@@ -239,7 +236,7 @@ impl Segment {
         let file = || files.open(self.base, FileKind::OffsetIndex);
         Ok(self
             .offsets
-            .prefix(|entry| entry.relative <= relative, file)?
+            .partition_point(|entry| entry.relative <= relative, file)?
             .1)
     }
 
@@ -252,14 +249,13 @@ impl Segment {
         let file = || files.open(self.base, FileKind::OffsetIndex);
         Ok(self
             .offsets
-            .prefix(|entry| u64::from(entry.position) <= position, file)?
+            .partition_point(|entry| u64::from(entry.position) <= position, file)?
             .1)
     }
 
     /// Truncates the size and the indexes to the batch at `position` and `offset`. The caller must
     /// update the largest timestamp.
-    // RENAME cut truncate
-    pub(crate) fn cut(
+    pub(crate) fn truncate(
         &mut self,
         files: &LogFiles,
         position: u64,
@@ -269,12 +265,12 @@ impl Segment {
         let index = || files.open(base, FileKind::OffsetIndex);
         let (kept, _) = self
             .offsets
-            .prefix(|entry| u64::from(entry.position) < position, index)?;
+            .partition_point(|entry| u64::from(entry.position) < position, index)?;
         self.offsets.truncate(kept, index)?;
         let times = || files.open(base, FileKind::TimeIndex);
         let (kept, _) = self
             .times
-            .prefix(|entry| entry.relative < relative, times)?;
+            .partition_point(|entry| entry.relative < relative, times)?;
         self.times.truncate(kept, times)?;
         // Cache the last entry, which the next append is compared with.
         self.times.last(times)?;
@@ -295,8 +291,7 @@ impl Segment {
 
     /// Returns whether `segment.ms` has elapsed, measured by record timestamps or, without them, by
     /// the clock.
-    // RENAME is_over_time is_due_for_roll
-    pub(crate) fn is_over_time(
+    pub(crate) fn is_due_for_roll(
         &self,
         next: Timestamp,
         now: Timestamp,

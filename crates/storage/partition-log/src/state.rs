@@ -9,7 +9,7 @@ use records::{Batch, BatchHeader, EndTransactionMarker};
 use types::{LeaderEpoch, Offset, Timestamp};
 
 use crate::directory::read_if_present;
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::{FileKind, LEADER_EPOCHS, file_name, parse_file_name};
 use crate::scan::HeaderScan;
@@ -41,7 +41,10 @@ impl PartitionLog {
 
     /// Returns whether `range` contains neither batches nor corruption.
     fn is_gap(&mut self, range: Range<Offset>) -> Result<bool, LogError> {
-        let mut is_gap = self.damaged.iter().all(|it| it.offsets.start >= range.end);
+        let mut is_gap = self
+            .corrupt_ranges
+            .iter()
+            .all(|it| it.offsets.start >= range.end);
         self.for_each_header(range.start, range.end, |_, _| {
             is_gap = false;
             Ok(ControlFlow::Break(()))
@@ -51,15 +54,14 @@ impl PartitionLog {
 
     /// Returns the leader epoch cache if it is loaded.
     #[must_use]
-    // RENAME known_epochs loaded_epochs
-    pub fn known_epochs(&self) -> Option<&LeaderEpochs> {
+    pub fn loaded_epochs(&self) -> Option<&LeaderEpochs> {
         self.epochs.as_deref()
     }
 
     pub(crate) fn epochs_mut(&mut self) -> Result<&mut LeaderEpochs, LogError> {
         if self.epochs.is_none() {
             let loaded = match self.read_epochs(self.log_end) {
-                Err(LogError::Damaged { .. }) => self.read_epochs_past_damage()?,
+                Err(LogError::Corrupt { .. }) => self.read_epochs_skipping_corruption()?,
                 read => read?,
             };
             self.epochs = Some(Box::new(loaded));
@@ -69,10 +71,9 @@ impl PartitionLog {
 
     /// Rebuilds the leader epochs when the checkpoint is lost and some batches are corrupt.
     /// Scrubbing compares batches with the epoch cache, so an empty cache is installed meanwhile.
-    // RENAME read_epochs_past_damage read_epochs_skipping_corruption
-    fn read_epochs_past_damage(&mut self) -> Result<LeaderEpochs, LogError> {
+    fn read_epochs_skipping_corruption(&mut self) -> Result<LeaderEpochs, LogError> {
         self.epochs = Some(Box::default());
-        let loaded = self.past_damage(|log| log.read_epochs(log.log_end));
+        let loaded = self.retry_skipping_corruption(|log| log.read_epochs(log.log_end));
         self.epochs = None;
         loaded
     }
@@ -80,7 +81,7 @@ impl PartitionLog {
     /// Loads the leader epochs below `end` from the checkpoint, or from the batches if the
     /// checkpoint is missing or corrupt.
     pub(crate) fn read_epochs(&mut self, end: Offset) -> Result<LeaderEpochs, LogError> {
-        let mut epochs = match self.written_epochs()? {
+        let mut epochs = match self.read_epoch_checkpoint()? {
             Some(written) => self.with_epochs_below(&written, end)?,
             None => {
                 self.epochs_unsaved = self.exists;
@@ -98,7 +99,7 @@ impl PartitionLog {
     fn epochs_of_batches(&mut self, end: Offset) -> Result<LeaderEpochs, LogError> {
         let mut epochs = LeaderEpochs::new();
         self.for_each_header(self.log_start, end, |_, header| {
-            note_epoch(&mut epochs, header);
+            update_epochs(&mut epochs, header);
             Ok(ControlFlow::Continue(()))
         })?;
         Ok(epochs)
@@ -127,8 +128,7 @@ impl PartitionLog {
     }
 
     /// Reads the leader epoch checkpoint. Returns `None` if it is missing or corrupt.
-    // RENAME written_epochs read_epoch_checkpoint
-    pub(crate) fn written_epochs(&self) -> Result<Option<LeaderEpochs>, LogError> {
+    pub(crate) fn read_epoch_checkpoint(&self) -> Result<Option<LeaderEpochs>, LogError> {
         let content = read_if_present(self.files.disk(), &self.files.path(LEADER_EPOCHS))?;
         let text = content.and_then(|content| String::from_utf8(content).ok());
         Ok(text.and_then(|text| LeaderEpochs::decode(&text).ok()))
@@ -174,7 +174,7 @@ impl PartitionLog {
             file.write_all_at(&[text.as_bytes()], 0)?;
             self.files.disk().rename(&temporary, &path)
         };
-        write().doing(|| format!("writing {}", path.display()))?;
+        write().context(|| format!("writing {}", path.display()))?;
         self.flush.directory_changed = true;
         self.flush.epochs_written = true;
         self.epochs_unsaved = false;
@@ -183,12 +183,11 @@ impl PartitionLog {
 
     /// Durably clears the leader epoch checkpoint. After a crash, a stale epoch would make the
     /// empty log appear to diverge from the leader's.
-    // RENAME forget_written_epochs clear_epoch_checkpoint
-    pub(crate) fn forget_written_epochs(&self) -> Result<(), LogError> {
+    pub(crate) fn clear_epoch_checkpoint(&self) -> Result<(), LogError> {
         let path = self.files.path(LEADER_EPOCHS);
         let text = LeaderEpochs::new().encode();
         let written = self.files.disk().write_atomically(&path, text.as_bytes());
-        written.doing(|| format!("writing {}", path.display()))
+        written.context(|| format!("writing {}", path.display()))
     }
 
     /// Returns the producer state, loading it if necessary.
@@ -200,7 +199,7 @@ impl PartitionLog {
     /// producers. The log applies appends itself.
     pub fn producers_mut(&mut self) -> Result<&mut Producers, LogError> {
         if self.producers.is_none() {
-            let loaded = self.past_damage(|log| log.read_producers(log.log_end))?;
+            let loaded = self.retry_skipping_corruption(|log| log.read_producers(log.log_end))?;
             self.producers = Some(Box::new(loaded));
         }
         Ok(self.producers.get_or_insert_default())
@@ -257,7 +256,7 @@ impl PartitionLog {
                 } else {
                     None
                 };
-                aborted.extend(note_producer(producers, header, marker));
+                aborted.extend(update_producers(producers, header, marker));
             }
             Ok(ControlFlow::Continue(()))
         })
@@ -312,7 +311,7 @@ impl PartitionLog {
                     .open(&path, environment::OpenMode::Truncate)?;
                 file.write_all_at(&[&content], 0)
             };
-            match write().doing(|| format!("writing {}", path.display())) {
+            match write().context(|| format!("writing {}", path.display())) {
                 Err(LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. }) => {
                     return self.remove_snapshots_from(end);
                 }
@@ -354,7 +353,7 @@ impl PartitionLog {
                 break;
             }
             let mut position = if index == first {
-                self.floor(index, from)?
+                self.floor_position(index, from)?
             } else {
                 0
             };
@@ -369,15 +368,15 @@ impl PartitionLog {
             let mut scan = HeaderScan::new(file.clone(), size);
             let mut expected = base;
             while position < size {
-                if let Some(damage) = self.damage_from(base, position)
+                if let Some(damage) = self.next_corrupt_range(base, position)
                     && damage.bytes.contains(&position)
                 {
                     (position, expected) = (damage.bytes.end, damage.offsets.end);
                     continue;
                 }
-                let header = match scan.at(position, base, expected)? {
+                let header = match scan.read_at(position, base, expected)? {
                     Ok(header) => header,
-                    Err(bad) => return Err(self.damaged_here(index, expected, &bad)),
+                    Err(bad) => return Err(self.corruption_error(index, expected, &bad)),
                 };
                 let bytes = header.size_in_bytes();
                 if header.base_offset >= end {
@@ -397,12 +396,11 @@ impl PartitionLog {
     }
 
     /// Builds the error for invalid bytes that were found outside recovery.
-    // RENAME damaged_here corruption_error
-    pub(crate) fn damaged_here(
+    pub(crate) fn corruption_error(
         &self,
         index: usize,
         expected: Offset,
-        bad: &crate::scan::Bad,
+        bad: &crate::scan::InvalidBytes,
     ) -> LogError {
         let end = self.segment_end(index).max(expected.next());
         let reason = format!(
@@ -411,7 +409,7 @@ impl PartitionLog {
             bad.position,
             self.segment_name(index)
         );
-        LogError::Damaged {
+        LogError::Corrupt {
             offsets: expected..end,
             reason,
         }
@@ -433,7 +431,7 @@ pub(crate) fn read_batch(
 ) -> Result<Batch, LogError> {
     let mut bytes = vec![0; size];
     file.read_exact_at(&mut bytes, position)
-        .doing(|| "reading a batch".into())?;
+        .context(|| "reading a batch".into())?;
     Batch::stored(&bytes.into()).map_err(|error| LogError::InvalidBatch(error.to_string()))
 }
 
@@ -444,8 +442,7 @@ pub(crate) fn parse_marker(batch: &Batch) -> Option<EndTransactionMarker> {
 }
 
 /// Adds a batch's leader epoch to the cache, and returns whether the epoch is new.
-// RENAME note_epoch update_epochs
-pub(crate) fn note_epoch(epochs: &mut LeaderEpochs, header: &BatchHeader) -> bool {
+pub(crate) fn update_epochs(epochs: &mut LeaderEpochs, header: &BatchHeader) -> bool {
     let latest = epochs
         .latest()
         .map_or(LeaderEpoch::NONE, |latest| latest.epoch);
@@ -453,8 +450,7 @@ pub(crate) fn note_epoch(epochs: &mut LeaderEpochs, header: &BatchHeader) -> boo
 }
 
 /// Applies a batch or marker to the producer state. Returns the transaction that it aborts, if any.
-// RENAME note_producer update_producers
-pub(crate) fn note_producer(
+pub(crate) fn update_producers(
     producers: &mut Producers,
     header: &BatchHeader,
     marker: Option<EndTransactionMarker>,
@@ -468,7 +464,7 @@ pub(crate) fn note_producer(
             committed: marker.committed,
             timestamp: header.max_timestamp,
         };
-        let completed = producers.replay_end(&end, header.last_offset())?;
+        let completed = producers.replay_marker(&end, header.last_offset())?;
         return completed.aborted.then_some(AbortedTransaction {
             producer_id: completed.producer_id,
             first_offset: completed.first_offset,

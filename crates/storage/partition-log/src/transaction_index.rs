@@ -11,7 +11,7 @@ use log_state::{
 use types::Offset;
 
 use crate::directory::read_if_present;
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
 use crate::scan::HeaderScan;
@@ -60,7 +60,7 @@ impl PartitionLog {
     /// Fails if `offsets` may contain records of a transaction that is open where a corrupt range
     /// begins. Its marker may be in that range, so its outcome is unknown until the repair.
     fn check_markers_readable(&mut self, offsets: &Range<Offset>) -> Result<(), LogError> {
-        let later = self.damaged.iter();
+        let later = self.corrupt_ranges.iter();
         let later = later.filter(|damage| damage.offsets.start > offsets.start);
         for damage in later.cloned().collect::<Vec<_>>() {
             let first_open = self.first_open_at(damage.offsets.start)?;
@@ -73,12 +73,16 @@ impl PartitionLog {
 
     /// Returns the first offset of the oldest transaction that is open at `offset`.
     fn first_open_at(&mut self, offset: Offset) -> Result<Option<Offset>, LogError> {
-        if let Some((_, first)) = self.open_at_damage.iter().find(|(at, _)| *at == offset) {
+        if let Some((_, first)) = self
+            .open_transaction_cache
+            .iter()
+            .find(|(at, _)| *at == offset)
+        {
             return Ok(*first);
         }
-        let producers = self.past_damage(|log| log.read_producers(offset))?;
+        let producers = self.retry_skipping_corruption(|log| log.read_producers(offset))?;
         let first = producers.oldest_transaction().map(|(first, _)| first);
-        self.open_at_damage.push((offset, first));
+        self.open_transaction_cache.push((offset, first));
         Ok(first)
     }
 
@@ -109,7 +113,9 @@ impl PartitionLog {
         let file = self
             .files
             .create(segment.base, FileKind::TransactionIndex)?;
-        let len = file.len().doing(|| "reading a transaction index".into())?;
+        let len = file
+            .len()
+            .context(|| "reading a transaction index".into())?;
         self.flush.directory_changed |= len == 0;
         // The new entry must not make an index that lost its earlier entries look complete.
         let prefix = match had_entries && len == 0 {
@@ -117,7 +123,7 @@ impl PartitionLog {
             false => &[],
         };
         file.write_all_at(&[prefix, &aborted.encode()], len)
-            .doing(|| "writing a transaction index".into())
+            .context(|| "writing a transaction index".into())
     }
 
     /// Removes the entries of markers at or above `end`. A malformed index is left for its rebuild.
@@ -129,7 +135,7 @@ impl PartitionLog {
         let kept = entries.partition_point(|aborted| aborted.last_offset < end);
         let file = self.files.open(segment.base, FileKind::TransactionIndex)?;
         file.set_len((kept * ABORTED_TRANSACTION_LEN) as u64)
-            .doing(|| "truncating a transaction index".into())?;
+            .context(|| "truncating a transaction index".into())?;
         segment.has_aborted = kept > 0;
         Ok(())
     }
@@ -151,7 +157,7 @@ impl PartitionLog {
         self.files.release(base, FileKind::TransactionIndex);
         let path = self.files.path(&name);
         let written = self.files.disk().write_atomically(&path, &content);
-        written.doing(|| format!("writing {}", path.display()))?;
+        written.context(|| format!("writing {}", path.display()))?;
         if let Some(segment) = self.segments.get_mut(index) {
             segment.has_aborted = !entries.is_empty();
             segment.has_unflushed_aborted = false;
@@ -180,7 +186,7 @@ impl PartitionLog {
                 .files
                 .path(&file_name(base, FileKind::TransactionIndex));
             let written = self.files.disk().write_atomically(&path, PLACEHOLDER);
-            match written.doing(|| format!("writing {}", path.display())) {
+            match written.context(|| format!("writing {}", path.display())) {
                 // A full disk must not prevent the start; `has_aborted` covers this run.
                 Err(LogError::DiskFull { .. }) => {}
                 other => other?,
@@ -200,7 +206,7 @@ impl PartitionLog {
         let mut scan = HeaderScan::new(file.clone(), size);
         let (mut position, mut expected) = (0, base);
         while position < size {
-            let Ok(header) = scan.at(position, base, expected)? else {
+            let Ok(header) = scan.read_at(position, base, expected)? else {
                 return Ok(true);
             };
             if header.is_control() && header.has_producer() {
@@ -231,7 +237,7 @@ impl PartitionLog {
     pub(crate) fn rebuild_indexes(&mut self, segments: &[usize]) -> Result<(), LogError> {
         let (mut first, mut initial) = (self.first_live_segment(), Producers::new());
         for &index in segments {
-            let (mut producers, entries) = self.past_damage(|log| {
+            let (mut producers, entries) = self.retry_skipping_corruption(|log| {
                 let mut producers = log.producers_at_segment(index, first, initial.clone())?;
                 let entries = log.replay_segment(index, Offset::MAX, &mut producers)?;
                 Ok((producers, entries))

@@ -5,23 +5,22 @@ use std::ops::ControlFlow;
 use log_state::Producers;
 use types::{Now, Offset, Timestamp};
 
-use crate::damage::Damage;
+use crate::corruption::CorruptRange;
 use crate::deletion::DeletionCause;
 use crate::environment::LogState;
 use crate::error::LogError;
 use crate::log::{PartitionLog, Writer};
 use crate::names::FileKind;
-use crate::segment::Largest;
+use crate::segment::MaxTimestamp;
 
 /// The point at which a log is truncated, and the resulting state.
-// RENAME Cut TruncationPlan
-struct Cut {
+struct TruncationPlan {
     /// Index of the segment that becomes the active one. Its file is truncated to `position`.
     index: usize,
     position: u64,
     end: Offset,
     /// Largest timestamp that remains in that segment.
-    largest: Largest,
+    largest: MaxTimestamp,
     producers: Producers,
 }
 
@@ -38,7 +37,7 @@ impl PartitionLog {
     /// log may have been truncated anyway, so check its offsets.
     pub fn truncate_to(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
         if offset >= self.log_end {
-            let is_cut = self.cut_epochs(offset)?;
+            let is_cut = self.truncate_epochs(offset)?;
             let has_bytes = self.segments.iter().any(|segment| segment.size > 0);
             return match is_cut && has_bytes && self.log_start == self.log_end {
                 true => self.truncate_fully_and_start_at(self.log_start, now),
@@ -56,7 +55,7 @@ impl PartitionLog {
         self.ensure_writer()?;
         self.flush_swap()?;
         self.truncations += 1;
-        let cut = self.past_damage(|log| log.look_before_cut(offset))?;
+        let cut = self.retry_skipping_corruption(|log| log.plan_truncation(offset))?;
         if cut.end <= self.log_start {
             return self.truncate_fully_and_start_at(self.log_start, now);
         }
@@ -75,29 +74,28 @@ impl PartitionLog {
             self.remove_segment(segment.base)?;
         }
         self.positions.clear();
-        self.cut_segment(&cut)?;
+        self.truncate_segment(&cut)?;
         self.log_end = end;
-        let is_last = |it: &Damage| it.offsets.start < end && it.offsets.end >= end;
-        self.must_roll = self.damaged.iter().any(is_last);
-        self.cut_epochs(end)?;
+        let is_last = |it: &CorruptRange| it.offsets.start < end && it.offsets.end >= end;
+        self.must_roll = self.corrupt_ranges.iter().any(is_last);
+        self.truncate_epochs(end)?;
         self.producers = Some(Box::new(cut.producers));
         self.flush.directory_changed = true;
         self.assert_invariants();
-        self.note(LogState::Open);
-        self.trim_damage()
+        self.publish_state(LogState::Open);
+        self.trim_corrupt_ranges()
     }
 
     /// Reads everything that a truncation needs, before anything is changed.
-    // RENAME look_before_cut plan_truncation
-    fn look_before_cut(&mut self, offset: Offset) -> Result<Cut, LogError> {
-        let located = match self.damage_at(offset) {
-            Some(_) => self.locate_damage(offset),
+    fn plan_truncation(&mut self, offset: Offset) -> Result<TruncationPlan, LogError> {
+        let located = match self.corrupt_range_at(offset) {
+            Some(_) => self.locate_in_corrupt_range(offset),
             None => self.locate(offset)?,
         };
         let own = self.segment_of(offset).unwrap_or(0);
         let (index, position, end) = match located {
             // The offset lies in a gap between two segments.
-            Some(located) if located.segment > own && self.damage_at(offset).is_none() => {
+            Some(located) if located.segment > own && self.corrupt_range_at(offset).is_none() => {
                 let size = self.segments.get(own).map_or(0, |segment| segment.size);
                 (own, size, self.find_end_of(own)?.min(offset))
             }
@@ -106,7 +104,7 @@ impl PartitionLog {
                 let base = self
                     .header_of(&located)
                     .map_or(offset, |header| header.base_offset);
-                let end = match base > offset && self.damage_at(offset).is_none() {
+                let end = match base > offset && self.corrupt_range_at(offset).is_none() {
                     // The gap may stem from a corrupt base offset, so it is fetched again.
                     true => self.find_end_before(located.segment, located.position, offset)?,
                     false => base,
@@ -119,47 +117,45 @@ impl PartitionLog {
                 (last, size, offset)
             }
         };
-        Ok(Cut {
+        Ok(TruncationPlan {
             index,
             position,
             end,
-            largest: self.largest_below(index, end)?,
+            largest: self.max_timestamp_below(index, end)?,
             producers: self.read_producers(end)?,
         })
     }
 
     /// Returns the truncation position for an offset in a corrupt range: the start of the range if
     /// the offset is its first, and otherwise its end.
-    // RENAME locate_damage locate_in_corrupt_range
-    fn locate_damage(&self, offset: Offset) -> Option<crate::read::Located> {
-        let damage = self.damage_at(offset)?;
+    fn locate_in_corrupt_range(&self, offset: Offset) -> Option<crate::read::BatchLocation> {
+        let damage = self.corrupt_range_at(offset)?;
         let (segment, _) = self.segment_at(damage.segment)?;
         let position = if damage.offsets.start < offset {
             damage.bytes.end
         } else {
             damage.bytes.start
         };
-        Some(crate::read::Located {
+        Some(crate::read::BatchLocation {
             segment,
             position,
             header: None,
         })
     }
 
-    // RENAME cut_segment truncate_segment
-    fn cut_segment(&mut self, cut: &Cut) -> Result<(), LogError> {
-        let Cut {
+    fn truncate_segment(&mut self, cut: &TruncationPlan) -> Result<(), LogError> {
+        let TruncationPlan {
             index,
             position,
             end,
             ..
         } = *cut;
         self.ensure_index(index)?;
-        self.cut_log_file(index, position, end)?;
+        self.truncate_log_file(index, position, end)?;
         let Some(segment) = self.segments.get_mut(index) else {
             return Ok(());
         };
-        segment.cut(&self.files, position, end)?;
+        segment.truncate(&self.files, position, end)?;
         segment.largest = Some(cut.largest);
         self.writer = Some(Writer::default());
         self.truncate_aborted(index, end)
@@ -167,8 +163,7 @@ impl PartitionLog {
 
     /// Returns a segment's largest timestamp below `end`, using the time index and the batches
     /// after its last remaining entry.
-    // RENAME largest_below max_timestamp_below
-    fn largest_below(&mut self, index: usize, end: Offset) -> Result<Largest, LogError> {
+    fn max_timestamp_below(&mut self, index: usize, end: Offset) -> Result<MaxTimestamp, LogError> {
         self.ensure_index(index)?;
         let Some(segment) = self.segments.get(index) else {
             return Err(LogError::Inconsistent(
@@ -179,14 +174,14 @@ impl PartitionLog {
         let file = || self.files.open(base, FileKind::TimeIndex);
         let (_, entry) = segment
             .times
-            .prefix(|entry| entry.relative < relative, file)?;
-        let mut largest = Largest {
+            .partition_point(|entry| entry.relative < relative, file)?;
+        let mut largest = MaxTimestamp {
             timestamp: entry.map_or(Timestamp::NONE, |entry| Timestamp(entry.timestamp)),
             offset: base + entry.map_or(0, |entry| i64::from(entry.relative)),
         };
         self.for_each_header(largest.offset.max(base), end, |_, header| {
             if header.max_timestamp > largest.timestamp {
-                largest = Largest {
+                largest = MaxTimestamp {
                     timestamp: header.max_timestamp,
                     offset: header.last_offset(),
                 };
@@ -196,8 +191,7 @@ impl PartitionLog {
         Ok(largest)
     }
 
-    // RENAME cut_epochs truncate_epochs
-    fn cut_epochs(&mut self, offset: Offset) -> Result<bool, LogError> {
+    fn truncate_epochs(&mut self, offset: Offset) -> Result<bool, LogError> {
         let is_cut = self.epochs_mut()?.truncate_from_end(offset);
         self.epochs_unsaved |= is_cut;
         Ok(is_cut)
@@ -248,13 +242,13 @@ impl PartitionLog {
             environment.lower_cleaned(&self.files.partition, Offset::ZERO)?;
             environment.set_log_start(&self.files.partition, offset)?;
             self.remove_snapshots_from(Offset::ZERO)?;
-            self.forget_written_epochs()?;
+            self.clear_epoch_checkpoint()?;
         }
         while let Some(segment) = self.segments.pop() {
             if segment.base < keep_below && segment.size > 0 {
                 self.keep_as_previous(segment.base)?;
             }
-            self.drop_later(segment.base, &FileKind::ALL, now)?;
+            self.schedule_segment_removal(segment.base, &FileKind::ALL, now)?;
         }
         self.positions.clear();
         self.writer = None;
@@ -269,13 +263,13 @@ impl PartitionLog {
         self.producers = Some(Box::default());
         if self.exists {
             self.flush.directory_changed = true;
-            self.trim_damage()?;
+            self.trim_corrupt_ranges()?;
             // An empty segment records the offset. Without it, the log would start at zero after a
             // restart.
             self.roll(offset, now)?;
         }
         self.assert_invariants();
-        self.note(LogState::Open);
+        self.publish_state(LogState::Open);
         Ok(())
     }
 
@@ -311,15 +305,14 @@ impl PartitionLog {
         assert!(self.segments.len() > 1, "cannot delete the active segment");
         let segment = self.segments.remove(0);
         let offsets = segment.base..self.segments.first().map_or(self.log_end, |next| next.base);
-        self.note_deletion(cause, segment.size, offsets);
-        self.drop_later(segment.base, &FileKind::ALL, now)?;
+        self.record_deletion(cause, segment.size, offsets);
+        self.schedule_segment_removal(segment.base, &FileKind::ALL, now)?;
         Ok(segment.size)
     }
 
     /// Marks files of a segment as deleted, and schedules their removal after
     /// `file.delete.delay.ms`.
-    // RENAME drop_later schedule_segment_removal
-    pub(crate) fn drop_later(
+    pub(crate) fn schedule_segment_removal(
         &mut self,
         base: Offset,
         kinds: &[FileKind],
@@ -343,9 +336,9 @@ impl PartitionLog {
         if let Some(producers) = &mut self.producers {
             producers.on_log_start(start);
         }
-        self.trim_damage()?;
-        self.note(LogState::Open);
-        self.note_start_advanced()
+        self.trim_corrupt_ranges()?;
+        self.publish_state(LogState::Open);
+        self.record_start_advanced()
     }
 
     /// Returns the timestamp that retention uses for a segment: its largest timestamp, as in Kafka.
@@ -356,7 +349,7 @@ impl PartitionLog {
         index: usize,
         slack_ms: i64,
     ) -> Result<Timestamp, LogError> {
-        let largest = self.largest_in(index)?.timestamp;
+        let largest = self.max_timestamp_in(index)?.timestamp;
         let Some(segment) = self.segments.get(index) else {
             return Ok(Timestamp::NONE);
         };

@@ -9,8 +9,7 @@ use conformance::{Failure, target};
 use crate::brokers::highwater;
 
 const STARTS: usize = 10;
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const READY: &str = "is ready";
 
 /// Returns the startup times in milliseconds.
@@ -31,14 +30,14 @@ fn start(number: usize) -> Result<f64, Failure> {
         if running.log_text().contains(READY) {
             break Ok(begun.elapsed());
         }
-        if !running.is_alive() || begun.elapsed() > LIMIT {
+        if !running.is_alive() || begun.elapsed() > TIMEOUT {
             break Err(format!("dev is not ready: {}", running.log_text()));
         }
         std::thread::sleep(Duration::from_millis(1));
     };
     // SIGINT makes it stop its brokers and delete their data.
     signal(running.id(), "INT")?;
-    running.wait(LIMIT);
+    running.wait(TIMEOUT);
     drop(std::fs::remove_file(&log));
     took.map(|took| took.as_secs_f64() * 1000.0)
 }

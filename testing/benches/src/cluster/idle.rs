@@ -7,53 +7,47 @@ use conformance::Failure;
 use conformance::harness::cluster::{Cluster, Layout, NewTopic, until};
 
 use crate::brokers::highwater;
-use crate::measure::{processor_seconds, resident_megabytes};
+use crate::procfs::{cpu_seconds, resident_megabytes};
 
 /// Number of topics. Each has [`PARTITIONS`] partitions with three replicas.
 const TOPICS: usize = 3;
 const PARTITIONS: i32 = 1_000;
-// RENAME LIMIT ISR_TIMEOUT
-const LIMIT: Duration = Duration::from_secs(120);
+const ISR_TIMEOUT: Duration = Duration::from_secs(120);
 /// Time for the cluster to settle before the measurement begins.
-// RENAME SETTLE SETTLE_TIME
-const SETTLE: Duration = Duration::from_secs(10);
-// RENAME WATCH MEASUREMENT_TIME
-const WATCH: Duration = Duration::from_secs(30);
+const SETTLE_TIME: Duration = Duration::from_secs(10);
+const MEASUREMENT_TIME: Duration = Duration::from_secs(30);
 
 /// The highest usage among the brokers.
 #[derive(Clone, Copy, Debug, Default)]
-// RENAME Idle IdleUsage
-pub(super) struct Idle {
+pub(super) struct IdleUsage {
     /// CPU usage as a percentage of one core.
-    // RENAME percent cpu_percent
-    pub(super) percent: f64,
+    pub(super) cpu_percent: f64,
     pub(super) megabytes: f64,
 }
 
-pub(super) fn run() -> Result<Idle, Failure> {
+pub(super) fn run() -> Result<IdleUsage, Failure> {
     let cluster = Cluster::start(&highwater(), &Layout::combined(3))?;
     let admin = cluster.admin();
     for number in 0..TOPICS {
         let name = format!("idle-{number}");
         admin.create(&NewTopic::spread(&name, PARTITIONS, 3))?;
-        until(LIMIT, "all replicas are in sync", || {
+        until(ISR_TIMEOUT, "all replicas are in sync", || {
             let partitions = admin.topic(&name)?.partitions;
             let whole = partitions.iter().all(|partition| partition.isr.len() == 3);
             Ok(whole.then_some(()))
         })?;
     }
-    thread::sleep(SETTLE);
+    thread::sleep(SETTLE_TIME);
     let ids = cluster.brokers().into_iter();
     let processes: Vec<u32> = ids.filter_map(|id| cluster.process_id(id)).collect();
-    let used = || -> Result<Vec<f64>, Failure> {
-        processes.iter().copied().map(processor_seconds).collect()
-    };
+    let used =
+        || -> Result<Vec<f64>, Failure> { processes.iter().copied().map(cpu_seconds).collect() };
     let (begun, before) = (Instant::now(), used()?);
-    thread::sleep(WATCH);
+    thread::sleep(MEASUREMENT_TIME);
     let (time, after) = (begun.elapsed().as_secs_f64(), used()?);
-    let mut most = Idle::default();
+    let mut most = IdleUsage::default();
     for (before, after) in before.iter().zip(&after) {
-        most.percent = most.percent.max((after - before) / time * 100.0);
+        most.cpu_percent = most.cpu_percent.max((after - before) / time * 100.0);
     }
     for process in processes {
         most.megabytes = most.megabytes.max(resident_megabytes(process)?);

@@ -3,17 +3,16 @@
 mod dev;
 mod idle;
 mod report;
-// RENAME sides servers
-mod sides;
+mod servers;
 
 use bytes::Bytes;
 use conformance::Failure;
 
 use crate::brokers::{highwater, kafka};
-use crate::figures::median;
-use crate::pairs::{Warmth, warm_memory};
+use crate::comparison::{WarmUp, warm_page_cache};
 use crate::requests::batch;
-use sides::Side;
+use crate::statistics::median;
+use servers::Servers;
 
 pub(crate) use report::run;
 
@@ -31,31 +30,28 @@ struct Costs {
     floor: Vec<f64>,
     /// A second run of the floor servers in each round, which shows the measurement noise.
     floor_again: Vec<f64>,
-    // RENAME ours highwater
-    ours: Vec<f64>,
+    highwater: Vec<f64>,
     /// Empty if Kafka is not available.
     kafka: Vec<f64>,
     /// Number of bursts that Kafka needed to warm up.
-    // RENAME kafka_warming kafka_warm_up_bursts
-    kafka_warming: usize,
+    kafka_warm_up_bursts: usize,
     /// The reason that Kafka is not available.
-    // RENAME no_kafka kafka_error
-    no_kafka: Option<Failure>,
+    kafka_error: Option<Failure>,
 }
 
 fn measure() -> Result<Costs, Failure> {
     let batch = batch();
     let mut costs = Costs::default();
-    let (floor, ours) = (Side::floor()?, Side::of(&highwater())?);
-    let reference = match kafka().and_then(|kind| Side::of(&kind)) {
+    let (floor, ours) = (Servers::floor()?, Servers::start_brokers(&highwater())?);
+    let reference = match kafka().and_then(|kind| Servers::start_brokers(&kind)) {
         Ok(side) => Some(side),
         Err(error) => {
-            costs.no_kafka = Some(error);
+            costs.kafka_error = Some(error);
             None
         }
     };
-    let burst = |side: &Side, topic: &str| {
-        warm_memory(WARM_BURST_BYTES)?;
+    let burst = |side: &Servers, topic: &str| {
+        warm_page_cache(WARM_BURST_BYTES)?;
         side.burst(topic, &batch, BURST_BYTES)
     };
     for warmed in 0..WARM_ROUNDS {
@@ -63,12 +59,12 @@ fn measure() -> Result<Costs, Failure> {
         burst(&ours, &format!("warm-{warmed}"))?;
     }
     if let Some(reference) = &reference {
-        costs.kafka_warming = warm(reference, &batch)?;
+        costs.kafka_warm_up_bursts = warm_kafka(reference, &batch)?;
     }
     for round in 0..ROUNDS {
         let topic = format!("round-{round}");
         costs.floor.push(burst(&floor, &topic)?);
-        costs.ours.push(burst(&ours, &topic)?);
+        costs.highwater.push(burst(&ours, &topic)?);
         if let Some(reference) = &reference {
             costs.kafka.push(burst(reference, &topic)?);
         }
@@ -77,7 +73,7 @@ fn measure() -> Result<Costs, Failure> {
             "round {} of {ROUNDS}: floor {:?}, ours {:?}, Kafka {:?}",
             round + 1,
             costs.floor.last(),
-            costs.ours.last(),
+            costs.highwater.last(),
             costs.kafka.last()
         );
     }
@@ -86,19 +82,18 @@ fn measure() -> Result<Costs, Failure> {
 
 /// Returns the CPU seconds per GB of each burst against a floor server with two followers.
 pub(crate) fn floor_costs(bursts: usize) -> Result<Vec<f64>, Failure> {
-    let (floor, batch) = (Side::floor()?, batch());
+    let (floor, batch) = (Servers::floor()?, batch());
     let burst = |_| {
-        warm_memory(WARM_BURST_BYTES)?;
+        warm_page_cache(WARM_BURST_BYTES)?;
         floor.burst("floor", &batch, BURST_BYTES)
     };
     (0..bursts).map(burst).collect()
 }
 
 /// Runs bursts until Kafka's cost stops falling. Returns the number of bursts.
-// RENAME warm warm_kafka
-fn warm(kafka: &Side, batch: &Bytes) -> Result<usize, Failure> {
-    let mut warmth = Warmth::new();
-    while !warmth.is_enough() {
+fn warm_kafka(kafka: &Servers, batch: &Bytes) -> Result<usize, Failure> {
+    let mut warmth = WarmUp::new();
+    while !warmth.is_complete() {
         let topic = format!("warm-{}", warmth.bursts());
         let cost = kafka.burst(&topic, batch, BURST_BYTES)?;
         eprintln!("warming Kafka: {cost:.2}");
@@ -107,7 +102,6 @@ fn warm(kafka: &Side, batch: &Bytes) -> Result<usize, Failure> {
     Ok(warmth.bursts())
 }
 
-// RENAME middle median_or_zero
-fn middle(values: &[f64]) -> f64 {
+fn median_or_zero(values: &[f64]) -> f64 {
     median(values).unwrap_or(0.0)
 }

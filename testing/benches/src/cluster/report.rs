@@ -6,15 +6,15 @@ use conformance::Failure;
 use conformance::harness::goal::{Goal, Verdict};
 use conformance::tools::KAFKA_VERSION;
 
-use super::idle::Idle;
-use super::{BURST_BYTES, Costs, ROUNDS, dev, idle, measure, middle};
-use crate::document::{Part, write};
-use crate::figures::{ratios, spread};
-use crate::measure::{load, machine};
+use super::idle::IdleUsage;
+use super::{BURST_BYTES, Costs, ROUNDS, dev, idle, measure, median_or_zero};
+use crate::procfs::{describe_machine, load_averages};
+use crate::report_file::{Section, write};
+use crate::statistics::{format_summary, ratios};
 
 /// Runs all benchmarks, writes the report and prints one line per goal.
 pub(crate) fn run(date: &str) -> Result<(), Failure> {
-    let load_before = load();
+    let load_before = load_averages();
     eprintln!("dev …");
     let dev = dev::run()?;
     eprintln!("idle …");
@@ -23,24 +23,26 @@ pub(crate) fn run(date: &str) -> Result<(), Failure> {
     let costs = measure()?;
     let goals = goals(&costs, idle, &dev);
     goals.iter().for_each(|goal| println!("{goal}"));
-    write(Part::Cluster, &text(date, &load_before, &costs, &goals))
+    write(
+        Section::Cluster,
+        &format_report(date, &load_before, &costs, &goals),
+    )
 }
 
 /// Returns a goal that is met if `measured` is below `limit`.
-// RENAME below upper_limit_goal
-fn below(figure: &str, goal: &str, measured: f64, limit: f64, shown: String) -> Goal {
+fn upper_limit_goal(figure: &str, goal: &str, measured: f64, limit: f64, shown: String) -> Goal {
     Goal::new(figure, goal, shown, Verdict::of(measured < limit))
 }
 
-fn goals(costs: &Costs, idle: Idle, dev: &[f64]) -> Vec<Goal> {
+fn goals(costs: &Costs, idle: IdleUsage, dev: &[f64]) -> Vec<Goal> {
     let ratio = |figure: &str, to: &[f64], limit: f64| {
-        let ratios = ratios(&costs.ours, to);
+        let ratios = ratios(&costs.highwater, to);
         let goal = format!("≤ {limit}");
-        match (&costs.no_kafka, ratios.is_empty()) {
+        match (&costs.kafka_error, ratios.is_empty()) {
             (Some(error), true) => Goal::new(figure, goal, error, Verdict::Missing),
             _ => {
-                let met = Verdict::of(middle(&ratios) <= limit);
-                Goal::new(figure, goal, spread(&ratios, 2), met)
+                let met = Verdict::of(median_or_zero(&ratios) <= limit);
+                Goal::new(figure, goal, format_summary(&ratios, 2), met)
             }
         }
     };
@@ -55,32 +57,31 @@ fn goals(costs: &Costs, idle: Idle, dev: &[f64]) -> Vec<Goal> {
             &costs.kafka,
             0.5,
         ),
-        below(
+        upper_limit_goal(
             "three brokers with 3,000 partitions of RF 3, idle: highest CPU usage",
             "< 3 % of a core",
-            idle.percent,
+            idle.cpu_percent,
             3.0,
-            format!("{:.2} %", idle.percent),
+            format!("{:.2} %", idle.cpu_percent),
         ),
-        below(
+        upper_limit_goal(
             "three brokers with 3,000 partitions of RF 3, idle: highest memory usage",
             "< 60 MB",
             idle.megabytes,
             60.0,
             format!("{:.1} MB", idle.megabytes),
         ),
-        below(
+        upper_limit_goal(
             "`dev` has three brokers ready",
             "< 1000 ms",
-            middle(dev),
+            median_or_zero(dev),
             1000.0,
-            format!("{} ms", spread(dev, 0)),
+            format!("{} ms", format_summary(dev, 0)),
         ),
     ]
 }
 
-// RENAME text format_report
-fn text(date: &str, load_before: &str, costs: &Costs, goals: &[Goal]) -> String {
+fn format_report(date: &str, load_before: &str, costs: &Costs, goals: &[Goal]) -> String {
     let mut text = format!(
         "Written by `cargo xtask bench cluster` on {date}.\n\n\
          Machine: {}. The machine was shared, with load averages of {load_before} before and {} after. Brokers and clients ran \
@@ -89,10 +90,10 @@ fn text(date: &str, load_before: &str, costs: &Costs, goals: &[Goal]) -> String 
          with acks=all, five in flight, to one partition with three replicas. Each round is a burst of {} MB against \
          each in turn, {ROUNDS} rounds after warm-up (for Kafka {} such bursts, until its cost stopped falling); memory is \
          written and freed before each. Ratios are taken within a round; figures are medians, with the minimum and maximum in parentheses.\n\n| figure | goal | measured | |\n|---|---|---|---|\n",
-        machine(),
-        load(),
+        describe_machine(),
+        load_averages(),
         BURST_BYTES >> 20,
-        costs.kafka_warming
+        costs.kafka_warm_up_bursts
     );
     for goal in goals {
         let _ = writeln!(
@@ -105,7 +106,7 @@ fn text(date: &str, load_before: &str, costs: &Costs, goals: &[Goal]) -> String 
     let kafka = format!("Kafka {KAFKA_VERSION}, warm");
     let rows = [
         ("floor", costs.floor.clone()),
-        ("Highwater", costs.ours.clone()),
+        ("Highwater", costs.highwater.clone()),
         (&kafka, costs.kafka.clone()),
         (
             "floor relative to itself (noise)",
@@ -113,7 +114,7 @@ fn text(date: &str, load_before: &str, costs: &Costs, goals: &[Goal]) -> String 
         ),
     ];
     for (name, values) in rows {
-        let _ = writeln!(text, "| {name} | {} |", spread(&values, 2));
+        let _ = writeln!(text, "| {name} | {} |", format_summary(&values, 2));
     }
     text
 }

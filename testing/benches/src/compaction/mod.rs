@@ -1,8 +1,7 @@
 //! Compares log compaction with Kafka's: disk usage and CPU cost while many keys are updated.
 
+mod monitor;
 mod updates;
-// RENAME watch monitor
-mod watch;
 
 use std::time::{Duration, Instant};
 
@@ -11,10 +10,10 @@ use conformance::harness::brokers::{Broker, Kind};
 use conformance::harness::goal::{Goal, Verdict};
 
 use crate::brokers::{highwater, kafka};
-use crate::measure::processor_seconds;
-use crate::requests::make_topic;
+use crate::procfs::cpu_seconds;
+use crate::requests::create_topic;
+use monitor::{CleanerStats, Monitor};
 use updates::Updates;
-use watch::{Watch, Watched};
 
 const TOPIC: &str = "updates";
 /// Applied to both brokers. They affect all topics, but the others are small.
@@ -25,18 +24,14 @@ const SETTINGS: [&str; 4] = [
     "log.cleaner.backoff.ms=1000",
 ];
 /// Maximum ratio of the log size to the size of the live records.
-// RENAME DISK_MAX MAX_DISK_RATIO
-const DISK_MAX: f64 = 3.0;
+const MAX_DISK_RATIO: f64 = 3.0;
 /// Maximum ratio of Highwater's CPU time to Kafka's.
-// RENAME RATIO_MAX MAX_CPU_RATIO
-const RATIO_MAX: f64 = 0.5;
+const MAX_CPU_RATIO: f64 = 0.5;
 /// The log counts as clean once the cleaner has read at most [`QUIET_BYTES`] for this long. Kafka's
 /// cleaner rereads its checkpoints even when it is idle.
-// RENAME QUIET QUIET_PERIOD
-const QUIET: Duration = Duration::from_secs(5);
+const QUIET_PERIOD: Duration = Duration::from_secs(5);
 const QUIET_BYTES: u64 = 1 << 20;
-// RENAME CLEAN_LIMIT CLEAN_TIMEOUT
-const CLEAN_LIMIT: Duration = Duration::from_secs(600);
+const CLEAN_TIMEOUT: Duration = Duration::from_secs(600);
 
 #[derive(clap::Args)]
 #[command(subcommand_precedence_over_arg = true)]
@@ -91,27 +86,22 @@ pub(crate) struct Load {
 
 /// The results for one broker.
 #[derive(Debug)]
-// RENAME Measured Measurement
-struct Measured {
+struct Measurement {
     name: String,
     seconds: f64,
     /// Peak disk usage divided by the size of the live records.
-    // RENAME disk disk_ratio
-    disk: f64,
-    // RENAME watched cleaner
-    watched: Watched,
+    disk_ratio: f64,
+    cleaner: CleanerStats,
     /// CPU seconds of the whole process.
-    // RENAME processor cpu_seconds
-    processor: f64,
+    cpu_seconds: f64,
     /// `None` if every key ends up with its latest value.
-    // RENAME wrong final_state_error
-    wrong: Option<String>,
+    final_state_error: Option<String>,
 }
 
-impl Measured {
+impl Measurement {
     /// Returns the cleaner's CPU seconds per GB read.
     fn cost(&self) -> f64 {
-        self.watched.processor / (self.watched.read as f64 / 1e9).max(1e-9)
+        self.cleaner.cpu_seconds / (self.cleaner.bytes_read as f64 / 1e9).max(1e-9)
     }
 }
 
@@ -138,12 +128,12 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
             "| {} | {:.0} | {:.2} | {} | {:.1} GB | {:.1} s | {:.2} s | {:.1} s |",
             it.name,
             it.seconds,
-            it.disk,
-            it.wrong.as_deref().unwrap_or("exact"),
-            it.watched.read as f64 / 1e9,
-            it.watched.processor,
+            it.disk_ratio,
+            it.final_state_error.as_deref().unwrap_or("exact"),
+            it.cleaner.bytes_read as f64 / 1e9,
+            it.cleaner.cpu_seconds,
             it.cost(),
-            it.processor
+            it.cpu_seconds
         );
     }
     let goals = goals(&all);
@@ -154,37 +144,39 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     }
 }
 
-fn goals(all: &[Measured]) -> Vec<Goal> {
+fn goals(all: &[Measurement]) -> Vec<Goal> {
     let Some(ours) = all.iter().find(|it| it.name == "Highwater") else {
         return Vec::new();
     };
     let mut goals = vec![
         Goal::new(
             "disk use of a compacted topic relative to its live data",
-            format!("below {DISK_MAX}"),
-            format!("{:.2}", ours.disk),
-            Verdict::of(ours.disk < DISK_MAX),
+            format!("below {MAX_DISK_RATIO}"),
+            format!("{:.2}", ours.disk_ratio),
+            Verdict::of(ours.disk_ratio < MAX_DISK_RATIO),
         ),
         Goal::new(
             "final state of a compacted topic",
             "exact",
-            ours.wrong.clone().unwrap_or_else(|| "exact".to_owned()),
-            Verdict::of(ours.wrong.is_none()),
+            ours.final_state_error
+                .clone()
+                .unwrap_or_else(|| "exact".to_owned()),
+            Verdict::of(ours.final_state_error.is_none()),
         ),
     ];
     if let Some(reference) = all.iter().find(|it| it.name != ours.name) {
         let ratio = ours.cost() / reference.cost();
         goals.push(Goal::new(
             "CPU time per GB cleaned, relative to Kafka",
-            format!("at most {RATIO_MAX}"),
+            format!("at most {MAX_CPU_RATIO}"),
             format!("{ratio:.2}"),
-            Verdict::of(ratio <= RATIO_MAX),
+            Verdict::of(ratio <= MAX_CPU_RATIO),
         ));
     }
     goals
 }
 
-fn measure(kind: Kind, load: &Load) -> Result<Measured, Failure> {
+fn measure(kind: Kind, load: &Load) -> Result<Measurement, Failure> {
     let name = kind.name();
     println!("{name}: {} updates", load.updates);
     let broker = Broker::start(kind, &SETTINGS)?;
@@ -193,36 +185,36 @@ fn measure(kind: Kind, load: &Load) -> Result<Measured, Failure> {
     let mut updates = Updates::new(load);
     // The first batch creates the log.
     let first = updates.next_batch();
-    make_topic(&bootstrap, TOPIC, 1, &first)?;
+    create_topic(&bootstrap, TOPIC, 1, &first)?;
     let live = load.keys as f64 * first.len() as f64 / updates.batch_records() as f64;
-    let before = processor_seconds(process)?;
-    let watch = Watch::begin(process, &broker.data().join(format!("{TOPIC}-0")));
+    let before = cpu_seconds(process)?;
+    let watch = Monitor::start(process, &broker.data().join(format!("{TOPIC}-0")));
     let began = Instant::now();
     updates.send(&bootstrap, TOPIC, load)?;
     let seconds = began.elapsed().as_secs_f64();
     wait_until_clean(&watch)?;
-    let watched = watch.end();
-    let processor = processor_seconds(process)? - before;
-    let wrong = updates.compare(&bootstrap, TOPIC).err();
-    Ok(Measured {
+    let watched = watch.stop();
+    let processor = cpu_seconds(process)? - before;
+    let wrong = updates.verify(&bootstrap, TOPIC).err();
+    Ok(Measurement {
         name,
         seconds,
-        disk: watched.disk_max as f64 / live,
-        watched,
-        processor,
-        wrong,
+        disk_ratio: watched.peak_disk_bytes as f64 / live,
+        cleaner: watched,
+        cpu_seconds: processor,
+        final_state_error: wrong,
     })
 }
 
-fn wait_until_clean(watch: &Watch) -> Result<(), Failure> {
-    let end = Instant::now() + CLEAN_LIMIT;
-    let mut last = (watch.read(), Instant::now());
-    while last.1.elapsed() < QUIET {
+fn wait_until_clean(watch: &Monitor) -> Result<(), Failure> {
+    let end = Instant::now() + CLEAN_TIMEOUT;
+    let mut last = (watch.bytes_read(), Instant::now());
+    while last.1.elapsed() < QUIET_PERIOD {
         if Instant::now() > end {
             return Err("the log is still being cleaned".to_owned());
         }
         std::thread::sleep(Duration::from_millis(200));
-        let read = watch.read();
+        let read = watch.bytes_read();
         if read - last.0 > QUIET_BYTES {
             last = (read, Instant::now());
         }

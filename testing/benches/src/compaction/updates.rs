@@ -9,8 +9,8 @@ use records::BatchBuilder;
 use types::Offset;
 
 use super::Load;
-use crate::burst::{Answers, Client, DEPTH, check_produced};
-use crate::requests::{PRODUCE_VERSION, framed, now, produce};
+use crate::burst::{Client, MAX_IN_FLIGHT, ServerKind, check_produce_response};
+use crate::requests::{PRODUCE_VERSION, encode_frame, now, produce};
 
 /// Total size of the values in a batch.
 const BATCH_BYTES: usize = 64_000;
@@ -24,8 +24,7 @@ pub(super) struct Updates {
     value: Vec<u8>,
 }
 
-// RENAME mixed split_mix_64
-fn mixed(number: u64) -> u64 {
+fn split_mix_64(number: u64) -> u64 {
     let mut it = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     it = (it ^ (it >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     it = (it ^ (it >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -56,7 +55,7 @@ impl Updates {
         for _ in 0..self.batch_records() {
             let key = match self.next <= self.keys {
                 true => self.next - 1,
-                false => mixed(self.next) % self.keys,
+                false => split_mix_64(self.next) % self.keys,
             };
             if let Some(newest) = self.newest.get_mut(usize::try_from(key).unwrap_or(0)) {
                 *newest = self.next;
@@ -81,10 +80,10 @@ impl Updates {
         let (mut response, mut in_flight) = (Vec::new(), 0);
         let (began, first) = (Instant::now(), self.next);
         while self.next <= load.updates {
-            let frame = framed(PRODUCE_VERSION, &produce(topic, 0, 1, &self.next_batch()))?;
-            if in_flight == DEPTH {
+            let frame = encode_frame(PRODUCE_VERSION, &produce(topic, 0, 1, &self.next_batch()))?;
+            if in_flight == MAX_IN_FLIGHT {
                 client.receive(&mut response)?;
-                check_produced(&response, Answers::Broker)?;
+                check_produce_response(&response, ServerKind::Broker)?;
                 in_flight -= 1;
             }
             client.send(&frame)?;
@@ -96,28 +95,26 @@ impl Updates {
         }
         for _ in 0..in_flight {
             client.receive(&mut response)?;
-            check_produced(&response, Answers::Broker)?;
+            check_produce_response(&response, ServerKind::Broker)?;
         }
         Ok(())
     }
 
     /// Reads the whole topic and checks that the last record of each key is its latest update.
-    // RENAME compare verify
-    pub(super) fn compare(&self, bootstrap: &str, topic: &str) -> Result<(), Failure> {
+    pub(super) fn verify(&self, bootstrap: &str, topic: &str) -> Result<(), Failure> {
         let mut found = vec![0_u64; self.newest.len()];
-        // RENAME strange malformed
-        let mut strange = 0;
+        let mut malformed = 0;
         read(bootstrap, topic, Offset(0), |record| {
             let number =
                 |bytes: Option<Bytes>| bytes?.first_chunk().copied().map(u64::from_be_bytes);
             let key = number(record.key).and_then(|key| usize::try_from(key).ok());
             match (key.and_then(|key| found.get_mut(key)), number(record.value)) {
                 (Some(newest), Some(update)) => *newest = update,
-                _ => strange += 1,
+                _ => malformed += 1,
             }
         })?;
         let pairs = found.iter().zip(&self.newest);
-        match pairs.filter(|(one, other)| one != other).count() + strange {
+        match pairs.filter(|(one, other)| one != other).count() + malformed {
             0 => Ok(()),
             count => Err(format!("{count} of {} keys are wrong", self.keys)),
         }

@@ -8,12 +8,11 @@ use std::path::Path;
 use conformance::Failure;
 
 use super::log::Log;
-use super::{FETCH_ANSWER_BYTES, REPLICATE, REPLICATE_BYTES};
+use super::{FETCH_HEADER_BYTES, REPLICATE, REPLICATE_BYTES};
 use crate::requests::FETCH_BYTES;
 
 /// Size of the length prefix and the Fetch response header.
-// RENAME HEAD_BYTES HEADER_BYTES
-const HEAD_BYTES: usize = 4 + FETCH_ANSWER_BYTES;
+const HEADER_BYTES: usize = 4 + FETCH_HEADER_BYTES;
 
 /// Replicates until this process or the leader is killed.
 pub(crate) fn run(leader: &str, directory: &str) -> Result<(), Failure> {
@@ -26,12 +25,12 @@ fn follow(leader: &str, directory: &Path) -> std::io::Result<()> {
     stream.set_nodelay(true)?;
     let mut log = Log::new(directory)?;
     let mut generation = 0;
-    let mut buffer = vec![0; HEAD_BYTES + FETCH_BYTES];
+    let mut buffer = vec![0; HEADER_BYTES + FETCH_BYTES];
     loop {
         stream.write_all(&request(generation, log.end))?;
         let bytes = receive(&mut stream, &mut buffer)?;
         let response = buffer.get(..bytes).unwrap_or_default();
-        let (head, body) = response.split_at_checked(HEAD_BYTES).unwrap_or_default();
+        let (head, body) = response.split_at_checked(HEADER_BYTES).unwrap_or_default();
         let named = head.get(4..).and_then(<[u8]>::first_chunk);
         let named = u32::from_be_bytes(*named.ok_or(ErrorKind::InvalidData)?);
         if named == generation {
@@ -57,7 +56,7 @@ fn request(generation: u32, position: u64) -> Vec<u8> {
 
 /// Reads one complete response and returns its length.
 fn receive(stream: &mut TcpStream, buffer: &mut [u8]) -> std::io::Result<usize> {
-    let (mut have, mut whole) = (0, HEAD_BYTES);
+    let (mut have, mut whole) = (0, HEADER_BYTES);
     while have < whole {
         match stream.read(buffer.get_mut(have..).unwrap_or_default())? {
             0 => return Err(ErrorKind::UnexpectedEof.into()),

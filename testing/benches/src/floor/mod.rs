@@ -31,11 +31,9 @@ const CREATE_TOPICS: [u8; 2] = [0, 19];
 const REPLICATE: [u8; 2] = [0, 99];
 const REPLICATE_BYTES: usize = 100;
 /// Size of a broker's Produce response.
-// RENAME PRODUCE_ANSWER_BYTES PRODUCE_RESPONSE_BYTES
-const PRODUCE_ANSWER_BYTES: usize = 60;
+const PRODUCE_RESPONSE_BYTES: usize = 60;
 /// Size of a broker's Fetch response without its records.
-// RENAME FETCH_ANSWER_BYTES FETCH_HEADER_BYTES
-const FETCH_ANSWER_BYTES: usize = 90;
+const FETCH_HEADER_BYTES: usize = 90;
 /// Maximum number of bytes per socket read.
 const RECEIVE_BYTES: usize = 256 << 10;
 /// The default of `socket.send.buffer.bytes`.
@@ -59,8 +57,7 @@ struct Leader {
 
 impl Leader {
     /// Returns the position up to which all followers have copied the log.
-    // RENAME replicated replicated_position
-    fn replicated(&self) -> u64 {
+    fn replicated_position(&self) -> u64 {
         if self.positions.len() < self.followers {
             return 0;
         }
@@ -68,8 +65,7 @@ impl Leader {
         copied.unwrap_or(self.log.end)
     }
 
-    // RENAME start_again reset
-    fn start_again(&mut self) -> std::io::Result<()> {
+    fn reset(&mut self) -> std::io::Result<()> {
         self.generation += 1;
         self.positions.clear();
         self.log.clear()
@@ -84,28 +80,21 @@ struct FollowerFetch {
 }
 
 struct Peer {
-    // RENAME name id
-    name: u64,
+    id: u64,
     stream: TcpStream,
     buffer: Vec<u8>,
-    // RENAME from buffer_start
-    from: usize,
-    // RENAME to buffer_end
-    to: usize,
+    buffer_start: usize,
+    buffer_end: usize,
     readable: bool,
-    // RENAME answers output
-    answers: Vec<u8>,
+    output: Vec<u8>,
     /// Log position of the next fetch.
     position: u64,
     /// Log bytes that remain to be sent for the current fetch.
-    // RENAME left remaining_bytes
-    left: usize,
+    remaining_bytes: usize,
     /// End positions of the Produce requests that wait for replication.
-    // RENAME unanswered pending_produces
-    unanswered: VecDeque<u64>,
+    pending_produces: VecDeque<u64>,
     /// A follower's fetch that waits for data.
-    // RENAME parked pending_fetch
-    parked: Option<FollowerFetch>,
+    pending_fetch: Option<FollowerFetch>,
 }
 
 fn serve(port: &str, directory: &Path, followers: usize) -> std::io::Result<()> {
@@ -146,27 +135,27 @@ fn serve(port: &str, directory: &Path, followers: usize) -> std::io::Result<()> 
             } else if let Some(peer) = peers.get_mut(&name) {
                 let flags = event.flags;
                 peer.readable |= flags.contains(epoll::EventFlags::IN);
-                turn(&mut peers, name, &mut leader);
+                poll_peer(&mut peers, name, &mut leader);
             }
         }
         // A request on one connection may complete requests that wait on others.
         loop {
-            let due = |(name, peer): (&u64, &Peer)| peer.is_due(&leader).then_some(*name);
+            let due =
+                |(name, peer): (&u64, &Peer)| peer.has_completed_request(&leader).then_some(*name);
             let due: Vec<u64> = peers.iter().filter_map(due).collect();
             if due.is_empty() {
                 break;
             }
             for name in due {
-                turn(&mut peers, name, &mut leader);
+                poll_peer(&mut peers, name, &mut leader);
             }
         }
     }
 }
 
-// RENAME turn poll_peer
-fn turn(peers: &mut BTreeMap<u64, Peer>, name: u64, leader: &mut Leader) {
+fn poll_peer(peers: &mut BTreeMap<u64, Peer>, name: u64, leader: &mut Leader) {
     let peer = peers.get_mut(&name);
-    if peer.is_some_and(|peer| !peer.turn(leader).unwrap_or(false)) {
+    if peer.is_some_and(|peer| !peer.poll(leader).unwrap_or(false)) {
         peers.remove(&name);
         leader.positions.remove(&name);
     }
@@ -179,26 +168,25 @@ impl Peer {
         stream.set_nodelay(true)?;
         sockopt::set_socket_send_buffer_size(&stream, SEND_BUFFER_BYTES)?;
         Ok(Self {
-            name,
+            id: name,
             stream,
             buffer: vec![0; 2 * RECEIVE_BYTES],
-            from: 0,
-            to: 0,
+            buffer_start: 0,
+            buffer_end: 0,
             readable: true,
-            answers: Vec::new(),
+            output: Vec::new(),
             position: 0,
-            left: 0,
-            unanswered: VecDeque::new(),
-            parked: None,
+            remaining_bytes: 0,
+            pending_produces: VecDeque::new(),
+            pending_fetch: None,
         })
     }
 
     /// Returns whether a waiting request can be completed.
-    // RENAME is_due has_completed_request
-    fn is_due(&self, leader: &Leader) -> bool {
-        let copied = self.unanswered.front();
-        copied.is_some_and(|end| *end <= leader.replicated())
-            || self.parked.is_some_and(
+    fn has_completed_request(&self, leader: &Leader) -> bool {
+        let copied = self.pending_produces.front();
+        copied.is_some_and(|end| *end <= leader.replicated_position())
+            || self.pending_fetch.is_some_and(
                 |FollowerFetch {
                      generation,
                      position,
@@ -209,52 +197,49 @@ impl Peer {
     }
 
     /// Queues the responses to all waiting requests that can be completed.
-    // RENAME answer complete_requests
-    fn answer(&mut self, leader: &Leader) {
-        while let Some(end) = self.unanswered.front()
-            && *end <= leader.replicated()
+    fn complete_requests(&mut self, leader: &Leader) {
+        while let Some(end) = self.pending_produces.front()
+            && *end <= leader.replicated_position()
         {
-            self.unanswered.pop_front();
-            self.head(PRODUCE_ANSWER_BYTES, 0);
+            self.pending_produces.pop_front();
+            self.queue_header(PRODUCE_RESPONSE_BYTES, 0);
         }
         if let Some(FollowerFetch {
             generation,
             position,
-        }) = self.parked
-            && self.is_due(leader)
+        }) = self.pending_fetch
+            && self.has_completed_request(leader)
         {
-            self.parked = None;
+            self.pending_fetch = None;
             self.position = position;
             let available = usize::try_from(leader.log.end.saturating_sub(position)).unwrap_or(0);
             if generation == leader.generation {
-                self.left = available.min(FETCH_BYTES);
+                self.remaining_bytes = available.min(FETCH_BYTES);
             }
-            self.head(FETCH_ANSWER_BYTES, leader.generation);
+            self.queue_header(FETCH_HEADER_BYTES, leader.generation);
         }
     }
 
     /// Queues a response header of `bytes` that carries the log generation.
-    // RENAME head queue_header
-    fn head(&mut self, bytes: usize, generation: u32) {
-        let length = u32::try_from(bytes + self.left).unwrap_or(0);
-        self.answers.extend_from_slice(&length.to_be_bytes());
-        self.answers.extend_from_slice(&generation.to_be_bytes());
-        self.answers.resize(self.answers.len() + bytes - 4, 0);
+    fn queue_header(&mut self, bytes: usize, generation: u32) {
+        let length = u32::try_from(bytes + self.remaining_bytes).unwrap_or(0);
+        self.output.extend_from_slice(&length.to_be_bytes());
+        self.output.extend_from_slice(&generation.to_be_bytes());
+        self.output.resize(self.output.len() + bytes - 4, 0);
     }
 
     /// Makes as much progress as possible without blocking. Returns `false` if the peer has closed
     /// the connection.
-    // RENAME turn poll
-    fn turn(&mut self, leader: &mut Leader) -> std::io::Result<bool> {
+    fn poll(&mut self, leader: &mut Leader) -> std::io::Result<bool> {
         loop {
             if !self.send(&leader.log)? {
                 return Ok(true);
             }
-            while self.left == 0 && self.next(leader)? {}
-            if self.left == 0 {
-                self.answer(leader);
+            while self.remaining_bytes == 0 && self.handle_next_request(leader)? {}
+            if self.remaining_bytes == 0 {
+                self.complete_requests(leader);
             }
-            if !self.answers.is_empty() || self.left > 0 {
+            if !self.output.is_empty() || self.remaining_bytes > 0 {
                 continue;
             }
             if !self.readable {
@@ -268,18 +253,22 @@ impl Peer {
 
     /// Reads from the socket once. Returns `false` at the end of the stream.
     fn receive(&mut self) -> std::io::Result<bool> {
-        if self.from == self.to {
-            (self.from, self.to) = (0, 0);
-        } else if self.buffer.len() - self.to < RECEIVE_BYTES {
-            self.buffer.copy_within(self.from..self.to, 0);
-            (self.from, self.to) = (0, self.to - self.from);
+        if self.buffer_start == self.buffer_end {
+            (self.buffer_start, self.buffer_end) = (0, 0);
+        } else if self.buffer.len() - self.buffer_end < RECEIVE_BYTES {
+            self.buffer
+                .copy_within(self.buffer_start..self.buffer_end, 0);
+            (self.buffer_start, self.buffer_end) = (0, self.buffer_end - self.buffer_start);
         }
-        let end = self.to + RECEIVE_BYTES;
-        let space = self.buffer.get_mut(self.to..end).unwrap_or_default();
+        let end = self.buffer_end + RECEIVE_BYTES;
+        let space = self
+            .buffer
+            .get_mut(self.buffer_end..end)
+            .unwrap_or_default();
         match self.stream.read(space) {
             Ok(0) => Ok(false),
             Ok(bytes) => {
-                self.to += bytes;
+                self.buffer_end += bytes;
                 self.readable = bytes == RECEIVE_BYTES;
                 Ok(true)
             }
@@ -292,9 +281,11 @@ impl Peer {
     }
 
     /// Handles the next buffered request. Returns `false` if no complete request is buffered.
-    // RENAME next handle_next_request
-    fn next(&mut self, leader: &mut Leader) -> std::io::Result<bool> {
-        let held = self.buffer.get(self.from..self.to).unwrap_or_default();
+    fn handle_next_request(&mut self, leader: &mut Leader) -> std::io::Result<bool> {
+        let held = self
+            .buffer
+            .get(self.buffer_start..self.buffer_end)
+            .unwrap_or_default();
         let Some((length, rest)) = held.split_first_chunk::<4>() else {
             return Ok(false);
         };
@@ -307,53 +298,57 @@ impl Peer {
             Some(&PRODUCE) => {
                 std::hint::black_box(crc32c::crc32c(request));
                 leader.log.append(request)?;
-                self.unanswered.push_back(leader.log.end);
+                self.pending_produces.push_back(leader.log.end);
             }
             Some(&FETCH) => {
                 if self.position + FETCH_BYTES as u64 > leader.log.end {
                     self.position = 0;
                 }
-                self.left = FETCH_BYTES;
-                self.head(FETCH_ANSWER_BYTES, 0);
+                self.remaining_bytes = FETCH_BYTES;
+                self.queue_header(FETCH_HEADER_BYTES, 0);
             }
             Some(&REPLICATE) => {
-                let fetch = asked(request).ok_or(ErrorKind::InvalidData)?;
+                let fetch = parse_follower_fetch(request).ok_or(ErrorKind::InvalidData)?;
                 let is_current = fetch.generation == leader.generation;
                 let copied = if is_current { fetch.position } else { 0 };
-                leader.positions.insert(self.name, copied);
-                self.parked = Some(fetch);
+                leader.positions.insert(self.id, copied);
+                self.pending_fetch = Some(fetch);
             }
             Some(&CREATE_TOPICS) => {
-                leader.start_again()?;
-                self.head(PRODUCE_ANSWER_BYTES, 0);
+                leader.reset()?;
+                self.queue_header(PRODUCE_RESPONSE_BYTES, 0);
             }
             _ => return Err(ErrorKind::InvalidData.into()),
         }
-        self.from += 4 + length;
+        self.buffer_start += 4 + length;
         Ok(true)
     }
 
     /// Writes the queued output. Returns `false` if the socket would block.
     fn send(&mut self, log: &Log) -> std::io::Result<bool> {
-        if !self.answers.is_empty() {
-            if self.left > 0 {
+        if !self.output.is_empty() {
+            if self.remaining_bytes > 0 {
                 rustix::net::send(
                     &self.stream,
-                    &self.answers,
+                    &self.output,
                     SendFlags::MORE | SendFlags::NOSIGNAL,
                 )?;
             } else {
                 // These few bytes always fit into the send buffer, because the client keeps
                 // reading.
-                self.stream.write_all(&self.answers)?;
+                self.stream.write_all(&self.output)?;
             }
-            self.answers.clear();
+            self.output.clear();
         }
-        while self.left > 0 {
-            match rustix::fs::sendfile(&self.stream, &log.file, Some(&mut self.position), self.left)
-            {
+        while self.remaining_bytes > 0 {
+            match rustix::fs::sendfile(
+                &self.stream,
+                &log.file,
+                Some(&mut self.position),
+                self.remaining_bytes,
+            ) {
                 Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),
-                Ok(sent) => self.left -= sent.min(self.left),
+                Ok(sent) => self.remaining_bytes -= sent.min(self.remaining_bytes),
                 Err(rustix::io::Errno::AGAIN) => return Ok(false),
                 Err(error) => return Err(error.into()),
             }
@@ -363,8 +358,7 @@ impl Peer {
 }
 
 /// Parses the log generation and end position from a follower's fetch.
-// RENAME asked parse_follower_fetch
-fn asked(request: &[u8]) -> Option<FollowerFetch> {
+fn parse_follower_fetch(request: &[u8]) -> Option<FollowerFetch> {
     let (generation, rest) = request.get(2..)?.split_first_chunk()?;
     let position = rest.first_chunk()?;
     Some(FollowerFetch {

@@ -1,22 +1,20 @@
 //! Compares three Highwater brokers with three Kafka brokers, using the same real clients.
 
+mod harness;
 mod page;
 mod rows;
-// RENAME side harness
-mod side;
 
 use conformance::{Failure, tools, write_report};
 
 use crate::brokers::{highwater, kafka};
 use crate::cluster::floor_costs;
-use crate::figures::median;
+use crate::statistics::median;
+use harness::{Harness, Sample};
 use rows::{BASE, Load, ROWS, Row};
-use side::{Sample, Side};
 
 /// Number of runs in a comparison.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Effort RunCounts
-struct Effort {
+struct RunCounts {
     /// Unmeasured runs of the base load, during which the JVM compiles Kafka's code.
     warm_ups: usize,
     /// Number of measured pairs for a row that has a goal.
@@ -25,12 +23,12 @@ struct Effort {
     pairs: usize,
 }
 
-const FULL: Effort = Effort {
+const FULL: RunCounts = RunCounts {
     warm_ups: 22,
     pairs_with_goal: 3,
     pairs: 2,
 };
-const QUICK: Effort = Effort {
+const QUICK: RunCounts = RunCounts {
     warm_ups: 6,
     pairs_with_goal: 1,
     pairs: 1,
@@ -38,8 +36,7 @@ const QUICK: Effort = Effort {
 
 /// The samples of one row. Samples at the same index form a pair.
 #[derive(Debug)]
-// RENAME Measured RowSamples
-struct Measured {
+struct RowSamples {
     row: Row,
     highwater: Vec<Sample>,
     kafka: Vec<Sample>,
@@ -72,13 +69,13 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     write_report("kafka.md", &text)
 }
 
-fn compare(rows: impl Iterator<Item = Row>, effort: Effort) -> Result<Vec<Measured>, Failure> {
+fn compare(rows: impl Iterator<Item = Row>, effort: RunCounts) -> Result<Vec<RowSamples>, Failure> {
     let java = tools::java().map_err(|missing| missing.to_string())?;
     let python = tools::python().map_err(|missing| missing.to_string())?;
-    let mut ours = Side::start(&highwater(), &java, &python)?;
-    let mut reference = Side::start(&kafka()?, &java, &python)?;
+    let mut ours = Harness::start(&highwater(), &java, &python)?;
+    let mut reference = Harness::start(&kafka()?, &java, &python)?;
     let mut measure = |row: Row, pairs: usize, pace: u32| {
-        let mut measured = Measured {
+        let mut measured = RowSamples {
             row,
             highwater: Vec::new(),
             kafka: Vec::new(),

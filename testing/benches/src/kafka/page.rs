@@ -6,20 +6,25 @@ use conformance::harness::goal::{Goal, Verdict};
 use conformance::tools::KAFKA_VERSION;
 use conformance::{Failure, root};
 
-use super::Measured;
-use super::rows::{Figure, Load};
-use super::side::Sample;
-use crate::figures::{median, ratios, spread};
-use crate::measure::machine;
+use super::RowSamples;
+use super::harness::Sample;
+use super::rows::{Load, Metric};
+use crate::procfs::describe_machine;
+use crate::statistics::{format_summary, median, ratios};
 
 const PAGE: &str = "docs/performance.md";
 const BEGIN: &str = "### Figures\n";
 const END: &str = "### CPU profile\n";
 
-impl Measured {
+impl RowSamples {
     /// Returns the ratio of Highwater's figure to Kafka's for each pair of runs.
-    fn ratios(&self, figure: Figure) -> Vec<f64> {
-        let of = |samples: &[Sample]| samples.iter().map(|it| it.of(figure)).collect::<Vec<_>>();
+    fn ratios(&self, figure: Metric) -> Vec<f64> {
+        let of = |samples: &[Sample]| {
+            samples
+                .iter()
+                .map(|it| it.value(figure))
+                .collect::<Vec<_>>()
+        };
         ratios(&of(&self.highwater), &of(&self.kafka))
     }
 
@@ -37,18 +42,18 @@ impl Measured {
         let gigabytes = records * f64::from(self.row.record_bytes) / 1e9;
         let (per_record, per_gigabyte) = match self.row.load {
             Load::Idle(_) => (
-                self.both(1, |it| 100.0 * it.processor_seconds / it.seconds) + " % of a core",
+                self.both(1, |it| 100.0 * it.cpu_seconds / it.seconds) + " % of a core",
                 "–".to_owned(),
             ),
             _ => (
-                self.both(2, |it| it.processor_seconds * 1e6 / records),
-                self.both(2, |it| it.processor_seconds / gigabytes),
+                self.both(2, |it| it.cpu_seconds * 1e6 / records),
+                self.both(2, |it| it.cpu_seconds / gigabytes),
             ),
         };
         [
             per_record,
             per_gigabyte,
-            spread(&self.ratios(Figure::Processor), 2),
+            format_summary(&self.ratios(Metric::Cpu), 2),
             self.both(0, |it| it.megabytes),
         ]
     }
@@ -61,20 +66,20 @@ impl Measured {
         let rate = self.both(0, |it| f64::from(self.row.records) / it.seconds / 1000.0);
         [
             rate,
-            spread(&self.ratios(Figure::Throughput), 1),
+            format_summary(&self.ratios(Metric::Throughput), 1),
             p50,
             p99,
             p999,
         ]
     }
 
-    fn goal(&self, figure: Figure, limit: f64) -> Goal {
+    fn goal(&self, figure: Metric, limit: f64) -> Goal {
         let ratios = self.ratios(figure);
         let (name, is_least) = match figure {
-            Figure::Processor => ("processor time", false),
-            Figure::Throughput => ("throughput", true),
-            Figure::P99 => ("p99", false),
-            Figure::Memory => ("memory", false),
+            Metric::Cpu => ("processor time", false),
+            Metric::Throughput => ("throughput", true),
+            Metric::P99 => ("p99", false),
+            Metric::Memory => ("memory", false),
         };
         let is_met = |ratio| {
             if is_least {
@@ -86,13 +91,13 @@ impl Measured {
         Goal::new(
             format!("{}: {name}", self.row.title),
             format!("at {} {limit}", if is_least { "least" } else { "most" }),
-            spread(&ratios, 2),
+            format_summary(&ratios, 2),
             median(&ratios).map_or(Verdict::Missing, |ratio| Verdict::of(is_met(ratio))),
         )
     }
 }
 
-pub(super) fn goals(all: &[Measured]) -> Vec<Goal> {
+pub(super) fn goals(all: &[RowSamples]) -> Vec<Goal> {
     let of_rows = all.iter().flat_map(|it| {
         it.row
             .goals
@@ -103,12 +108,12 @@ pub(super) fn goals(all: &[Measured]) -> Vec<Goal> {
 }
 
 /// Formats all figures as Markdown. `floor` is the cost of the baseline in CPU seconds per GB.
-pub(super) fn tables(all: &[Measured], floor: &[f64]) -> String {
+pub(super) fn tables(all: &[RowSamples], floor: &[f64]) -> String {
     let mut text = format!(
         "Measured against Kafka {KAFKA_VERSION} on {}.\n\
          In the same run, three baselines took {} CPU seconds per GB.\n",
-        machine(),
-        spread(floor, 2)
+        describe_machine(),
+        format_summary(floor, 2)
     );
     text += "\n| cost of all brokers | pairs | CPU µs per record | CPU s per GB | ratio | memory in MB |\n|---|---|---|---|---|---|\n";
     for it in all {
@@ -159,10 +164,10 @@ mod tests {
     fn median_ratio_decides_whether_goal_is_met() {
         let sample = |seconds| Sample {
             seconds,
-            processor_seconds: seconds,
+            cpu_seconds: seconds,
             ..Sample::default()
         };
-        let measured = Measured {
+        let measured = RowSamples {
             row: BASE,
             highwater: [1.0, 2.0, 9.0].map(sample).to_vec(),
             kafka: vec![sample(10.0); 3],
@@ -170,11 +175,11 @@ mod tests {
         let verdicts =
             |figure, limits: [f64; 2]| limits.map(|limit| measured.goal(figure, limit).verdict);
         assert_eq!(
-            verdicts(Figure::Processor, [0.21, 0.19]),
+            verdicts(Metric::Cpu, [0.21, 0.19]),
             [Verdict::Met, Verdict::Missed]
         );
         assert_eq!(
-            verdicts(Figure::Throughput, [4.9, 5.1]),
+            verdicts(Metric::Throughput, [4.9, 5.1]),
             [Verdict::Met, Verdict::Missed]
         );
     }

@@ -20,10 +20,8 @@ pub(super) enum Load {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Figure Metric
-pub(super) enum Figure {
-    // RENAME Processor Cpu
-    Processor,
+pub(super) enum Metric {
+    Cpu,
     Throughput,
     P99,
     Memory,
@@ -46,7 +44,7 @@ pub(super) struct Row {
     pub(super) is_encrypted: bool,
     /// Bounds on the ratio of Highwater's result to Kafka's: a minimum for throughput, and a
     /// maximum otherwise.
-    pub(super) goals: &'static [(Figure, f64)],
+    pub(super) goals: &'static [(Metric, f64)],
 }
 
 impl Row {
@@ -69,11 +67,10 @@ impl Row {
 
 /// Number of records to consume. The stored records are read several times, because one pass is too
 /// cheap to measure.
-// RENAME CONSUMED CONSUMED_RECORDS
-const CONSUMED: u32 = 1_000_000;
+const CONSUMED_RECORDS: u32 = 1_000_000;
 
 pub(super) const BASE: Row = Row {
-    goals: &[(Figure::Processor, 0.14)],
+    goals: &[(Metric::Cpu, 0.14)],
     ..Row::new("base", "base")
 };
 
@@ -96,7 +93,7 @@ pub(super) const ROWS: [Row; 19] = [
     Row {
         replicas: 1,
         records: 400_000,
-        goals: &[(Figure::Processor, 0.25)],
+        goals: &[(Metric::Cpu, 0.25)],
         ..Row::new("one-replica", "1 replica")
     },
     Row {
@@ -106,27 +103,27 @@ pub(super) const ROWS: [Row; 19] = [
     },
     Row {
         load: Load::Consume,
-        records: CONSUMED,
-        goals: &[(Figure::Processor, 0.25)],
+        records: CONSUMED_RECORDS,
+        goals: &[(Metric::Cpu, 0.25)],
         ..Row::new("consume", "consume")
     },
     Row {
         load: Load::Consume,
-        records: CONSUMED,
+        records: CONSUMED_RECORDS,
         replicas: 1,
-        goals: &[(Figure::Processor, 0.35)],
+        goals: &[(Metric::Cpu, 0.35)],
         ..Row::new("consume-one-replica", "consume, 1 replica")
     },
     Row {
         load: Load::Paced,
         records: 100_000,
-        goals: &[(Figure::P99, 0.3)],
+        goals: &[(Metric::P99, 0.3)],
         ..Row::new("paced", "end to end at half of Kafka's rate")
     },
     Row {
         load: Load::Idle(1000),
         records: 0,
-        goals: &[(Figure::Processor, 0.1), (Figure::Memory, 0.1)],
+        goals: &[(Metric::Cpu, 0.1), (Metric::Memory, 0.1)],
         ..Row::new("idle", "1,000 idle connections")
     },
     Row {
@@ -148,13 +145,13 @@ pub(super) const ROWS: [Row; 19] = [
         load: Load::Produce(34),
         is_flushed: true,
         records: 50_000,
-        goals: &[(Figure::Throughput, 10.0)],
+        goals: &[(Metric::Throughput, 10.0)],
         ..Row::new("flushed-connections", "flushed, 100 connections")
     },
     Row {
         load: Load::Transact(100),
         records: 10_000,
-        goals: &[(Figure::Processor, 0.5)],
+        goals: &[(Metric::Cpu, 0.5)],
         ..Row::new("transactions", "transactions of 100 records")
     },
     Row {
@@ -163,7 +160,7 @@ pub(super) const ROWS: [Row; 19] = [
     },
     Row {
         is_encrypted: true,
-        goals: &[(Figure::Processor, 0.5)],
+        goals: &[(Metric::Cpu, 0.5)],
         replicas: 1,
         ..Row::new("tls-one-replica", "TLS, 1 replica")
     },
@@ -173,9 +170,9 @@ pub(super) const ROWS: [Row; 19] = [
     },
     Row {
         load: Load::Consume,
-        records: CONSUMED / 2,
+        records: CONSUMED_RECORDS / 2,
         is_encrypted: true,
-        goals: &[(Figure::Processor, 0.5)],
+        goals: &[(Metric::Cpu, 0.5)],
         ..Row::new("tls-consume", "consume, TLS")
     },
 ];

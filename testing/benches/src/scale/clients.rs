@@ -9,9 +9,9 @@ use protocol::messages::heartbeat::HeartbeatRequest;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use protocol::messages::sync_group::SyncGroupRequest;
 
-use super::{LIMIT, print_memory, restart, step};
+use super::{STEP_TIMEOUT, print_memory, restart, step};
 use crate::brokers::highwater;
-use crate::requests::{connections, single_record, until_acknowledged};
+use crate::requests::{open_connections, produce_with_retries, single_record};
 
 const CLIENTS: usize = 10_000;
 const TOPIC: &str = "clients";
@@ -25,14 +25,16 @@ pub(super) fn run() -> Result<(), Failure> {
     let layout = Layout::combined(1).with("group.initial.rebalance.delay.ms=0");
     let mut cluster = Cluster::start(&highwater(), &layout)?;
     cluster.admin().create(&NewTopic::spread(TOPIC, 1, 1))?;
-    until(LIMIT, "groups have a coordinator", || {
+    until(STEP_TIMEOUT, "groups have a coordinator", || {
         cluster.admin().coordinator("any").map(Some)
     })?;
-    let mut open = step("connect", || connections(&cluster.bootstrap(), CLIENTS))?;
+    let mut open = step("connect", || {
+        open_connections(&cluster.bootstrap(), CLIENTS)
+    })?;
     let batch = single_record(b"a record");
     step("a record from each", || {
         open.iter_mut()
-            .try_for_each(|it| until_acknowledged(it, TOPIC, 0, &batch))
+            .try_for_each(|it| produce_with_retries(it, TOPIC, 0, &batch))
     })?;
     let heartbeats: Vec<_> = step("join", || {
         open.iter_mut()
@@ -44,8 +46,8 @@ pub(super) fn run() -> Result<(), Failure> {
     restart(&mut cluster, |cluster| {
         let mut connection = Connection::open(&cluster.bootstrap())?;
         heartbeats.iter().try_for_each(|heartbeat| {
-            until(LIMIT, "a member is in its group", || {
-                succeeded(connection.call(VERSION, heartbeat)?.error_code).map(Some)
+            until(STEP_TIMEOUT, "a member is in its group", || {
+                check_error_code(connection.call(VERSION, heartbeat)?.error_code).map(Some)
             })
         })
     })
@@ -66,7 +68,7 @@ fn join(connection: &mut Connection, number: usize) -> Result<HeartbeatRequest, 
         ..JoinGroupRequest::default()
     };
     let joined = connection.call(VERSION, &join)?;
-    succeeded(joined.error_code)?;
+    check_error_code(joined.error_code)?;
     let (generation_id, member_id) = (joined.generation_id, joined.member_id);
     let sync = SyncGroupRequest {
         group_id: group_id.clone(),
@@ -74,7 +76,7 @@ fn join(connection: &mut Connection, number: usize) -> Result<HeartbeatRequest, 
         member_id: member_id.clone(),
         ..SyncGroupRequest::default()
     };
-    succeeded(connection.call(VERSION, &sync)?.error_code)?;
+    check_error_code(connection.call(VERSION, &sync)?.error_code)?;
     Ok(HeartbeatRequest {
         group_id,
         generation_id,
@@ -83,8 +85,7 @@ fn join(connection: &mut Connection, number: usize) -> Result<HeartbeatRequest, 
     })
 }
 
-// RENAME succeeded check_error_code
-fn succeeded(error_code: i16) -> Result<(), Failure> {
+fn check_error_code(error_code: i16) -> Result<(), Failure> {
     match error_code {
         0 => Ok(()),
         code => Err(format!("error {code}")),

@@ -9,17 +9,16 @@ use conformance::clients::wire::Connection;
 use conformance::harness::cluster::{Cluster, Layout, NewTopic, until};
 use records::Batch;
 
-use super::{LIMIT, print_memory, restart, step};
+use super::{STEP_TIMEOUT, print_memory, restart, step};
 use crate::brokers::highwater;
-use crate::requests::{FETCH_VERSION, fetch, single_record, until_acknowledged};
+use crate::requests::{FETCH_VERSION, fetch, produce_with_retries, single_record};
 
 const TOPIC: &str = "large";
 const SEGMENTS: u32 = 1000;
 /// Number of batches per segment. Each has one record of [`VALUE_BYTES`].
 const BATCHES: u32 = 80;
 const VALUE_BYTES: usize = 12_500_000;
-// RENAME END END_OFFSET
-const END: u32 = SEGMENTS * BATCHES;
+const END_OFFSET: u32 = SEGMENTS * BATCHES;
 /// Length of the batch prefix that can contain non-zero bytes.
 const HEAD_BYTES: usize = 128;
 
@@ -31,7 +30,7 @@ pub(super) fn run() -> Result<(), Failure> {
     cluster.admin().create(&NewTopic::spread(TOPIC, 1, 1))?;
     let bootstrap = cluster.bootstrap();
     let append = || {
-        until_acknowledged(
+        produce_with_retries(
             &mut Connection::open(&bootstrap)?,
             TOPIC,
             0,
@@ -41,12 +40,12 @@ pub(super) fn run() -> Result<(), Failure> {
     append()?;
     let node = cluster.node(0)?;
     node.stop()?;
-    fill(&node.partition(TOPIC, 0)).map_err(|error| error.to_string())?;
+    write_sparse_segments(&node.partition(TOPIC, 0)).map_err(|error| error.to_string())?;
     step("first start, until a record is appended", || {
-        node.up().and_then(|()| append())
+        node.start().and_then(|()| append())
     })?;
     restart(&mut cluster, |_| {
-        [0, END / 2 + 7, END - 1, END]
+        [0, END_OFFSET / 2 + 7, END_OFFSET - 1, END_OFFSET]
             .into_iter()
             .try_for_each(|offset| read(&bootstrap, offset.into()))
     })?;
@@ -54,8 +53,7 @@ pub(super) fn run() -> Result<(), Failure> {
 }
 
 /// Replaces the segments of a closed log and marks the new ones as flushed.
-// RENAME fill write_sparse_segments
-fn fill(log: &Path) -> std::io::Result<()> {
+fn write_sparse_segments(log: &Path) -> std::io::Result<()> {
     for entry in fs::read_dir(log)?.flatten() {
         if entry.file_name().to_string_lossy().starts_with('0') {
             fs::remove_file(entry.path())?;
@@ -76,25 +74,33 @@ fn fill(log: &Path) -> std::io::Result<()> {
     // A clean shutdown leaves a producer snapshot at the log end offset. Write an empty one:
     // version, CRC and count.
     let snapshot = [&[0, 1][..], &crc32c::crc32c(&[0; 4]).to_be_bytes(), &[0; 4]].concat();
-    fs::write(log.join(format!("{END:020}.snapshot")), snapshot)?;
+    fs::write(log.join(format!("{END_OFFSET:020}.snapshot")), snapshot)?;
     let points = log.with_file_name("recovery-point-offset-checkpoint");
     let text = fs::read_to_string(&points)?;
     fs::write(
         points,
-        text.replace(&format!("{TOPIC} 0 1\n"), &format!("{TOPIC} 0 {END}\n")),
+        text.replace(
+            &format!("{TOPIC} 0 1\n"),
+            &format!("{TOPIC} 0 {END_OFFSET}\n"),
+        ),
     )?;
     Ok(rustix::fs::syncfs(File::open(log)?)?)
 }
 
 fn read(bootstrap: &str, offset: i64) -> Result<(), Failure> {
-    until(LIMIT, &format!("the batch at {offset} is read"), || {
-        let topics = Connection::open(bootstrap)?
-            .call(FETCH_VERSION, &fetch(TOPIC, offset))?
-            .responses;
-        let mut partitions = topics.into_iter().flat_map(|topic| topic.partitions);
-        let batch = partitions.find_map(|it| Batch::first(&it.records?.into_bytes().ok()?).ok());
-        Ok(batch
-            .filter(|it| it.header().base_offset.0 == offset && it.verify_crc().is_ok())
-            .map(drop))
-    })
+    until(
+        STEP_TIMEOUT,
+        &format!("the batch at {offset} is read"),
+        || {
+            let topics = Connection::open(bootstrap)?
+                .call(FETCH_VERSION, &fetch(TOPIC, offset))?
+                .responses;
+            let mut partitions = topics.into_iter().flat_map(|topic| topic.partitions);
+            let batch =
+                partitions.find_map(|it| Batch::first(&it.records?.into_bytes().ok()?).ok());
+            Ok(batch
+                .filter(|it| it.header().base_offset.0 == offset && it.verify_crc().is_ok())
+                .map(drop))
+        },
+    )
 }

@@ -10,10 +10,9 @@ use std::time::{Duration, Instant};
 use conformance::Failure;
 use conformance::harness::cluster::{Cluster, Node};
 
-use crate::measure::resident_megabytes;
+use crate::procfs::resident_megabytes;
 
-// RENAME LIMIT STEP_TIMEOUT
-const LIMIT: Duration = Duration::from_secs(300);
+const STEP_TIMEOUT: Duration = Duration::from_secs(300);
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Scenario {
@@ -71,7 +70,7 @@ fn restart(
 ) -> Result<(), Failure> {
     let start = |name: &str, cluster: &mut Cluster| {
         step(name, || {
-            cluster.node(0)?.up()?;
+            cluster.node(0)?.start()?;
             check(cluster)
         })
     };

@@ -11,12 +11,11 @@ use protocol::messages::fetch::FetchPartition;
 use protocol::messages::produce::PartitionProduceData;
 use records::HEADER_LEN;
 
-use super::{LIMIT, print_memory, restart, step};
+use super::{STEP_TIMEOUT, print_memory, restart, step};
 use crate::brokers::highwater;
 use crate::requests::{FETCH_VERSION, PRODUCE_VERSION, fetch, produce, single_record};
 
-// RENAME EACH PARTITIONS_PER_TOPIC
-const EACH: i32 = 1000;
+const PARTITIONS_PER_TOPIC: i32 = 1000;
 
 /// The test topics and the batch that is written to each partition.
 struct Topics {
@@ -31,7 +30,7 @@ impl Topics {
         replicas: i16,
     ) -> Result<Self, Failure> {
         let topics = Self {
-            names: (0..partitions / EACH)
+            names: (0..partitions / PARTITIONS_PER_TOPIC)
                 .map(|number| format!("many-{number}"))
                 .collect(),
             batch: single_record(b"the first record"),
@@ -39,24 +38,22 @@ impl Topics {
         let create = |name: &String| {
             cluster
                 .admin()
-                .create(&NewTopic::spread(name, EACH, replicas))
+                .create(&NewTopic::spread(name, PARTITIONS_PER_TOPIC, replicas))
         };
         step("create", || topics.names.iter().try_for_each(create))?;
         step("first record into each", || {
-            topics.at_leaders(cluster, Self::write)
+            topics.for_each_leader(cluster, Self::write)
         })?;
-        step("consume", || topics.at_leaders(cluster, Self::read))?;
+        step("consume", || topics.for_each_leader(cluster, Self::read))?;
         print_memory(cluster)?;
         Ok(topics)
     }
 
     /// Calls `send` for each leader's partitions until it has succeeded for all of them.
-    // RENAME at_leaders for_each_leader
-    fn at_leaders(
+    fn for_each_leader(
         &self,
         cluster: &Cluster,
-        // RENAME ask send
-        ask: impl Fn(&Self, &mut Connection, &str, &[i32]) -> Result<Vec<i32>, Failure>,
+        send: impl Fn(&Self, &mut Connection, &str, &[i32]) -> Result<Vec<i32>, Failure>,
     ) -> Result<(), Failure> {
         let bootstrap = cluster.bootstrap();
         let addresses: BTreeMap<i32, &str> = cluster
@@ -65,24 +62,28 @@ impl Topics {
             .zip(bootstrap.split(','))
             .collect();
         for name in &self.names {
-            let mut left: BTreeSet<i32> = (0..EACH).collect();
-            until(LIMIT, &format!("all partitions of {name} respond"), || {
-                let view = cluster.admin().topic(name)?;
-                for (id, address) in &addresses {
-                    let led = view
-                        .partitions
-                        .iter()
-                        .filter(|it| it.leader == *id && left.contains(&it.partition));
-                    let led: Vec<i32> = led.map(|it| it.partition).collect();
-                    if led.is_empty() {
-                        continue;
+            let mut left: BTreeSet<i32> = (0..PARTITIONS_PER_TOPIC).collect();
+            until(
+                STEP_TIMEOUT,
+                &format!("all partitions of {name} respond"),
+                || {
+                    let view = cluster.admin().topic(name)?;
+                    for (id, address) in &addresses {
+                        let led = view
+                            .partitions
+                            .iter()
+                            .filter(|it| it.leader == *id && left.contains(&it.partition));
+                        let led: Vec<i32> = led.map(|it| it.partition).collect();
+                        if led.is_empty() {
+                            continue;
+                        }
+                        for done in send(self, &mut Connection::open(address)?, name, &led)? {
+                            left.remove(&done);
+                        }
                     }
-                    for done in ask(self, &mut Connection::open(address)?, name, &led)? {
-                        left.remove(&done);
-                    }
-                }
-                Ok(left.is_empty().then_some(()))
-            })?;
+                    Ok(left.is_empty().then_some(()))
+                },
+            )?;
         }
         Ok(())
     }
@@ -133,10 +134,9 @@ impl Topics {
         Ok(whole.collect())
     }
 
-    // RENAME until_in_sync wait_for_full_isr
-    fn until_in_sync(&self, cluster: &Cluster) -> Result<(), Failure> {
+    fn wait_for_full_isr(&self, cluster: &Cluster) -> Result<(), Failure> {
         self.names.iter().try_for_each(|name| {
-            until(LIMIT, "all replicas are in sync", || {
+            until(STEP_TIMEOUT, "all replicas are in sync", || {
                 let partitions = cluster.admin().topic(name)?.partitions;
                 Ok(partitions
                     .iter()
@@ -152,10 +152,10 @@ pub(super) fn on_one_broker(partitions: i32) -> Result<(), Failure> {
     let mut cluster = Cluster::start(&highwater(), &Layout::combined(1))?;
     let topics = Topics::create_and_write(&cluster, partitions, 1)?;
     restart(&mut cluster, |cluster| {
-        topics.at_leaders(cluster, Topics::read)
+        topics.for_each_leader(cluster, Topics::read)
     })?;
     step("second record into each", || {
-        topics.at_leaders(&cluster, Topics::write)
+        topics.for_each_leader(&cluster, Topics::write)
     })?;
     step("clean stop after writing", || cluster.node(0)?.stop())
 }
@@ -164,7 +164,7 @@ pub(super) fn on_three_brokers(partitions: i32) -> Result<(), Failure> {
     println!("three brokers, {partitions} partitions of three replicas");
     let mut cluster = Cluster::start(&highwater(), &Layout::combined(3))?;
     let topics = Topics::create_and_write(&cluster, partitions, 3)?;
-    topics.until_in_sync(&cluster)?;
+    topics.wait_for_full_isr(&cluster)?;
     let victim = (cluster.active_controller()? + 1) % 3;
     let led = cluster
         .admin()
@@ -176,20 +176,20 @@ pub(super) fn on_three_brokers(partitions: i32) -> Result<(), Failure> {
         &format!("kill -9, until its {led} partitions have other leaders"),
         || {
             cluster.node(victim)?.kill();
-            until(LIMIT, "every partition has a live leader", || {
+            until(STEP_TIMEOUT, "every partition has a live leader", || {
                 let leaders = cluster.admin().leaders()?;
                 Ok((!leaders.contains(&victim) && !leaders.contains(&-1)).then_some(()))
             })
         },
     )?;
     step("consume without it", || {
-        topics.at_leaders(&cluster, Topics::read)
+        topics.for_each_leader(&cluster, Topics::read)
     })?;
     step("second record into each", || {
-        topics.at_leaders(&cluster, Topics::write)
+        topics.for_each_leader(&cluster, Topics::write)
     })?;
     step("start, until all replicas are in sync", || {
-        cluster.node(victim)?.up()?;
-        topics.until_in_sync(&cluster)
+        cluster.node(victim)?.start()?;
+        topics.wait_for_full_isr(&cluster)
     })
 }

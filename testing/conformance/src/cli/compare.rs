@@ -3,34 +3,32 @@
 use std::fmt::Write as _;
 
 use crate::harness::goal::{Goal, Verdict};
-use crate::report::{Ending, Outcome, Tally};
+use crate::report::{CheckStatus, Outcome, Tally};
 use crate::suites::third_party::unsupported;
 use crate::today;
 
 /// Marks checks that run only on Kafka's log directory. Their Highwater counterpart has a different
 /// name.
-// RENAME ONLY_THEIRS KAFKA_ONLY_MARKER
-const ONLY_THEIRS: &str = "Highwater opens";
+const KAFKA_ONLY_MARKER: &str = "Highwater opens";
 
 /// The results of one suite. A side is `None` if it was not run.
 pub(super) struct Suite {
     pub(super) name: String,
     /// Number of brokers.
     pub(super) nodes: usize,
-    pub(super) kafka: Option<Made>,
-    pub(super) ours: Option<Made>,
+    pub(super) kafka: Option<SuiteResults>,
+    pub(super) ours: Option<SuiteResults>,
 }
 
 /// The results of a suite against one product.
-// RENAME Made SuiteResults
-pub(super) struct Made {
+pub(super) struct SuiteResults {
     /// The checks that are reported by name.
     pub(super) outcomes: Vec<Outcome>,
     /// Totals over all checks, including unnamed ones.
     pub(super) tally: Tally,
 }
 
-impl Made {
+impl SuiteResults {
     pub(super) fn of(outcomes: Vec<Outcome>) -> Self {
         let tally = Tally::of(&outcomes);
         Self { outcomes, tally }
@@ -49,28 +47,27 @@ impl Suite {
     /// Returns the checks that Highwater fails or skips, except those that Kafka does not pass
     /// either or that need an unsupported feature. Also returns checks that Kafka passed but that
     /// were not run against Highwater.
-    // RENAME worse regressions
-    pub(super) fn worse(&self) -> Vec<String> {
-        let passes = |ending: &Ending| matches!(ending, Ending::Passed);
+    pub(super) fn regressions(&self) -> Vec<String> {
+        let passes = |ending: &CheckStatus| matches!(ending, CheckStatus::Passed);
         let mut worse = Vec::new();
         for outcome in self
             .ours()
             .iter()
-            .filter(|outcome| !passes(&outcome.ending))
+            .filter(|outcome| !passes(&outcome.status))
         {
             let same_there =
                 ending(self.kafka(), &outcome.name).is_some_and(|theirs| !passes(theirs));
             if !same_there && unsupported(&outcome.name, self.nodes).is_none() {
-                worse.push(format!("{}: {}", outcome.name, outcome.ending));
+                worse.push(format!("{}: {}", outcome.name, outcome.status));
             }
         }
         let passed = self
             .kafka()
             .iter()
-            .filter(|outcome| passes(&outcome.ending));
+            .filter(|outcome| passes(&outcome.status));
         let not_asked = passed.filter(|outcome| {
-            let asked =
-                ending(self.ours(), &outcome.name).is_some() || outcome.name.contains(ONLY_THEIRS);
+            let asked = ending(self.ours(), &outcome.name).is_some()
+                || outcome.name.contains(KAFKA_ONLY_MARKER);
             self.ours.is_some() && !asked
         });
         worse.extend(not_asked.map(|outcome| format!("{}: not run", outcome.name)));
@@ -79,14 +76,14 @@ impl Suite {
 
     /// Summarizes the comparison as a goal.
     pub(super) fn goal(&self) -> Goal {
-        let tally = |made: &Option<Made>| {
+        let tally = |made: &Option<SuiteResults>| {
             made.as_ref()
                 .map_or("not run".to_owned(), |made| made.tally.to_string())
         };
         let apart = self
             .ours()
             .iter()
-            .filter(|outcome| outcome.ending != Ending::Passed);
+            .filter(|outcome| outcome.status != CheckStatus::Passed);
         let apart = apart
             .filter(|outcome| unsupported(&outcome.name, self.nodes).is_some())
             .count();
@@ -100,7 +97,7 @@ impl Suite {
             tally(&self.kafka),
             tally(&self.ours)
         );
-        let worse = self.worse();
+        let worse = self.regressions();
         let goal = "Highwater passes every check that Kafka passes";
         // If one side passes nothing, the setup is broken and the comparison is meaningless.
         let sides = [&self.kafka, &self.ours];
@@ -117,13 +114,13 @@ impl Suite {
     }
 }
 
-fn ending<'a>(outcomes: &'a [Outcome], name: &str) -> Option<&'a Ending> {
+fn ending<'a>(outcomes: &'a [Outcome], name: &str) -> Option<&'a CheckStatus> {
     let found = outcomes.iter().find(|outcome| outcome.name == name);
-    found.map(|outcome| &outcome.ending)
+    found.map(|outcome| &outcome.status)
 }
 
 /// Returns one side's totals over all suites.
-pub(super) fn tally(suites: &[Suite], side: fn(&Suite) -> Option<&Made>) -> Tally {
+pub(super) fn tally(suites: &[Suite], side: fn(&Suite) -> Option<&SuiteResults>) -> Tally {
     suites.iter().filter_map(side).map(|made| made.tally).sum()
 }
 
@@ -141,7 +138,8 @@ pub(super) fn document(versions: &[String], suites: &[Suite]) -> String {
     );
     let _ = writeln!(text, "| | Kafka | Highwater | |\n|---|---|---|---|");
     for suite in suites {
-        let side = |made: &Option<Made>| made.as_ref().map(|made| made.tally).unwrap_or_default();
+        let side =
+            |made: &Option<SuiteResults>| made.as_ref().map(|made| made.tally).unwrap_or_default();
         let (theirs, mine) = (side(&suite.kafka), side(&suite.ours));
         let _ = writeln!(
             text,
@@ -173,7 +171,7 @@ pub(super) fn checks(suites: &[Suite]) -> String {
                 |outcomes| ending(outcomes, name).map_or("–".to_owned(), ToString::to_string);
             let plain = |text: String| text.replace('|', "/").replace('\n', " ");
             let mine = match (ending(suite.ours(), name), unsupported(name, suite.nodes)) {
-                (Some(Ending::Passed), _) | (_, None) => cell(suite.ours()),
+                (Some(CheckStatus::Passed), _) | (_, None) => cell(suite.ours()),
                 (_, Some(what)) => format!("needs an unsupported feature: {what}"),
             };
             let _ = writeln!(
@@ -191,19 +189,19 @@ pub(super) fn checks(suites: &[Suite]) -> String {
 mod tests {
     use super::*;
 
-    fn made(of: &[(&str, Ending)]) -> Option<Made> {
-        let outcome = |(name, ending): &(&str, Ending)| Outcome {
+    fn made(of: &[(&str, CheckStatus)]) -> Option<SuiteResults> {
+        let outcome = |(name, ending): &(&str, CheckStatus)| Outcome {
             name: (*name).to_owned(),
-            ending: ending.clone(),
+            status: ending.clone(),
         };
-        Some(Made::of(of.iter().map(outcome).collect()))
+        Some(SuiteResults::of(of.iter().map(outcome).collect()))
     }
 
-    fn failed() -> Ending {
-        Ending::Failed("why".to_owned())
+    fn failed() -> CheckStatus {
+        CheckStatus::Failed("why".to_owned())
     }
 
-    fn suite(kafka: &[(&str, Ending)], ours: &[(&str, Ending)]) -> Suite {
+    fn suite(kafka: &[(&str, CheckStatus)], ours: &[(&str, CheckStatus)]) -> Suite {
         Suite {
             name: "suite".to_owned(),
             nodes: 1,
@@ -212,30 +210,33 @@ mod tests {
         }
     }
 
-    fn worse(kafka: &[(&str, Ending)], ours: &[(&str, Ending)]) -> Vec<String> {
-        suite(kafka, ours).worse()
+    fn worse(kafka: &[(&str, CheckStatus)], ours: &[(&str, CheckStatus)]) -> Vec<String> {
+        suite(kafka, ours).regressions()
     }
 
     #[test]
     fn suite_is_inconclusive_if_one_side_passes_nothing() {
         let verdict = |kafka, ours| suite(&[("a", kafka)], &[("a", ours)]).goal().verdict;
         assert_eq!(verdict(failed(), failed()), Verdict::Missing);
-        assert_eq!(verdict(failed(), Ending::Passed), Verdict::Missing);
-        assert_eq!(verdict(Ending::Passed, failed()), Verdict::Missing);
-        assert_eq!(verdict(Ending::Passed, Ending::Passed), Verdict::Met);
+        assert_eq!(verdict(failed(), CheckStatus::Passed), Verdict::Missing);
+        assert_eq!(verdict(CheckStatus::Passed, failed()), Verdict::Missing);
+        assert_eq!(
+            verdict(CheckStatus::Passed, CheckStatus::Passed),
+            Verdict::Met
+        );
     }
 
     #[test]
     fn failure_shared_with_kafka_is_not_regression() {
         assert!(worse(&[("a", failed())], &[("a", failed())]).is_empty());
-        assert!(worse(&[("a", failed())], &[("a", Ending::Passed)]).is_empty());
-        let skipped = Ending::Skipped("no share groups".to_owned());
+        assert!(worse(&[("a", failed())], &[("a", CheckStatus::Passed)]).is_empty());
+        let skipped = CheckStatus::Skipped("no share groups".to_owned());
         assert_eq!(
-            worse(&[("a", Ending::Passed)], &[("a", skipped)]),
+            worse(&[("a", CheckStatus::Passed)], &[("a", skipped)]),
             ["a: skip: no share groups"]
         );
         assert_eq!(
-            worse(&[("a", Ending::Passed)], &[("a", failed())]),
+            worse(&[("a", CheckStatus::Passed)], &[("a", failed())]),
             ["a: FAIL: why"]
         );
         assert_eq!(worse(&[], &[("a", failed())]), ["a: FAIL: why"]);
@@ -243,7 +244,7 @@ mod tests {
 
     #[test]
     fn check_run_only_against_kafka_is_regression() {
-        assert_eq!(worse(&[("a", Ending::Passed)], &[]), ["a: not run"]);
-        assert!(worse(&[("disk: Highwater opens it", Ending::Passed)], &[]).is_empty());
+        assert_eq!(worse(&[("a", CheckStatus::Passed)], &[]), ["a: not run"]);
+        assert!(worse(&[("disk: Highwater opens it", CheckStatus::Passed)], &[]).is_empty());
     }
 }

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use crate::harness::brokers::{Kind, highwater};
-use crate::suites::differential::{self, Choice, Shape, Summary};
+use crate::suites::differential::{self, RunOptions, Summary, Topology};
 use crate::tools;
 
 #[derive(Debug, clap::Args)]
@@ -19,8 +19,8 @@ pub(super) struct Options {
     #[arg(long, value_delimiter = ',')]
     steps: Option<Vec<usize>>,
     /// Cluster layouts, which share the time
-    #[arg(long, default_values = Shape::ALL.map(Shape::name))]
-    brokers: Vec<Shape>,
+    #[arg(long, default_values = Topology::ALL.map(Topology::name))]
+    brokers: Vec<Topology>,
 }
 
 pub(super) fn run(options: &Options) -> Result<(), String> {
@@ -32,7 +32,7 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
         let time = options
             .minutes
             .map(|minutes| share(Duration::from_secs(minutes * 60), *shape, shapes.len()));
-        let choice = Choice {
+        let choice = RunOptions {
             shape: *shape,
             time,
             seed: options.seed,
@@ -40,7 +40,7 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
         };
         let summary = differential::run(&kafka, &ours, &choice)?;
         print(*shape, choice.seed, &summary);
-        failed += summary.found.len();
+        failed += summary.findings.len();
     }
     match failed {
         0 => Ok(()),
@@ -50,21 +50,21 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
 
 /// Returns a layout's share of the time. The single broker gets only a quarter because it is faster
 /// than a three-broker cluster.
-fn share(time: Duration, shape: Shape, shapes: usize) -> Duration {
+fn share(time: Duration, shape: Topology, shapes: usize) -> Duration {
     match (shapes, shape) {
         (1, _) => time,
-        (_, Shape::One) => time / 4,
+        (_, Topology::One) => time / 4,
         _ => time * 3 / 8,
     }
 }
 
-fn print(shape: Shape, seed: u64, summary: &Summary) {
+fn print(shape: Topology, seed: u64, summary: &Summary) {
     println!(
         "brokers {}, from seed {seed}: {} sequences, {} requests, {} kinds of unintended differences",
         shape.name(),
         summary.sequences,
         summary.requests,
-        summary.found.len()
+        summary.findings.len()
     );
     for (reason, times) in &summary.intended {
         println!("  intended, {times} times: {reason}");

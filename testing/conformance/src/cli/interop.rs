@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use crate::clients::Clients;
 use crate::harness::brokers::{Kind, highwater};
 use crate::harness::goal::{Goal, Verdict};
-use crate::report::{Ending, Outcome};
+use crate::report::{CheckStatus, Outcome};
 use crate::suites::interop;
 use crate::today;
 use crate::tools::{KAFKA_4_VERSIONS, kafka_4};
@@ -15,8 +15,7 @@ use crate::write_report;
 use super::is_selected;
 
 /// Name of the experiment that must succeed.
-// RENAME AMONG REQUIRED_EXPERIMENT
-const AMONG: &str = "among Java brokers";
+const REQUIRED_EXPERIMENT: &str = "among Java brokers";
 
 /// Runs both experiments with the selected Kafka releases (all by default) and writes a report.
 pub(super) fn run(selected: &[String]) -> Result<(), String> {
@@ -26,20 +25,20 @@ pub(super) fn run(selected: &[String]) -> Result<(), String> {
     let ours = highwater()?;
     let mut outcomes = Vec::new();
     for version in versions {
-        outcomes.extend(beside(version, &ours, &clients)?);
+        outcomes.extend(run_experiments(version, &ours, &clients)?);
     }
     let mut missed = 0;
     for outcome in &outcomes {
         // The reverse setup is reported but not supported, so it may fail.
-        let must = outcome.name.contains(AMONG);
-        let held = outcome.ending == Ending::Passed;
+        let must = outcome.name.contains(REQUIRED_EXPERIMENT);
+        let held = outcome.status == CheckStatus::Passed;
         missed += usize::from(must && !held);
         let goal = if must { "it works" } else { "it is tried" };
         let figure = format!("interop: {}", outcome.name);
         let verdict = Verdict::of(held || !must);
         println!(
             "{}",
-            Goal::new(figure, goal, outcome.ending.to_string(), verdict)
+            Goal::new(figure, goal, outcome.status.to_string(), verdict)
         );
     }
     write_report("interop.md", &document(&clients, &outcomes))?;
@@ -50,14 +49,20 @@ pub(super) fn run(selected: &[String]) -> Result<(), String> {
 }
 
 /// Runs both experiments with one Kafka release.
-// RENAME beside run_experiments
-fn beside(version: &'static str, ours: &Kind, clients: &Clients) -> Result<Vec<Outcome>, String> {
+fn run_experiments(
+    version: &'static str,
+    ours: &Kind,
+    clients: &Clients,
+) -> Result<Vec<Outcome>, String> {
     let kafka = Kind::Kafka(kafka_4(version).map_err(|missing| missing.to_string())?);
     let experiments = [
-        (AMONG, interop::among_theirs(ours, &kafka, clients)),
+        (
+            REQUIRED_EXPERIMENT,
+            interop::in_kafka_cluster(ours, &kafka, clients),
+        ),
         (
             "under our controller",
-            interop::under_ours(ours, &kafka, clients),
+            interop::in_highwater_cluster(ours, &kafka, clients),
         ),
     ];
     let mut outcomes = Vec::new();
@@ -83,7 +88,7 @@ fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
     );
     for outcome in outcomes {
         let said = outcome
-            .ending
+            .status
             .to_string()
             .replace('|', "/")
             .replace('\n', " ");

@@ -130,7 +130,7 @@ impl Cli {
             }
             Command::Manual => print_outcomes(manual::check(
                 &highwater()?,
-                &manual::Choice::from_environment(),
+                &manual::Options::from_environment(),
             )?),
             Command::Package { build: true, .. } => package::build(),
             Command::Package { checks, .. } => package::run(&checks),
@@ -215,8 +215,8 @@ fn fail_if_any(problems: &[String]) -> Result<(), Failure> {
 
 fn compare_permissions() -> Result<(), Failure> {
     let java = tools::java().map_err(|missing| missing.to_string())?;
-    let kafka = permissions::answers(&Kind::Kafka(java.clone()), &java)?;
-    let ours = permissions::answers(&highwater()?, &java)?;
+    let kafka = permissions::run_cases(&Kind::Kafka(java.clone()), &java)?;
+    let ours = permissions::run_cases(&highwater()?, &java)?;
     let differences = permissions::differences(&kafka, &ours);
     println!(
         "{} cases, {} differ from Kafka",
@@ -229,8 +229,8 @@ fn compare_permissions() -> Result<(), Failure> {
 fn compare_quotas() -> Result<(), Failure> {
     let java = tools::java().map_err(|missing| missing.to_string())?;
     let measure = |kind: &Kind| {
-        let mut rates = quotas::clients(kind, &java)?;
-        rates.extend(quotas::replication(kind, &java)?);
+        let mut rates = quotas::measure_clients(kind, &java)?;
+        rates.extend(quotas::measure_replication(kind, &java)?);
         for (name, rate) in &rates {
             println!("{}: {name} {rate}", kind.name());
         }

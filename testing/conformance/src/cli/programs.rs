@@ -2,7 +2,7 @@
 
 use crate::clients::Clients;
 use crate::harness::goal::{Goal, Verdict};
-use crate::report::Ending;
+use crate::report::CheckStatus;
 use crate::suites::programs::{self, PROGRAMS, Row};
 use crate::today;
 use crate::write_report;
@@ -20,7 +20,7 @@ pub(super) fn run(only: Option<Product>, names: &[String]) -> Result<(), String>
     let Brokers { ours, kafka } = Brokers::find(only, &clients)?;
     let mut rows = Vec::new();
     for program in chosen {
-        println!("{}: {}", program.name, program.work);
+        println!("{}: {}", program.name, program.workload);
         rows.push(programs::run(
             program,
             &clients,
@@ -33,20 +33,19 @@ pub(super) fn run(only: Option<Product>, names: &[String]) -> Result<(), String>
     if is_whole {
         write_report("programs.md", &text)?;
     }
-    judge(&rows)
+    print_verdicts(&rows)
 }
 
-// RENAME judge print_verdicts
-fn judge(rows: &[Row]) -> Result<(), String> {
+fn print_verdicts(rows: &[Row]) -> Result<(), String> {
     let mut missed = 0;
     for row in rows {
         let Some(worked) = row.ours.as_ref().or(row.kafka.as_ref()) else {
             continue;
         };
-        let (measured, verdict) = match &worked.outcome.ending {
-            Ending::Passed => (worked.counted.clone(), Verdict::Met),
-            Ending::Failed(why) => (why.clone(), Verdict::Missed),
-            Ending::Skipped(why) => (why.clone(), Verdict::Missing),
+        let (measured, verdict) = match &worked.outcome.status {
+            CheckStatus::Passed => (worked.summary.clone(), Verdict::Met),
+            CheckStatus::Failed(why) => (why.clone(), Verdict::Missed),
+            CheckStatus::Skipped(why) => (why.clone(), Verdict::Missing),
         };
         missed += usize::from(verdict == Verdict::Missed);
         let goal = "survives the loss of a worker and a broker without losing data";

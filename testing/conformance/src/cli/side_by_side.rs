@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::builder::PossibleValuesParser;
 
-use super::compare::{self, Made, Suite};
+use super::compare::{self, Suite, SuiteResults};
 use super::{Brokers, Product};
 use crate::clients::Clients;
 use crate::harness::brokers::{Broker, Kind};
@@ -129,7 +129,7 @@ pub(super) fn run(options: &Options) -> Result<(), Failure> {
 }
 
 /// Runs one suite against a new broker or cluster.
-fn run_suite(name: &str, kind: &Kind, clients: &Clients, options: &Options) -> Made {
+fn run_suite(name: &str, kind: &Kind, clients: &Clients, options: &Options) -> SuiteResults {
     println!("{name} against {}", kind.name());
     let nodes = options.nodes.into();
     let script = name.split_once('/').map(|(_, script)| script);
@@ -139,15 +139,17 @@ fn run_suite(name: &str, kind: &Kind, clients: &Clients, options: &Options) -> M
     let results = match (suite, &options.third_party) {
         (Some(suite), Some(scripts)) => {
             let (outcomes, tally) = third_party::run(kind, suite, scripts, nodes);
-            Made { outcomes, tally }
+            SuiteResults { outcomes, tally }
         }
         _ => {
             let outcomes = run_checks(name, kind, clients, nodes);
-            Made::of(outcomes.unwrap_or_else(|error| vec![Outcome::of::<()>(name, Err(error))]))
+            SuiteResults::of(
+                outcomes.unwrap_or_else(|error| vec![Outcome::of::<()>(name, Err(error))]),
+            )
         }
     };
     for outcome in &results.outcomes {
-        println!("  {}: {}", outcome.name, outcome.ending);
+        println!("  {}: {}", outcome.name, outcome.status);
     }
     results
 }
@@ -162,7 +164,7 @@ fn run_checks(
     let (_, run) = suite.ok_or("unknown suite")?;
     let mut broker = match nodes {
         1 => Broker::start(kind.clone(), &[])?,
-        nodes => Broker::start_among(kind.clone(), &[], nodes)?,
+        nodes => Broker::start_in_cluster(kind.clone(), &[], nodes)?,
     };
     let outcomes = run(clients, &mut broker);
     if Tally::of(&outcomes).failed > 0 && std::env::var_os("KEEP_BROKERS").is_some() {

@@ -3,7 +3,7 @@
 
 use crate::harness::brokers::{Kind, highwater};
 use crate::harness::goal::{Goal, Verdict};
-use crate::report::{Ending, Outcome};
+use crate::report::{CheckStatus, Outcome};
 use crate::suites::takeover;
 use crate::suites::znodes::{self, Part};
 use crate::tools::{kafka_3, kcat};
@@ -23,14 +23,14 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
     if options.kafka_alone {
         // Two runs of Kafka must match, or the comparison is meaningless.
         let theirs = Kind::Kafka(kafka.clone());
-        return tell("zookeeper", &znodes::run(Part::Trees, &theirs, &kafka)?);
+        return print_verdicts("zookeeper", &znodes::run(Part::Trees, &theirs, &kafka)?);
     }
     let ours = highwater()?;
     let mut outcomes = Vec::new();
     for &part in &options.parts {
         outcomes.extend(znodes::run(part, &ours, &kafka)?);
     }
-    tell("zookeeper", &outcomes)
+    print_verdicts("zookeeper", &outcomes)
 }
 
 /// Converts a stopped Kafka 3.9 cluster to Highwater.
@@ -42,17 +42,16 @@ pub(super) fn takeover(only: Option<&str>) -> Result<(), String> {
         outcomes.extend(takeover::run(&ours, &kafka, &kcat)?);
     }
     outcomes.extend(takeover::run_with_clients(&ours, &kafka)?);
-    tell("takeover", &outcomes)
+    print_verdicts("takeover", &outcomes)
 }
 
-// RENAME tell print_verdicts
-fn tell(what: &str, outcomes: &[Outcome]) -> Result<(), String> {
+fn print_verdicts(what: &str, outcomes: &[Outcome]) -> Result<(), String> {
     let mut missed = 0;
     for outcome in outcomes {
-        let held = outcome.ending == Ending::Passed;
+        let held = outcome.status == CheckStatus::Passed;
         missed += usize::from(!held);
         let figure = format!("{what}: {}", outcome.name);
-        let (said, verdict) = (outcome.ending.to_string(), Verdict::of(held));
+        let (said, verdict) = (outcome.status.to_string(), Verdict::of(held));
         println!("{}", Goal::new(figure, "it holds", said, verdict));
     }
     match missed {

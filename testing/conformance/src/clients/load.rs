@@ -5,7 +5,7 @@ use std::io::{BufReader, Read};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use history::{Entry, Happened, Outcome};
+use history::{ClientEvent, Entry, Outcome};
 
 use super::{Clients, Worker, require};
 use crate::Failure;
@@ -67,7 +67,7 @@ impl Load {
     ) -> Result<Self, Failure> {
         let go = require(&clients.go)?;
         let (bootstrap, partitions) = (cluster.bootstrap(), workload.partitions.to_string());
-        let dir = cluster.folder().join("history");
+        let dir = cluster.dir().join("history");
         std::fs::create_dir_all(&dir).map_err(|error| error.to_string())?;
         let rate = workload.records_per_second / workload.producers.len() as u64;
         let mut commands = Vec::new();
@@ -120,7 +120,7 @@ impl Load {
             .run()
             .args(["chaos-last", &self.bootstrap, TOPIC, &self.partitions]);
         run.args([self.dir.join(FINAL_READ)])
-            .limit_seconds(150)
+            .timeout_seconds(150)
             .output()?
             .success()
             .map(drop)
@@ -141,7 +141,7 @@ impl Load {
 }
 
 pub(crate) fn is_acknowledged(entry: &Entry) -> bool {
-    matches!(entry.what, Happened::Ok(Outcome::Sent { .. }))
+    matches!(entry.event, ClientEvent::Ok(Outcome::Sent { .. }))
 }
 
 /// Returns the time on the clock that histories use, unless the machine has been suspended.

@@ -122,7 +122,7 @@ impl TextProducer {
             .client(require(&clients.go)?.run().args(["stream"]))
             .args([topic, &rate.to_string()])
             .args(require(&tools::data_set())?);
-        Worker::start(run, &cluster.folder().join(format!("stream-{topic}.log"))).map(Self)
+        Worker::start(run, &cluster.dir().join(format!("stream-{topic}.log"))).map(Self)
     }
 
     /// Stops the producer and waits for its last acknowledgement.

@@ -21,11 +21,9 @@ use crate::clients::wire::Connection;
 use crate::harness::cluster::until;
 
 /// Timeout for finding a coordinator or leader, and for the previous transaction to complete.
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The `FindCoordinator` key type for transactional IDs.
-// RENAME OF_TRANSACTION TRANSACTION_KEY_TYPE
-const OF_TRANSACTION: i8 = 1;
+const TRANSACTION_KEY_TYPE: i8 = 1;
 
 /// How to end a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -44,8 +42,7 @@ pub struct Transactor {
     sequence: i32,
 }
 
-// RENAME checked check_error_code
-fn checked(what: &str, code: i16) -> Result<(), Failure> {
+fn check_error_code(what: &str, code: i16) -> Result<(), Failure> {
     match ErrorCode::from_code(code) {
         Some(ErrorCode::None) => Ok(()),
         Some(error) => Err(format!("{what}: {error:?}")),
@@ -57,7 +54,7 @@ fn checked(what: &str, code: i16) -> Result<(), Failure> {
 /// means that the broker did not respond.
 pub fn coordinator(bootstrap: &str, id: &str) -> Result<Result<String, (i16, String)>, Failure> {
     let request = FindCoordinatorRequest {
-        key_type: OF_TRANSACTION,
+        key_type: TRANSACTION_KEY_TYPE,
         coordinator_keys: vec![Text::from(id)],
         ..FindCoordinatorRequest::default()
     };
@@ -89,17 +86,16 @@ impl Transactor {
             producer_epoch: -1,
             ..InitProducerIdRequest::default()
         };
-        let (producer_id, epoch) = until(LIMIT, "a transactional producer", || {
-            let response = begun.ask_coordinator(3, &request)?;
-            checked("InitProducerId", response.error_code)?;
+        let (producer_id, epoch) = until(TIMEOUT, "a transactional producer", || {
+            let response = begun.call_coordinator(3, &request)?;
+            check_error_code("InitProducerId", response.error_code)?;
             Ok(Some((response.producer_id, response.producer_epoch)))
         })?;
         (begun.producer_id, begun.epoch) = (producer_id, epoch);
         Ok(begun)
     }
 
-    // RENAME ask_coordinator call_coordinator
-    fn ask_coordinator<R: Request>(
+    fn call_coordinator<R: Request>(
         &self,
         version: i16,
         request: &R,
@@ -122,11 +118,11 @@ impl Transactor {
             }],
             ..AddPartitionsToTxnRequest::default()
         };
-        until(LIMIT, "the partition is in the transaction", || {
-            let response = self.ask_coordinator(3, &add)?;
+        until(TIMEOUT, "the partition is in the transaction", || {
+            let response = self.call_coordinator(3, &add)?;
             let topics = response.results_by_topic_v3_and_below.iter();
             for partition in topics.flat_map(|topic| &topic.results_by_partition) {
-                checked("AddPartitionsToTxn", partition.partition_error_code)?;
+                check_error_code("AddPartitionsToTxn", partition.partition_error_code)?;
             }
             Ok(Some(()))
         })?;
@@ -154,7 +150,7 @@ impl Transactor {
         let response = Connection::open(&self.leader(topic)?)?.call(9, &request)?;
         let topics = response.responses.iter();
         for partition in topics.flat_map(|topic| &topic.partition_responses) {
-            checked("Produce", partition.error_code)?;
+            check_error_code("Produce", partition.error_code)?;
         }
         self.sequence += 1;
         Ok(())
@@ -169,7 +165,7 @@ impl Transactor {
             }]),
             ..MetadataRequest::default()
         };
-        until(LIMIT, "a leader", || {
+        until(TIMEOUT, "a leader", || {
             let response = Connection::open(&self.bootstrap)?.call(9, &request)?;
             let partition = response.topics.first().and_then(|it| it.partitions.first());
             let leader = partition.map(|partition| partition.leader_id);
@@ -187,9 +183,9 @@ impl Transactor {
             producer_epoch: self.epoch,
             committed: result == TransactionResult::Commit,
         };
-        until(LIMIT, "the end of a transaction", || {
-            let response = self.ask_coordinator(3, &request)?;
-            checked("EndTxn", response.error_code)?;
+        until(TIMEOUT, "the end of a transaction", || {
+            let response = self.call_coordinator(3, &request)?;
+            check_error_code("EndTxn", response.error_code)?;
             Ok(Some(()))
         })
     }

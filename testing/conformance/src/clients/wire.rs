@@ -14,10 +14,8 @@ use rustls::{ClientConfig, ClientConnection, StreamOwned};
 use crate::Failure;
 
 /// Default timeout for connecting and for each response.
-// RENAME ANSWER_LIMIT RESPONSE_TIMEOUT
-const ANSWER_LIMIT: Duration = Duration::from_secs(20);
-// RENAME ANSWER_BYTES_MAX RESPONSE_BYTES_MAX
-const ANSWER_BYTES_MAX: usize = 16 << 20;
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
+const RESPONSE_BYTES_MAX: usize = 16 << 20;
 
 /// A TCP or TLS stream.
 trait Stream: Read + Write + Send + fmt::Debug {}
@@ -34,12 +32,11 @@ pub struct Connection {
 impl Connection {
     /// Connects with the default timeout.
     pub fn open(bootstrap: &str) -> Result<Self, Failure> {
-        Self::open_within(bootstrap, ANSWER_LIMIT)
+        Self::open_with_timeout(bootstrap, RESPONSE_TIMEOUT)
     }
 
     /// Connects with a custom timeout for connecting and for each response.
-    // RENAME open_within open_with_timeout
-    pub fn open_within(bootstrap: &str, limit: Duration) -> Result<Self, Failure> {
+    pub fn open_with_timeout(bootstrap: &str, limit: Duration) -> Result<Self, Failure> {
         let (stream, _) = connect(bootstrap, limit)?;
         Ok(Self::over(stream))
     }
@@ -84,7 +81,7 @@ impl Connection {
         let mut length = [0; 4];
         self.stream.read_exact(&mut length).map_err(|e| say(&e))?;
         let length = usize::try_from(i32::from_be_bytes(length)).map_err(|e| say(&e))?;
-        if length > ANSWER_BYTES_MAX {
+        if length > RESPONSE_BYTES_MAX {
             return Err(say(&format!("a response of {length} bytes")));
         }
         let mut bytes = vec![0; length];
@@ -124,14 +121,12 @@ pub struct Transcript {
 
 impl Transcript {
     /// Appends `response` under `label`.
-    // RENAME what label
-    // RENAME said response
-    pub fn note(&mut self, what: &str, said: &impl fmt::Debug) {
-        let said = format!("{said:?}")
+    pub fn note(&mut self, label: &str, response: &impl fmt::Debug) {
+        let said = format!("{response:?}")
             .replace("throttle_time_ms: 0, ", "")
             .replace("throttle_time_ms: 0", "");
-        let said = self.numbered(&said);
-        self.lines.push(format!("{what}: {said}"));
+        let said = self.replace_uuids(&said);
+        self.lines.push(format!("{label}: {said}"));
     }
 
     /// Returns the transcript, one line per response.
@@ -142,8 +137,7 @@ impl Transcript {
         text
     }
 
-    // RENAME numbered replace_uuids
-    fn numbered(&mut self, text: &str) -> String {
+    fn replace_uuids(&mut self, text: &str) -> String {
         let mut rest = text;
         let mut result = String::new();
         while let Some(at) = rest

@@ -5,12 +5,12 @@ use std::process::ChildStdin;
 use std::time::Duration;
 
 use crate::Failure;
-use crate::harness::process::{Run, Running};
+use crate::harness::process::{BackgroundProcess, Run};
 
 /// A running client program. It is killed when dropped.
 #[derive(Debug)]
 pub(crate) struct Worker {
-    process: Running,
+    process: BackgroundProcess,
     input: Option<ChildStdin>,
     log: PathBuf,
 }
@@ -18,7 +18,7 @@ pub(crate) struct Worker {
 impl Worker {
     /// Starts `run` with its output redirected to `log`.
     pub(crate) fn start(run: Run, log: &Path) -> Result<Self, Failure> {
-        let (process, input) = run.start_fed(log)?;
+        let (process, input) = run.start_with_stdin(log)?;
         Ok(Self {
             process,
             input: Some(input),

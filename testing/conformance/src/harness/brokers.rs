@@ -7,17 +7,14 @@ use std::time::{Duration, Instant};
 
 use crate::harness::cluster::{Admin, Cluster, Layout, Node, until};
 pub(crate) use crate::harness::ports::free_address;
-use crate::harness::process::{Output, Run, Running};
+use crate::harness::process::{BackgroundProcess, Output, Run};
 use crate::tools::Java;
 use crate::{Failure, build, target};
 
-// RENAME START_LIMIT START_TIMEOUT
-const START_LIMIT: Duration = Duration::from_secs(240);
-// RENAME STOP_LIMIT STOP_TIMEOUT
-const STOP_LIMIT: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(240);
+const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for each step of [`Broker::lead`].
-// RENAME LEAD_LIMIT LEADERSHIP_TIMEOUT
-const LEAD_LIMIT: Duration = Duration::from_secs(60);
+const LEADERSHIP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The broker implementation under test.
 #[derive(Clone, Debug)]
@@ -39,16 +36,14 @@ impl Kind {
     }
 
     #[must_use]
-    // RENAME is_ours is_highwater
-    pub fn is_ours(&self) -> bool {
+    pub fn is_highwater(&self) -> bool {
         matches!(self, Self::Highwater(_))
     }
 
     /// Returns whether this is Kafka 3, which lacks the KRaft-only APIs in ZooKeeper mode.
     #[must_use]
-    // RENAME is_old is_kafka_3
-    pub fn is_old(&self) -> bool {
-        matches!(self, Self::Kafka(java) if java.knows_zookeeper())
+    pub fn is_kafka_3(&self) -> bool {
+        matches!(self, Self::Kafka(java) if java.supports_zookeeper())
     }
 }
 
@@ -74,13 +69,12 @@ fn built(build: fn(&str) -> Result<PathBuf, Failure>) -> Result<Kind, Failure> {
 #[derive(Debug)]
 pub struct Broker {
     kind: Kind,
-    // RENAME folder dir
-    folder: PathBuf,
+    dir: PathBuf,
     keep: bool,
     /// Size of the dedicated file system that holds the log directory, if any.
     disk_bytes: Option<u64>,
     bootstrap: SocketAddr,
-    running: Option<Running>,
+    running: Option<BackgroundProcess>,
     /// The cluster that manages this broker as its first node, or `None` for a standalone broker.
     cluster: Option<Cluster>,
 }
@@ -115,7 +109,7 @@ impl Broker {
         let folder = target().join("brokers").join(unique);
         let mut broker = Self {
             kind,
-            folder,
+            dir: folder,
             keep: false,
             disk_bytes,
             bootstrap,
@@ -123,14 +117,17 @@ impl Broker {
             cluster: None,
         };
         broker.configure(settings, features)?;
-        broker.up()?;
+        broker.start_and_wait()?;
         Ok(broker)
     }
 
     /// Starts a cluster of `brokers` combined nodes with a replication factor of up to three, and
     /// returns the first node.
-    // RENAME start_among start_in_cluster
-    pub fn start_among(kind: Kind, settings: &[&str], brokers: usize) -> Result<Self, Failure> {
+    pub fn start_in_cluster(
+        kind: Kind,
+        settings: &[&str],
+        brokers: usize,
+    ) -> Result<Self, Failure> {
         let mut layout = Layout::combined(brokers);
         layout.settings = settings.iter().map(|line| (*line).to_owned()).collect();
         let mut cluster = Cluster::start(&kind, &layout)?;
@@ -138,7 +135,7 @@ impl Broker {
         let bootstrap = first.bootstrap().parse();
         Ok(Self {
             kind,
-            folder: first
+            dir: first
                 .data()
                 .parent()
                 .map(Path::to_owned)
@@ -154,9 +151,9 @@ impl Broker {
     /// Starts a broker on a copy of the log directory of `from`, which must be stopped. Tests
     /// whether each product can open the other's data.
     pub fn adopt(kind: Kind, from: &Self) -> Result<Self, Failure> {
-        let folder = from.folder.with_extension("adopted");
+        let folder = from.dir.with_extension("adopted");
         drop(std::fs::remove_dir_all(&folder));
-        copy_folder(&from.folder, &folder)?;
+        copy_dir(&from.dir, &folder)?;
         let properties = folder.join("server.properties");
         let text = std::fs::read_to_string(&properties).map_err(|error| error.to_string())?;
         let mut moved = text.replace(
@@ -172,7 +169,7 @@ impl Broker {
             moved = moved.replace(key, older);
         }
         // A single Highwater node is a fixed voter, and Kafka needs a setting for that.
-        let moved = if kind.is_ours() {
+        let moved = if kind.is_highwater() {
             moved
         } else {
             moved.replace(
@@ -183,20 +180,20 @@ impl Broker {
         std::fs::write(&properties, moved).map_err(|error| error.to_string())?;
         let mut broker = Self {
             kind,
-            folder,
+            dir: folder,
             keep: false,
             disk_bytes: None,
             bootstrap: from.bootstrap,
             running: None,
             cluster: None,
         };
-        broker.up()?;
+        broker.start_and_wait()?;
         Ok(broker)
     }
 
     fn configure(&mut self, settings: &[&str], features: &[&str]) -> Result<(), Failure> {
         let controller = free_address()?;
-        std::fs::create_dir_all(&self.folder).map_err(|error| error.to_string())?;
+        std::fs::create_dir_all(&self.dir).map_err(|error| error.to_string())?;
         let mut text = format!(
             "process.roles=broker,controller\n\
              node.id=0\n\
@@ -242,12 +239,12 @@ impl Broker {
     }
 
     fn properties(&self) -> PathBuf {
-        self.folder.join("server.properties")
+        self.dir.join("server.properties")
     }
 
     #[must_use]
     pub fn data(&self) -> PathBuf {
-        self.folder.join("data")
+        self.dir.join("data")
     }
 
     /// Returns the client address as `host:port`.
@@ -263,8 +260,7 @@ impl Broker {
 
     /// Returns whether the broker is part of a multi-node cluster.
     #[must_use]
-    // RENAME is_among_others is_in_cluster
-    pub fn is_among_others(&self) -> bool {
+    pub fn is_in_cluster(&self) -> bool {
         self.cluster.is_some()
     }
 
@@ -291,7 +287,7 @@ impl Broker {
             return Ok(());
         };
         let (admin, brokers) = (cluster.admin(), cluster.brokers());
-        let view = until(LEAD_LIMIT, "the topic exists", || {
+        let view = until(LEADERSHIP_TIMEOUT, "the topic exists", || {
             let view = admin.topic(topic)?;
             Ok((!view.partitions.is_empty()).then_some(view))
         })?;
@@ -301,11 +297,11 @@ impl Broker {
             .map(|partition| (*partition, brokers.as_slice()))
             .collect();
         admin.reassign(topic, &moves)?;
-        until(LEAD_LIMIT, "the reassignment completes", || {
-            Ok((admin.moving()? == 0).then_some(()))
+        until(LEADERSHIP_TIMEOUT, "the reassignment completes", || {
+            Ok((admin.reassignment_count()? == 0).then_some(()))
         })?;
         admin.elect_preferred(topic, &partitions)?;
-        until(LEAD_LIMIT, "the first broker leads", || {
+        until(LEADERSHIP_TIMEOUT, "the first broker leads", || {
             // Wait for all brokers, because some may still report the previous leader.
             for address in self.addresses() {
                 let view = Admin::of(vec![address]).topic(topic)?;
@@ -326,7 +322,7 @@ impl Broker {
     pub fn process_id(&self) -> Option<u32> {
         match &self.cluster {
             Some(cluster) => cluster.process_id(0),
-            None => self.running.as_ref().map(Running::id),
+            None => self.running.as_ref().map(BackgroundProcess::id),
         }
     }
 
@@ -336,14 +332,13 @@ impl Broker {
         if let Some(cluster) = &mut self.cluster {
             cluster.keep();
         }
-        &self.folder
+        &self.dir
     }
 
     /// Starts the broker and waits until it responds.
-    // RENAME up start_and_wait
-    pub fn up(&mut self) -> Result<(), Failure> {
+    pub fn start_and_wait(&mut self) -> Result<(), Failure> {
         if let Some(cluster) = &mut self.cluster {
-            return cluster.node(0)?.up();
+            return cluster.node(0)?.start();
         }
         let properties = self.properties().display().to_string();
         let run = match &self.kind {
@@ -358,9 +353,9 @@ impl Broker {
             }
             None => run,
         };
-        let mut running = run.start(&self.folder.join("broker.log"))?;
-        let end = Instant::now() + START_LIMIT;
-        while !answers(self.bootstrap) {
+        let mut running = run.start(&self.dir.join("broker.log"))?;
+        let end = Instant::now() + START_TIMEOUT;
+        while !is_responding(self.bootstrap) {
             if !running.is_alive() || Instant::now() > end {
                 let log = running.log_text();
                 let tail: Vec<&str> = log.lines().rev().take(8).collect();
@@ -396,13 +391,13 @@ impl Broker {
         let Some(mut running) = self.running.take() else {
             return Ok(());
         };
-        if running.terminate(STOP_LIMIT) {
+        if running.terminate(STOP_TIMEOUT) {
             Ok(())
         } else {
             Err(format!(
                 "{} did not stop within {} s",
                 self.kind.name(),
-                STOP_LIMIT.as_secs()
+                STOP_TIMEOUT.as_secs()
             ))
         }
     }
@@ -413,7 +408,7 @@ impl Drop for Broker {
         self.kill();
         if !self.keep {
             // A leftover directory under the target directory is harmless.
-            drop(std::fs::remove_dir_all(&self.folder));
+            drop(std::fs::remove_dir_all(&self.dir));
         }
     }
 }
@@ -434,12 +429,11 @@ fn on_small_disk(run: Run, bytes: u64, data: &Path) -> Run {
     let (bytes, data) = (bytes.to_string(), data.display().to_string());
     let mut words = SMALL_DISK.to_vec();
     words.extend([MOUNT, &bytes, &data]);
-    run.within(&words)
+    run.wrapped_in(&words)
 }
 
 /// Checks that this machine lets a process mount a private tmpfs.
-// RENAME small_disk_is_possible check_small_disk_support
-pub fn small_disk_is_possible() -> Result<(), Failure> {
+pub fn check_small_disk_support() -> Result<(), Failure> {
     let folder = target().join("brokers").join("small-disk");
     std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
     let tried = on_small_disk(Run::new("true"), 1 << 20, &folder).output();
@@ -449,8 +443,7 @@ pub fn small_disk_is_possible() -> Result<(), Failure> {
         .map_err(|why| format!("cannot mount a tmpfs in a private namespace: {why}"))
 }
 
-// RENAME copy_folder copy_dir
-fn copy_folder(from: &Path, to: &Path) -> Result<(), Failure> {
+fn copy_dir(from: &Path, to: &Path) -> Result<(), Failure> {
     let (from, to) = (from.display().to_string(), to.display().to_string());
     Run::new("cp")
         .args(["-a", &from, &to])
@@ -460,8 +453,7 @@ fn copy_folder(from: &Path, to: &Path) -> Result<(), Failure> {
 }
 
 /// Returns whether the broker at `address` responds to `ApiVersions`.
-// RENAME answers is_responding
-pub(crate) fn answers(address: SocketAddr) -> bool {
+pub(crate) fn is_responding(address: SocketAddr) -> bool {
     let ask = || -> std::io::Result<i32> {
         let mut stream = TcpStream::connect_timeout(&address, Duration::from_millis(500))?;
         stream.set_read_timeout(Some(Duration::from_secs(2)))?;

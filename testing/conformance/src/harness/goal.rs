@@ -2,10 +2,8 @@
 
 use std::fmt;
 
-// RENAME MARK LINE_PREFIX
-const MARK: &str = "GOAL ";
-// RENAME BETWEEN FIELD_SEPARATOR
-const BETWEEN: &str = " | ";
+const LINE_PREFIX: &str = "GOAL ";
+const FIELD_SEPARATOR: &str = " | ";
 
 /// Whether a goal was reached.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -80,11 +78,16 @@ impl fmt::Display for Goal {
         // Replace the field and line separators, so that the output stays parseable.
         let plain = |text: &str| text.replace('|', "/").replace('\n', " ");
         let fields = [&self.figure, &self.goal, &self.measured].map(|text| plain(text));
-        write!(f, "{MARK}{}{BETWEEN}{}", fields.join(BETWEEN), self.verdict)?;
+        write!(
+            f,
+            "{LINE_PREFIX}{}{FIELD_SEPARATOR}{}",
+            fields.join(FIELD_SEPARATOR),
+            self.verdict
+        )?;
         if self.reason.is_empty() {
             return Ok(());
         }
-        write!(f, "{BETWEEN}{}", plain(&self.reason))
+        write!(f, "{FIELD_SEPARATOR}{}", plain(&self.reason))
     }
 }
 

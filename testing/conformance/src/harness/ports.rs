@@ -13,18 +13,17 @@ use crate::Failure;
 const PORTS: Range<u32> = 10_000..32_768;
 const VARIABLE: &str = "HIGHWATER_PORTS";
 /// Distance between the first ports of processes with consecutive PIDs.
-// RENAME APART PID_STRIDE
-const APART: u32 = 61;
+const PID_STRIDE: u32 = 61;
 
 /// Returns a loopback address with a free port. Successive calls cycle through the range.
 pub(crate) fn free_address() -> Result<SocketAddr, Failure> {
     static GIVEN: AtomicU32 = AtomicU32::new(0);
     let ports = match std::env::var(VARIABLE) {
-        Ok(text) => read(&text)?,
+        Ok(text) => parse_range(&text)?,
         Err(_) => PORTS,
     };
     let count = ports.end - ports.start;
-    let first = std::process::id().wrapping_mul(APART);
+    let first = std::process::id().wrapping_mul(PID_STRIDE);
     for _ in 0..count {
         let number = first.wrapping_add(GIVEN.fetch_add(1, Ordering::Relaxed));
         let port =
@@ -39,8 +38,7 @@ pub(crate) fn free_address() -> Result<SocketAddr, Failure> {
     ))
 }
 
-// RENAME read parse_range
-fn read(text: &str) -> Result<Range<u32>, Failure> {
+fn parse_range(text: &str) -> Result<Range<u32>, Failure> {
     let parse = |text: &str| text.trim().parse::<u16>().ok().map(u32::from);
     let ends = text.split_once('-');
     let ends = ends.and_then(|(first, last)| Some((parse(first)?, parse(last)?)));
@@ -66,7 +64,11 @@ mod tests {
 
     #[test]
     fn port_range_is_inclusive_and_validated() {
-        assert_eq!(read("20000-20999"), Ok(20_000..21_000));
-        assert!(read("20000").is_err() && read("7-3").is_err() && read("1-70000").is_err());
+        assert_eq!(parse_range("20000-20999"), Ok(20_000..21_000));
+        assert!(
+            parse_range("20000").is_err()
+                && parse_range("7-3").is_err()
+                && parse_range("1-70000").is_err()
+        );
     }
 }

@@ -14,8 +14,7 @@ use crate::Failure;
 pub struct Run {
     command: Command,
     stdin: Vec<u8>,
-    // RENAME limit timeout
-    limit: Duration,
+    timeout: Duration,
 }
 
 /// The exit code and output of a finished process.
@@ -50,14 +49,13 @@ impl Output {
         if self.is_success() {
             Ok(self)
         } else {
-            Err(self.complaint())
+            Err(self.failure_message())
         }
     }
 
     /// Returns the exit code and the last lines of output, on one line.
     #[must_use]
-    // RENAME complaint failure_message
-    pub fn complaint(&self) -> Failure {
+    pub fn failure_message(&self) -> Failure {
         let all = self.all();
         let lines: Vec<&str> = all.lines().filter(|line| !line.trim().is_empty()).collect();
         let tail = lines
@@ -80,7 +78,7 @@ impl Run {
         Self {
             command: Command::new(program),
             stdin: Vec::new(),
-            limit: Duration::from_secs(60),
+            timeout: Duration::from_secs(60),
         }
     }
 
@@ -98,8 +96,7 @@ impl Run {
 
     /// Sets the working directory.
     #[must_use]
-    // RENAME folder current_dir
-    pub fn folder(mut self, folder: &Path) -> Self {
+    pub fn current_dir(mut self, folder: &Path) -> Self {
         self.command.current_dir(folder);
         self
     }
@@ -114,10 +111,8 @@ impl Run {
     /// Runs the command through a wrapper, such as `strace`, by appending it to the wrapper's
     /// arguments.
     #[must_use]
-    // RENAME within wrapped_in
-    // RENAME other wrapper
-    pub fn within(self, other: &[&str]) -> Self {
-        let Some((program, arguments)) = other.split_first() else {
+    pub fn wrapped_in(self, wrapper: &[&str]) -> Self {
+        let Some((program, arguments)) = wrapper.split_first() else {
             return self;
         };
         let mut command = Command::new(program);
@@ -137,9 +132,8 @@ impl Run {
 
     /// Sets the timeout after which the process is killed.
     #[must_use]
-    // RENAME limit_seconds timeout_seconds
-    pub fn limit_seconds(mut self, seconds: u64) -> Self {
-        self.limit = Duration::from_secs(seconds);
+    pub fn timeout_seconds(mut self, seconds: u64) -> Self {
+        self.timeout = Duration::from_secs(seconds);
         self
     }
 
@@ -161,7 +155,7 @@ impl Run {
         });
         let stdout = child.stdout.take().map(collect);
         let stderr = child.stderr.take().map(collect);
-        let status = wait(&mut child, self.limit);
+        let status = wait(&mut child, self.timeout);
         let gather = |pipe: Option<thread::JoinHandle<Vec<u8>>>| {
             pipe.and_then(|pipe| pipe.join().ok()).unwrap_or_default()
         };
@@ -188,7 +182,7 @@ impl Run {
             .map_err(|error| format!("{name}: {error}"))?;
         let stderr = child.stderr.take().map(collect);
         let stdout = child.stdout.take();
-        let limit = self.limit;
+        let limit = self.timeout;
         let waiter = thread::spawn(move || wait(&mut child, limit));
         if let Some(stdout) = stdout {
             let mut reader = BufReader::with_capacity(1 << 16, stdout);
@@ -214,7 +208,7 @@ impl Run {
     }
 
     /// Starts the command in the background and appends its output to `log`.
-    pub fn start(mut self, log: &Path) -> Result<Running, Failure> {
+    pub fn start(mut self, log: &Path) -> Result<BackgroundProcess, Failure> {
         let name = self.command.get_program().to_string_lossy().into_owned();
         let file = std::fs::File::options().create(true).append(true).open(log);
         let file = file.map_err(|error| format!("{}: {error}", log.display()))?;
@@ -224,7 +218,7 @@ impl Run {
             .command
             .spawn()
             .map_err(|error| format!("{name}: {error}"))?;
-        Ok(Running {
+        Ok(BackgroundProcess {
             child,
             log: log.to_owned(),
         })
@@ -232,8 +226,10 @@ impl Run {
 
     /// Starts the command in the background with its output redirected to `log`, and returns its
     /// standard input too.
-    // RENAME start_fed start_with_stdin
-    pub fn start_fed(mut self, log: &Path) -> Result<(Running, ChildStdin), Failure> {
+    pub fn start_with_stdin(
+        mut self,
+        log: &Path,
+    ) -> Result<(BackgroundProcess, ChildStdin), Failure> {
         let file =
             std::fs::File::create(log).map_err(|error| format!("{}: {error}", log.display()))?;
         let copy = file.try_clone().map_err(|error| error.to_string())?;
@@ -241,7 +237,7 @@ impl Run {
         let mut child = self.command.spawn().map_err(|error| error.to_string())?;
         let stdin = child.stdin.take().ok_or("no standard input")?;
         Ok((
-            Running {
+            BackgroundProcess {
                 child,
                 log: log.to_owned(),
             },
@@ -250,8 +246,7 @@ impl Run {
     }
 
     /// Starts a program that prints one line for each line of input. Appends its stderr to `log`.
-    // RENAME start_dialogue start_interactive
-    pub fn start_dialogue(mut self, log: &Path) -> Result<Dialogue, Failure> {
+    pub fn start_interactive(mut self, log: &Path) -> Result<InteractiveProcess, Failure> {
         let file = std::fs::File::options().create(true).append(true).open(log);
         let file = file.map_err(|error| format!("{}: {error}", log.display()))?;
         self.command
@@ -259,10 +254,10 @@ impl Run {
             .stdout(Stdio::piped())
             .stderr(file);
         let mut child = self.command.spawn().map_err(|error| error.to_string())?;
-        Ok(Dialogue {
+        Ok(InteractiveProcess {
             input: child.stdin.take().ok_or("no standard input")?,
             output: BufReader::new(child.stdout.take().ok_or("no standard output")?),
-            running: Running {
+            running: BackgroundProcess {
                 child,
                 log: log.to_owned(),
             },
@@ -272,17 +267,15 @@ impl Run {
 
 /// A process with a line-based request/response protocol. It is killed when dropped.
 #[derive(Debug)]
-// RENAME Dialogue InteractiveProcess
-pub struct Dialogue {
+pub struct InteractiveProcess {
     input: ChildStdin,
     output: BufReader<ChildStdout>,
-    running: Running,
+    running: BackgroundProcess,
 }
 
-impl Dialogue {
+impl InteractiveProcess {
     /// Sends a line and returns the response. Fails if the program has exited.
-    // RENAME ask request
-    pub fn ask(&mut self, line: &str) -> Result<String, Failure> {
+    pub fn request(&mut self, line: &str) -> Result<String, Failure> {
         let mut response = String::new();
         match writeln!(self.input, "{line}").and_then(|()| self.output.read_line(&mut response)) {
             Ok(1..) => Ok(response.trim_end().to_owned()),
@@ -332,13 +325,12 @@ pub fn signal(id: u32, name: &str) -> Result<(), Failure> {
 
 /// A background process. It is killed when dropped.
 #[derive(Debug)]
-// RENAME Running BackgroundProcess
-pub struct Running {
+pub struct BackgroundProcess {
     child: Child,
     log: PathBuf,
 }
 
-impl Running {
+impl BackgroundProcess {
     #[must_use]
     pub fn id(&self) -> u32 {
         self.child.id()
@@ -372,7 +364,7 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for BackgroundProcess {
     fn drop(&mut self) {
         self.kill();
     }

@@ -27,9 +27,8 @@ const VALUE_BYTES: usize = 16_000;
 const ROUNDS: usize = 10;
 const BATCHES: u64 = 20;
 
-// RENAME COUNTED COST_NAMES
-const COUNTED: [&str; 4] = ["system calls", "allocations", "copied bytes", "requests"];
-type Counts = [u64; COUNTED.len()];
+const COST_NAMES: [&str; 4] = ["system calls", "allocations", "copied bytes", "requests"];
+type Counts = [u64; COST_NAMES.len()];
 /// Budgets per batch. Its bytes are copied twice: from the socket and into the file. Follower
 /// requests are counted on the leader.
 const BUDGETS: [(&str, Counts); 2] = [
@@ -38,11 +37,9 @@ const BUDGETS: [(&str, Counts); 2] = [
 ];
 
 /// `strace` filter that excludes waits, whose number depends on the scheduler.
-// RENAME NOT_COUNTED TRACE_FILTER
-const NOT_COUNTED: &str = "trace=!futex,sched_yield,/^epoll_p?wait,/^clock_";
+const TRACE_FILTER: &str = "trace=!futex,sched_yield,/^epoll_p?wait,/^clock_";
 /// System calls that return how many bytes they copied.
-// RENAME COPYING COPYING_SYSCALLS
-const COPYING: [&str; 6] = ["read", "pread", "recv", "write", "pwrite", "send"];
+const COPYING_SYSCALLS: [&str; 6] = ["read", "pread", "recv", "write", "pwrite", "send"];
 
 /// Measures each cost and compares it with its budget.
 #[must_use]
@@ -57,7 +54,7 @@ pub fn check(kind: &Kind) -> Vec<Outcome> {
     };
     let mut outcomes = Vec::new();
     for ((role, budgets), counts) in BUDGETS.into_iter().zip(measured) {
-        for ((what, budget), count) in COUNTED.into_iter().zip(budgets).zip(counts) {
+        for ((what, budget), count) in COST_NAMES.into_iter().zip(budgets).zip(counts) {
             let verdict = match count {
                 0 if budget > 0 => Err("nothing was counted".to_owned()),
                 count if count > budget => Err("above the budget".to_owned()),
@@ -84,7 +81,7 @@ fn measure(kind: &Kind, strace: &Strace, library: &Path) -> Result<[Counts; 2], 
     let mut batch = BatchBuilder::new(Offset(0));
     batch.append(Timestamp(0), None, Some(&[1; VALUE_BYTES]), &[]);
     let batch = batch.build();
-    let mut least = [[u64::MAX; COUNTED.len()]; 2];
+    let mut least = [[u64::MAX; COST_NAMES.len()]; 2];
     for _ in 0..ROUNDS {
         // Scraping metrics has a cost, so do it outside the measured interval.
         let requests = [leader.requests()?, follower.requests()?];
@@ -121,18 +118,18 @@ struct Counter {
 impl Counter {
     fn attach(node: &mut Node, strace: &Strace, library: &Path) -> Result<Self, Failure> {
         let counter = Self {
-            calls: node.folder().join("calls"),
-            memory: node.folder().join("counts"),
+            calls: node.dir().join("calls"),
+            memory: node.dir().join("counts"),
             metrics: free_address()?,
         };
         node.set(&format!("highwater.metrics.listener={}", counter.metrics))?;
-        let mut words = strace.words(NOT_COUNTED, &counter.calls);
+        let mut words = strace.command_prefix(TRACE_FILTER, &counter.calls);
         words.extend([
             "env".to_owned(),
             format!("LD_PRELOAD={}", library.display()),
             format!("HIGHWATER_COUNTS={}", counter.memory.display()),
         ]);
-        node.run_within(words);
+        node.add_wrapper(words);
         Ok(counter)
     }
 
@@ -145,7 +142,7 @@ impl Counter {
         let ([allocations, copied], _) = memory.as_chunks() else {
             return Err("the preloaded library wrote no counts".to_owned());
         };
-        let (calls, by_system) = traced(&String::from_utf8_lossy(&read(&self.calls)?));
+        let (calls, by_system) = parse_trace(&String::from_utf8_lossy(&read(&self.calls)?));
         Ok([
             calls,
             u64::from_ne_bytes(*allocations),
@@ -168,13 +165,15 @@ impl Counter {
 }
 
 /// Returns the number of completed system calls in a trace, and the bytes that they copied.
-// RENAME traced parse_trace
-fn traced(trace: &str) -> (u64, u64) {
+fn parse_trace(trace: &str) -> (u64, u64) {
     let (mut calls, mut copied) = (0, 0);
     for (call, result) in trace.lines().filter_map(|line| line.rsplit_once(" = ")) {
         calls += 1;
         let name = call.trim_start_matches(|it: char| !it.is_ascii_alphabetic());
-        if COPYING.iter().any(|copying| name.starts_with(copying)) && !name.starts_with("sendfile")
+        if COPYING_SYSCALLS
+            .iter()
+            .any(|copying| name.starts_with(copying))
+            && !name.starts_with("sendfile")
         {
             copied += result.parse().unwrap_or(0);
         }
@@ -190,6 +189,6 @@ mod tests {
     fn trace_counts_resumed_call_once_and_ignores_sendfile_bytes() {
         let trace = "7 recvfrom(9,  <unfinished ...>\n8 sendfile(9, 4, [0] => [50], 50) = 50\n7 <... recvfrom resumed>\"\"..., 99) = 30\n\
                      7 read(3, 0x1, 8) = -1 EAGAIN (try again)\n8 pwritev(4, [...], 2, 0) = 12\n";
-        assert_eq!(traced(trace), (4, 42));
+        assert_eq!(parse_trace(trace), (4, 42));
     }
 }

@@ -23,40 +23,35 @@ use crate::report::Outcome;
 
 const TOPIC: &str = "t";
 /// Timeout for a response or a leader election.
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// Name of a listener that is not used for inter-broker traffic.
-// RENAME CLIENTS CLIENT_LISTENER
-const CLIENTS: &str = "CLIENTS";
+const CLIENT_LISTENER: &str = "CLIENTS";
 
 /// The cluster under test and the partition that the forged requests refer to.
-// RENAME Stage Fixture
-struct Stage {
+struct Fixture {
     cluster: Cluster,
     /// Address of the initial leader's client-only listener.
-    // RENAME clients client_address
-    clients: String,
-    // RENAME id topic_id
-    id: Uuid,
+    client_address: String,
+    topic_id: Uuid,
     view: PartitionView,
 }
 
-type Forgery = (&'static str, fn(&mut Stage) -> Result<(), Failure>);
+type Forgery = (&'static str, fn(&mut Fixture) -> Result<(), Failure>);
 
 const FORGERIES: [Forgery; 9] = [
     (
         "a replica's fetch from a listener for clients",
-        replica_fetch_of_a_client,
+        replica_fetch_on_client_listener,
     ),
     (
         "a controller's request at a listener for clients",
-        alter_partition_at_a_broker,
+        alter_partition_on_client_listener,
     ),
     ("a fetch with a stale leader epoch", |stage| {
-        fetch_at(stage, -1, ErrorCode::FencedLeaderEpoch)
+        fetch_with_epoch_delta(stage, -1, ErrorCode::FencedLeaderEpoch)
     }),
     ("a fetch with a leader epoch that nobody has", |stage| {
-        fetch_at(stage, 1, ErrorCode::UnknownLeaderEpoch)
+        fetch_with_epoch_delta(stage, 1, ErrorCode::UnknownLeaderEpoch)
     }),
     (
         "an in-sync set of a stale broker epoch",
@@ -71,7 +66,10 @@ const FORGERIES: [Forgery; 9] = [
         )
     }),
     ("a vote with a foreign cluster id", foreign_vote),
-    ("directories of a stale broker epoch", wrong_directory),
+    (
+        "directories of a stale broker epoch",
+        stale_directory_assignment,
+    ),
 ];
 
 /// Starts a Highwater cluster and sends it every forged request. Fails if the cluster does not
@@ -85,7 +83,7 @@ pub fn run(kind: &Kind) -> Result<Vec<Outcome>, Failure> {
         } else {
             free_address()?.to_string()
         };
-        cluster.node(id)?.add_listener(CLIENTS, &address)?;
+        cluster.node(id)?.add_listener(CLIENT_LISTENER, &address)?;
     }
     cluster.launch()?;
     cluster
@@ -93,24 +91,23 @@ pub fn run(kind: &Kind) -> Result<Vec<Outcome>, Failure> {
         .create(&NewTopic::placed(TOPIC, &[&[0, 1, 2]]))?;
     let view = cluster.admin().topic(TOPIC)?;
     let partition = view.partitions.into_iter().next().ok_or("no partition")?;
-    // RENAME stage fixture
-    let mut stage = Stage {
+    let mut fixture = Fixture {
         cluster,
-        clients,
-        id: view.id,
+        client_address: clients,
+        topic_id: view.id,
         view: partition,
     };
     let mut outcomes = Vec::new();
     for (name, forge) in FORGERIES {
         outcomes.push(Outcome::of(
             format!("from brokers: {name} is refused"),
-            forge(&mut stage),
+            forge(&mut fixture),
         ));
     }
-    let after = stage.cluster.admin().partition(TOPIC);
-    let same = after.and_then(|after| match after == stage.view {
+    let after = fixture.cluster.admin().partition(TOPIC);
+    let same = after.and_then(|after| match after == fixture.view {
         true => Ok(()),
-        false => Err(format!("{:?} became {after:?}", stage.view)),
+        false => Err(format!("{:?} became {after:?}", fixture.view)),
     });
     outcomes.push(Outcome::of(
         "from brokers: leader, epoch and in-sync set are as before",
@@ -120,10 +117,8 @@ pub fn run(kind: &Kind) -> Result<Vec<Outcome>, Failure> {
 }
 
 /// Checks that the broker returned an error code or closed the connection.
-// RENAME refused expect_rejected
-// RENAME said result
-fn refused(said: Result<i16, Failure>) -> Result<(), Failure> {
-    match said {
+fn expect_rejected(result: Result<i16, Failure>) -> Result<(), Failure> {
+    match result {
         Ok(0) => Err("the request was accepted".to_owned()),
         Ok(_) => Ok(()),
         Err(why) if why.contains("temporarily unavailable") => {
@@ -134,8 +129,7 @@ fn refused(said: Result<i16, Failure>) -> Result<(), Failure> {
 }
 
 /// Checks that the broker returned exactly the `expected` error.
-// RENAME refused_with expect_error
-fn refused_with(said: Result<i16, Failure>, expected: ErrorCode) -> Result<(), Failure> {
+fn expect_error(said: Result<i16, Failure>, expected: ErrorCode) -> Result<(), Failure> {
     let said = said?;
     if said == expected.code() {
         return Ok(());
@@ -143,13 +137,12 @@ fn refused_with(said: Result<i16, Failure>, expected: ErrorCode) -> Result<(), F
     Err(format!("error {said} instead of {}", expected.code()))
 }
 
-impl Stage {
+impl Fixture {
     fn controller(&mut self) -> Result<Connection, Failure> {
-        Connection::open_within(&self.cluster.node(FIRST_CONTROLLER)?.controller(), LIMIT)
+        Connection::open_with_timeout(&self.cluster.node(FIRST_CONTROLLER)?.controller(), TIMEOUT)
     }
 
-    // RENAME fetch fetch_request
-    fn fetch(&self, replica_id: i32, leader_epoch: i32) -> FetchRequest {
+    fn fetch_request(&self, replica_id: i32, leader_epoch: i32) -> FetchRequest {
         FetchRequest {
             replica_state: ReplicaState {
                 replica_id,
@@ -159,7 +152,7 @@ impl Stage {
             max_bytes: 1 << 20,
             session_epoch: -1,
             topics: vec![FetchTopic {
-                topic_id: self.id,
+                topic_id: self.topic_id,
                 partitions: vec![FetchPartition {
                     current_leader_epoch: leader_epoch,
                     partition_max_bytes: 1 << 20,
@@ -172,17 +165,15 @@ impl Stage {
     }
 
     /// Sends a fetch request and returns the first error code in the response, or 0.
-    // RENAME fetched fetch_error_code
-    fn fetched(&self, address: &str, request: &FetchRequest) -> Result<i16, Failure> {
-        let answer = Connection::open_within(address, LIMIT)?.call(17, request)?;
+    fn fetch_error_code(&self, address: &str, request: &FetchRequest) -> Result<i16, Failure> {
+        let answer = Connection::open_with_timeout(address, TIMEOUT)?.call(17, request)?;
         let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
         let errors = std::iter::once(answer.error_code)
             .chain(partitions.map(|partition| partition.error_code));
         Ok(errors.into_iter().find(|error| *error != 0).unwrap_or(0))
     }
 
-    // RENAME in_sync shrink_isr_request
-    fn in_sync(&self, broker_epoch: i64) -> AlterPartitionRequest {
+    fn shrink_isr_request(&self, broker_epoch: i64) -> AlterPartitionRequest {
         let alone = BrokerState {
             broker_id: 1,
             broker_epoch: -1,
@@ -191,7 +182,7 @@ impl Stage {
             broker_id: 1,
             broker_epoch,
             topics: vec![TopicData {
-                topic_id: self.id,
+                topic_id: self.topic_id,
                 partitions: vec![PartitionData {
                     leader_epoch: self.view.leader_epoch,
                     new_isr_with_epochs: vec![alone],
@@ -202,74 +193,72 @@ impl Stage {
     }
 }
 
-// RENAME replica_fetch_of_a_client replica_fetch_on_client_listener
-// RENAME stage fixture
-fn replica_fetch_of_a_client(stage: &mut Stage) -> Result<(), Failure> {
-    let request = stage.fetch(1, stage.view.leader_epoch);
-    refused(stage.fetched(&stage.clients, &request))
+fn replica_fetch_on_client_listener(fixture: &mut Fixture) -> Result<(), Failure> {
+    let request = fixture.fetch_request(1, fixture.view.leader_epoch);
+    expect_rejected(fixture.fetch_error_code(&fixture.client_address, &request))
 }
 
-// RENAME alter_partition_at_a_broker alter_partition_on_client_listener
-// RENAME stage fixture
-fn alter_partition_at_a_broker(stage: &mut Stage) -> Result<(), Failure> {
-    let request = stage.in_sync(1);
-    let answer = Connection::open_within(&stage.clients, LIMIT)?.call(3, &request);
-    refused(answer.map(|answer| answer.error_code))
+fn alter_partition_on_client_listener(fixture: &mut Fixture) -> Result<(), Failure> {
+    let request = fixture.shrink_isr_request(1);
+    let answer = Connection::open_with_timeout(&fixture.client_address, TIMEOUT)?.call(3, &request);
+    expect_rejected(answer.map(|answer| answer.error_code))
 }
 
-// RENAME fetch_at fetch_with_epoch_delta
-// RENAME ahead epoch_delta
-// RENAME stage fixture
-fn fetch_at(stage: &mut Stage, ahead: i32, expected: ErrorCode) -> Result<(), Failure> {
-    let request = stage.fetch(-1, stage.view.leader_epoch + ahead);
-    let address = stage.cluster.node(0)?.bootstrap();
-    if stage.view.leader_epoch + ahead < 0 {
+fn fetch_with_epoch_delta(
+    fixture: &mut Fixture,
+    epoch_delta: i32,
+    expected: ErrorCode,
+) -> Result<(), Failure> {
+    let request = fixture.fetch_request(-1, fixture.view.leader_epoch + epoch_delta);
+    let address = fixture.cluster.node(0)?.bootstrap();
+    if fixture.view.leader_epoch + epoch_delta < 0 {
         // The first leader epoch is 0, and -1 means "unknown", so no stale epoch exists yet. Force
         // an election to create one.
-        stage.cluster.admin().reassign(TOPIC, &[(0, &[1, 0, 2])])?;
-        stage.cluster.admin().elect_preferred(TOPIC, &[0])?;
-        stage.view = stage
+        fixture
             .cluster
             .admin()
-            .until_partition(TOPIC, LIMIT, "1 leads", |view| view.leader == 1)?;
-        let leader = stage.cluster.node(1)?.bootstrap();
-        let request = stage.fetch(-1, stage.view.leader_epoch + ahead);
-        return refused_with(stage.fetched(&leader, &request), expected);
+            .reassign(TOPIC, &[(0, &[1, 0, 2])])?;
+        fixture.cluster.admin().elect_preferred(TOPIC, &[0])?;
+        fixture.view =
+            fixture
+                .cluster
+                .admin()
+                .until_partition(TOPIC, TIMEOUT, "1 leads", |view| view.leader == 1)?;
+        let leader = fixture.cluster.node(1)?.bootstrap();
+        let request = fixture.fetch_request(-1, fixture.view.leader_epoch + epoch_delta);
+        return expect_error(fixture.fetch_error_code(&leader, &request), expected);
     }
-    let address = match stage.view.leader {
+    let address = match fixture.view.leader {
         0 => address,
-        leader => stage.cluster.node(leader)?.bootstrap(),
+        leader => fixture.cluster.node(leader)?.bootstrap(),
     };
-    refused_with(stage.fetched(&address, &request), expected)
+    expect_error(fixture.fetch_error_code(&address, &request), expected)
 }
 
-// RENAME stage fixture
-fn stale_alter_partition(stage: &mut Stage) -> Result<(), Failure> {
-    let request = stage.in_sync(0);
-    let answer = stage.controller()?.call(3, &request);
-    refused_with(
+fn stale_alter_partition(fixture: &mut Fixture) -> Result<(), Failure> {
+    let request = fixture.shrink_isr_request(0);
+    let answer = fixture.controller()?.call(3, &request);
+    expect_error(
         answer.map(|answer| answer.error_code),
         ErrorCode::StaleBrokerEpoch,
     )
 }
 
-// RENAME stage fixture
-fn stale_heartbeat(stage: &mut Stage) -> Result<(), Failure> {
+fn stale_heartbeat(fixture: &mut Fixture) -> Result<(), Failure> {
     let request = BrokerHeartbeatRequest {
         broker_id: 1,
         broker_epoch: 0,
         want_fence: true,
         ..BrokerHeartbeatRequest::default()
     };
-    let answer = stage.controller()?.call(1, &request);
-    refused_with(
+    let answer = fixture.controller()?.call(1, &request);
+    expect_error(
         answer.map(|answer| answer.error_code),
         ErrorCode::StaleBrokerEpoch,
     )
 }
 
-// RENAME stage fixture
-fn register(stage: &mut Stage, cluster: &str, expected: ErrorCode) -> Result<(), Failure> {
+fn register(fixture: &mut Fixture, cluster: &str, expected: ErrorCode) -> Result<(), Failure> {
     let request = BrokerRegistrationRequest {
         broker_id: 1,
         cluster_id: Text::from(cluster),
@@ -278,12 +267,11 @@ fn register(stage: &mut Stage, cluster: &str, expected: ErrorCode) -> Result<(),
         previous_broker_epoch: -1,
         ..BrokerRegistrationRequest::default()
     };
-    let answer = stage.controller()?.call(4, &request);
-    refused_with(answer.map(|answer| answer.error_code), expected)
+    let answer = fixture.controller()?.call(4, &request);
+    expect_error(answer.map(|answer| answer.error_code), expected)
 }
 
-// RENAME stage fixture
-fn foreign_vote(stage: &mut Stage) -> Result<(), Failure> {
+fn foreign_vote(fixture: &mut Fixture) -> Result<(), Failure> {
     let request = VoteRequest {
         cluster_id: Some(Text::from("another-cluster-of-theirs")),
         voter_id: FIRST_CONTROLLER,
@@ -297,16 +285,14 @@ fn foreign_vote(stage: &mut Stage) -> Result<(), Failure> {
             }],
         }],
     };
-    let answer = stage.controller()?.call(2, &request);
-    refused_with(
+    let answer = fixture.controller()?.call(2, &request);
+    expect_error(
         answer.map(|answer| answer.error_code),
         ErrorCode::InconsistentClusterId,
     )
 }
 
-// RENAME wrong_directory stale_directory_assignment
-// RENAME stage fixture
-fn wrong_directory(stage: &mut Stage) -> Result<(), Failure> {
+fn stale_directory_assignment(fixture: &mut Fixture) -> Result<(), Failure> {
     let directory = DirectoryData {
         id: Uuid::from_u128(1 << 100),
         topics: Vec::new(),
@@ -316,8 +302,8 @@ fn wrong_directory(stage: &mut Stage) -> Result<(), Failure> {
         broker_epoch: 0,
         directories: vec![directory],
     };
-    let answer = stage.controller()?.call(0, &request);
-    refused_with(
+    let answer = fixture.controller()?.call(0, &request);
+    expect_error(
         answer.map(|answer| answer.error_code),
         ErrorCode::StaleBrokerEpoch,
     )

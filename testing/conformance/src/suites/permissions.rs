@@ -13,8 +13,7 @@ const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule re
 const USERS: [&str; 3] = ["admin", "alice", "bob"];
 
 /// Starts a broker, runs all cases against it and returns one result line per case.
-// RENAME answers run_cases
-pub fn answers(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
+pub fn run_cases(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
     let users = USERS.map(|user| format!(" user_{user}=\"{user}-secret\""));
     let users = users.concat();
     let login = format!(
@@ -31,20 +30,22 @@ pub fn answers(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
     ];
     let broker = Broker::start(kind.clone(), &settings)?;
     let run = java.run("Permissions").args([
-        client_file(&broker, "admin")?,
-        client_file(&broker, "alice")?,
+        write_client_config(&broker, "admin")?,
+        write_client_config(&broker, "alice")?,
         "User:alice".to_owned(),
         "User:bob".to_owned(),
     ]);
-    let printed = run.limit_seconds(900).output().and_then(Output::success)?;
+    let printed = run
+        .timeout_seconds(900)
+        .output()
+        .and_then(Output::success)?;
     let mut answers: Vec<_> = printed.text().lines().map(str::to_owned).collect();
-    answers.extend(clients::answers(&broker, java)?);
+    answers.extend(clients::run_cases(&broker, java)?);
     Ok(answers)
 }
 
 /// Writes a Java client properties file for `user` and returns its path.
-// RENAME client_file write_client_config
-fn client_file(broker: &Broker, user: &str) -> Result<String, Failure> {
+fn write_client_config(broker: &Broker, user: &str) -> Result<String, Failure> {
     let text = format!(
         "bootstrap.servers={}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n\
          sasl.jaas.config={MODULE} username=\"{user}\" password=\"{user}-secret\";\n",

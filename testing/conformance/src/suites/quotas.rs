@@ -14,19 +14,15 @@ pub const CLIENT_LIMIT: u64 = 2_000_000;
 /// Replication throttle, in bytes per second.
 pub const REPLICATION_LIMIT: u64 = 2_000_000;
 /// Number of bytes that the new replica must copy.
-// RENAME LACKING BACKLOG_BYTES
-const LACKING: u64 = 24_000_000;
+const BACKLOG_BYTES: u64 = 24_000_000;
 /// Maximum deviation of a measured rate from its quota, in percent.
-// RENAME OFF_MAX TOLERANCE_PERCENT
-const OFF_MAX: u64 = 10;
+const TOLERANCE_PERCENT: u64 = 10;
 const TOPIC: &str = "moved";
 
 /// Measured values by name.
-// RENAME Measured Measurements
-pub type Measured = BTreeMap<String, u64>;
+pub type Measurements = BTreeMap<String, u64>;
 
-// RENAME numbers parse_measurements
-fn numbers(printed: &Output) -> Measured {
+fn parse_measurements(printed: &Output) -> Measurements {
     let text = printed.text();
     let lines = text.lines().filter_map(|line| {
         let (name, number) = line.split_once(' ')?;
@@ -37,21 +33,22 @@ fn numbers(printed: &Output) -> Measured {
 
 /// Measures the rates of a producer and a consumer with quotas, and the throttle time in
 /// milliseconds of a client without a quota.
-// RENAME clients measure_clients
-pub fn clients(kind: &Kind, java: &Java) -> Result<Measured, Failure> {
+pub fn measure_clients(kind: &Kind, java: &Java) -> Result<Measurements, Failure> {
     // With few quota windows, clients quickly use up their initial burst allowance.
     let broker = Broker::start(kind.clone(), &["quota.window.num=2"])?;
     let limit = CLIENT_LIMIT.to_string();
     let run = java.run("Quotas");
     let run = run.args(["clients", &broker.bootstrap(), &limit]);
-    let printed = run.limit_seconds(180).output().and_then(Output::success)?;
-    Ok(numbers(&printed))
+    let printed = run
+        .timeout_seconds(180)
+        .output()
+        .and_then(Output::success)?;
+    Ok(parse_measurements(&printed))
 }
 
 /// Measures the catch-up rate of a new replica under `kafka-reassign-partitions --throttle`, and
 /// counts the throttles that remain after `--verify`.
-// RENAME replication measure_replication
-pub fn replication(kind: &Kind, java: &Java) -> Result<Measured, Failure> {
+pub fn measure_replication(kind: &Kind, java: &Java) -> Result<Measurements, Failure> {
     let layout = Layout::combined(2).with("replica.fetch.max.bytes=200000");
     let mut cluster = Cluster::start(kind, &layout)?;
     let (admin, bootstrap) = (cluster.admin(), cluster.bootstrap());
@@ -60,13 +57,15 @@ pub fn replication(kind: &Kind, java: &Java) -> Result<Measured, Failure> {
         return Err("expected exactly two brokers".to_owned());
     };
     admin.create(&NewTopic::placed(TOPIC, &[&[first]]))?;
-    let bytes = LACKING.to_string();
+    let bytes = BACKLOG_BYTES.to_string();
     let fill = java.run("Quotas").args(["fill", &bootstrap, TOPIC, &bytes]);
-    fill.limit_seconds(60).output().and_then(Output::success)?;
+    fill.timeout_seconds(60)
+        .output()
+        .and_then(Output::success)?;
     let plan = format!(
         "{{\"version\":1,\"partitions\":[{{\"topic\":\"{TOPIC}\",\"partition\":0,\"replicas\":[{first},{second}]}}]}}"
     );
-    let file = cluster.folder().join("plan.json");
+    let file = cluster.dir().join("plan.json");
     std::fs::write(&file, plan).map_err(|error| error.to_string())?;
     let file = file.display().to_string();
     let tool = |arguments: &[&str]| {
@@ -77,7 +76,7 @@ pub fn replication(kind: &Kind, java: &Java) -> Result<Measured, Failure> {
             "--reassignment-json-file",
             &file,
         ];
-        let run = run.args(common).args(arguments).limit_seconds(60);
+        let run = run.args(common).args(arguments).timeout_seconds(60);
         run.output().and_then(Output::success)
     };
     let limit = REPLICATION_LIMIT.to_string();
@@ -86,14 +85,14 @@ pub fn replication(kind: &Kind, java: &Java) -> Result<Measured, Failure> {
     let known = follower.log_bytes(TOPIC, 0)?.len() as u64;
     let begun = Instant::now();
     until(Duration::from_secs(120), "the replica catches up", || {
-        Ok((admin.moving()? == 0).then_some(()))
+        Ok((admin.reassignment_count()? == 0).then_some(()))
     })?;
     let took = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
     tool(&["--verify"])?;
     let run = java.run("Quotas").args(["throttles", &bootstrap, TOPIC]);
-    let printed = run.limit_seconds(60).output().and_then(Output::success)?;
-    let mut measured = numbers(&printed);
-    let replicated = LACKING.saturating_sub(known);
+    let printed = run.timeout_seconds(60).output().and_then(Output::success)?;
+    let mut measured = parse_measurements(&printed);
+    let replicated = BACKLOG_BYTES.saturating_sub(known);
     measured.insert("replicated".to_owned(), replicated * 1000 / took.max(1));
     Ok(measured)
 }
@@ -101,7 +100,7 @@ pub fn replication(kind: &Kind, java: &Java) -> Result<Measured, Failure> {
 /// Returns the problems in `measured`: missing values, rates too far from their quota, a throttled
 /// client without a quota, and leftover throttles.
 #[must_use]
-pub fn problems(measured: &Measured) -> Vec<String> {
+pub fn problems(measured: &Measurements) -> Vec<String> {
     let limits = [
         ("produced", CLIENT_LIMIT),
         ("fetched", CLIENT_LIMIT),
@@ -113,7 +112,7 @@ pub fn problems(measured: &Measured) -> Vec<String> {
         let Some(&number) = measured.get(name) else {
             return Some(format!("{name} was not measured"));
         };
-        let is_wrong = number.abs_diff(limit) * 100 > limit * OFF_MAX;
+        let is_wrong = number.abs_diff(limit) * 100 > limit * TOLERANCE_PERCENT;
         is_wrong.then(|| format!("{name} is {number}, and should be {limit}"))
     });
     wrong.collect()
@@ -125,7 +124,7 @@ mod tests {
 
     #[test]
     fn rates_may_deviate_ten_percent_and_other_clients_are_not_throttled() {
-        let measured = |numbers: &[(&str, u64)]| -> Measured {
+        let measured = |numbers: &[(&str, u64)]| -> Measurements {
             let numbers = numbers.iter();
             numbers
                 .map(|(name, number)| ((*name).to_owned(), *number))

@@ -6,7 +6,7 @@ pub mod manual;
 use crate::Failure;
 use crate::harness::brokers::{Broker, highwater};
 use crate::report::Outcome;
-use crate::suites::checks::{bad_input, fetch, kcat_smoke, program};
+use crate::suites::checks::{bad_input, fetch, kcat_smoke, program_outcomes};
 use crate::suites::disks;
 use crate::suites::faults;
 use crate::suites::released;
@@ -25,14 +25,14 @@ pub fn run() -> Result<Vec<Outcome>, Failure> {
     outcomes.extend(match tools::java() {
         Ok(java) => {
             let run = java.checks().args(["smoke", &bootstrap, "smoke-java"]);
-            program("smoke: java", run.limit_seconds(180).output())
+            program_outcomes("smoke: java", run.timeout_seconds(180).output())
         }
         Err(missing) => vec![Outcome::skipped("smoke: java", missing)],
     });
     outcomes.extend(match tools::go_client() {
         Ok(go) => {
             let run = go.run().args(["smoke", &bootstrap, "smoke-go"]);
-            program("smoke: go", run.limit_seconds(180).output())
+            program_outcomes("smoke: go", run.timeout_seconds(180).output())
         }
         Err(missing) => vec![Outcome::skipped("smoke: go", missing)],
     });

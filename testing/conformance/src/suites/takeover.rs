@@ -12,8 +12,7 @@ use crate::harness::process::{Output, Run};
 use crate::report::Outcome;
 use crate::tools::{Java, Kcat};
 
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const TOPICS: [&str; 2] = ["idempotent", "plain"];
 const RECORDS: usize = 1000;
 /// Number of records that the group has consumed and committed.
@@ -25,38 +24,38 @@ type Step = (&'static str, fn(&mut Takeover<'_>) -> Result<(), Failure>);
 const STEPS: [Step; 5] = [
     (
         "before the import a Highwater broker exits and names the import command",
-        refused,
+        start_fails_before_import,
     ),
     (
         "a dry run lists every topic and changes no znode",
-        reported_and_nothing_changed,
+        dry_run_changes_nothing,
     ),
     (
         "after the import all partitions are in sync and topic configs are preserved",
-        taken_over,
+        import_succeeds,
     ),
     (
         "kcat and Kafka's tools see all records and committed offsets, but not the deleted topic",
-        all_there,
+        data_is_preserved,
     ),
     (
         "the group and a producer resume where they stopped",
-        goes_on,
+        clients_resume,
     ),
 ];
 
 const STEPS_AFTER_A_KILL: [Step; 3] = [
     (
         "after kill -9 the import fails while the sessions are alive, and names the brokers",
-        living,
+        import_fails_while_sessions_are_alive,
     ),
     (
         "after the sessions expire the import reports the unclean shutdowns, and all partitions are in sync",
-        taken_over_after_a_kill,
+        import_succeeds_after_kill,
     ),
     (
         "every acknowledged record and committed offset survives the kill, and the deleted topic stays deleted",
-        all_there,
+        data_is_preserved,
     ),
 ];
 
@@ -86,21 +85,20 @@ pub fn run(ours: &Kind, kafka: &Java, kcat: &Kcat) -> Result<Vec<Outcome>, Failu
                 false => node.stop()?,
             }
         }
-        cluster.become_kind(ours);
+        cluster.set_kind(ours);
         let takeover = Takeover {
             ours,
             kafka,
             kcat,
             cluster,
         };
-        outcomes.extend(go(takeover, steps));
+        outcomes.extend(run_steps(takeover, steps));
     }
     Ok(outcomes)
 }
 
 /// Runs the steps until one fails.
-// RENAME go run_steps
-fn go(mut takeover: Takeover<'_>, steps: &[Step]) -> Vec<Outcome> {
+fn run_steps(mut takeover: Takeover<'_>, steps: &[Step]) -> Vec<Outcome> {
     let mut outcomes = Vec::new();
     for (name, step) in steps {
         let result = step(&mut takeover);
@@ -159,7 +157,7 @@ fn write(
         .args(["-P", "-t", topic, "-p", "0", "-X", "acks=all"])
         .args(settings.iter().flat_map(|setting| ["-X", setting]))
         .stdin(lines)
-        .limit_seconds(60)
+        .timeout_seconds(60)
         .output()?
         .success()
         .map(drop)
@@ -177,7 +175,7 @@ fn read_as_group(kafka: &Java, bootstrap: &str, count: usize) -> Result<Output, 
             "20000",
         ])
         .args(["--max-messages", &count.to_string()])
-        .limit_seconds(60)
+        .timeout_seconds(60)
         .output()
 }
 
@@ -188,27 +186,26 @@ impl Takeover<'_> {
         };
         let mut files = Vec::new();
         for id in self.cluster.brokers() {
-            files.push(self.cluster.node(id)?.folder().join("server.properties"));
+            files.push(self.cluster.node(id)?.dir().join("server.properties"));
         }
         Run::new(program)
             .args(["cluster", "import-zookeeper"])
             .args(files)
             .args(more)
-            .limit_seconds(60)
+            .timeout_seconds(60)
             .output()
     }
 
     fn tree(&mut self) -> Result<String, Failure> {
-        let connect = self.cluster.ensemble()?.connect();
+        let connect = self.cluster.zookeeper()?.connect();
         Ok(format!("{:?}", self.kafka.tree(&connect)?))
     }
 }
 
-// RENAME refused start_fails_before_import
-fn refused(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
+fn start_fails_before_import(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let node = takeover.cluster.node(0)?;
     node.spawn()?;
-    until(LIMIT, "the broker has stopped by itself", || {
+    until(TIMEOUT, "the broker has stopped by itself", || {
         Ok((!node.is_alive()).then_some(()))
     })?;
     let log = node.log_text();
@@ -218,8 +215,7 @@ fn refused(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     }
 }
 
-// RENAME reported_and_nothing_changed dry_run_changes_nothing
-fn reported_and_nothing_changed(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
+fn dry_run_changes_nothing(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let before = takeover.tree()?;
     let reported = takeover.import(&["--dry-run"])?.success()?.text();
     let missing = TOPICS.iter().find(|topic| !reported.contains(**topic));
@@ -232,8 +228,7 @@ fn reported_and_nothing_changed(takeover: &mut Takeover<'_>) -> Result<(), Failu
     }
 }
 
-// RENAME living import_fails_while_sessions_are_alive
-fn living(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
+fn import_fails_while_sessions_are_alive(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let refused = takeover.import(&[])?;
     let reported = refused.all();
     let parts = ["/brokers/ids/0: broker 0 runs", "nothing was changed"];
@@ -246,9 +241,8 @@ fn living(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     }
 }
 
-// RENAME taken_over_after_a_kill import_succeeds_after_kill
-fn taken_over_after_a_kill(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
-    let reported = until(LIMIT, "the sessions have ended", || {
+fn import_succeeds_after_kill(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
+    let reported = until(TIMEOUT, "the sessions have ended", || {
         let reported = takeover.import(&["--dry-run"])?.success()?;
         Ok(Some(reported.text()))
     })?;
@@ -256,16 +250,15 @@ fn taken_over_after_a_kill(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     if unclean != takeover.cluster.brokers().len() {
         return Err(format!("{unclean} directories are named: {reported}"));
     }
-    taken_over(takeover)
+    import_succeeds(takeover)
 }
 
-// RENAME taken_over import_succeeds
-fn taken_over(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
+fn import_succeeds(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     takeover.import(&[])?.success()?;
     takeover.cluster.launch()?;
     let admin = takeover.cluster.admin();
     for topic in TOPICS {
-        until(LIMIT, "all replicas are in sync", || {
+        until(TIMEOUT, "all replicas are in sync", || {
             let view = admin.topic(topic)?;
             let whole = |replicas: usize, isr: usize| replicas == 3 && isr == 3;
             let mut all = view.partitions.iter();
@@ -279,7 +272,7 @@ fn taken_over(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
         .run("org.apache.kafka.tools.TopicCommand")
         .args(["--bootstrap-server", &takeover.cluster.bootstrap()])
         .args(["--describe", "--topic", TOPICS[0]])
-        .limit_seconds(60)
+        .timeout_seconds(60)
         .output()?
         .success()?
         .text();
@@ -293,8 +286,7 @@ fn taken_over(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     }
 }
 
-// RENAME all_there data_is_preserved
-fn all_there(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
+fn data_is_preserved(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let bootstrap = takeover.cluster.bootstrap();
     for topic in TOPICS {
         let expected = lines(topic, 0, RECORDS);
@@ -302,7 +294,7 @@ fn all_there(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
             .kcat
             .run(&bootstrap)
             .args(["-C", "-t", topic, "-p", "0", "-o", "beginning", "-e", "-q"])
-            .limit_seconds(60)
+            .timeout_seconds(60)
             .output()?
             .success()?
             .text();
@@ -312,7 +304,7 @@ fn all_there(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
             .args(["--bootstrap-server", &bootstrap, "--topic", topic])
             .args(["--from-beginning", "--timeout-ms", "20000"])
             .args(["--max-messages", &RECORDS.to_string()])
-            .limit_seconds(60)
+            .timeout_seconds(60)
             .output()?
             .success()?
             .text();
@@ -338,7 +330,7 @@ fn all_there(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
             "--group",
             GROUP,
         ])
-        .limit_seconds(60)
+        .timeout_seconds(60)
         .output()?
         .success()?
         .text();
@@ -356,8 +348,7 @@ fn all_there(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     }
 }
 
-// RENAME goes_on clients_resume
-fn goes_on(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
+fn clients_resume(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let bootstrap = takeover.cluster.bootstrap();
     let topic = TOPICS[0];
     let more = lines(topic, RECORDS, 10);

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use crate::harness::brokers::{Broker, Kind};
 use crate::harness::process::Run;
-use crate::report::{Ending, Outcome, Tally};
+use crate::report::{CheckStatus, Outcome, Tally};
 use crate::{Failure, target};
 
 /// Time allowed for downloading and building a suite's dependencies on a busy machine.
@@ -23,8 +23,7 @@ pub struct Suite {
     settings: &'static [&'static str],
     /// Timeout for the tests, a few times what a busy machine needs. It also ends tests that hang
     /// on an unsupported feature.
-    // RENAME limit_seconds timeout_seconds
-    limit_seconds: u64,
+    timeout_seconds: u64,
 }
 
 /// All third-party suites. A suite fails if its script is missing.
@@ -32,22 +31,22 @@ pub const SUITES: [Suite; 4] = [
     Suite {
         name: "kafka-python",
         settings: &["num.partitions=4"],
-        limit_seconds: 900,
+        timeout_seconds: 900,
     },
     Suite {
         name: "franz-go",
         settings: &["num.partitions=4"],
-        limit_seconds: 420,
+        timeout_seconds: 420,
     },
     Suite {
         name: "java-tools",
         settings: &["num.partitions=4"],
-        limit_seconds: 1500,
+        timeout_seconds: 1500,
     },
     Suite {
         name: "rust-rdkafka",
         settings: &["num.partitions=3"],
-        limit_seconds: 600,
+        timeout_seconds: 600,
     },
 ];
 
@@ -56,8 +55,7 @@ pub const SUITES: [Suite; 4] = [
 const UNSUPPORTED: &str = include_str!("../../third-party-unsupported.txt");
 
 /// Prefix of lines that apply only to clusters with several brokers.
-// RENAME AMONG_SEVERAL MULTI_BROKER_PREFIX
-const AMONG_SEVERAL: &str = "among several, ";
+const MULTI_BROKER_PREFIX: &str = "among several, ";
 
 /// Returns the unsupported feature that `test` needs on a cluster of `nodes` brokers, if any.
 #[must_use]
@@ -65,22 +63,23 @@ pub fn unsupported(test: &str, nodes: usize) -> Option<&'static str> {
     let lines = UNSUPPORTED
         .lines()
         .filter_map(|line| line.split_once(" = "));
-    let mut found = lines.filter(|(pattern, _)| match pattern.strip_prefix(AMONG_SEVERAL) {
-        Some(pattern) => nodes > 1 && fits(pattern, test),
-        None => fits(pattern, test),
-    });
+    let mut found = lines.filter(
+        |(pattern, _)| match pattern.strip_prefix(MULTI_BROKER_PREFIX) {
+            Some(pattern) => nodes > 1 && matches_glob(pattern, test),
+            None => matches_glob(pattern, test),
+        },
+    );
     found.next().map(|(_, what)| what.trim())
 }
 
 /// Returns whether `name` matches a pattern with `*` wildcards.
-// RENAME fits matches_glob
-pub(crate) fn fits(pattern: &str, name: &str) -> bool {
+pub(crate) fn matches_glob(pattern: &str, name: &str) -> bool {
     let Some((before, after)) = pattern.split_once('*') else {
         return pattern == name;
     };
     let rest = name.strip_prefix(before);
     rest.is_some_and(|rest| {
-        (0..=rest.len()).any(|at| rest.get(at..).is_some_and(|rest| fits(after, rest)))
+        (0..=rest.len()).any(|at| rest.get(at..).is_some_and(|rest| matches_glob(after, rest)))
     })
 }
 
@@ -88,10 +87,13 @@ pub(crate) fn fits(pattern: &str, name: &str) -> bool {
 /// name, and the totals.
 #[must_use]
 pub fn run(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> (Vec<Outcome>, Tally) {
-    match print(kind, suite, scripts, nodes) {
-        Ok(printed) => read(suite.name, &printed),
+    match run_script(kind, suite, scripts, nodes) {
+        Ok(printed) => parse_output(suite.name, &printed),
         Err(why) => {
-            let outcomes = vec![Outcome::of::<()>(end(suite.name), Err(why))];
+            let outcomes = vec![Outcome::of::<()>(
+                completion_check_name(suite.name),
+                Err(why),
+            )];
             let tally = Tally::of(&outcomes);
             (outcomes, tally)
         }
@@ -99,20 +101,18 @@ pub fn run(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> (Vec<Out
 }
 
 /// Returns the name of the check that a suite finishes and prints its totals.
-// RENAME end completion_check_name
-fn end(suite: &str) -> String {
+fn completion_check_name(suite: &str) -> String {
     format!("{suite}: comes to its end")
 }
 
-// RENAME print run_script
-fn print(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> Result<String, Failure> {
+fn run_script(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> Result<String, Failure> {
     let script = scripts.join(suite.name).with_extension("sh");
     if !script.is_file() {
         return Err(format!("the script {} does not exist", script.display()));
     }
     let broker = match nodes {
         1 => Broker::start(kind.clone(), suite.settings)?,
-        nodes => Broker::start_among(kind.clone(), suite.settings, nodes)?,
+        nodes => Broker::start_in_cluster(kind.clone(), suite.settings, nodes)?,
     };
     let run = Run::new("bash")
         .args([script])
@@ -120,16 +120,15 @@ fn print(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> Result<Str
         .env("SUITE_CACHE", target().join("suites"))
         .env("RF", nodes.min(3).to_string())
         .env("NODES", nodes.to_string())
-        .env("LIMIT", suite.limit_seconds.to_string());
+        .env("LIMIT", suite.timeout_seconds.to_string());
     let output = run
-        .limit_seconds(suite.limit_seconds + FETCH_SECONDS)
+        .timeout_seconds(suite.timeout_seconds + FETCH_SECONDS)
         .output()?;
     Ok(output.text())
 }
 
 /// Parses the named tests in a script's output, and the totals on its last line.
-// RENAME read parse_output
-fn read(suite: &str, printed: &str) -> (Vec<Outcome>, Tally) {
+fn parse_output(suite: &str, printed: &str) -> (Vec<Outcome>, Tally) {
     let mut outcomes = Vec::new();
     for line in printed.lines() {
         let Some((word, rest)) = line.split_once(' ') else {
@@ -137,9 +136,9 @@ fn read(suite: &str, printed: &str) -> (Vec<Outcome>, Tally) {
         };
         let why = || rest.chars().take(200).collect();
         let ending = match word {
-            "PASS" => Ending::Passed,
-            "FAIL" | "FAILED" | "ERROR" => Ending::Failed(why()),
-            "SKIP" | "SKIPPED" | "ignored" => Ending::Skipped(why()),
+            "PASS" => CheckStatus::Passed,
+            "FAIL" | "FAILED" | "ERROR" => CheckStatus::Failed(why()),
+            "SKIP" | "SKIPPED" | "ignored" => CheckStatus::Skipped(why()),
             _ => continue,
         };
         // A count in brackets may precede the name.
@@ -149,13 +148,13 @@ fn read(suite: &str, printed: &str) -> (Vec<Outcome>, Tally) {
         let test = words.next().unwrap_or(rest);
         outcomes.push(Outcome {
             name: format!("{suite}: {test}"),
-            ending,
+            status: ending,
         });
     }
     let last = printed.lines().last().unwrap_or("nothing was printed");
     let counted = Tally::parse(last).filter(|tally| tally.passed > 0);
     let ended = counted.ok_or_else(|| last.to_owned());
-    outcomes.push(Outcome::of(end(suite), ended));
+    outcomes.push(Outcome::of(completion_check_name(suite), ended));
     let tally = counted.unwrap_or_else(|| Tally::of(&outcomes));
     (outcomes, tally)
 }
@@ -166,8 +165,16 @@ mod tests {
 
     #[test]
     fn star_matches_any_characters() {
-        assert!(fits("s: a*", "s: abc") && fits("s: *b*", "s: abc") && fits("s: abc", "s: abc"));
-        assert!(!fits("s: b*", "s: abc") && !fits("s: ab", "s: abc") && !fits("s: *b", "s: abc"));
+        assert!(
+            matches_glob("s: a*", "s: abc")
+                && matches_glob("s: *b*", "s: abc")
+                && matches_glob("s: abc", "s: abc")
+        );
+        assert!(
+            !matches_glob("s: b*", "s: abc")
+                && !matches_glob("s: ab", "s: abc")
+                && !matches_glob("s: *b", "s: abc")
+        );
         assert_eq!(
             unsupported("java-tools: share-consumer", 1),
             Some("share groups")
@@ -185,7 +192,7 @@ mod tests {
 
     #[test]
     fn output_is_parsed_into_outcomes_and_totals() {
-        let (outcomes, tally) = read(
+        let (outcomes, tally) = parse_output(
             "s",
             "noise\nPASS a\nFAILED b - why\nSKIPPED [1] c: no\n7 passed, 1 failed, 1 skipped\n",
         );
@@ -195,15 +202,15 @@ mod tests {
             .collect();
         assert_eq!(names, ["s: a", "s: b", "s: c:", "s: comes to its end"]);
         assert_eq!((tally.passed, tally.failed, tally.skipped), (7, 1, 1));
-        assert_eq!(outcomes[3].ending, Ending::Passed);
+        assert_eq!(outcomes[3].status, CheckStatus::Passed);
     }
 
     #[test]
     fn suite_without_passed_tests_fails_completion_check() {
         for printed in ["", "cannot fetch", "0 passed, 1 failed, 0 skipped"] {
-            let (outcomes, tally) = read("s", printed);
+            let (outcomes, tally) = parse_output("s", printed);
             let last = outcomes.last().expect("the end");
-            assert!(matches!(last.ending, Ending::Failed(_)), "{printed}");
+            assert!(matches!(last.status, CheckStatus::Failed(_)), "{printed}");
             assert_eq!(tally.failed, 1, "{printed}");
         }
     }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce, folder, require};
+use super::{Missing, announce, require, tool_dir};
 use crate::harness::process::{Output, Run};
 
 /// Libraries that kcat may lack on a minimal machine, and the packages that provide them.
@@ -39,7 +39,7 @@ impl Kcat {
 
 /// Locates or downloads kcat. Requires `apt-get` and `dpkg`.
 pub fn kcat() -> Result<Kcat, Missing> {
-    let folder = folder("kcat")?;
+    let folder = tool_dir("kcat")?;
     let triple = format!("{}-linux-gnu", std::env::consts::ARCH);
     let (program, libraries) = (
         folder.join("usr/bin/kcat"),
@@ -53,7 +53,7 @@ pub fn kcat() -> Result<Kcat, Missing> {
     if !kcat.program.is_file() {
         announce("kcat");
         unpack(&folder, &["kcat", "librdkafka1", "libyajl2"])?;
-        fill_in(&kcat, &folder)?;
+        fetch_missing_libraries(&kcat, &folder)?;
     }
     let says = kcat
         .bare()
@@ -81,8 +81,7 @@ pub fn kcat() -> Result<Kcat, Missing> {
 }
 
 /// Downloads the shared libraries that kcat is missing.
-// RENAME fill_in fetch_missing_libraries
-fn fill_in(kcat: &Kcat, folder: &Path) -> Result<(), Missing> {
+fn fetch_missing_libraries(kcat: &Kcat, folder: &Path) -> Result<(), Missing> {
     for _ in 0..LIBRARIES.len() {
         let listed = Run::new("ldd")
             .env("LD_LIBRARY_PATH", &kcat.libraries)
@@ -105,11 +104,10 @@ fn fill_in(kcat: &Kcat, folder: &Path) -> Result<(), Missing> {
 }
 
 /// Unpacks a package and all its dependencies that are not installed.
-// RENAME unpack_whole unpack_with_dependencies
-pub(super) fn unpack_whole(folder: &Path, package: &str) -> Result<(), Missing> {
+pub(super) fn unpack_with_dependencies(folder: &Path, package: &str) -> Result<(), Missing> {
     require("apt-get")?;
     let install = ["install", "--simulate", "--no-install-recommends", package];
-    let simulated = with_lists(|| Run::new("apt-get").args(install))?;
+    let simulated = run_apt_get(|| Run::new("apt-get").args(install))?;
     let installed = simulated
         .lines()
         .filter_map(|line| line.strip_prefix("Inst "));
@@ -124,14 +122,21 @@ pub(super) fn unpack_whole(folder: &Path, package: &str) -> Result<(), Missing> 
 
 /// Runs an `apt-get` command and returns its output. If it fails, updates the package lists and
 /// retries once.
-// RENAME with_lists run_apt_get
-fn with_lists(run: impl Fn() -> Run) -> Result<String, Missing> {
-    let attempt = || run().limit_seconds(300).output().and_then(Output::success);
+fn run_apt_get(run: impl Fn() -> Run) -> Result<String, Missing> {
+    let attempt = || {
+        run()
+            .timeout_seconds(300)
+            .output()
+            .and_then(Output::success)
+    };
     if let Ok(output) = attempt() {
         return Ok(output.text());
     }
     let update = Run::new("apt-get").args(["update", "-q"]);
-    let updated = update.limit_seconds(300).output().and_then(Output::success);
+    let updated = update
+        .timeout_seconds(300)
+        .output()
+        .and_then(Output::success);
     updated.map_err(|why| Missing(format!("apt-get update: {why}")))?;
     let output = attempt().map_err(|why| Missing(format!("apt-get: {why}")))?;
     Ok(output.text())
@@ -142,7 +147,7 @@ pub(super) fn unpack(folder: &Path, packages: &[&str]) -> Result<(), Missing> {
     require("apt-get")?;
     require("dpkg")?;
     let download = || Run::new("apt-get").args(["download", "-q"]).args(packages);
-    with_lists(|| download().folder(folder))?;
+    run_apt_get(|| download().current_dir(folder))?;
     let listed = std::fs::read_dir(folder).map_err(|error| Missing(error.to_string()))?;
     for entry in listed.flatten() {
         let path = entry.path();
@@ -157,7 +162,7 @@ pub(super) fn unpack(folder: &Path, packages: &[&str]) -> Result<(), Missing> {
 
 /// Returns about 30 MB of real text: the files of the Unicode Character Database.
 pub fn data_set() -> Result<Vec<PathBuf>, Missing> {
-    let folder = folder("unicode-data")?;
+    let folder = tool_dir("unicode-data")?;
     let texts = folder.join("usr/share/unicode");
     if !texts.is_dir() {
         announce("the data set");

@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce, apt, folder, require};
+use super::{Missing, announce, apt, require, tool_dir};
 use crate::harness::process::{Output, Run};
 
 /// Locates or bootstraps a Debian root file system with systemd, of the same release as the host.
 /// Callers must not modify it. Requires root.
 pub fn debian() -> Result<PathBuf, Missing> {
-    let tools = folder("debian")?;
+    let tools = tool_dir("debian")?;
     let root = tools.join("root");
     if root.is_dir() {
         return Ok(root);
@@ -22,7 +22,7 @@ pub fn debian() -> Result<PathBuf, Missing> {
         .env("DEBOOTSTRAP_DIR", tools.join("usr/share/debootstrap"))
         .args(["--variant=minbase", "--include=systemd", &suite()])
         .args([&unfinished])
-        .limit_seconds(900);
+        .timeout_seconds(900);
     run.output().and_then(Output::success).map_err(Missing)?;
     std::fs::rename(&unfinished, &root).map_err(|error| Missing(error.to_string()))?;
     Ok(root)

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce, folder, require};
+use super::{Missing, announce, require, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
@@ -41,7 +41,7 @@ fn version_of(module: &str) -> String {
 /// Builds `testing/conformance/go`. Go downloads the modules itself.
 pub fn go_client() -> Result<GoClient, Missing> {
     require("go")?;
-    let program = folder("go")?.join("client");
+    let program = tool_dir("go")?.join("client");
     let source = root().join("testing/conformance/go");
     announce("and building the Go client");
     Run::new("go")
@@ -51,8 +51,8 @@ pub fn go_client() -> Result<GoClient, Missing> {
             program.as_os_str(),
             ".".as_ref(),
         ])
-        .folder(&source)
-        .limit_seconds(600)
+        .current_dir(&source)
+        .timeout_seconds(600)
         .output()
         .and_then(Output::success)
         .map_err(|why| Missing(format!("go build: {why}")))?;

@@ -66,8 +66,7 @@ const KAFKA_3: Release = Release {
 /// A JDK with Kafka's jars.
 #[derive(Clone, Debug)]
 pub struct Java {
-    // RENAME folder dir
-    folder: PathBuf,
+    dir: PathBuf,
     release: Release,
     /// Additional JVM options.
     options: Vec<String>,
@@ -78,7 +77,7 @@ pub struct Java {
 impl Java {
     #[must_use]
     pub fn jar_directory(&self) -> PathBuf {
-        self.folder.join("lib")
+        self.dir.join("lib")
     }
 
     /// Returns a copy with an additional JVM option, such as `-Dname=value`.
@@ -172,7 +171,7 @@ impl Java {
     /// Compiles the test programs if any source is newer than its class file.
     fn compile(&self) -> Result<(), Missing> {
         let age = |path: &Path| path.metadata().and_then(|found| found.modified()).ok();
-        let classes = self.folder.join("classes");
+        let classes = self.dir.join("classes");
         let sources =
             PROGRAMS.map(|name| root().join(format!("testing/conformance/java/{name}.java")));
         let fresh = PROGRAMS
@@ -205,8 +204,7 @@ impl Java {
 
     /// Returns whether this Kafka supports ZooKeeper, in which case it lacks some newer APIs.
     #[must_use]
-    // RENAME knows_zookeeper supports_zookeeper
-    pub fn knows_zookeeper(&self) -> bool {
+    pub fn supports_zookeeper(&self) -> bool {
         self.release.kafka == KAFKA_3_VERSION
     }
 
@@ -222,11 +220,11 @@ impl Java {
 
     fn logging(&self) -> String {
         let (file, _, property) = self.release.logging;
-        format!("{property}{}", self.folder.join(file).display())
+        format!("{property}{}", self.dir.join(file).display())
     }
 
     fn class_path(&self) -> String {
-        format!("{0}/lib/*:{0}/classes", self.folder.display())
+        format!("{0}/lib/*:{0}/classes", self.dir.display())
     }
 }
 
@@ -267,7 +265,7 @@ fn of_release(release: Release) -> Result<Java, Missing> {
         .map_err(Missing)?
         .all();
     Ok(Java {
-        folder,
+        dir: folder,
         release,
         options: Vec::new(),
         version: says.split('"').nth(1).unwrap_or("?").to_owned(),

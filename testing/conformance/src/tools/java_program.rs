@@ -18,8 +18,7 @@ const LOGGING: &str = r#"<Configuration>
 /// A program's jars and the test classes compiled against them.
 #[derive(Clone, Debug)]
 pub struct JavaProgram {
-    // RENAME folder dir
-    folder: PathBuf,
+    dir: PathBuf,
     /// Directory with the test sources and their service loader files.
     sources: PathBuf,
     /// Version of the first artifact.
@@ -30,7 +29,7 @@ impl JavaProgram {
     /// Returns a command that runs `class` with a small heap.
     #[must_use]
     pub fn run(&self, class: &str) -> Run {
-        let folder = self.folder.display();
+        let folder = self.dir.display();
         Run::new("java").args([
             "-Xmx384m",
             "-XX:+UseSerialGC",
@@ -70,7 +69,7 @@ pub fn java_program(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgra
     let compiled = compile.output().and_then(Output::success);
     compiled.map_err(|why| Missing(format!("javac: {why}")))?;
     Ok(JavaProgram {
-        folder,
+        dir: folder,
         sources,
         version: version.to_owned(),
     })

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce, folder, require};
+use super::{Missing, announce, require, tool_dir};
 use crate::harness::process::{Output, Run};
 
 /// Maven coordinates: group, name and version.
@@ -16,7 +16,7 @@ pub(super) fn jars(
     artifacts: &[Artifact<'_>],
     files: &[(&str, &str)],
 ) -> Result<PathBuf, Missing> {
-    let folder = folder(name)?;
+    let folder = tool_dir(name)?;
     if folder.join("ready").is_file() {
         return Ok(folder);
     }
@@ -33,8 +33,8 @@ pub(super) fn jars(
             "dependency:copy-dependencies",
             "-DoutputDirectory=lib",
         ])
-        .folder(&folder)
-        .limit_seconds(900)
+        .current_dir(&folder)
+        .timeout_seconds(900)
         .output()
         .and_then(Output::success)
         .map_err(|why| Missing(format!("mvn: {why}")))?;

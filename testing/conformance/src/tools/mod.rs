@@ -29,7 +29,7 @@ pub use preload::{counting, disk_faults, faketime};
 pub use prometheus::{Prometheus, java_exporter, prometheus};
 pub use python::{Python, faust, python};
 pub use strace::{Strace, strace};
-pub use tree::{Shown, Tree};
+pub use tree::{Tree, ZnodeInfo};
 pub use zookeeper::{ServerOptions, ZOOKEEPER_VERSION, Zookeeper, ZookeeperServers, zookeeper};
 
 use crate::target;
@@ -45,8 +45,7 @@ impl std::fmt::Display for Missing {
 }
 
 /// Creates and returns the download directory of a tool.
-// RENAME folder tool_dir
-fn folder(name: &str) -> Result<PathBuf, Missing> {
+fn tool_dir(name: &str) -> Result<PathBuf, Missing> {
     let folder = target().join("tools").join(name);
     std::fs::create_dir_all(&folder)
         .map_err(|error| Missing(format!("{}: {error}", folder.display())))?;

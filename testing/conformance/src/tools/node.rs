@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce, folder, require};
+use super::{Missing, announce, require, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
@@ -28,7 +28,7 @@ impl Node {
 /// Installs the packages if necessary. Requires `node` and `npm`.
 pub fn node() -> Result<Node, Missing> {
     require("node")?;
-    let folder = folder("node")?;
+    let folder = tool_dir("node")?;
     let modules = folder.join("node_modules");
     let wanted = std::fs::read_to_string(root().join("testing/conformance/node/package-lock.json"));
     let wanted = wanted.map_err(|error| Missing(error.to_string()))?;
@@ -44,8 +44,8 @@ pub fn node() -> Result<Node, Missing> {
         }
         Run::new("npm")
             .args(["ci", "--silent"])
-            .folder(&folder)
-            .limit_seconds(300)
+            .current_dir(&folder)
+            .timeout_seconds(300)
             .output()
             .and_then(Output::success)
             .map_err(|why| Missing(format!("npm: {why}")))?;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce, apt, folder, require};
+use super::{Missing, announce, apt, require, tool_dir};
 use crate::Failure;
 use crate::harness::process::{Output, Run};
 
@@ -21,7 +21,7 @@ pub struct Postgres {
 /// Locates or downloads the PostgreSQL version of this Debian release.
 pub fn postgres() -> Result<Postgres, Missing> {
     require("setpriv")?;
-    let folder = folder("postgresql")?;
+    let folder = tool_dir("postgresql")?;
     let versions = folder.join("usr/lib/postgresql");
     if !versions.is_dir() {
         announce("PostgreSQL");
@@ -33,7 +33,7 @@ pub fn postgres() -> Result<Postgres, Missing> {
         let named = listed
             .lines()
             .find_map(|line| line.trim().strip_prefix("Depends: "));
-        apt::unpack_whole(&folder, named.unwrap_or("postgresql"))?;
+        apt::unpack_with_dependencies(&folder, named.unwrap_or("postgresql"))?;
     }
     let version = std::fs::read_dir(&versions)
         .ok()
@@ -94,7 +94,7 @@ impl Postgres {
             return run;
         }
         let id = NOBODY.to_string();
-        run.within(&["setpriv", "--reuid", &id, "--regid", &id, "--clear-groups"])
+        run.wrapped_in(&["setpriv", "--reuid", &id, "--regid", &id, "--clear-groups"])
     }
 }
 

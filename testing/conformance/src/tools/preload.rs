@@ -3,24 +3,23 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, apt, folder, require};
+use super::{Missing, apt, require, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
 /// Builds `testing/conformance/native/disk.c`. Requires a C compiler.
 pub fn disk_faults() -> Result<PathBuf, Missing> {
-    built("disk")
+    build_library("disk")
 }
 
 /// Builds `testing/conformance/native/count.c`. Requires a C compiler.
 pub fn counting() -> Result<PathBuf, Missing> {
-    built("count")
+    build_library("count")
 }
 
-// RENAME built build_library
-fn built(name: &str) -> Result<PathBuf, Missing> {
+fn build_library(name: &str) -> Result<PathBuf, Missing> {
     require("cc")?;
-    let library = folder("preload")?.join(format!("{name}.so"));
+    let library = tool_dir("preload")?.join(format!("{name}.so"));
     Run::new("cc")
         .args(["-O1", "-shared", "-fPIC", "-o"])
         .args([
@@ -36,7 +35,7 @@ fn built(name: &str) -> Result<PathBuf, Missing> {
 
 /// Locates or downloads libfaketime.
 pub fn faketime() -> Result<PathBuf, Missing> {
-    let folder = folder("faketime")?;
+    let folder = tool_dir("faketime")?;
     let triple = format!("{}-linux-gnu", std::env::consts::ARCH);
     let library = folder
         .join("usr/lib")

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::maven::jars;
-use super::{Missing, announce, apt, folder};
+use super::{Missing, announce, apt, tool_dir};
 use crate::Failure;
 use crate::harness::process::{Output, Run};
 
@@ -32,8 +32,12 @@ impl Prometheus {
 
     /// Evaluates a query on the server at `address`, optionally at a Unix time in seconds. Returns
     /// one line per series: `NAME{LABEL="VALUE", …} => VALUE @[TIME]`.
-    // RENAME ask query
-    pub fn ask(&self, address: &str, question: &str, time: Option<f64>) -> Result<String, Failure> {
+    pub fn query(
+        &self,
+        address: &str,
+        question: &str,
+        time: Option<f64>,
+    ) -> Result<String, Failure> {
         let mut run = Run::new(self.programs.join("promtool")).args(["query", "instant"]);
         if let Some(time) = time {
             run = run.args([format!("--time={time:.3}")]);
@@ -51,7 +55,7 @@ impl Prometheus {
 
 /// Locates or downloads Prometheus.
 pub fn prometheus() -> Result<Prometheus, Missing> {
-    let folder = folder("prometheus")?;
+    let folder = tool_dir("prometheus")?;
     let programs = folder.join("usr/bin");
     if !programs.join("prometheus").is_file() {
         announce("Prometheus");

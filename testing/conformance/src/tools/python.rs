@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce, folder, require};
+use super::{Missing, announce, require, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
@@ -56,22 +56,22 @@ pub fn faust() -> Result<Python, Missing> {
 /// version.
 fn environment(name: &str, what: &str, packages: &[&str]) -> Result<Python, Missing> {
     require("python3")?;
-    let folder = folder(name)?;
+    let folder = tool_dir(name)?;
     let program = folder.join("venv/bin/python");
     if !folder.join("ready").is_file() {
         announce(what);
         let make = Run::new("python3")
             .args(["-m", "venv", "venv"])
-            .folder(&folder);
-        make.limit_seconds(120)
+            .current_dir(&folder);
+        make.timeout_seconds(120)
             .output()
             .and_then(Output::success)
             .map_err(Missing)?;
         Run::new(&program)
             .args(["-m", "pip", "install", "-q"])
             .args(packages)
-            .folder(&folder)
-            .limit_seconds(600)
+            .current_dir(&folder)
+            .timeout_seconds(600)
             .output()
             .and_then(Output::success)
             .map_err(|why| Missing(format!("pip: {why}")))?;

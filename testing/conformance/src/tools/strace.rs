@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce, apt, folder};
+use super::{Missing, announce, apt, tool_dir};
 
 /// The directory of the unpacked package.
 #[derive(Clone, Debug)]
@@ -16,8 +16,7 @@ impl Strace {
     /// Returns a command prefix that traces system calls to `file`. The traced program keeps its
     /// PID, and strace exits with it.
     #[must_use]
-    // RENAME words command_prefix
-    pub fn words(&self, filter: &str, file: &Path) -> Vec<String> {
+    pub fn command_prefix(&self, filter: &str, file: &Path) -> Vec<String> {
         let libraries = format!(
             "LD_LIBRARY_PATH={}/usr/lib/{}-linux-gnu",
             self.0.display(),
@@ -37,10 +36,10 @@ impl Strace {
 
 /// Locates or downloads strace.
 pub fn strace() -> Result<Strace, Missing> {
-    let strace = Strace(folder("strace")?);
+    let strace = Strace(tool_dir("strace")?);
     if !strace.program().is_file() {
         announce("strace");
-        apt::unpack_whole(&strace.0, "strace")?;
+        apt::unpack_with_dependencies(&strace.0, "strace")?;
     }
     Ok(strace)
 }

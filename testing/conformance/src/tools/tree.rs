@@ -9,8 +9,7 @@ use crate::harness::process::Output;
 
 /// A znode as the shell reports it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Shown ZnodeInfo
-pub struct Shown {
+pub struct ZnodeInfo {
     /// `None` if the znode has no data.
     pub data: Option<String>,
     /// The data version.
@@ -19,13 +18,13 @@ pub struct Shown {
 }
 
 /// Znodes by path, relative to the chroot.
-pub type Tree = BTreeMap<String, Shown>;
+pub type Tree = BTreeMap<String, ZnodeInfo>;
 
 impl Java {
     /// Reads all znodes under `connect`, which has the format of `zookeeper.connect`. Fails if
     /// znodes disappear during the read.
     pub fn tree(&self, connect: &str) -> Result<Tree, Failure> {
-        let listed = self.ask_shell(connect, "ls -R /\n")?;
+        let listed = self.run_shell(connect, "ls -R /\n")?;
         let paths: Vec<&str> = listed
             .lines()
             .filter(|line| line.starts_with('/'))
@@ -34,7 +33,7 @@ impl Java {
         for path in &paths {
             let _ = writeln!(commands, "get -s {path}");
         }
-        let shown = parse(&self.ask_shell(connect, &commands)?)?;
+        let shown = parse(&self.run_shell(connect, &commands)?)?;
         if shown.len() != paths.len() {
             let (listed, shown) = (paths.len(), shown.len());
             return Err(format!("{listed} znodes are listed and {shown} shown"));
@@ -44,31 +43,28 @@ impl Java {
     }
 
     /// Runs shell commands, one per line, and returns stdout.
-    // RENAME ask_shell run_shell
-    pub fn ask_shell(&self, connect: &str, commands: &str) -> Result<String, Failure> {
-        self.ask_shell_with(connect, commands, "")
+    pub fn run_shell(&self, connect: &str, commands: &str) -> Result<String, Failure> {
+        self.run_shell_with(connect, commands, "")
             .map(|output| output.text())
     }
 
     /// Like [`Java::run_shell`], but takes additional JVM options and also returns stderr.
-    // RENAME ask_shell_with run_shell_with
-    pub fn ask_shell_with(
+    pub fn run_shell_with(
         &self,
         connect: &str,
         commands: &str,
-        // RENAME machine jvm_options
-        machine: &str,
+        jvm_options: &str,
     ) -> Result<Output, Failure> {
         let mut run = self.zookeeper_shell(connect).stdin(commands);
-        if !machine.is_empty() {
-            run = run.env("JAVA_TOOL_OPTIONS", machine);
+        if !jvm_options.is_empty() {
+            run = run.env("JAVA_TOOL_OPTIONS", jvm_options);
         }
         run.output().and_then(Output::success)
     }
 }
 
 /// Parses the output of `get -s` commands. Each entry ends with its number of children.
-fn parse(printed: &str) -> Result<Vec<Shown>, Failure> {
+fn parse(printed: &str) -> Result<Vec<ZnodeInfo>, Failure> {
     // The shell's banner ends with this line.
     let begin = "JLine support is disabled\n";
     let (_, mut rest) = printed
@@ -84,7 +80,7 @@ fn parse(printed: &str) -> Result<Vec<Shown>, Failure> {
             found.ok_or_else(|| format!("the stat of a znode has no {name}"))
         };
         let version = value("dataVersion = ")?;
-        all.push(Shown {
+        all.push(ZnodeInfo {
             data: (data != "null" && !data.is_empty()).then(|| data.to_owned()),
             version: version.parse().map_err(|_| version.to_owned())?,
             is_ephemeral: value("ephemeralOwner = ")? != "0x0",
@@ -111,7 +107,7 @@ mod tests {
             stat(3, "0x12")
         );
         let parsed = parse(&printed).expect("two znodes");
-        let shown = |data: Option<&str>, version, is_ephemeral| Shown {
+        let shown = |data: Option<&str>, version, is_ephemeral| ZnodeInfo {
             data: data.map(str::to_owned),
             version,
             is_ephemeral,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::maven::jars;
 use super::{Missing, require};
-use crate::harness::process::{Run, Running};
+use crate::harness::process::{BackgroundProcess, Run};
 
 /// The ZooKeeper version that the metadata store is tested against.
 pub const ZOOKEEPER_VERSION: &str = "3.9.4";
@@ -21,8 +21,7 @@ const LOGGING: &str = r#"<configuration>
 /// A JDK with ZooKeeper's jars.
 #[derive(Clone, Debug)]
 pub struct Zookeeper {
-    // RENAME folder dir
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 /// Additional configuration for the servers.
@@ -31,8 +30,7 @@ pub struct ServerOptions {
     /// Lines of `zoo.cfg`.
     pub settings: Vec<String>,
     /// JVM options.
-    // RENAME machine jvm_options
-    pub machine: Vec<String>,
+    pub jvm_options: Vec<String>,
     /// Whether brokers connect over TLS, on separate ports. `settings` must then configure the key
     /// stores.
     pub tls: bool,
@@ -43,15 +41,13 @@ pub struct ServerOptions {
 pub struct ZookeeperServers {
     tool: Zookeeper,
     options: ServerOptions,
-    // RENAME folders dirs
-    folders: Vec<PathBuf>,
+    dirs: Vec<PathBuf>,
     address: IpAddr,
     /// The plaintext client ports.
     pub ports: Vec<u16>,
     /// The TLS client ports.
-    // RENAME encrypted tls_ports
-    encrypted: Vec<u16>,
-    running: Vec<Option<Running>>,
+    tls_ports: Vec<u16>,
+    running: Vec<Option<BackgroundProcess>>,
 }
 
 /// Locates or downloads ZooKeeper's jars. Requires Java and Maven.
@@ -68,12 +64,12 @@ pub fn zookeeper() -> Result<Zookeeper, Missing> {
         ],
         &[("classes/logback.xml", LOGGING)],
     )?;
-    Ok(Zookeeper { folder })
+    Ok(Zookeeper { dir: folder })
 }
 
 impl Zookeeper {
     fn run(&self, class: &str, options: &[String]) -> Run {
-        let class_path = format!("{0}/lib/*:{0}/classes", self.folder.display());
+        let class_path = format!("{0}/lib/*:{0}/classes", self.dir.display());
         Run::new("java")
             .args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"])
             .args(options)
@@ -137,7 +133,7 @@ impl Zookeeper {
             write(data.join("myid"), (place + 1).to_string())?;
             let members = if servers > 1 { members.as_str() } else { "" };
             let tls = match options.tls {
-                true => over_tls(address, *secure),
+                true => tls_settings(address, *secure),
                 false => String::new(),
             };
             let settings = format!(
@@ -157,8 +153,8 @@ impl Zookeeper {
             address,
             running: folders.iter().map(|_| None).collect(),
             ports: clients.to_vec(),
-            encrypted: encrypted.to_vec(),
-            folders,
+            tls_ports: encrypted.to_vec(),
+            dirs: folders,
         };
         for server in 0..servers {
             started.start(server)?;
@@ -168,8 +164,7 @@ impl Zookeeper {
 }
 
 /// Returns the `zoo.cfg` lines that add a TLS port.
-// RENAME over_tls tls_settings
-fn over_tls(address: IpAddr, port: u16) -> String {
+fn tls_settings(address: IpAddr, port: u16) -> String {
     format!(
         "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n\
          secureClientPort={port}\nsecureClientPortAddress={address}\n"
@@ -179,9 +174,9 @@ fn over_tls(address: IpAddr, port: u16) -> String {
 impl ZookeeperServers {
     /// Starts a server that is not running.
     pub fn start(&mut self, server: usize) -> Result<(), String> {
-        let folder = &self.folders[server];
+        let folder = &self.dirs[server];
         let class = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
-        let run = self.tool.run(class, &self.options.machine);
+        let run = self.tool.run(class, &self.options.jvm_options);
         let run = run.args([folder.join("zoo.cfg")]);
         let running = run
             .start(&folder.join("log"))
@@ -208,10 +203,9 @@ impl ZookeeperServers {
 
     /// Returns the brokers' `zookeeper.connect` value, which uses the TLS ports if TLS is enabled.
     #[must_use]
-    // RENAME connect_of_brokers broker_connect
-    pub fn connect_of_brokers(&self) -> String {
+    pub fn broker_connect(&self) -> String {
         match self.options.tls {
-            true => self.at(&self.encrypted),
+            true => self.connect_string(&self.tls_ports),
             false => self.connect(),
         }
     }
@@ -219,11 +213,10 @@ impl ZookeeperServers {
     /// Returns the `zookeeper.connect` value for plaintext connections.
     #[must_use]
     pub fn connect(&self) -> String {
-        self.at(&self.ports)
+        self.connect_string(&self.ports)
     }
 
-    // RENAME at connect_string
-    fn at(&self, ports: &[u16]) -> String {
+    fn connect_string(&self, ports: &[u16]) -> String {
         let servers: Vec<_> = ports
             .iter()
             .map(|port| format!("{}:{port}", self.address))
@@ -235,7 +228,7 @@ impl ZookeeperServers {
     #[must_use]
     pub fn leader(&self) -> Option<usize> {
         let leads = |port: &u16| {
-            let said = self.ask(*port, "srvr").unwrap_or_default();
+            let said = self.four_letter_command(*port, "srvr").unwrap_or_default();
             said.contains("Mode: leader") || said.contains("Mode: standalone")
         };
         self.ports.iter().position(leads)
@@ -243,18 +236,16 @@ impl ZookeeperServers {
 
     /// Returns whether every server has joined the ensemble.
     #[must_use]
-    // RENAME is_whole all_have_joined
-    pub fn is_whole(&self) -> bool {
+    pub fn all_have_joined(&self) -> bool {
         let belongs = |port: &u16| {
-            self.ask(*port, "srvr")
+            self.four_letter_command(*port, "srvr")
                 .is_ok_and(|said| said.contains("Mode: "))
         };
         self.ports.iter().all(belongs)
     }
 
     /// Sends a four-letter command and returns the response.
-    // RENAME ask four_letter_command
-    fn ask(&self, port: u16, word: &str) -> std::io::Result<String> {
+    fn four_letter_command(&self, port: u16, word: &str) -> std::io::Result<String> {
         let mut stream = TcpStream::connect((self.address, port))?;
         stream.set_read_timeout(Some(Duration::from_secs(1)))?;
         stream.write_all(word.as_bytes())?;
@@ -271,6 +262,6 @@ impl ZookeeperServers {
     /// Returns a server's process ID, or `None` if it is not running.
     #[must_use]
     pub fn id(&self, server: usize) -> Option<u32> {
-        self.running[server].as_ref().map(Running::id)
+        self.running[server].as_ref().map(BackgroundProcess::id)
     }
 }

@@ -10,18 +10,18 @@ use std::time::Duration;
 use bytes::Bytes;
 use conformance::tools::{ZookeeperServers, zookeeper};
 use environment::{
-    Answer, ConnectionInfo, Endpoint, EnsembleError, EnsembleEvent, EnsembleRequest,
-    EnsembleSettings, Event, Node, Operation, OperationId, Output, Reply, RequestId, SessionNumber,
-    SessionState, Stat, Write,
+    ConnectionInfo, Endpoint, Event, Node, Operation, OperationId, OperationResponse, Output,
+    Reply, RequestId, SessionNumber, SessionState, Stat, Write, ZookeeperClientSettings,
+    ZookeeperError, ZookeeperEvent, ZookeeperRequest,
 };
-use environment_os::{Driver, DriverSettings, Hosted, OsClock};
-use environment_sim::{Ensemble, EnsembleClient, EnsembleModel, Random};
+use environment_os::{Driver, DriverSettings, HostedNodeSpec, OsClock};
+use environment_sim::{Random, SimZookeeper, SimZookeeperSettings, ZookeeperClientId};
 use metadata::Record;
 use types::{ControllerEpoch, Instant, Now};
 
 use contract::{
-    Cluster, an_epoch_that_has_ended_commits_nothing,
-    commits_are_reported_in_order_and_to_everybody, ends_agree_with_the_log, node, winner,
+    TestCluster, check_commit_order, check_outcomes_match_log, check_stale_epoch_is_fenced, node,
+    wait_for_leader,
 };
 use metadata_store::{
     BrokerAddress, Effects, Store, StoreEvent, Ticket, Zookeeper, ZookeeperSettings,
@@ -32,36 +32,32 @@ fn start_servers(directory: &std::path::Path) -> ZookeeperServers {
     tool.start(directory, 3).expect("the servers start")
 }
 
-fn ensemble_settings(servers: &ZookeeperServers) -> EnsembleSettings {
+fn ensemble_settings(servers: &ZookeeperServers) -> ZookeeperClientSettings {
     let endpoint = |port: &u16| Endpoint {
         host: "127.0.0.1".to_owned(),
         port: *port,
     };
     let servers = servers.ports.iter().map(endpoint).collect();
-    EnsembleSettings::open(servers, Duration::from_secs(4), Duration::from_secs(60))
+    ZookeeperClientSettings::open(servers, Duration::from_secs(4), Duration::from_secs(60))
 }
 
 /// Wakes the test thread when a node has new events.
 #[derive(Default)]
-// RENAME Bell Notifier
-struct Bell {
-    // RENAME rings notifications
-    rings: Mutex<u64>,
-    // RENAME rung condvar
-    rung: Condvar,
+struct Notifier {
+    notifications: Mutex<u64>,
+    condvar: Condvar,
 }
 
-impl Bell {
-    // RENAME ring notify
-    fn ring(&self) {
-        *self.rings.lock().expect("lock is not poisoned") += 1;
-        self.rung.notify_all();
+impl Notifier {
+    fn notify(&self) {
+        *self.notifications.lock().expect("lock is not poisoned") += 1;
+        self.condvar.notify_all();
     }
 
     fn wait(&self, most: Duration) {
-        let rings = self.rings.lock().expect("lock is not poisoned");
+        let rings = self.notifications.lock().expect("lock is not poisoned");
         drop(
-            self.rung
+            self.condvar
                 .wait_timeout(rings, most)
                 .expect("lock is not poisoned"),
         );
@@ -71,8 +67,7 @@ impl Bell {
 /// A metadata store hosted as a driver node.
 struct Instance {
     store: Mutex<(Zookeeper, Vec<StoreEvent>)>,
-    // RENAME bell notifier
-    bell: Arc<Bell>,
+    notifier: Arc<Notifier>,
 }
 
 impl Instance {
@@ -93,7 +88,7 @@ impl Instance {
             out.push(Output::WakeAt(due));
         }
         if news {
-            self.bell.ring();
+            self.notifier.notify();
         }
         result
     }
@@ -113,9 +108,9 @@ impl Node for Instance {
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         match event {
-            Event::Ensemble(event) => {
-                self.with(out, |store, effects| store.on_ensemble(now, event, effects))
-            }
+            Event::Zookeeper(event) => self.with(out, |store, effects| {
+                store.on_zookeeper_event(now, event, effects)
+            }),
             Event::Stop => out.push(Output::Stopped),
             _ => {}
         }
@@ -129,10 +124,8 @@ impl Node for Instance {
 /// A plain ZooKeeper client that the test uses to inspect and change znodes.
 #[derive(Default)]
 struct Operator {
-    // RENAME reported events
-    reported: Mutex<Vec<EnsembleEvent>>,
-    // RENAME bell notifier
-    bell: Arc<Bell>,
+    events: Mutex<Vec<ZookeeperEvent>>,
+    notifier: Arc<Notifier>,
 }
 
 impl Node for Operator {
@@ -149,12 +142,12 @@ impl Node for Operator {
 
     fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
         match event {
-            Event::Ensemble(event) => {
-                self.reported
+            Event::Zookeeper(event) => {
+                self.events
                     .lock()
                     .expect("lock is not poisoned")
                     .push(event);
-                self.bell.ring();
+                self.notifier.notify();
             }
             Event::Stop => out.push(Output::Stopped),
             _ => {}
@@ -165,80 +158,74 @@ impl Node for Operator {
 }
 
 impl Operator {
-    // RENAME reported events
-    fn reported(&self) -> MutexGuard<'_, Vec<EnsembleEvent>> {
-        self.reported.lock().expect("lock is not poisoned")
+    fn events(&self) -> MutexGuard<'_, Vec<ZookeeperEvent>> {
+        self.events.lock().expect("lock is not poisoned")
     }
 
-    fn find<T>(&self, find: impl Fn(&EnsembleEvent) -> Option<T>) -> T {
+    fn find<T>(&self, find: impl Fn(&ZookeeperEvent) -> Option<T>) -> T {
         for _ in 0..6_000 {
-            if let Some(found) = self.reported().iter().find_map(&find) {
+            if let Some(found) = self.events().iter().find_map(&find) {
                 return found;
             }
-            self.bell.wait(Duration::from_millis(10));
+            self.notifier.wait(Duration::from_millis(10));
         }
-        panic!("timed out; last event: {:?}", self.reported().last());
+        panic!("timed out; last event: {:?}", self.events().last());
     }
 
     fn wait_until_connected(&self) {
         self.find(|event| {
             matches!(
                 event,
-                EnsembleEvent::Session(_, SessionState::Connected { .. })
+                ZookeeperEvent::Session(_, SessionState::Connected { .. })
             )
             .then_some(())
         });
     }
 
-    // RENAME answer await_response
-    fn answer(&self, id: u64) -> Result<Answer, EnsembleError> {
+    fn await_response(&self, id: u64) -> Result<OperationResponse, ZookeeperError> {
         self.find(|event| match event {
-            EnsembleEvent::Done(done, result) if done.0 == id => Some(result.clone()),
+            ZookeeperEvent::Done(done, result) if done.0 == id => Some(result.clone()),
             _ => None,
         })
     }
 }
 
-// RENAME Real RealCluster
-struct Real {
+struct RealCluster {
     driver: Driver,
     instances: Vec<Arc<Instance>>,
     reported: Vec<Vec<StoreEvent>>,
     operator: Arc<Operator>,
-    // RENAME asked last_operation_id
-    asked: u64,
+    last_operation_id: u64,
     chroot: String,
-    // RENAME bell notifier
-    bell: Arc<Bell>,
-    // RENAME kills kills_servers
-    kills: bool,
+    notifier: Arc<Notifier>,
+    kills_servers: bool,
     servers: ZookeeperServers,
     random: Random,
 }
 
-fn hosted(node: Arc<dyn Node>) -> Hosted {
-    Hosted {
+fn hosted(node: Arc<dyn Node>) -> HostedNodeSpec {
+    HostedNodeSpec {
         name: "instance",
         node,
-        first: Vec::new(),
+        initial_outputs: Vec::new(),
         listeners: Vec::new(),
-        control: true,
+        uses_control_thread: true,
         tls: environment_os::NodeTls::default(),
-        logins: Arc::new(environment_os::NodeLogins::default),
+        credentials: Arc::new(environment_os::NodeCredentials::default),
     }
 }
 
-fn start(nodes: Vec<Hosted>) -> Driver {
+fn start(nodes: Vec<HostedNodeSpec>) -> Driver {
     Driver::start(nodes, OsClock::new(), DriverSettings::default()).expect("a driver")
 }
 
-impl Real {
+impl RealCluster {
     fn new(count: usize, servers: ZookeeperServers, chroot: &str) -> Self {
-        let bell = Arc::new(Bell::default());
+        let bell = Arc::new(Notifier::default());
         let instance = |instance: usize| {
             let settings = ZookeeperSettings {
                 node: node(instance),
-                ensemble: ensemble_settings(&servers),
+                connection: ensemble_settings(&servers),
                 chroot: chroot.to_owned(),
                 address: BrokerAddress {
                     endpoints: Vec::new(),
@@ -246,16 +233,16 @@ impl Real {
                 },
                 cluster_id: None,
                 proposed_cluster_id: format!("cluster-of-{instance}"),
-                epoch_seen: ControllerEpoch::NONE,
+                highest_seen_epoch: ControllerEpoch::NONE,
             };
             Arc::new(Instance {
                 store: Mutex::new((Zookeeper::new(settings), Vec::new())),
-                bell: bell.clone(),
+                notifier: bell.clone(),
             })
         };
         let instances: Vec<_> = (0..count).map(instance).collect();
         let operator = Arc::new(Operator {
-            bell: bell.clone(),
+            notifier: bell.clone(),
             ..Operator::default()
         });
         let mut nodes: Vec<_> = instances
@@ -264,18 +251,18 @@ impl Real {
             .collect();
         nodes.push(hosted(operator.clone()));
         let driver = start(nodes);
-        let open = EnsembleRequest::Open(SessionNumber(1), ensemble_settings(&servers));
-        driver.execute(count, vec![Output::Ensemble(open)]);
+        let open = ZookeeperRequest::Open(SessionNumber(1), ensemble_settings(&servers));
+        driver.execute(count, vec![Output::Zookeeper(open)]);
         operator.wait_until_connected();
         Self {
             driver,
             reported: vec![Vec::new(); count],
             instances,
             operator,
-            asked: 0,
+            last_operation_id: 0,
             chroot: chroot.to_owned(),
-            bell,
-            kills: false,
+            notifier: bell,
+            kills_servers: false,
             servers,
             random: Random::new(1),
         }
@@ -295,16 +282,19 @@ impl Real {
     }
 
     fn delete_controller(&mut self) {
-        self.asked += 1;
+        self.last_operation_id += 1;
         let delete = Write::Delete {
             path: format!("{}/controller", self.chroot),
             version: None,
         };
-        let request = EnsembleRequest::Do(OperationId(self.asked), Operation::Write(vec![delete]));
+        let request = ZookeeperRequest::Submit(
+            OperationId(self.last_operation_id),
+            Operation::Write(vec![delete]),
+        );
         self.driver
-            .execute(self.instances.len(), vec![Output::Ensemble(request)]);
+            .execute(self.instances.len(), vec![Output::Zookeeper(request)]);
         // The znode may not exist at the moment.
-        drop(self.operator.answer(self.asked));
+        drop(self.operator.await_response(self.last_operation_id));
     }
 
     fn take_reported(&mut self) {
@@ -316,13 +306,13 @@ impl Real {
     }
 }
 
-impl Cluster for Real {
-    fn instances(&self) -> usize {
+impl TestCluster for RealCluster {
+    fn instance_count(&self) -> usize {
         self.instances.len()
     }
 
-    fn contest(&mut self, instance: usize) {
-        self.call(instance, |store, now, effects| store.contest(now, effects));
+    fn campaign(&mut self, instance: usize) {
+        self.call(instance, |store, now, effects| store.campaign(now, effects));
     }
 
     fn commit(
@@ -338,7 +328,7 @@ impl Cluster for Real {
     }
 
     fn depose(&mut self, _instance: usize, _epoch: ControllerEpoch) {
-        if self.kills && self.random.below(2) == 0 {
+        if self.kills_servers && self.random.below(2) == 0 {
             let server = usize::try_from(self.random.below(3)).expect("one of three");
             self.servers.kill(server);
             self.servers.start(server).expect("it starts again");
@@ -346,33 +336,33 @@ impl Cluster for Real {
         self.delete_controller();
     }
 
-    fn pass(&mut self, time: Duration) {
-        self.bell.wait(time);
+    fn advance(&mut self, time: Duration) {
+        self.notifier.wait(time);
         self.take_reported();
     }
 
-    fn reported(&self, instance: usize) -> &[StoreEvent] {
+    fn events(&self, instance: usize) -> &[StoreEvent] {
         &self.reported[instance]
     }
 
-    fn notify_all(&mut self) {
+    fn catch_up_all(&mut self) {
         self.take_reported();
         let before: Vec<_> = self.reported.iter().map(Vec::len).collect();
         let has_won = |reported: &[StoreEvent]| {
             reported
                 .iter()
-                .any(|event| matches!(event, StoreEvent::Won { .. }))
+                .any(|event| matches!(event, StoreEvent::Elected { .. }))
         };
         for _ in 0..300 {
-            let (holder, _) = winner(self);
-            let missing = (0..self.instances()).any(|instance| {
+            let (holder, _) = wait_for_leader(self);
+            let missing = (0..self.instance_count()).any(|instance| {
                 instance != holder && !has_won(&self.reported[instance][before[instance]..])
             });
             if !missing {
                 return;
             }
             self.delete_controller();
-            self.pass(Duration::from_millis(20));
+            self.advance(Duration::from_millis(20));
         }
         panic!("some instance never became the controller");
     }
@@ -383,27 +373,27 @@ impl Cluster for Real {
 fn store_contract_holds_on_real_zookeeper() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let servers = start_servers(folder.path());
-    let mut real = Real::new(3, servers, "/one");
-    commits_are_reported_in_order_and_to_everybody(&mut real);
+    let mut real = RealCluster::new(3, servers, "/one");
+    check_commit_order(&mut real);
     assert!(
         real.driver.stop(Duration::from_secs(5)),
         "sessions are closed"
     );
-    let mut real = Real::new(3, real.servers, "/two/below");
-    an_epoch_that_has_ended_commits_nothing(&mut real);
+    let mut real = RealCluster::new(3, real.servers, "/two/below");
+    check_stale_epoch_is_fenced(&mut real);
     assert!(
         real.driver.stop(Duration::from_secs(5)),
         "sessions are closed"
     );
-    let mut real = Real::new(3, real.servers, "/three");
-    ends_agree_with_the_log(&mut real, 7, 30);
+    let mut real = RealCluster::new(3, real.servers, "/three");
+    check_outcomes_match_log(&mut real, 7, 30);
     assert!(
         real.driver.stop(Duration::from_secs(5)),
         "sessions are closed"
     );
-    let mut real = Real::new(3, real.servers, "/four");
-    real.kills = true;
-    ends_agree_with_the_log(&mut real, 8, 30);
+    let mut real = RealCluster::new(3, real.servers, "/four");
+    real.kills_servers = true;
+    check_outcomes_match_log(&mut real, 8, 30);
     assert!(
         real.driver.stop(Duration::from_secs(5)),
         "sessions are closed"
@@ -411,8 +401,7 @@ fn store_contract_holds_on_real_zookeeper() {
 }
 
 /// Returns a random operation on a small set of paths under `/same`.
-// RENAME operation random_operation
-fn operation(random: &mut Random) -> Operation {
+fn random_operation(random: &mut Random) -> Operation {
     let mut path = || {
         let parts = (0..=random.below(2)).map(|_| format!("/{}", random.below(3)));
         format!("/same{}", parts.collect::<String>())
@@ -422,7 +411,7 @@ fn operation(random: &mut Random) -> Operation {
         let version =
             (random.below(2) == 0).then(|| i32::try_from(random.below(3)).expect("small"));
         match random.below(6) {
-            5 => Write::CreateNumbered {
+            5 => Write::CreateSequential {
                 path,
                 data: Bytes::from_static(b"next"),
             },
@@ -454,7 +443,9 @@ fn operation(random: &mut Random) -> Operation {
 }
 
 /// Normalizes the zxids and session IDs in a response, which differ between ensembles.
-fn comparable(result: Result<Answer, EnsembleError>) -> Result<Answer, EnsembleError> {
+fn comparable(
+    result: Result<OperationResponse, ZookeeperError>,
+) -> Result<OperationResponse, ZookeeperError> {
     let plain = |stat: Stat, first: i64| Stat {
         created: i64::from(stat.created == first),
         modified: i64::from(stat.modified == first),
@@ -462,8 +453,10 @@ fn comparable(result: Result<Answer, EnsembleError>) -> Result<Answer, EnsembleE
         ..stat
     };
     result.map(|answer| match answer {
-        Answer::Node(data, stat) => Answer::Node(data, plain(stat, stat.modified)),
-        Answer::Written(stats) => Answer::Written(
+        OperationResponse::Node(data, stat) => {
+            OperationResponse::Node(data, plain(stat, stat.modified))
+        }
+        OperationResponse::Written(stats) => OperationResponse::Written(
             stats
                 .into_iter()
                 .map(|stat| stat.map(|stat| plain(stat, stat.modified)))
@@ -481,10 +474,10 @@ fn simulated_zookeeper_responds_like_real_one() {
     let operator = Arc::new(Operator::default());
     let driver = start(vec![hosted(operator.clone())]);
     let settings = ensemble_settings(&servers);
-    let mut model = Ensemble::new(EnsembleModel::default());
-    let client = EnsembleClient(1);
-    let open = || EnsembleRequest::Open(SessionNumber(1), settings.clone());
-    driver.execute(0, vec![Output::Ensemble(open())]);
+    let mut model = SimZookeeper::new(SimZookeeperSettings::default());
+    let client = ZookeeperClientId(1);
+    let open = || ZookeeperRequest::Open(SessionNumber(1), settings.clone());
+    driver.execute(0, vec![Output::Zookeeper(open())]);
     model.request(Instant(1), client, open());
     operator.wait_until_connected();
     let mut now = Instant(1_000_000_000);
@@ -506,31 +499,31 @@ fn simulated_zookeeper_responds_like_real_one() {
     let first = [root, watch, plain];
     let operations = first
         .into_iter()
-        .chain((0..1_500).map(|_| operation(&mut random)));
+        .chain((0..1_500).map(|_| random_operation(&mut random)));
     let mut changes = Vec::new();
     for (id, operation) in (1..).zip(operations) {
-        let request = EnsembleRequest::Do(OperationId(id), operation.clone());
+        let request = ZookeeperRequest::Submit(OperationId(id), operation.clone());
         model.request(now, client, request.clone());
-        driver.execute(0, vec![Output::Ensemble(request)]);
-        let real = comparable(operator.answer(id));
+        driver.execute(0, vec![Output::Zookeeper(request)]);
+        let real = comparable(operator.await_response(id));
         let mut modelled = None;
         while modelled.is_none() {
             now = Instant(now.0 + 1_000_000);
             for (_, event) in model.run(now) {
                 match event {
-                    EnsembleEvent::Done(done, result) if done.0 == id => {
+                    ZookeeperEvent::Done(done, result) if done.0 == id => {
                         modelled = Some(comparable(result))
                     }
-                    EnsembleEvent::Changed(_, path, change) => changes.push((path, change)),
+                    ZookeeperEvent::Changed(_, path, change) => changes.push((path, change)),
                     _ => {}
                 }
             }
         }
         assert_eq!(modelled, Some(real), "operation {id}: {operation:?}");
     }
-    let reported = operator.reported();
+    let reported = operator.events();
     let really = reported.iter().filter_map(|event| match event {
-        EnsembleEvent::Changed(_, path, change) => Some((path.clone(), *change)),
+        ZookeeperEvent::Changed(_, path, change) => Some((path.clone(), *change)),
         _ => None,
     });
     let really: Vec<_> = really.collect();

@@ -16,15 +16,13 @@ const PAGE: usize = 4096;
 const SECTOR: usize = 512;
 
 /// The originally written value of each corrupted byte, by position.
-// RENAME Meant OriginalBytes
-type Meant = BTreeMap<usize, u8>;
+type OriginalBytes = BTreeMap<usize, u8>;
 
 /// The dirty pages at the start of a flush, which become durable when it completes.
 #[derive(Clone, Debug)]
 pub(crate) struct Snapshot {
     pages: BTreeMap<usize, (u64, Vec<u8>)>,
-    // RENAME meant originals
-    meant: Meant,
+    originals: OriginalBytes,
     len: usize,
     version: u64,
 }
@@ -42,12 +40,10 @@ pub(crate) struct Content {
     /// The lowest position that has changed since the last call to `changes`.
     changed_from: usize,
     /// The corruption in `current` that has not been overwritten.
-    // RENAME meant originals
-    meant: Meant,
+    originals: OriginalBytes,
     /// The corruption in `durable`. A crash can bring it back until the overwriting data is
     /// flushed.
-    // RENAME durable_meant durable_originals
-    durable_meant: Meant,
+    durable_originals: OriginalBytes,
 }
 
 fn page(bytes: &[u8], page: usize) -> &[u8] {
@@ -56,8 +52,7 @@ fn page(bytes: &[u8], page: usize) -> &[u8] {
 }
 
 /// Writes one page into `bytes`, extending it if necessary.
-// RENAME put write_page
-fn put(bytes: &mut Vec<u8>, page: usize, content: &[u8]) {
+fn write_page(bytes: &mut Vec<u8>, page: usize, content: &[u8]) {
     let start = page * PAGE;
     if bytes.len() < start + content.len() {
         bytes.resize(start + content.len(), 0);
@@ -66,8 +61,7 @@ fn put(bytes: &mut Vec<u8>, page: usize, content: &[u8]) {
 }
 
 /// Replaces the corruption records in a byte range with those from `new`.
-// RENAME replace replace_originals
-fn replace(meant: &mut Meant, place: Range<usize>, new: &Meant) {
+fn replace_originals(meant: &mut OriginalBytes, place: Range<usize>, new: &OriginalBytes) {
     meant.retain(|byte, _| !place.contains(byte));
     meant.extend(new.range(place).map(|(byte, it)| (*byte, *it)));
 }
@@ -103,7 +97,8 @@ impl Content {
         }
         self.current[start..end].copy_from_slice(bytes);
         self.touch(start.min(before), end);
-        self.meant.retain(|place, _| !(start..end).contains(place));
+        self.originals
+            .retain(|place, _| !(start..end).contains(place));
         Ok(())
     }
 
@@ -111,7 +106,7 @@ impl Content {
         let before = self.current.len();
         self.current.resize(len, 0);
         self.touch(len.min(before), len.max(before));
-        self.meant.retain(|place, _| *place < len);
+        self.originals.retain(|place, _| *place < len);
     }
 
     fn touch(&mut self, start: usize, end: usize) {
@@ -129,7 +124,7 @@ impl Content {
             pages.map(|(&place, &version)| (place, (version, page(&self.current, place).to_vec())));
         Snapshot {
             pages: pages.collect(),
-            meant: self.meant.clone(),
+            originals: self.originals.clone(),
             len: self.current.len(),
             version: self.version,
         }
@@ -142,15 +137,16 @@ impl Content {
         self.durable_version = snapshot.version;
         self.durable.resize(snapshot.len, 0);
         for (place, (version, content)) in snapshot.pages {
-            put(&mut self.durable, place, &content);
+            write_page(&mut self.durable, place, &content);
             let bytes = place * PAGE..place * PAGE + content.len();
-            replace(&mut self.durable_meant, bytes, &snapshot.meant);
+            replace_originals(&mut self.durable_originals, bytes, &snapshot.originals);
             if self.dirty.get(&place) == Some(&version) {
                 self.dirty.remove(&place);
             }
         }
         self.durable.truncate(snapshot.len);
-        self.durable_meant.retain(|place, _| *place < snapshot.len);
+        self.durable_originals
+            .retain(|place, _| *place < snapshot.len);
     }
 
     /// Simulates a failed flush: the kernel marks the pages clean, but a crash can still lose them.
@@ -161,8 +157,7 @@ impl Content {
 
     /// Returns whether a failed flush has left pages that a crash could lose, even after successful
     /// flushes.
-    // RENAME is_falsely_clean has_lost_pages
-    pub(crate) fn is_falsely_clean(&self) -> bool {
+    pub(crate) fn has_lost_pages(&self) -> bool {
         !self.lost.is_empty()
     }
 
@@ -191,7 +186,7 @@ impl Content {
             .copied()
             .chain(self.lost.iter().copied())
             .collect();
-        let mut meant = std::mem::take(&mut self.durable_meant);
+        let mut meant = std::mem::take(&mut self.durable_originals);
         for place in uncertain {
             let new = page(&self.current, place);
             let mut take = |within: Range<usize>| {
@@ -200,7 +195,7 @@ impl Content {
                     left.resize(bytes.end, 0);
                 }
                 left[bytes.clone()].copy_from_slice(&new[within]);
-                replace(&mut meant, bytes, &self.meant);
+                replace_originals(&mut meant, bytes, &self.originals);
             };
             match random.below(4) {
                 0 | 1 => take(0..new.len()),
@@ -219,8 +214,8 @@ impl Content {
         *self = Self {
             current: left.clone(),
             durable: left,
-            durable_meant: meant.clone(),
-            meant,
+            durable_originals: meant.clone(),
+            originals: meant,
             ..Self::default()
         };
     }
@@ -229,32 +224,30 @@ impl Content {
     /// without injected corruption.
     pub(crate) fn changes(&mut self) -> (usize, Cow<'_, [u8]>) {
         let from = std::mem::replace(&mut self.changed_from, usize::MAX);
-        if self.meant.is_empty() {
+        if self.originals.is_empty() {
             return (from, Cow::Borrowed(&self.current));
         }
         let mut bytes = self.current.clone();
-        for (&place, &meant) in &self.meant {
+        for (&place, &meant) in &self.originals {
             bytes[place] = meant;
         }
         (from, Cow::Owned(bytes))
     }
 
     /// Makes the next call to `changes` report the whole file as changed.
-    // RENAME forget_changes mark_all_changed
-    pub(crate) fn forget_changes(&mut self) {
+    pub(crate) fn mark_all_changed(&mut self) {
         self.changed_from = 0;
     }
 
     /// Returns the position of the first corrupted byte.
-    // RENAME damaged first_corruption
-    pub(crate) fn damaged(&self) -> Option<usize> {
-        self.meant.keys().next().copied()
+    pub(crate) fn first_corruption(&self) -> Option<usize> {
+        self.originals.keys().next().copied()
     }
 
     pub(crate) fn flip_bit(&mut self, position: u64, bit: u8) -> io::Result<()> {
         let place = usize::try_from(position).map_err(io::Error::other)?;
         let byte = self.current.get(place).copied();
-        self.damage(
+        self.corrupt(
             place,
             &[byte.ok_or(io::ErrorKind::UnexpectedEof)? ^ (1 << (bit % 8))],
         );
@@ -262,16 +255,14 @@ impl Content {
     }
 
     /// Corrupts both the current and the durable content.
-    // RENAME damage corrupt
-    pub(crate) fn damage(&mut self, start: usize, bytes: &[u8]) {
+    pub(crate) fn corrupt(&mut self, start: usize, bytes: &[u8]) {
         self.changed_from = self.changed_from.min(start);
-        damage(&mut self.current, &mut self.meant, start, bytes);
-        damage(&mut self.durable, &mut self.durable_meant, start, bytes);
+        corrupt_bytes(&mut self.current, &mut self.originals, start, bytes);
+        corrupt_bytes(&mut self.durable, &mut self.durable_originals, start, bytes);
     }
 }
 
-// RENAME damage corrupt_bytes
-fn damage(there: &mut [u8], meant: &mut Meant, start: usize, bytes: &[u8]) {
+fn corrupt_bytes(there: &mut [u8], meant: &mut OriginalBytes, start: usize, bytes: &[u8]) {
     for ((place, there), &byte) in there.iter_mut().enumerate().skip(start).zip(bytes) {
         let written = *meant.entry(place).or_insert(*there);
         if written == byte {

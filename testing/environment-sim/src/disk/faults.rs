@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::content::Content;
 use super::tree::Tree;
-use super::{DiskFault, DiskOperation, SimDisk, State, parts};
+use super::{DiskFault, DiskOperation, SimDisk, State, path_components};
 
 const EMFILE: i32 = 24;
 
@@ -22,8 +22,7 @@ pub struct DiskDelay {
 
 /// A kind of silent data corruption.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME DiskDamage DiskCorruption
-pub enum DiskDamage {
+pub enum DiskCorruption {
     /// One bit is flipped.
     BitFlip {
         /// The position of the byte.
@@ -43,8 +42,7 @@ pub enum DiskDamage {
     },
 }
 
-// RENAME place to_index
-fn place(position: u64) -> io::Result<usize> {
+fn to_index(position: u64) -> io::Result<usize> {
     usize::try_from(position).map_err(io::Error::other)
 }
 
@@ -58,7 +56,7 @@ pub struct DiskCopy {
 impl State {
     /// Charges the delay of an operation, and fails it if a matching fault was injected.
     pub(super) fn check(&mut self, operation: DiskOperation, path: &str) -> io::Result<()> {
-        self.owed += self.delay.operation;
+        self.pending_delay += self.delay.operation;
         if let (DiskOperation::Write, Some(activity)) = (operation, &mut self.activity) {
             activity.writes += 1;
         }
@@ -97,8 +95,7 @@ impl SimDisk {
     }
 
     /// Removes all pending faults, and resets the delay and capacity.
-    // RENAME forgive clear_faults
-    pub fn forgive(&self) {
+    pub fn clear_faults(&self) {
         let mut state = self.state();
         state.faults.clear();
         state.lacks_descriptors = false;
@@ -115,9 +112,8 @@ impl SimDisk {
     }
 
     /// Takes the accumulated delay of synchronous operations.
-    // RENAME take_owed take_pending_delay
-    pub(crate) fn take_owed(&self) -> Duration {
-        std::mem::take(&mut self.state().owed)
+    pub(crate) fn take_pending_delay(&self) -> Duration {
+        std::mem::take(&mut self.state().pending_delay)
     }
 
     /// Sets the total capacity in bytes.
@@ -126,8 +122,7 @@ impl SimDisk {
     }
 
     /// Sets the capacity so that `bytes` are free.
-    // RENAME set_space set_free_space
-    pub fn set_space(&self, bytes: u64) {
+    pub fn set_free_space(&self, bytes: u64) {
         let mut state = self.state();
         state.capacity = state.used + bytes;
     }
@@ -135,30 +130,29 @@ impl SimDisk {
     /// Flips one bit of a file, whether flushed or not. Fails if the byte does not exist.
     pub fn flip_bit(&self, path: &Path, position: u64, bit: u8) -> io::Result<()> {
         let mut state = self.state();
-        let file = state.tree.file(&parts(path))?;
+        let file = state.tree.file(&path_components(path))?;
         state.contents[file].flip_bit(position, bit)
     }
 
     /// Corrupts a file, whether flushed or not. Fails if the file or range does not exist.
-    // RENAME damage corrupt
-    pub fn damage(&self, path: &Path, damage: &DiskDamage) -> io::Result<()> {
+    pub fn corrupt(&self, path: &Path, damage: &DiskCorruption) -> io::Result<()> {
         let range_of =
-            |range: &Range<u64>| Ok::<_, io::Error>(place(range.start)?..place(range.end)?);
+            |range: &Range<u64>| Ok::<_, io::Error>(to_index(range.start)?..to_index(range.end)?);
         let mut state = self.state();
-        let file = state.tree.file(&parts(path))?;
+        let file = state.tree.file(&path_components(path))?;
         let content = &mut state.contents[file];
         match damage {
-            DiskDamage::BitFlip { position, bit } => content.flip_bit(*position, *bit)?,
-            DiskDamage::LostWrite(range) => {
+            DiskCorruption::BitFlip { position, bit } => content.flip_bit(*position, *bit)?,
+            DiskCorruption::LostWrite(range) => {
                 let range = range_of(range)?;
-                content.damage(range.start, &vec![0; range.len()]);
+                content.corrupt(range.start, &vec![0; range.len()]);
             }
-            DiskDamage::Misdirected { range, to } => {
+            DiskCorruption::Misdirected { range, to } => {
                 let range = range_of(range)?;
                 let written = content.current().get(range.clone());
                 let written = written.ok_or(io::ErrorKind::UnexpectedEof)?.to_vec();
-                content.damage(range.start, &vec![0; range.len()]);
-                content.damage(place(*to)?, &written);
+                content.corrupt(range.start, &vec![0; range.len()]);
+                content.corrupt(to_index(*to)?, &written);
             }
         }
         Ok(())
@@ -166,12 +160,11 @@ impl SimDisk {
 
     /// Returns the path and first corrupted position of each corrupted file.
     #[must_use]
-    // RENAME damaged corrupted_files
-    pub fn damaged(&self) -> Vec<(String, u64)> {
+    pub fn corrupted_files(&self) -> Vec<(String, u64)> {
         let state = self.state();
         let files = state.tree.walk().into_iter();
         let damaged = files.filter_map(|(path, file)| {
-            let place = state.contents[file?].damaged()?;
+            let place = state.contents[file?].first_corruption()?;
             Some((path, place as u64))
         });
         damaged.collect()
@@ -180,11 +173,10 @@ impl SimDisk {
     /// Returns whether a failed flush has left pages that are neither durable nor dirty. Such a
     /// disk must be replaced.
     #[must_use]
-    // RENAME is_falsely_clean has_lost_pages
-    pub fn is_falsely_clean(&self) -> bool {
+    pub fn has_lost_pages(&self) -> bool {
         let state = self.state();
         let mut files = state.tree.walk().into_iter();
-        files.any(|(_, file)| file.is_some_and(|file| state.contents[file].is_falsely_clean()))
+        files.any(|(_, file)| file.is_some_and(|file| state.contents[file].has_lost_pages()))
     }
 
     /// Takes a backup of the disk.
@@ -202,10 +194,13 @@ impl SimDisk {
         let mut state = self.state();
         state.tree = copy.tree.clone();
         state.contents.clone_from(&copy.contents);
-        state.contents.iter_mut().for_each(Content::forget_changes);
+        state
+            .contents
+            .iter_mut()
+            .for_each(Content::mark_all_changed);
         state.boots += 1;
         state.locks.clear();
-        state.recount();
+        state.update_used_bytes();
     }
 
     /// Erases the disk, as if it had been replaced.

@@ -23,8 +23,7 @@ pub struct SimFile {
 
 /// A flush in progress.
 #[derive(Debug)]
-// RENAME Flushing PendingFlush
-pub(crate) struct Flushing {
+pub(crate) struct PendingFlush {
     snapshot: Snapshot,
 }
 
@@ -54,13 +53,13 @@ impl SimFile {
         &self.path
     }
 
-    pub(crate) fn begin_flush(&self) -> Flushing {
-        Flushing {
+    pub(crate) fn begin_flush(&self) -> PendingFlush {
+        PendingFlush {
             snapshot: self.state().contents[self.file].begin_flush(),
         }
     }
 
-    pub(crate) fn end_flush(&self, flushing: Flushing) -> io::Result<()> {
+    pub(crate) fn end_flush(&self, flushing: PendingFlush) -> io::Result<()> {
         let mut state = self.state();
         let checked = state.check(DiskOperation::Flush, &self.path);
         let content = &mut state.contents[self.file];
@@ -72,8 +71,7 @@ impl SimFile {
     }
 
     /// Simulates a torn write by writing a random prefix of `parts`.
-    // RENAME tear write_torn
-    fn tear(&self, state: &mut State, parts: &[&[u8]], mut position: u64) {
+    fn write_torn(&self, state: &mut State, parts: &[&[u8]], mut position: u64) {
         let all = parts.iter().map(|part| part.len() as u64).sum::<u64>();
         let mut left = state.random.below(all + 1);
         for part in parts {
@@ -84,7 +82,7 @@ impl SimFile {
             position += len;
             left -= len;
         }
-        state.recount();
+        state.update_used_bytes();
     }
 
     fn check_space(state: &State, file: usize, end: u64) -> io::Result<()> {
@@ -121,7 +119,7 @@ impl File for SimFile {
     fn write_all_at(&self, parts: &[&[u8]], mut position: u64) -> io::Result<()> {
         let mut state = self.state();
         if let Err(error) = state.check(DiskOperation::Write, &self.path) {
-            self.tear(&mut state, parts, position);
+            self.write_torn(&mut state, parts, position);
             return Err(error);
         }
         for part in parts {
@@ -140,17 +138,17 @@ impl File for SimFile {
         state.check(DiskOperation::Write, &self.path)?;
         Self::check_space(&state, self.file, len)?;
         if len < state.contents[self.file].len() {
-            state.note_shortened(Path::new(&self.path));
+            state.record_truncation(Path::new(&self.path));
         }
         state.contents[self.file].set_len(usize::try_from(len).map_err(io::Error::other)?);
-        state.recount();
+        state.update_used_bytes();
         Ok(())
     }
 
     fn reserve(&self, len: u64) -> io::Result<()> {
         let mut state = self.state();
         state.check(DiskOperation::Write, &self.path)?;
-        state.reserved = state.reserved.max(len);
+        state.max_preallocation = state.max_preallocation.max(len);
         Self::check_space(&state, self.file, len)
     }
 

@@ -15,8 +15,8 @@ use environment::{Disk, DiskUsage, Entry, File, OpenMode};
 
 use crate::Random;
 use content::Content;
-pub use faults::{DiskCopy, DiskDamage, DiskDelay};
-pub(crate) use file::Flushing;
+pub use faults::{DiskCopy, DiskCorruption, DiskDelay};
+pub(crate) use file::PendingFlush;
 pub use file::SimFile;
 use tree::{Child, Tree};
 
@@ -74,8 +74,7 @@ pub(crate) struct State {
     lacks_descriptors: bool,
     delay: DiskDelay,
     /// Accumulated delay of synchronous operations that has not been charged to the process yet.
-    // RENAME owed pending_delay
-    owed: Duration,
+    pending_delay: Duration,
     /// `Some` during [`SimDisk::observe`].
     activity: Option<Activity>,
     /// Chooses where a torn write ends.
@@ -86,16 +85,13 @@ pub(crate) struct State {
     boots: u64,
     mounts: u64,
     /// Number of times that a log segment was truncated, renamed or removed.
-    // RENAME shortened truncation_count
-    shortened: u64,
+    truncation_count: u64,
     /// The largest preallocation so far, in bytes.
-    // RENAME reserved max_preallocation
-    reserved: u64,
+    max_preallocation: u64,
 }
 
 impl State {
-    // RENAME recount update_used_bytes
-    fn recount(&mut self) {
+    fn update_used_bytes(&mut self) {
         self.used = self
             .tree
             .files()
@@ -110,7 +106,7 @@ impl State {
         for file in self.tree.files() {
             self.contents[file].crash(random);
         }
-        self.recount();
+        self.update_used_bytes();
     }
 
     fn record_flush(&mut self, path: &str) {
@@ -119,9 +115,8 @@ impl State {
         }
     }
 
-    // RENAME note_shortened record_truncation
-    fn note_shortened(&mut self, path: &Path) {
-        self.shortened += u64::from(path.extension().is_some_and(|it| it == "log"));
+    fn record_truncation(&mut self, path: &Path) {
+        self.truncation_count += u64::from(path.extension().is_some_and(|it| it == "log"));
     }
 }
 
@@ -143,8 +138,7 @@ impl Default for SimDisk {
     }
 }
 
-// RENAME parts path_components
-fn parts(path: &Path) -> Vec<String> {
+fn path_components(path: &Path) -> Vec<String> {
     path.components()
         .filter_map(|part| match part {
             Component::Normal(name) => Some(name.to_string_lossy().into_owned()),
@@ -174,7 +168,7 @@ impl SimDisk {
             faults: Vec::new(),
             lacks_descriptors: false,
             delay: DiskDelay::default(),
-            owed: Duration::ZERO,
+            pending_delay: Duration::ZERO,
             activity: None,
             random,
             capacity: CAPACITY,
@@ -182,8 +176,8 @@ impl SimDisk {
             locks: Vec::new(),
             boots: 1,
             mounts: 1,
-            shortened: 0,
-            reserved: 0,
+            truncation_count: 0,
+            max_preallocation: 0,
         };
         Self {
             state: Arc::new(Mutex::new(state)),
@@ -232,24 +226,22 @@ impl SimDisk {
     }
 
     /// Calls `look` with the current content of a file. Returns `None` if the file does not exist.
-    // RENAME look_at inspect
-    pub fn look_at<T>(&self, path: &Path, look: impl FnOnce(&[u8]) -> T) -> Option<T> {
+    pub fn inspect<T>(&self, path: &Path, look: impl FnOnce(&[u8]) -> T) -> Option<T> {
         let state = self.state();
-        let file = state.tree.file(&parts(path)).ok()?;
+        let file = state.tree.file(&path_components(path)).ok()?;
         Some(look(state.contents[file].current()))
     }
 
     /// Like [`SimDisk::inspect`], but also passes the lowest position that may have changed since
     /// the last call, so it supports only one observer. Passes the content as it was written,
     /// without injected corruption.
-    // RENAME look_at_changes inspect_changes
-    pub fn look_at_changes<T>(
+    pub fn inspect_changes<T>(
         &self,
         path: &Path,
         look: impl FnOnce(usize, &[u8]) -> T,
     ) -> Option<T> {
         let mut state = self.state();
-        let file = state.tree.file(&parts(path)).ok()?;
+        let file = state.tree.file(&path_components(path)).ok()?;
         let (from, bytes) = state.contents[file].changes();
         Some(look(from, &bytes))
     }
@@ -257,16 +249,14 @@ impl SimDisk {
     /// Returns how many times a log segment was truncated, renamed or removed. A checker can
     /// compare counts to tell whether it must rescan.
     #[must_use]
-    // RENAME shortened truncation_count
-    pub fn shortened(&self) -> u64 {
-        self.state().shortened
+    pub fn truncation_count(&self) -> u64 {
+        self.state().truncation_count
     }
 
     /// Returns the largest preallocation so far, in bytes.
     #[must_use]
-    // RENAME reserved max_preallocation
-    pub fn reserved(&self) -> u64 {
-        self.state().reserved
+    pub fn max_preallocation(&self) -> u64 {
+        self.state().max_preallocation
     }
 
     /// Returns the number of open files plus the number of clones of this disk.
@@ -297,11 +287,11 @@ impl Disk for SimDisk {
         let mut state = self.state();
         let text = text(path);
         state.check(DiskOperation::Open, &text)?;
-        let parts = parts(path);
+        let parts = path_components(path);
         let file = match (state.tree.find(&parts), mode) {
             (Some(Child::File(file)), OpenMode::Truncate) => {
                 state.contents[file].set_len(0);
-                state.recount();
+                state.update_used_bytes();
                 file
             }
             (Some(Child::File(file)), _) => file,
@@ -321,7 +311,7 @@ impl Disk for SimDisk {
 
     fn list(&self, path: &Path) -> io::Result<Vec<Entry>> {
         let state = self.state();
-        let children = state.tree.list(&parts(path))?;
+        let children = state.tree.list(&path_components(path))?;
         let entry = |(name, child)| match child {
             Child::Dir(_) => Entry {
                 name,
@@ -342,45 +332,47 @@ impl Disk for SimDisk {
         if let Some(activity) = &mut state.activity {
             activity.created_directory = true;
         }
-        state.tree.make_dirs(&parts(path))
+        state.tree.make_dirs(&path_components(path))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         let mut state = self.state();
         state.check(DiskOperation::Directory, &text(from))?;
-        state.note_shortened(from);
-        state.tree.rename(&parts(from), &parts(to))?;
-        state.recount();
+        state.record_truncation(from);
+        state
+            .tree
+            .rename(&path_components(from), &path_components(to))?;
+        state.update_used_bytes();
         Ok(())
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
         state.check(DiskOperation::Directory, &text(path))?;
-        state.tree.file(&parts(path))?;
-        state.note_shortened(path);
-        state.tree.remove(&parts(path))?;
-        state.recount();
+        state.tree.file(&path_components(path))?;
+        state.record_truncation(path);
+        state.tree.remove(&path_components(path))?;
+        state.update_used_bytes();
         Ok(())
     }
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
         state.check(DiskOperation::Directory, &text(path))?;
-        state.tree.remove(&parts(path))?;
-        state.recount();
+        state.tree.remove(&path_components(path))?;
+        state.update_used_bytes();
         Ok(())
     }
 
     fn exists(&self, path: &Path) -> bool {
-        self.state().tree.find(&parts(path)).is_some()
+        self.state().tree.find(&path_components(path)).is_some()
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
         state.record_flush(&text(path));
         state.check(DiskOperation::Directory, &text(path))?;
-        state.tree.sync(&parts(path))
+        state.tree.sync(&path_components(path))
     }
 
     fn usage(&self, _path: &Path) -> io::Result<DiskUsage> {

@@ -206,20 +206,20 @@ fn corruption_is_tracked_until_overwritten_or_truncated() {
     disk.write_atomically(path("/f"), &written)
         .expect("written");
     let damage = |damage| {
-        disk.damage(path("/f"), &damage)
+        disk.corrupt(path("/f"), &damage)
             .expect("there is such a range")
     };
     let seen = || {
-        let seen = disk.look_at_changes(path("/f"), |_, bytes| bytes.to_vec());
+        let seen = disk.inspect_changes(path("/f"), |_, bytes| bytes.to_vec());
         seen.expect("there is such a file")
     };
     let read = || disk.read(path("/f")).expect("there");
-    damage(DiskDamage::BitFlip {
+    damage(DiskCorruption::BitFlip {
         position: 3,
         bit: 7,
     });
-    damage(DiskDamage::LostWrite(10..12));
-    damage(DiskDamage::Misdirected {
+    damage(DiskCorruption::LostWrite(10..12));
+    damage(DiskCorruption::Misdirected {
         range: 20..30,
         to: 50,
     });
@@ -229,17 +229,17 @@ fn corruption_is_tracked_until_overwritten_or_truncated() {
         (&read()[20..30], &read()[50..60]),
         (&[0; 10][..], &written[20..30])
     );
-    assert_eq!(disk.damaged(), [("/f".to_owned(), 3)]);
+    assert_eq!(disk.corrupted_files(), [("/f".to_owned(), 3)]);
     // The corruption survives a machine crash.
     disk.crash(Crash::Machine, &mut Random::new(1));
     assert_eq!((seen(), read()[3]), (written.clone(), 3 | 128));
     let file = disk.open(path("/f"), OpenMode::ReadWrite).expect("there");
     file.write_all_at(&[&written[..40]], 0).expect("written");
-    assert_eq!(disk.damaged(), [("/f".to_owned(), 50)]);
+    assert_eq!(disk.corrupted_files(), [("/f".to_owned(), 50)]);
     file.set_len(55).expect("cut");
     assert_eq!(seen(), written[..55]);
     file.set_len(50).expect("cut");
-    assert_eq!(disk.damaged(), []);
+    assert_eq!(disk.corrupted_files(), []);
     assert_eq!(seen(), written[..50]);
 }
 
@@ -251,20 +251,20 @@ fn crash_can_restore_corruption_until_overwrite_is_flushed() {
         disk.write_atomically(path("/f"), &written)
             .expect("written");
         let file = disk.open(path("/f"), OpenMode::ReadWrite).expect("there");
-        disk.damage(path("/f"), &DiskDamage::LostWrite(1000..3000))
+        disk.corrupt(path("/f"), &DiskCorruption::LostWrite(1000..3000))
             .expect("damaged");
         file.write_all_at(&[b"more"], 6000).expect("written");
         file.write_all_at(&[&written[500..3500]], 500)
             .expect("written");
-        assert_eq!(disk.damaged(), []);
+        assert_eq!(disk.corrupted_files(), []);
         if is_flushed {
             file.sync_data().expect("flushed");
         }
         disk.crash(Crash::Machine, &mut Random::new(seed));
-        let seen = disk.look_at_changes(path("/f"), |_, bytes| bytes[..6000].to_vec());
+        let seen = disk.inspect_changes(path("/f"), |_, bytes| bytes[..6000].to_vec());
         assert_eq!(seen.as_ref(), Some(&written), "seed {seed}");
         let is_as_read = disk.read(path("/f")).expect("there")[..6000] == written;
-        assert_eq!(disk.damaged().is_empty(), is_as_read, "seed {seed}");
+        assert_eq!(disk.corrupted_files().is_empty(), is_as_read, "seed {seed}");
         is_as_read
     };
     let back = (0..40).filter(|seed| !after(false, *seed)).count();

@@ -2,17 +2,17 @@
 
 use std::io::IoSlice;
 
-use authentication::Attempt;
+use authentication::SaslClient;
 use bytes::Bytes;
 use codec::framing::{FrameWriter, Outgoing as Next};
 use environment::{Call, CallError, Connections, Event, Response};
-use peers::{CONNECT_RETRY_INTERVAL, NodeLogins, Peer, PeerKey, Want};
+use peers::{CONNECT_RETRY_INTERVAL, NodeCredentials, Peer, PeerAction, PeerKey};
 use types::Instant;
 
-use super::{Happening, Simulation, Stirred};
+use super::{ReadyConnection, SimEvent, Simulation};
 use crate::names::Address;
 use crate::network::Toward;
-use crate::process::{LinkId, NodeId, Outgoing};
+use crate::process::{LinkId, NodeId, OutgoingConnection};
 
 /// Formats the outcome of a call for the trace.
 fn summary(outcome: &Result<Response, CallError>) -> String {
@@ -52,15 +52,16 @@ impl Simulation {
         let peer = running
             .peers
             .entry(key.clone())
-            .or_insert_with(|| Outgoing {
+            .or_insert_with(|| OutgoingConnection {
                 machine: Peer::new(limits, key.endpoint.clone(), versions, now),
                 link: None,
                 dial: 0,
                 address: Address::Current,
-                looks_at: Instant::NEVER,
+                next_poll_at: Instant::NEVER,
             });
         peer.machine.call(now, call);
-        self.stirred.push_back(Stirred::Peer(id, key));
+        self.ready_connections
+            .push_back(ReadyConnection::Peer(id, key));
     }
 
     /// Closes the selected connections and fails their calls.
@@ -79,39 +80,39 @@ impl Simulation {
             if let Some(link) = link {
                 self.send(link, Toward::Server, None);
             }
-            self.stirred.push_back(Stirred::Peer(id, key));
+            self.ready_connections
+                .push_back(ReadyConnection::Peer(id, key));
         }
     }
 
-    fn peer(&mut self, id: NodeId, key: &PeerKey) -> Option<&mut Outgoing> {
+    fn peer(&mut self, id: NodeId, key: &PeerKey) -> Option<&mut OutgoingConnection> {
         self.node(id)?.peers.get_mut(key)
     }
 
-    // RENAME look_at_peer poll_peer
-    pub(super) fn look_at_peer(&mut self, id: NodeId, key: &PeerKey) {
+    pub(super) fn poll_peer(&mut self, id: NodeId, key: &PeerKey) {
         let (at, now) = (self.now, self.instant_of(id.process));
         let Some(peer) = self.peer(id, key) else {
             return;
         };
-        if peer.looks_at <= at {
-            peer.looks_at = Instant::NEVER;
+        if peer.next_poll_at <= at {
+            peer.next_poll_at = Instant::NEVER;
         }
         peer.machine.on_deadline(now);
         loop {
             let Some(peer) = self.peer(id, key) else {
                 return;
             };
-            match peer.machine.want(now) {
-                Want::Wait => break,
-                Want::LogIn => {
-                    if let Some(login) = self.begin_login(id, key)
+            match peer.machine.next_action(now) {
+                PeerAction::Wait => break,
+                PeerAction::Reauthenticate => {
+                    if let Some(login) = self.sasl_client(id, key)
                         && let Some(peer) = self.peer(id, key)
                     {
-                        peer.machine.log_in(now, login);
+                        peer.machine.authenticate(now, login);
                     }
                 }
-                Want::Dial => self.dial(id, key),
-                Want::Hang => {
+                PeerAction::Dial => self.dial(id, key),
+                PeerAction::Close => {
                     peer.dial += 1;
                     if let Some(link) = peer.link.take() {
                         self.send(link, Toward::Server, None);
@@ -127,25 +128,25 @@ impl Simulation {
             let name = self.name(id);
             self.trace
                 .line(at, &format_args!("{name} call {} {line}", call.0));
-            self.deliver_response(id, key.lane, Event::Called(call, outcome));
+            self.deliver_response(id, key.lane, Event::CallCompleted(call, outcome));
         }
         self.send_from_peer(id, key);
         let Some(peer) = self.peer(id, key) else {
             return;
         };
-        if peer.machine.is_forgettable(now) {
+        if peer.machine.is_expired(now) {
             if let Some(running) = self.node(id) {
                 running.peers.remove(key);
             }
             return;
         }
         let deadline = peer.machine.deadline();
-        let deadline = self.moment_of(id.process, deadline);
+        let deadline = self.to_simulation_time(id.process, deadline);
         if let Some(peer) = self.peer(id, key)
-            && deadline < peer.looks_at
+            && deadline < peer.next_poll_at
         {
-            peer.looks_at = deadline;
-            self.schedule(deadline, Happening::LookAtPeer(id, key.clone()));
+            peer.next_poll_at = deadline;
+            self.schedule(deadline, SimEvent::PollPeer(id, key.clone()));
         }
     }
 
@@ -186,8 +187,8 @@ impl Simulation {
         peer.dial += 1;
         peer.address = address;
         let happening = match address {
-            Address::Missing => Happening::DialEnded(id, key.clone(), peer.dial, None),
-            Address::Current | Address::Cached => Happening::Dialled(id, key.clone(), peer.dial),
+            Address::Missing => SimEvent::DialEnded(id, key.clone(), peer.dial, None),
+            Address::Current | Address::Cached => SimEvent::DialArrived(id, key.clone(), peer.dial),
         };
         let at = resolved_at + self.settings.network.delay(&mut self.random);
         self.schedule(at, happening);
@@ -195,8 +196,7 @@ impl Simulation {
 
     /// Handles a connection attempt at its destination. It is accepted, refused, or dropped because
     /// of a network partition or a machine that is down.
-    // RENAME on_dialled on_dial_arrived
-    pub(super) fn on_dialled(&mut self, id: NodeId, key: PeerKey, dial: u64) {
+    pub(super) fn on_dial_arrived(&mut self, id: NodeId, key: PeerKey, dial: u64) {
         if self.peer(id, &key).is_none_or(|peer| peer.dial != dial) {
             return;
         }
@@ -206,7 +206,7 @@ impl Simulation {
             .or_else(|| self.machine_of(&key));
         if let Some(host) = host {
             let is_cut = [Toward::Server, Toward::Client]
-                .map(|toward| self.cuts.holds(id.process, host, toward));
+                .map(|toward| self.route_faults.is_blocked(id.process, host, toward));
             let is_cut = is_cut.contains(&true);
             if is_cut || !self.process(host).machine_is_up {
                 return self.retry_dial(id, key, dial);
@@ -227,13 +227,13 @@ impl Simulation {
         let line = format_args!("{name} dials {}:{}: {link:?}", there.host, there.port);
         self.trace.line(self.now, &line);
         let at = self.now + self.settings.network.delay(&mut self.random);
-        self.schedule(at, Happening::DialEnded(id, key, dial, link));
+        self.schedule(at, SimEvent::DialEnded(id, key, dial, link));
     }
 
     /// Repeats a connection attempt that got no response, as the real driver does.
     fn retry_dial(&mut self, id: NodeId, key: PeerKey, dial: u64) {
         let at = self.now + CONNECT_RETRY_INTERVAL;
-        self.schedule(at, Happening::Dialled(id, key, dial));
+        self.schedule(at, SimEvent::DialArrived(id, key, dial));
     }
 
     /// Returns the running node that listens on a peer's endpoint.
@@ -272,7 +272,7 @@ impl Simulation {
         let alive = link.filter(|link| self.links.contains_key(link));
         let login = alive
             .filter(|link| !self.is_local(*link))
-            .and_then(|_| self.begin_login(id, key));
+            .and_then(|_| self.sasl_client(id, key));
         match self.peer(id, key).filter(|peer| peer.dial == dial) {
             Some(peer) => {
                 match (link, alive) {
@@ -286,7 +286,8 @@ impl Simulation {
                     }
                     _ => peer.machine.on_dial_failed(&CallError::Disconnected),
                 }
-                self.stirred.push_back(Stirred::Peer(id, key.clone()));
+                self.ready_connections
+                    .push_back(ReadyConnection::Peer(id, key.clone()));
             }
             None => {
                 if let Some(link) = alive {
@@ -302,24 +303,22 @@ impl Simulation {
     }
 
     /// Starts a SASL exchange, or returns `None` if the process has no credentials.
-    // RENAME begin_login sasl_client
-    fn begin_login(&mut self, id: NodeId, key: &PeerKey) -> Option<Attempt> {
-        let logins = self.process(id.process).logins.clone();
-        if logins == NodeLogins::default() {
+    fn sasl_client(&mut self, id: NodeId, key: &PeerKey) -> Option<SaslClient> {
+        let logins = self.process(id.process).credentials.clone();
+        if logins == NodeCredentials::default() {
             return None;
         }
         let mut random = [0; 18];
         for byte in &mut random {
             *byte = self.random.next_u64().to_le_bytes()[0];
         }
-        logins.begin(key.role, &random)
+        logins.sasl_client(key.role, &random)
     }
 
     /// Sets the credentials with which a process authenticates to others.
-    // RENAME log_in_with set_credentials
-    pub fn log_in_with(&mut self, process: crate::ProcessId, logins: NodeLogins) {
+    pub fn set_credentials(&mut self, process: crate::ProcessId, logins: NodeCredentials) {
         if let Some(process) = self.processes.get_mut(process.0) {
-            process.logins = logins;
+            process.credentials = logins;
         }
     }
 
@@ -345,6 +344,7 @@ impl Simulation {
                 peer.machine.on_disconnected();
             }
         }
-        self.stirred.push_back(Stirred::Peer(client, key.clone()));
+        self.ready_connections
+            .push_back(ReadyConnection::Peer(client, key.clone()));
     }
 }

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use super::Simulation;
 use crate::process::LinkId;
-use crate::{DiskCopy, DiskDamage, DiskDelay, DiskFault, NameServer, NetworkSettings, ProcessId};
+use crate::{
+    DiskCopy, DiskCorruption, DiskDelay, DiskFault, NameServer, NetworkSettings, ProcessId,
+};
 
 impl Simulation {
     /// Replaces the network's latency and fault rates.
@@ -19,7 +21,7 @@ impl Simulation {
         let until = self.now + duration;
         let process = self.process_mut(id);
         process.busy_until = process.busy_until.max(until);
-        self.cut_from_ensemble(id, until);
+        self.partition_from_zookeeper(id, until);
         self.trace.line(
             self.now,
             &format_args!("{} pauses for {duration:?}", self.processes[id.0].name),
@@ -31,11 +33,11 @@ impl Simulation {
         let now = self.now;
         let process = self.process_mut(id);
         process.busy_until = now;
-        let waits = !process.held.is_empty();
+        let waits = !process.queued_events.is_empty();
         self.trace
             .line(now, &format_args!("{} goes on", self.processes[id.0].name));
         if waits {
-            self.schedule(now, super::Happening::Resume(id));
+            self.schedule(now, super::SimEvent::Resume(id));
         }
     }
 
@@ -53,11 +55,10 @@ impl Simulation {
 
     /// Partitions the network in one direction. Data sent from `from` to `to` is held until the
     /// partition heals.
-    // RENAME cut partition_one_way
-    pub fn cut(&mut self, from: ProcessId, to: ProcessId) {
+    pub fn partition_one_way(&mut self, from: ProcessId, to: ProcessId) {
         self.trace
             .line(self.now, &format_args!("cut {from} -> {to}"));
-        self.cuts.cut(from, to);
+        self.route_faults.partition(from, to);
     }
 
     /// Drops all traffic on the connections that `client` opens to `server`, as a firewall rule does, until [`Self::heal`].
@@ -65,7 +66,7 @@ impl Simulation {
     pub fn block_connections(&mut self, client: ProcessId, server: ProcessId) {
         self.trace
             .line(self.now, &format_args!("block {client} => {server}"));
-        self.cuts.block(client, server);
+        self.route_faults.block(client, server);
     }
 
     /// Limits the bandwidth from one process to another until [`Self::heal`]. Their connections share it.
@@ -79,7 +80,8 @@ impl Simulation {
             self.now,
             &format_args!("limit {from} -> {to} to {bytes_per_second} B/s"),
         );
-        self.cuts.limit(from, to, bytes_per_second);
+        self.route_faults
+            .limit_bandwidth(from, to, bytes_per_second);
     }
 
     /// Drops large messages to a process until [`Self::heal`], as an MTU black hole does. Each one silences its connection.
@@ -88,7 +90,7 @@ impl Simulation {
             self.now,
             &format_args!("{to} receives at most {bytes_max} bytes at once"),
         );
-        self.cuts.limit_size(to, bytes_max);
+        self.route_faults.limit_size(to, bytes_max);
     }
 
     /// Silences the open connections between a process and all others for good, as a router that loses its state does.
@@ -112,20 +114,19 @@ impl Simulation {
     }
 
     /// Heals a one-way partition and delivers the held data.
-    // RENAME heal_way heal_one_way
-    pub fn heal_way(&mut self, from: ProcessId, to: ProcessId) {
+    pub fn heal_one_way(&mut self, from: ProcessId, to: ProcessId) {
         self.trace
             .line(self.now, &format_args!("heal {from} -> {to}"));
-        self.cuts.heal_way(from, to);
-        self.release();
+        self.route_faults.heal_one_way(from, to);
+        self.release_held_packets();
     }
 
     /// Removes all partitions, blocks and limits, and delivers the held data.
     pub fn heal(&mut self) {
         self.trace.line(self.now, &format_args!("heal"));
         self.expedite_limited_routes();
-        self.cuts.heal();
-        self.release();
+        self.route_faults.heal();
+        self.release_held_packets();
     }
 
     /// Resets all connections between two processes.
@@ -145,7 +146,7 @@ impl Simulation {
         for link in links {
             self.break_link(link);
         }
-        self.settle();
+        self.poll_ready_connections();
     }
 
     /// Offsets the wall clock of a process by `error_ms`.
@@ -191,22 +192,21 @@ impl Simulation {
             self.now,
             &format_args!("disk of {id}: space for {space} bytes"),
         );
-        self.process(id).disk.set_space(space);
+        self.process(id).disk.set_free_space(space);
     }
 
     /// Corrupts a file on a process's disk. Fails if the file or range does not exist.
-    // RENAME damage corrupt_file
-    pub fn damage(
+    pub fn corrupt_file(
         &mut self,
         id: ProcessId,
         path: &Path,
-        damage: &DiskDamage,
+        damage: &DiskCorruption,
     ) -> std::io::Result<()> {
         self.trace.line(
             self.now,
             &format_args!("disk of {id}: {} has {damage:?}", path.display()),
         );
-        self.process(id).disk.damage(path, damage)
+        self.process(id).disk.corrupt(path, damage)
     }
 
     /// Restores a backup of a process's disk. Panics if the process is running.

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use environment::{Event, File, Job, JobId};
 
-use super::threads::Operations;
-use super::{Happening, Simulation, Thread, Trigger};
+use super::threads::OperationCounts;
+use super::{SimEvent, Simulation, Thread, Trigger};
 use crate::SimFile;
-use crate::disk::Flushing;
+use crate::disk::PendingFlush;
 use crate::process::NodeId;
 
 /// Asynchronous work in progress.
 pub(crate) enum DiskWork {
-    Flush(Vec<(Arc<dyn File>, Option<Flushing>)>),
+    Flush(Vec<(Arc<dyn File>, Option<PendingFlush>)>),
     Job(Arc<dyn Job>),
     /// The continuation of an [`environment::Output::Defer`].
     Deferred,
@@ -46,7 +46,7 @@ impl DiskWork {
 
 impl Simulation {
     pub(super) fn begin_flush(&mut self, id: NodeId, job: JobId, files: Vec<Arc<dyn File>>) {
-        let operations = Operations {
+        let operations = OperationCounts {
             writes: 0,
             flushes: files.len(),
         };
@@ -59,7 +59,7 @@ impl Simulation {
             .collect();
         let work = DiskWork::Flush(flushing);
         if self.takes_time(id, operations) {
-            self.wait_for_disk(id, operations, None, Happening::Ran(id, job, work));
+            self.wait_for_disk(id, operations, None, SimEvent::DiskWorkDone(id, job, work));
         } else {
             self.begin_disk_work(id, job, work);
         }
@@ -67,7 +67,10 @@ impl Simulation {
 
     /// Completes an [`environment::Output::Defer`] at the current time.
     pub(super) fn defer(&mut self, id: NodeId, job: JobId) {
-        self.schedule(self.now, Happening::Ran(id, job, DiskWork::Deferred));
+        self.schedule(
+            self.now,
+            SimEvent::DiskWorkDone(id, job, DiskWork::Deferred),
+        );
     }
 
     pub(super) fn begin_disk_work(&mut self, id: NodeId, job: JobId, work: DiskWork) {
@@ -77,7 +80,7 @@ impl Simulation {
             _ => self.process(id.process).disk.delay().flush,
         };
         let at = self.now + slower + self.random.between(least, most);
-        self.schedule(at, Happening::Ran(id, job, work));
+        self.schedule(at, SimEvent::DiskWorkDone(id, job, work));
     }
 
     pub(super) fn end_disk_work(&mut self, id: NodeId, job: JobId, work: DiskWork) {
@@ -89,17 +92,20 @@ impl Simulation {
         if thread == Thread::Job
             && let Some(queue) = self.job_queue(id)
         {
-            return queue.push(Happening::Ran(id, job, work));
+            return queue.push(SimEvent::DiskWorkDone(id, job, work));
         }
         let (result, activity) = self.process(id.process).disk.observe(|| work.run());
         let name = self.name(id);
         let went = if result.is_ok() { "" } else { ", in vain" };
         self.trace
             .line(self.now, &format_args!("{name} flushed {}{went}", job.0));
-        let (event, operations) = (Event::Ran(job, result), Operations::of(&activity));
+        let (event, operations) = (
+            Event::JobCompleted(job, result),
+            OperationCounts::of(&activity),
+        );
         // A flush has already waited for the disk latency, before it took effect.
         if thread != Thread::Flush && self.takes_time(id, operations) {
-            let completion = Happening::Deliver(id, thread, Trigger::Completion, event);
+            let completion = SimEvent::Deliver(id, thread, Trigger::Completion, event);
             let blocks = (thread == Thread::Job).then_some(thread);
             self.wait_for_disk(id, operations, blocks, completion);
         } else {

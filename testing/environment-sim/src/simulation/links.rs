@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use environment::{ConnectionId, ConnectionInfo, Event, LoginState};
+use environment::{AuthenticationState, ConnectionId, ConnectionInfo, Event};
 use peers::PeerKey;
 use server::Connection;
 use types::Instant;
 
 use super::calls::drain;
-use super::{Happening, Simulation, Stirred};
-use crate::network::{Direction, Parcel, Toward, route};
+use super::{ReadyConnection, SimEvent, Simulation};
+use crate::network::{Direction, Packet, Toward, route};
 use crate::process::{Link, LinkId, NodeId};
 use crate::{Crash, ProcessId};
 
@@ -41,9 +41,9 @@ impl Simulation {
                 .find(|listener| listener.endpoint == key.endpoint)
         });
         let login = match listener.is_some_and(|listener| listener.has_sasl) {
-            _ if client.process == server.process => LoginState::OwnProcess,
-            true => LoginState::Missing,
-            false => LoginState::NotNeeded,
+            _ if client.process == server.process => AuthenticationState::OwnProcess,
+            true => AuthenticationState::Pending,
+            false => AuthenticationState::NotNeeded,
         };
         let info = ConnectionInfo {
             login,
@@ -66,10 +66,10 @@ impl Simulation {
             unread: Vec::new(),
             to_server: Direction::default(),
             to_client: Direction::default(),
-            looks_at: Instant::NEVER,
+            next_poll_at: Instant::NEVER,
         };
         self.links.insert(id, link);
-        self.stirred.push_back(Stirred::Link(id));
+        self.ready_connections.push_back(ReadyConnection::Link(id));
         id
     }
 
@@ -93,7 +93,7 @@ impl Simulation {
         let (size, receiver) = (bytes.as_ref().map_or(0, Bytes::len), link.route(toward).1);
         let stalls = !same_process
             && (self.random.chance(network.stall_per_million)
-                || self.cuts.is_too_large(receiver, size));
+                || self.route_faults.is_too_large(receiver, size));
         let direction = link.direction(toward);
         if stalls && !direction.is_silent {
             direction.is_silent = true;
@@ -113,9 +113,9 @@ impl Simulation {
             Some(bytes) => network
                 .split(bytes, &mut self.random)
                 .into_iter()
-                .map(Parcel::Bytes)
+                .map(Packet::Bytes)
                 .collect(),
-            None => vec![Parcel::End],
+            None => vec![Packet::End],
         };
         for parcel in parcels {
             self.dispatch(id, toward, parcel);
@@ -123,16 +123,16 @@ impl Simulation {
     }
 
     /// Schedules the delivery of a packet, splitting it further if the bandwidth is limited.
-    pub(super) fn dispatch(&mut self, id: LinkId, toward: Toward, parcel: Parcel) {
+    pub(super) fn dispatch(&mut self, id: LinkId, toward: Toward, parcel: Packet) {
         match (self.time_per_byte(id, toward), parcel) {
-            (Some(time_per_byte), Parcel::Bytes(mut bytes)) => {
+            (Some(time_per_byte), Packet::Bytes(mut bytes)) => {
                 while !bytes.is_empty() {
                     let packet = bytes.split_to(bytes.len().min(PACKET_BYTES));
                     let duration = time_per_byte * u32::try_from(packet.len()).unwrap_or(u32::MAX);
                     if let Some(link) = self.links.get_mut(&id) {
                         link.direction(toward).occupy(self.now, duration);
                     }
-                    self.schedule_arrival(id, toward, Parcel::Bytes(packet));
+                    self.schedule_arrival(id, toward, Packet::Bytes(packet));
                 }
             }
             (_, parcel) => self.schedule_arrival(id, toward, parcel),
@@ -145,7 +145,7 @@ impl Simulation {
     /// sent, and keeps that share.
     fn time_per_byte(&self, id: LinkId, toward: Toward) -> Option<Duration> {
         let route = self.links.get(&id)?.route(toward);
-        let bytes_per_second = self.cuts.bandwidth(route)?;
+        let bytes_per_second = self.route_faults.bandwidth(route)?;
         let is_busy = |link: &Link| {
             (link.route(Toward::Server) == route && link.to_server.is_busy(self.now))
                 || (link.route(Toward::Client) == route && link.to_client.is_busy(self.now))
@@ -162,13 +162,13 @@ impl Simulation {
     pub(super) fn expedite_limited_routes(&mut self) {
         let mut scheduled = std::mem::take(&mut self.heap).into_vec();
         for std::cmp::Reverse(next) in &mut scheduled {
-            let (id, toward) = match next.happening {
-                Happening::ToServer(id, _) => (id, Toward::Server),
-                Happening::ToClient(id, _) => (id, Toward::Client),
+            let (id, toward) = match next.event {
+                SimEvent::ToServer(id, _) => (id, Toward::Server),
+                SimEvent::ToClient(id, _) => (id, Toward::Client),
                 _ => continue,
             };
             if let Some(link) = self.links.get_mut(&id)
-                && self.cuts.bandwidth(link.route(toward)).is_some()
+                && self.route_faults.bandwidth(link.route(toward)).is_some()
             {
                 link.direction(toward).drain_by(self.now);
                 next.at = self.now;
@@ -177,22 +177,22 @@ impl Simulation {
         self.heap = scheduled.into();
     }
 
-    fn schedule_arrival(&mut self, id: LinkId, toward: Toward, parcel: Parcel) {
+    fn schedule_arrival(&mut self, id: LinkId, toward: Toward, parcel: Packet) {
         let Some(link) = self.links.get_mut(&id) else {
             return;
         };
         let direction = link.direction(toward);
         let at = direction.arrival(self.now + self.settings.network.delay(&mut self.random));
         let happening = match toward {
-            Toward::Server => Happening::ToServer(id, parcel),
-            Toward::Client => Happening::ToClient(id, parcel),
+            Toward::Server => SimEvent::ToServer(id, parcel),
+            Toward::Client => SimEvent::ToClient(id, parcel),
         };
         self.schedule(at, happening);
     }
 
     /// Breaks a connection so that the client sees it close while its request is still delivered.
     fn break_for_client(&mut self, id: LinkId, bytes: Option<Bytes>) {
-        for parcel in bytes.map(Parcel::Bytes).into_iter().chain([Parcel::End]) {
+        for parcel in bytes.map(Packet::Bytes).into_iter().chain([Packet::End]) {
             self.dispatch(id, Toward::Server, parcel);
         }
         if let Some(link) = self.links.get_mut(&id) {
@@ -208,7 +208,7 @@ impl Simulation {
         if let Some(link) = self.links.get_mut(&id) {
             link.closed = true;
             let server = link.server;
-            self.dispatch(id, Toward::Client, Parcel::End);
+            self.dispatch(id, Toward::Client, Packet::End);
             self.on(server, Event::Disconnected(ConnectionId(id)));
         }
     }
@@ -252,12 +252,16 @@ impl Simulation {
     }
 
     /// Returns the packet if it can be delivered. Otherwise queues it until the partition heals.
-    // RENAME hold hold_if_partitioned
-    fn hold(&mut self, id: LinkId, toward: Toward, parcel: Parcel) -> Option<Parcel> {
+    fn hold_if_partitioned(
+        &mut self,
+        id: LinkId,
+        toward: Toward,
+        parcel: Packet,
+    ) -> Option<Packet> {
         let link = self.links.get_mut(&id)?;
         let is_cut = self
-            .cuts
-            .holds(link.client.process, link.server.process, toward);
+            .route_faults
+            .is_blocked(link.client.process, link.server.process, toward);
         let direction = link.direction(toward);
         if is_cut || !direction.held.is_empty() {
             direction.held.push_back(parcel);
@@ -267,8 +271,7 @@ impl Simulation {
     }
 
     /// Sends the held packets on routes that are no longer partitioned.
-    // RENAME release release_held_packets
-    pub(super) fn release(&mut self) {
+    pub(super) fn release_held_packets(&mut self) {
         let ids: Vec<LinkId> = self.links.keys().copied().collect();
         for id in ids {
             for toward in [Toward::Server, Toward::Client] {
@@ -276,8 +279,8 @@ impl Simulation {
                     continue;
                 };
                 if self
-                    .cuts
-                    .holds(link.client.process, link.server.process, toward)
+                    .route_faults
+                    .is_blocked(link.client.process, link.server.process, toward)
                 {
                     continue;
                 }
@@ -288,8 +291,8 @@ impl Simulation {
         }
     }
 
-    pub(super) fn on_to_server(&mut self, id: LinkId, parcel: Parcel) {
-        let Some(parcel) = self.hold(id, Toward::Server, parcel) else {
+    pub(super) fn on_to_server(&mut self, id: LinkId, parcel: Packet) {
+        let Some(parcel) = self.hold_if_partitioned(id, Toward::Server, parcel) else {
             return;
         };
         let Some(link) = self.links.get_mut(&id) else {
@@ -298,7 +301,7 @@ impl Simulation {
         let (server, client, key) = (link.server, link.client, link.key.clone());
         match parcel {
             _ if link.closed => {}
-            Parcel::Bytes(bytes) => {
+            Packet::Bytes(bytes) => {
                 link.unread.extend_from_slice(&bytes);
                 if self.node(server).is_none() {
                     // A restarted machine does not know the connection and resets it.
@@ -308,17 +311,17 @@ impl Simulation {
                     }
                     return;
                 }
-                self.stirred.push_back(Stirred::Link(id));
+                self.ready_connections.push_back(ReadyConnection::Link(id));
             }
-            Parcel::End => {
+            Packet::End => {
                 self.links.remove(&id);
                 self.on(server, Event::Disconnected(ConnectionId(id)));
             }
         }
     }
 
-    pub(super) fn on_to_client(&mut self, id: LinkId, parcel: Parcel) {
-        let Some(parcel) = self.hold(id, Toward::Client, parcel) else {
+    pub(super) fn on_to_client(&mut self, id: LinkId, parcel: Packet) {
+        let Some(parcel) = self.hold_if_partitioned(id, Toward::Client, parcel) else {
             return;
         };
         let Some(link) = self.links.get(&id) else {
@@ -334,8 +337,8 @@ impl Simulation {
             return;
         }
         match parcel {
-            Parcel::Bytes(bytes) => self.deliver_to_client(id, client, &key, Some(&bytes)),
-            Parcel::End => {
+            Packet::Bytes(bytes) => self.deliver_to_client(id, client, &key, Some(&bytes)),
+            Packet::End => {
                 self.links.remove(&id);
                 self.deliver_to_client(id, client, &key, None);
             }
@@ -344,16 +347,15 @@ impl Simulation {
 
     /// Lets the server side read, handle requests and send responses until it makes no more
     /// progress.
-    // RENAME look_at_link poll_link
-    pub(super) fn look_at_link(&mut self, id: LinkId) {
+    pub(super) fn poll_link(&mut self, id: LinkId) {
         loop {
             let at = self.now;
             let Some(link) = self.links.get_mut(&id) else {
                 return;
             };
             let server = link.server;
-            if link.looks_at <= at {
-                link.looks_at = Instant::NEVER;
+            if link.next_poll_at <= at {
+                link.next_poll_at = Instant::NEVER;
             }
             let now = self.instant_of(server.process);
             let Some(link) = self.links.get_mut(&id) else {
@@ -370,7 +372,7 @@ impl Simulation {
                 progress = true;
                 let info = link.machine.info().clone();
                 let name = self.name(server);
-                let digest = self.remember(id, &bytes);
+                let digest = self.record_request(id, &bytes);
                 self.trace.line(
                     at,
                     &format_args!(
@@ -383,7 +385,7 @@ impl Simulation {
                     return;
                 }
                 self.handle_request(server, &info, request, bytes);
-                if self.queue_if_blocked(&Stirred::Link(id)) {
+                if self.queue_if_blocked(&ReadyConnection::Link(id)) {
                     return;
                 }
             }
@@ -402,14 +404,14 @@ impl Simulation {
                 let deadline = link.machine.deadline();
                 if !link.unread.is_empty() && link.machine.waits_for_memory() {
                     let waker = self.memory_waiters.waker(id);
-                    self.process(server.process).budget.wake_later(&waker);
+                    self.process(server.process).budget.register_waker(&waker);
                 }
-                let deadline = self.moment_of(server.process, deadline);
+                let deadline = self.to_simulation_time(server.process, deadline);
                 if let Some(link) = self.links.get_mut(&id)
-                    && deadline < link.looks_at
+                    && deadline < link.next_poll_at
                 {
-                    link.looks_at = deadline;
-                    self.schedule(deadline, Happening::LookAtLink(id));
+                    link.next_poll_at = deadline;
+                    self.schedule(deadline, SimEvent::PollLink(id));
                 }
                 return;
             }
@@ -419,7 +421,7 @@ impl Simulation {
     /// Resumes reading on the links for which request memory may have become available.
     pub(super) fn wake_memory_waiters(&mut self) {
         while let Some(link) = self.memory_waiters.pop_woken() {
-            self.schedule(self.now, Happening::LookAtLink(link));
+            self.schedule(self.now, SimEvent::PollLink(link));
         }
     }
 

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use peers::{KnownVersions, NodeLogins};
+use peers::{NodeCredentials, VersionCache};
 use server::Budget;
 use types::Instant;
 
-use super::{Happening, Simulation, Threads};
+use super::{SimEvent, Simulation, Threads};
 use crate::process::{LinkId, NodeId, Process, RunningNode};
-use crate::{Crash, NodeSpec, Ports, ProcessId, SimClock, SimDisk, SimEntropy};
+use crate::{Crash, NodeSpec, ProcessId, SimClock, SimDisk, SimEntropy, SimEnvironment};
 
 impl Simulation {
     /// Adds a machine with an empty disk. Its process is not started yet.
@@ -24,23 +24,22 @@ impl Simulation {
             run: 0,
             machine_is_up: true,
             busy_until: Instant(0),
-            held: VecDeque::new(),
-            resumes: false,
+            queued_events: VecDeque::new(),
+            is_resume_scheduled: false,
             threads: Threads::default(),
             slowness: Duration::ZERO,
             budget: Arc::new(Budget::new(self.settings.request_bytes_in_flight_max)),
             exited: None,
-            logins: NodeLogins::default(),
+            credentials: NodeCredentials::default(),
         });
         ProcessId(self.processes.len() - 1)
     }
 
     /// Returns the environment in which to create the nodes of a process.
-    // RENAME ports environment
-    pub fn ports(&mut self, id: ProcessId) -> Ports {
+    pub fn environment(&mut self, id: ProcessId) -> SimEnvironment {
         let entropy = SimEntropy::new(self.random.fork(id.0 as u64));
         let process = self.process(id);
-        Ports {
+        SimEnvironment {
             clock: process.clock.clone(),
             disk: process.disk.clone(),
             entropy,
@@ -56,7 +55,7 @@ impl Simulation {
         let budget = Arc::new(Budget::new(self.settings.request_bytes_in_flight_max));
         let firsts: Vec<_> = nodes
             .iter_mut()
-            .map(|spec| std::mem::take(&mut spec.first))
+            .map(|spec| std::mem::take(&mut spec.initial_outputs))
             .collect();
         let now = self.now;
         let process = self.process_mut(id);
@@ -73,9 +72,9 @@ impl Simulation {
                 node: spec.node,
                 listeners: spec.listeners,
                 due: Instant::NEVER,
-                ticked: (Instant(0), 0),
+                last_tick: (Instant(0), 0),
                 peers: BTreeMap::new(),
-                versions: KnownVersions::default(),
+                versions: VersionCache::default(),
                 is_stopping: false,
                 stopped: false,
             })
@@ -89,10 +88,10 @@ impl Simulation {
                 run,
                 node,
             };
-            self.schedule(now, Happening::Tick(node));
+            self.schedule(now, SimEvent::Tick(node));
             self.execute(node, first);
         }
-        self.settle();
+        self.poll_ready_connections();
     }
 
     /// Crashes a process or its whole machine.
@@ -101,11 +100,10 @@ impl Simulation {
             self.now,
             &format_args!("{} crashes: {crash:?}", self.processes[id.0].name),
         );
-        self.end(id, crash);
+        self.terminate(id, crash);
     }
 
-    // RENAME end terminate
-    pub(super) fn end(&mut self, id: ProcessId, crash: Crash) {
+    pub(super) fn terminate(&mut self, id: ProcessId, crash: Crash) {
         let links: Vec<LinkId> = self
             .links
             .iter()
@@ -116,7 +114,7 @@ impl Simulation {
             // The kernel closes the sockets of a dead process, but a dead machine sends nothing.
             self.drop_end(link, id, crash);
         }
-        self.vanish_from_ensemble(id);
+        self.crash_zookeeper_clients(id);
         let mut random = self.random.fork(0x000c_4a54);
         let now = self.now;
         let process = self.process_mut(id);
@@ -125,7 +123,7 @@ impl Simulation {
         process.busy_until = now;
         process.machine_is_up = crash == Crash::Process;
         process.disk.crash(crash, &mut random);
-        self.settle();
+        self.poll_ready_connections();
     }
 
     /// Asks a node to shut down. `node` is its index in the list passed to [`Self::start`].
@@ -139,7 +137,7 @@ impl Simulation {
         let name = self.name(node);
         self.trace
             .line(self.now, &format_args!("{name} is asked to stop"));
-        self.schedule(self.now, Happening::Stop(node));
+        self.schedule(self.now, SimEvent::Stop(node));
     }
 
     /// Returns whether a node has completed its shutdown or is not running.

@@ -6,27 +6,24 @@ use peers::PeerKey;
 
 use super::Simulation;
 use crate::ProcessId;
-use crate::network::{Parcel, Toward};
+use crate::network::{Packet, Toward};
 use crate::process::{LinkId, NodeId};
 
 /// A request that a server has received.
-// RENAME Arrived RecordedRequest
-pub(super) struct Arrived {
+pub(super) struct RecordedRequest {
     client: ProcessId,
     key: PeerKey,
     bytes: Bytes,
 }
 
 /// Maximum number of recorded requests.
-// RENAME ARRIVED_MAX RECORDED_REQUESTS_MAX
-const ARRIVED_MAX: usize = 32;
+const RECORDED_REQUESTS_MAX: usize = 32;
 /// A run number that no process has, so that the response is discarded.
 const NO_RUN: u64 = u64::MAX;
 
 impl Simulation {
     /// Records a request if its API may be repeated. Returns the request's digest.
-    // RENAME remember record_request
-    pub(super) fn remember(&mut self, id: LinkId, bytes: &Bytes) -> u64 {
+    pub(super) fn record_request(&mut self, id: LinkId, bytes: &Bytes) -> u64 {
         let digest = crate::trace::digest(0, bytes);
         let code = bytes.first_chunk().map(|code| i16::from_be_bytes(*code));
         let Some(link) = self.links.get(&id) else {
@@ -37,11 +34,12 @@ impl Simulation {
             return digest;
         }
         let (client, key) = (link.client.process, link.key.clone());
-        if self.arrived.len() == ARRIVED_MAX {
-            self.arrived.pop_front();
+        if self.recent_requests.len() == RECORDED_REQUESTS_MAX {
+            self.recent_requests.pop_front();
         }
         let bytes = bytes.clone();
-        self.arrived.push_back(Arrived { client, key, bytes });
+        self.recent_requests
+            .push_back(RecordedRequest { client, key, bytes });
         digest
     }
 
@@ -49,8 +47,8 @@ impl Simulation {
     /// the number of requests sent.
     pub fn repeat_requests(&mut self) -> usize {
         let mut count = 0;
-        let arrived = std::mem::take(&mut self.arrived);
-        for Arrived { client, key, bytes } in &arrived {
+        let arrived = std::mem::take(&mut self.recent_requests);
+        for RecordedRequest { client, key, bytes } in &arrived {
             let Some(server) = self.listener_of(key) else {
                 continue;
             };
@@ -64,10 +62,10 @@ impl Simulation {
             let mut frame = BytesMut::with_capacity(bytes.len() + 4);
             frame.extend_from_slice(&len.to_be_bytes());
             frame.extend_from_slice(bytes);
-            self.dispatch(link, Toward::Server, Parcel::Bytes(frame.freeze()));
+            self.dispatch(link, Toward::Server, Packet::Bytes(frame.freeze()));
             count += 1;
         }
-        self.arrived = arrived;
+        self.recent_requests = arrived;
         self.trace
             .line(self.now, &format_args!("{count} requests come once more"));
         count

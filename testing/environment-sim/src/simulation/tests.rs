@@ -21,15 +21,14 @@ mod network_faults;
 const PATH: &str = "/data/register";
 
 /// The last job ID, and the responses that are waiting for their flush.
-// RENAME Parked PendingResponses
-type Parked = (u64, BTreeMap<u64, (RequestId, Bytes)>);
+type PendingResponses = (u64, BTreeMap<u64, (RequestId, Bytes)>);
 
 /// Appends eight bytes of each request to a file. Responds after a flush, or immediately if
 /// `flushes` is false.
 struct Register {
     disk: SimDisk,
     flushes: bool,
-    state: Mutex<Parked>,
+    state: Mutex<PendingResponses>,
 }
 
 fn open(disk: &SimDisk) -> Arc<dyn File> {
@@ -69,16 +68,16 @@ impl Node for Register {
 
     fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
         match event {
-            Event::Ran(ticket, Ok(())) => {
+            Event::JobCompleted(ticket, Ok(())) => {
                 if let Some((id, answer)) =
                     self.state.lock().expect("not poisoned").1.remove(&ticket.0)
                 {
                     out.push(Output::Reply(id, Reply::Now(Frame::from(answer))));
                 }
             }
-            Event::Ran(_, Err(error)) => out.push(Output::Exit(error.to_string())),
+            Event::JobCompleted(_, Err(error)) => out.push(Output::Exit(error.to_string())),
             Event::Stop => out.push(Output::Stopped),
-            Event::Called(..) | Event::Disconnected(_) | Event::Ensemble(_) => {}
+            Event::CallCompleted(..) | Event::Disconnected(_) | Event::Zookeeper(_) => {}
         }
     }
 
@@ -86,8 +85,7 @@ impl Node for Register {
 }
 
 #[derive(Default)]
-// RENAME Written ClientStats
-struct Written {
+struct ClientStats {
     next: u64,
     acknowledged: BTreeSet<u64>,
     errors: BTreeMap<String, u32>,
@@ -95,7 +93,7 @@ struct Written {
 
 /// Writes consecutive numbers, three at a time.
 struct Client {
-    written: Arc<Mutex<Written>>,
+    written: Arc<Mutex<ClientStats>>,
 }
 
 impl Client {
@@ -115,7 +113,7 @@ impl Client {
             },
             role: environment::Role::Broker,
             lane: environment::Lane::Client(0),
-            question: Arc::new(Frame::from(Bytes::from(request))),
+            request: Arc::new(Frame::from(Bytes::from(request))),
             deadline: now.instant + Duration::from_secs(1),
         }));
     }
@@ -134,7 +132,7 @@ impl Node for Client {
     }
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
-        if let Event::Called(id, outcome) = event {
+        if let Event::CallCompleted(id, outcome) = event {
             let mut written = self.written.lock().expect("not poisoned");
             match outcome {
                 Ok(answer) => {
@@ -156,12 +154,12 @@ impl Node for Client {
 struct History {
     simulation: Simulation,
     register: ProcessId,
-    written: Arc<Mutex<Written>>,
+    written: Arc<Mutex<ClientStats>>,
 }
 
 fn start_register(simulation: &mut Simulation, register: ProcessId, flushes: bool) {
     let node = Register {
-        disk: simulation.ports(register).disk,
+        disk: simulation.environment(register).disk,
         flushes,
         state: Mutex::default(),
     };
@@ -180,7 +178,7 @@ fn start_register(simulation: &mut Simulation, register: ProcessId, flushes: boo
         vec![NodeSpec {
             name: "node",
             node: Arc::new(node),
-            first: Vec::new(),
+            initial_outputs: Vec::new(),
             listeners,
         }],
     );
@@ -201,7 +199,7 @@ fn history(seed: u64, flushes: bool, crash: Crash) -> History {
     });
     let register = simulation.add_process("register");
     let client = simulation.add_process("client");
-    let written = Arc::new(Mutex::new(Written::default()));
+    let written = Arc::new(Mutex::new(ClientStats::default()));
     start_register(&mut simulation, register, flushes);
     let node = Client {
         written: written.clone(),
@@ -211,14 +209,14 @@ fn history(seed: u64, flushes: bool, crash: Crash) -> History {
         vec![NodeSpec {
             name: "client",
             node: Arc::new(node),
-            first: Vec::new(),
+            initial_outputs: Vec::new(),
             listeners: Vec::new(),
         }],
     );
     for round in 0..3 {
         simulation.run_for(Duration::from_millis(400));
         match round {
-            0 => simulation.cut(register, client),
+            0 => simulation.partition_one_way(register, client),
             1 => simulation.pause(register, Duration::from_millis(700)),
             _ => {}
         }
@@ -345,7 +343,7 @@ fn exit_after_failed_flush_is_recorded_in_trace() {
         vec![NodeSpec {
             name: "client",
             node: Arc::new(node),
-            first: Vec::new(),
+            initial_outputs: Vec::new(),
             listeners: Vec::new(),
         }],
     );
@@ -363,8 +361,7 @@ fn exit_after_failed_flush_is_recorded_in_trace() {
 }
 
 /// Starts a register and a client and calls `run`. Returns the number of calls with each outcome.
-// RENAME scene count_outcomes
-fn scene(
+fn count_outcomes(
     network: NetworkSettings,
     run: impl FnOnce(&mut Simulation, ProcessId, ProcessId),
 ) -> BTreeMap<String, u32> {
@@ -375,7 +372,7 @@ fn scene(
     });
     let register = simulation.add_process("register");
     let client = simulation.add_process("client");
-    let written = Arc::new(Mutex::new(Written::default()));
+    let written = Arc::new(Mutex::new(ClientStats::default()));
     start_register(&mut simulation, register, true);
     let node = Client {
         written: written.clone(),
@@ -385,7 +382,7 @@ fn scene(
         vec![NodeSpec {
             name: "client",
             node: Arc::new(node),
-            first: Vec::new(),
+            initial_outputs: Vec::new(),
             listeners: Vec::new(),
         }],
     );
@@ -405,7 +402,7 @@ fn stalled_connections_and_hung_dials_time_out() {
         stall_per_million: 20_000,
         ..NetworkSettings::default()
     };
-    let seen = scene(stalls, |simulation, _, _| {
+    let seen = count_outcomes(stalls, |simulation, _, _| {
         simulation.run_for(Duration::from_secs(60))
     });
     assert!(
@@ -417,7 +414,7 @@ fn stalled_connections_and_hung_dials_time_out() {
         hang_per_million: 1_000_000,
         ..NetworkSettings::default()
     };
-    let seen = scene(hangs, |simulation, _, _| {
+    let seen = count_outcomes(hangs, |simulation, _, _| {
         simulation.run_for(Duration::from_secs(30))
     });
     assert!(
@@ -428,7 +425,7 @@ fn stalled_connections_and_hung_dials_time_out() {
         refuse_per_million: 1_000_000,
         ..NetworkSettings::default()
     };
-    let seen = scene(refuses, |simulation, _, _| {
+    let seen = count_outcomes(refuses, |simulation, _, _| {
         simulation.run_for(Duration::from_secs(3))
     });
     assert!(seen["Refused"] > 5 && seen["acknowledged"] == 0, "{seen:?}");
@@ -436,10 +433,10 @@ fn stalled_connections_and_hung_dials_time_out() {
 
 #[test]
 fn dial_succeeds_within_a_second_after_a_partition_heals() {
-    let seen = scene(
+    let seen = count_outcomes(
         NetworkSettings::default(),
         |simulation, register, client| {
-            simulation.cut(client, register);
+            simulation.partition_one_way(client, register);
             simulation.run_for(Duration::from_secs(4));
             simulation.heal();
             simulation.run_for(Duration::from_secs(1));
@@ -450,16 +447,16 @@ fn dial_succeeds_within_a_second_after_a_partition_heals() {
 
 #[test]
 fn one_way_partition_holds_responses_until_healed() {
-    let seen = scene(
+    let seen = count_outcomes(
         NetworkSettings::default(),
         |simulation, register, client| {
             simulation.run_for(Duration::from_millis(500));
-            simulation.cut(register, client);
+            simulation.partition_one_way(register, client);
             simulation.run_for(Duration::from_millis(50));
             let size = |simulation: &Simulation| {
                 let content = simulation
                     .disk(register)
-                    .look_at(Path::new(PATH), <[u8]>::len);
+                    .inspect(Path::new(PATH), <[u8]>::len);
                 content.expect("there")
             };
             let before = size(simulation);
@@ -469,7 +466,7 @@ fn one_way_partition_holds_responses_until_healed() {
                 before,
                 "the client waits for its responses"
             );
-            simulation.heal_way(register, client);
+            simulation.heal_one_way(register, client);
             simulation.run_for(Duration::from_millis(500));
             assert!(size(simulation) > before);
         },
@@ -479,14 +476,14 @@ fn one_way_partition_holds_responses_until_healed() {
 
 #[test]
 fn slow_process_or_disk_reduces_throughput() {
-    let fast = scene(NetworkSettings::default(), |simulation, _, _| {
+    let fast = count_outcomes(NetworkSettings::default(), |simulation, _, _| {
         simulation.run_for(Duration::from_secs(5));
     });
-    let slow = scene(NetworkSettings::default(), |simulation, register, _| {
+    let slow = count_outcomes(NetworkSettings::default(), |simulation, register, _| {
         simulation.set_slowness(register, Duration::from_millis(20));
         simulation.run_for(Duration::from_secs(5));
     });
-    let disk = scene(NetworkSettings::default(), |simulation, register, _| {
+    let disk = count_outcomes(NetworkSettings::default(), |simulation, register, _| {
         let delay = DiskDelay {
             operation: Duration::from_millis(10),
             flush: Duration::from_millis(10),
@@ -508,7 +505,7 @@ fn broken_connections_reorder_but_never_duplicate_requests() {
         ..NetworkSettings::default()
     };
     let mut unknown = (0, 0);
-    let seen = scene(breaks, |simulation, register, client| {
+    let seen = count_outcomes(breaks, |simulation, register, client| {
         simulation.run_for(Duration::from_secs(120));
         simulation.break_links(client, register);
         simulation.run_for(Duration::from_secs(2));

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use environment::{ConnectionInfo, Event, Lane, Node, Output, Reply, RequestId};
 use types::{Instant, Now};
 
-use super::{Happening, Simulation, Stirred};
+use super::{ReadyConnection, SimEvent, Simulation};
 use crate::ProcessId;
 use crate::disk::Activity;
 use crate::process::NodeId;
@@ -63,7 +63,7 @@ impl DiskLatency {
         Self { write, flush }
     }
 
-    fn total(self, operations: Operations) -> Duration {
+    fn total(self, operations: OperationCounts) -> Duration {
         let times = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         self.write * times(operations.writes) + self.flush * times(operations.flushes)
     }
@@ -105,13 +105,12 @@ pub struct BlockingFlush {
 
 /// The number of disk operations to wait for.
 #[derive(Clone, Copy)]
-// RENAME Operations OperationCounts
-pub(super) struct Operations {
+pub(super) struct OperationCounts {
     pub(super) writes: usize,
     pub(super) flushes: usize,
 }
 
-impl Operations {
+impl OperationCounts {
     pub(super) fn of(activity: &Activity) -> Self {
         Self {
             writes: activity.writes,
@@ -123,9 +122,9 @@ impl Operations {
 /// Work that continues when disk operations have completed.
 struct DiskWait {
     until: Instant,
-    operations: Operations,
+    operations: OperationCounts,
     blocks: Option<Thread>,
-    then: Happening,
+    then: SimEvent,
 }
 
 /// The state of the threads of one process.
@@ -135,7 +134,7 @@ pub(crate) struct Threads {
     next_wait: u64,
     waits: BTreeMap<u64, DiskWait>,
     /// The blocked threads, each with its queued work.
-    blocked: BTreeMap<Thread, Vec<Happening>>,
+    blocked: BTreeMap<Thread, Vec<SimEvent>>,
 }
 
 impl Threads {
@@ -161,7 +160,7 @@ impl Simulation {
             ends.push((wait.until, *number));
         }
         for (until, number) in ends {
-            self.schedule(until, Happening::DiskWaitEnded(id, number));
+            self.schedule(until, SimEvent::DiskWaitEnded(id, number));
         }
     }
 
@@ -185,7 +184,7 @@ impl Simulation {
         &mut self,
         id: NodeId,
         thread: Thread,
-    ) -> Option<&mut Vec<Happening>> {
+    ) -> Option<&mut Vec<SimEvent>> {
         if self.process(id.process).threads.blocked.is_empty() {
             return None;
         }
@@ -195,16 +194,16 @@ impl Simulation {
     }
 
     /// Returns the queue of the job thread if it is blocked. A controller's jobs run there too.
-    pub(super) fn job_queue(&mut self, id: NodeId) -> Option<&mut Vec<Happening>> {
+    pub(super) fn job_queue(&mut self, id: NodeId) -> Option<&mut Vec<SimEvent>> {
         let threads = &mut self.process_mut(id.process).threads;
         threads.blocked.get_mut(&Thread::Job)
     }
 
     /// Queues the work on a connection if its thread is blocked, and returns whether it did.
-    pub(super) fn queue_if_blocked(&mut self, stirred: &Stirred) -> bool {
+    pub(super) fn queue_if_blocked(&mut self, stirred: &ReadyConnection) -> bool {
         let (id, thread) = match stirred {
-            Stirred::Peer(id, key) => (*id, lane_thread(key.lane)),
-            Stirred::Link(link) => match self.links.get(link) {
+            ReadyConnection::Peer(id, key) => (*id, lane_thread(key.lane)),
+            ReadyConnection::Link(link) => match self.links.get(link) {
                 Some(link) => (link.server, Thread::Request),
                 None => return false,
             },
@@ -213,8 +212,8 @@ impl Simulation {
             return false;
         };
         queue.push(match stirred {
-            Stirred::Peer(id, key) => Happening::LookAtPeer(*id, key.clone()),
-            Stirred::Link(link) => Happening::LookAtLink(*link),
+            ReadyConnection::Peer(id, key) => SimEvent::PollPeer(*id, key.clone()),
+            ReadyConnection::Link(link) => SimEvent::PollLink(*link),
         });
         true
     }
@@ -222,7 +221,7 @@ impl Simulation {
     /// Delivers an event on a thread, as soon as that thread is free.
     pub(super) fn deliver(&mut self, id: NodeId, thread: Thread, trigger: Trigger, event: Event) {
         if let Some(queue) = self.blocked_queue(id, thread) {
-            return queue.push(Happening::Deliver(id, thread, trigger, event));
+            return queue.push(SimEvent::Deliver(id, thread, trigger, event));
         }
         self.enter(id, thread, trigger, |node, now, out| {
             node.on(now, event, out);
@@ -281,7 +280,7 @@ impl Simulation {
         thread: Thread,
         trigger: Trigger,
         call: impl FnOnce(&dyn Node, Now, &mut Vec<Output>) -> T,
-    ) -> Option<(T, Vec<Output>, Operations)> {
+    ) -> Option<(T, Vec<Output>, OperationCounts)> {
         let now = self.local_now(id);
         let running = self.node(id)?;
         running.is_stopping |= trigger == Trigger::Stop;
@@ -289,7 +288,7 @@ impl Simulation {
         let mut out = Vec::new();
         let disk = &self.process(id.process).disk;
         let (result, activity) = disk.observe(|| call(&*node, now, &mut out));
-        let operations = Operations::of(&activity);
+        let operations = OperationCounts::of(&activity);
         let exits = || out.iter().any(|it| matches!(it, Output::Exit(_)));
         if !activity.flushed.is_empty() && !is_stopping && !exits() {
             self.blocking_flushes.insert(BlockingFlush {
@@ -303,16 +302,22 @@ impl Simulation {
         Some((result, out, operations))
     }
 
-    fn execute_after(&mut self, id: NodeId, thread: Thread, waited: Operations, out: Vec<Output>) {
+    fn execute_after(
+        &mut self,
+        id: NodeId,
+        thread: Thread,
+        waited: OperationCounts,
+        out: Vec<Output>,
+    ) {
         if self.takes_time(id, waited) {
             let thread = self.thread_of(id, thread);
-            self.wait_for_disk(id, waited, Some(thread), Happening::Execute(id, out));
+            self.wait_for_disk(id, waited, Some(thread), SimEvent::Execute(id, out));
         } else {
             self.execute(id, out);
         }
     }
 
-    pub(super) fn takes_time(&self, id: NodeId, operations: Operations) -> bool {
+    pub(super) fn takes_time(&self, id: NodeId, operations: OperationCounts) -> bool {
         let latency = self.process(id.process).threads.latency;
         !latency.total(operations).is_zero()
     }
@@ -321,9 +326,9 @@ impl Simulation {
     pub(super) fn wait_for_disk(
         &mut self,
         id: NodeId,
-        operations: Operations,
+        operations: OperationCounts,
         blocks: Option<Thread>,
-        then: Happening,
+        then: SimEvent,
     ) {
         let now = self.now;
         let threads = &mut self.process_mut(id.process).threads;
@@ -341,7 +346,7 @@ impl Simulation {
             then,
         };
         threads.waits.insert(number, wait);
-        self.schedule(until, Happening::DiskWaitEnded(id.process, number));
+        self.schedule(until, SimEvent::DiskWaitEnded(id.process, number));
     }
 
     pub(super) fn end_disk_wait(&mut self, id: ProcessId, number: u64) {
@@ -352,7 +357,7 @@ impl Simulation {
         };
         let queued = wait.blocks.and_then(|it| threads.blocked.remove(&it));
         for happening in std::iter::once(wait.then).chain(queued.into_iter().flatten()) {
-            self.happen(happening, Some(id));
+            self.handle_event(happening, Some(id));
         }
     }
 }

@@ -5,7 +5,7 @@ use records::{AppendLimits, Batch, BatchBuilder, Compression};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use super::Target;
-use crate::damage::{Random, crc, damage};
+use crate::mutation::{Random, crc, mutate};
 
 /// Maximum decompressed size of a batch.
 const INFLATED_BYTES_MAX: u64 = 1 << 20;
@@ -14,16 +14,15 @@ const NOW: Timestamp = Timestamp(1_700_000_000_000);
 pub(super) const BATCHES: Target = Target {
     name: "batches",
     about: "record batches with every compression codec",
-    make,
-    read,
+    generate,
+    parse,
     bytes_per_byte: 16,
     // A zstd decoder may allocate an 8 MiB window, and each batch is decompressed three times.
-    bytes_beside: 48 << 20,
+    base_bytes: 48 << 20,
 };
 
-// RENAME make generate
-fn make(random: &mut Random) -> Vec<u8> {
-    let codec = *random.one_of(&Compression::ALL);
+fn generate(random: &mut Random) -> Vec<u8> {
+    let codec = *random.choose(&Compression::ALL);
     let mut builder = BatchBuilder::new(Offset(0)).compression(codec);
     if random.below(2) == 0 {
         builder = builder.producer(ProducerId(7), ProducerEpoch(1), 3);
@@ -34,7 +33,7 @@ fn make(random: &mut Random) -> Vec<u8> {
         builder.append(time, Some(b"key"), Some(&value), &[(b"h", None)]);
     }
     let mut bytes = builder.build().to_vec();
-    damage(random, &mut bytes);
+    mutate(random, &mut bytes);
     // Fix the length, magic and CRC, or the parser would reject the batch before reading its
     // records.
     if random.below(4) > 0 && bytes.len() > 61 {
@@ -47,8 +46,7 @@ fn make(random: &mut Random) -> Vec<u8> {
     bytes
 }
 
-// RENAME read parse
-fn read(input: &Bytes) -> bool {
+fn parse(input: &Bytes) -> bool {
     for batch in Batch::split_lenient(input.clone()) {
         drop(batch);
     }

@@ -4,24 +4,24 @@ use bytes::Bytes;
 use settings::{JaasFile, LoginModule};
 
 use super::Target;
-use crate::damage::{Random, damage};
+use crate::mutation::{Random, mutate};
 
 pub(super) const JAAS: Target = Target {
     name: "jaas",
     about: "login modules in sasl.jaas.config and in JAAS files",
-    make: |random| corrupt_one_of(random, &JAAS_TEXTS.map(str::as_bytes)),
-    read: read_jaas,
+    generate: |random| corrupt_one_of(random, &JAAS_TEXTS.map(str::as_bytes)),
+    parse: read_jaas,
     bytes_per_byte: 256,
-    bytes_beside: 16 << 10,
+    base_bytes: 16 << 10,
 };
 
 pub(super) const JKS: Target = Target {
     name: "jks",
     about: "Java's key stores and trust stores",
-    make: |random| corrupt_one_of(random, &JKS_STORES),
-    read: read_jks,
+    generate: |random| corrupt_one_of(random, &JKS_STORES),
+    parse: read_jks,
     bytes_per_byte: 64,
-    bytes_beside: 64 << 10,
+    base_bytes: 64 << 10,
 };
 
 const JAAS_TEXTS: [&str; 3] = [
@@ -36,8 +36,8 @@ const JKS_STORES: [&[u8]; 2] = [
 ];
 
 fn corrupt_one_of(random: &mut Random, valid: &[&[u8]]) -> Vec<u8> {
-    let mut bytes = random.one_of(valid).to_vec();
-    damage(random, &mut bytes);
+    let mut bytes = random.choose(valid).to_vec();
+    mutate(random, &mut bytes);
     bytes
 }
 

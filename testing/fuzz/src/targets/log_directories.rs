@@ -20,7 +20,7 @@ use types::{
 };
 
 use super::Target;
-use crate::damage::{Random, damage};
+use crate::mutation::{Random, mutate};
 
 const ROOT: &str = "/data";
 const NOW: Now = Now {
@@ -33,19 +33,19 @@ const BATCHES: i64 = 30;
 pub(super) const CLOSED: Target = Target {
     name: "closed-log-directories",
     about: "a log directory that was closed cleanly",
-    make: |random| make(random, closed()),
-    read,
+    generate: |random| generate(random, closed_files()),
+    parse: check_directory,
     bytes_per_byte: 64,
-    bytes_beside: 64 << 20,
+    base_bytes: 64 << 20,
 };
 
 pub(super) const KILLED: Target = Target {
     name: "killed-log-directories",
     about: "a log directory whose process was killed",
-    make: |random| make(random, killed()),
-    read,
+    generate: |random| generate(random, killed_files()),
+    parse: check_directory,
     bytes_per_byte: 64,
-    bytes_beside: 64 << 20,
+    base_bytes: 64 << 20,
 };
 
 /// File paths and contents.
@@ -57,16 +57,14 @@ enum Shutdown {
     Killed,
 }
 
-// RENAME closed closed_files
-fn closed() -> &'static Files {
+fn closed_files() -> &'static Files {
     static VALID: OnceLock<Files> = OnceLock::new();
-    VALID.get_or_init(|| whole(Shutdown::Clean))
+    VALID.get_or_init(|| build_directory(Shutdown::Clean))
 }
 
-// RENAME killed killed_files
-fn killed() -> &'static Files {
+fn killed_files() -> &'static Files {
     static VALID: OnceLock<Files> = OnceLock::new();
-    VALID.get_or_init(|| whole(Shutdown::Killed))
+    VALID.get_or_init(|| build_directory(Shutdown::Killed))
 }
 
 fn partition() -> TopicPartition {
@@ -114,8 +112,7 @@ fn append(log: &mut PartitionLog, number: i64, epoch: i32) -> Result<(), LogErro
 }
 
 /// Builds an intact log directory with several segments, leader epochs and producers.
-// RENAME whole build_directory
-fn whole(shutdown: Shutdown) -> Files {
+fn build_directory(shutdown: Shutdown) -> Files {
     let disk = SimDisk::new();
     let built = open(&disk).and_then(|(directory, mut log)| {
         for number in 0..BATCHES {
@@ -143,20 +140,19 @@ fn whole(shutdown: Shutdown) -> Files {
         .files_below(root)
         .into_iter()
         .map(|name| root.join(name));
-    let files = paths.filter_map(|path| Some((path.clone(), disk.look_at(&path, <[u8]>::to_vec)?)));
+    let files = paths.filter_map(|path| Some((path.clone(), disk.inspect(&path, <[u8]>::to_vec)?)));
     files.filter(|(path, _)| !path.ends_with(".lock")).collect()
 }
 
 /// Corrupts or removes one to three files, and serializes the directory.
-// RENAME make generate
-fn make(random: &mut Random, whole: &Files) -> Vec<u8> {
+fn generate(random: &mut Random, whole: &Files) -> Vec<u8> {
     let mut files = whole.clone();
     for _ in 0..=random.below(3) {
         let position = random.below(files.len());
         if random.below(8) == 0 {
             files.remove(position);
         } else {
-            damage(random, &mut files[position].1);
+            mutate(random, &mut files[position].1);
         }
     }
     let mut input = Vec::new();
@@ -191,8 +187,7 @@ fn unpack(mut input: &[u8]) -> Option<SimDisk> {
     Some(disk)
 }
 
-// RENAME read check_directory
-fn read(input: &Bytes) -> bool {
+fn check_directory(input: &Bytes) -> bool {
     let Some(disk) = unpack(input) else {
         return false;
     };
@@ -263,7 +258,7 @@ fn read_all(log: &mut PartitionLog, start: Offset, end: Offset) {
         };
         let outcome = match log.read(&request) {
             Ok(outcome) => outcome,
-            Err(LogError::Damaged { offsets, .. }) => {
+            Err(LogError::Corrupt { offsets, .. }) => {
                 // The range starts at the read position or after a gap.
                 assert!(
                     offsets.end > from,

@@ -6,25 +6,24 @@ use bytes::Bytes;
 use codec::Reader;
 use metadata::Record;
 
-use super::{Target, golden};
-use crate::damage::{Random, damage};
+use super::{Target, parse_golden_file};
+use crate::mutation::{Random, mutate};
 
 pub(super) const RECORDS: Target = Target {
     name: "metadata-records",
     about: "records of the metadata log",
-    make,
-    read,
+    generate,
+    parse,
     // These records come from the local disk or a controller, so they are decoded as trusted input.
     bytes_per_byte: 64,
-    bytes_beside: 256 << 10,
+    base_bytes: 256 << 10,
 };
 
 /// Returns valid records that Kafka serialized, with frames added.
-// RENAME whole valid_records
-fn whole() -> &'static [Vec<u8>] {
+fn valid_records() -> &'static [Vec<u8>] {
     static VALID: OnceLock<Vec<Vec<u8>>> = OnceLock::new();
     VALID.get_or_init(|| {
-        let lines = golden(include_str!(
+        let lines = parse_golden_file(include_str!(
             "../../../../crates/formats/metadata/tests/golden.txt"
         ));
         let framed = lines.into_iter().filter_map(|(name, version, body)| {
@@ -39,15 +38,13 @@ fn whole() -> &'static [Vec<u8>] {
     })
 }
 
-// RENAME make generate
-fn make(random: &mut Random) -> Vec<u8> {
-    let mut bytes = random.one_of(whole()).clone();
-    damage(random, &mut bytes);
+fn generate(random: &mut Random) -> Vec<u8> {
+    let mut bytes = random.choose(valid_records()).clone();
+    mutate(random, &mut bytes);
     bytes
 }
 
-// RENAME read parse
-fn read(input: &Bytes) -> bool {
+fn parse(input: &Bytes) -> bool {
     let Ok(record) = Record::decode(input.clone()) else {
         return false;
     };

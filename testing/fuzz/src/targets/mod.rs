@@ -12,7 +12,7 @@ mod znodes;
 
 use bytes::Bytes;
 
-use crate::damage::Random;
+use crate::mutation::Random;
 
 /// A parser, or a component that uses several.
 pub(crate) struct Target {
@@ -20,16 +20,13 @@ pub(crate) struct Target {
     /// Description for the help text.
     pub(crate) about: &'static str,
     /// Generates a corrupt input.
-    // RENAME make generate
-    pub(crate) make: fn(&mut Random) -> Vec<u8>,
+    pub(crate) generate: fn(&mut Random) -> Vec<u8>,
     /// Parses an input and returns whether it was accepted. Panics if an invariant is violated.
-    // RENAME read parse
-    pub(crate) read: fn(&Bytes) -> bool,
+    pub(crate) parse: fn(&Bytes) -> bool,
     /// Allocation limit per input byte.
     pub(crate) bytes_per_byte: usize,
     /// Allocation limit in addition to the part that depends on the input size.
-    // RENAME bytes_beside base_bytes
-    pub(crate) bytes_beside: usize,
+    pub(crate) base_bytes: usize,
 }
 
 pub(crate) const TARGETS: [&Target; 14] = [
@@ -50,8 +47,7 @@ pub(crate) const TARGETS: [&Target; 14] = [
 ];
 
 /// Parses a golden file, whose lines consist of a name, a version and hexadecimal bytes.
-// RENAME golden parse_golden_file
-pub(crate) fn golden(text: &'static str) -> Vec<(&'static str, i16, Vec<u8>)> {
+pub(crate) fn parse_golden_file(text: &'static str) -> Vec<(&'static str, i16, Vec<u8>)> {
     let digit = |pair: &[u8]| {
         let pair = std::str::from_utf8(pair).unwrap_or_default();
         u8::from_str_radix(pair, 16).unwrap_or_default()

@@ -10,24 +10,24 @@ use ring::signature::{Ed25519KeyPair, KeyPair as _};
 use types::Timestamp;
 
 use super::Target;
-use crate::damage::{Random, damage};
+use crate::mutation::{Random, mutate};
 
 pub(super) const TOKENS: Target = Target {
     name: "jwt",
     about: "OAuth tokens, corrupted before or after they are signed",
-    make: make_token,
-    read: read_token,
+    generate: make_token,
+    parse: read_token,
     bytes_per_byte: 128,
-    bytes_beside: 64 << 10,
+    base_bytes: 64 << 10,
 };
 
 pub(super) const KEY_SETS: Target = Target {
     name: "key-sets",
     about: "the public keys of an authorization server",
-    make: make_key_set,
-    read: read_key_set,
+    generate: make_key_set,
+    parse: read_key_set,
     bytes_per_byte: 256,
-    bytes_beside: 256 << 10,
+    base_bytes: 256 << 10,
 };
 
 const PUBLISHED_KEYS: &str =
@@ -75,11 +75,11 @@ fn sign(parts: &[Vec<u8>; 2]) -> Vec<u8> {
 fn make_token(random: &mut Random) -> Vec<u8> {
     let mut parts = [HEADER, CLAIMS].map(|part| part.as_bytes().to_vec());
     if let Some(part) = parts.get_mut(random.below(3)) {
-        damage(random, part);
+        mutate(random, part);
         return sign(&parts);
     }
     let mut token = sign(&parts);
-    damage(random, &mut token);
+    mutate(random, &mut token);
     token
 }
 
@@ -95,15 +95,15 @@ fn make_key_set(random: &mut Random) -> Vec<u8> {
         .lines()
         .filter(|line| line.contains("\"kid\""));
     let key = random
-        .one_of(&keys.collect::<Vec<_>>())
+        .choose(&keys.collect::<Vec<_>>())
         .trim_end_matches(',');
     let mut bytes = format!("{{\"keys\":[{key}]}}").into_bytes();
     if random.below(2) == 0 {
-        damage(random, &mut bytes);
+        mutate(random, &mut bytes);
     } else {
         let start = random.below(bytes.len());
         let end = bytes.len().min(start + random.below(9));
-        let replacement = std::iter::repeat_n(*random.one_of(b"A_/="), random.below(9));
+        let replacement = std::iter::repeat_n(*random.choose(b"A_/="), random.below(9));
         bytes.splice(start..end, replacement);
     }
     bytes

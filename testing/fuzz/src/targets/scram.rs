@@ -4,21 +4,21 @@ use std::num::NonZeroU32;
 use std::sync::LazyLock;
 
 use authentication::{
-    Attempt, Bearer, Credentials, DelegationToken, Exchange, Hash, ITERATIONS_MIN, Mechanism,
-    ScramKeys, Secret, Step, Users,
+    Bearer, CredentialStore, Credentials, DelegationToken, Hash, ITERATIONS_MIN, Mechanism,
+    SaslClient, SaslServer, ScramKeys, Secret, Step,
 };
 use bytes::Bytes;
 
 use super::Target;
-use crate::damage::{Random, damage};
+use crate::mutation::{Random, mutate};
 
 pub(super) const SCRAM: Target = Target {
     name: "scram",
     about: "SCRAM messages of clients and servers",
-    make,
-    read,
+    generate,
+    parse,
     bytes_per_byte: 64,
-    bytes_beside: 64 << 10,
+    base_bytes: 64 << 10,
 };
 
 const HASH: Hash = Hash::Sha256;
@@ -27,12 +27,12 @@ const PASSWORD: &str = "secret";
 
 struct OneUser(ScramKeys);
 
-impl Users for OneUser {
+impl CredentialStore for OneUser {
     fn has_password(&self, _: &str, _: &str) -> bool {
         false
     }
 
-    fn scram(&self, _: Hash, user: &str) -> Option<ScramKeys> {
+    fn scram_keys(&self, _: Hash, user: &str) -> Option<ScramKeys> {
         (user == USER).then(|| self.0.clone())
     }
 
@@ -40,15 +40,15 @@ impl Users for OneUser {
         None
     }
 
-    fn bearer(&self, _: &str) -> Result<Bearer, String> {
+    fn validate_bearer_token(&self, _: &str) -> Result<Bearer, String> {
         Err("not enabled".to_owned())
     }
 }
 
 static USERS: LazyLock<OneUser> = LazyLock::new(|| {
     let iterations = NonZeroU32::new(ITERATIONS_MIN).expect("not zero");
-    let salted = HASH.salted(PASSWORD, b"salt", iterations);
-    OneUser(ScramKeys::of_salted(
+    let salted = HASH.salt_password(PASSWORD, b"salt", iterations);
+    OneUser(ScramKeys::from_salted_password(
         HASH,
         &salted,
         b"salt".to_vec(),
@@ -59,49 +59,57 @@ static USERS: LazyLock<OneUser> = LazyLock::new(|| {
 /// The messages of a successful authentication, in order.
 static TRANSCRIPT: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| {
     let (mut client, mut server) = peers();
-    let (mut transcript, mut next) = (Vec::new(), Some(client.first()));
+    let (mut transcript, mut next) = (Vec::new(), Some(client.initial_response()));
     while let Some(request) = next {
-        let (Step::Continue(response) | Step::Done(response, _)) = server.next(&request, &*USERS)
+        let (Step::Continue(response) | Step::Done(response, _)) =
+            server.evaluate_response(&request, &*USERS)
         else {
             panic!("a valid login is rejected");
         };
-        next = client.next(&response).expect("a valid response");
+        next = client
+            .evaluate_challenge(&response)
+            .expect("a valid response");
         transcript.extend([request, response]);
     }
     transcript
 });
 
-fn peers() -> (Attempt, Exchange) {
+fn peers() -> (SaslClient, SaslServer) {
     let credentials = Credentials {
         mechanism: Mechanism::Scram(HASH),
         user: USER.to_owned(),
         password: Secret(PASSWORD.to_owned()),
         is_token: false,
     };
-    let server = Exchange::new(credentials.mechanism, "server".to_owned());
-    (Attempt::new(&credentials, "client".to_owned()), server)
+    let server = SaslServer::new(credentials.mechanism, "server".to_owned());
+    (SaslClient::new(&credentials, "client".to_owned()), server)
 }
 
 /// Returns the index of a message, followed by its corrupted text.
-// RENAME make generate
-fn make(random: &mut Random) -> Vec<u8> {
-    let index = *random.one_of(&[0, 1, 2, 3]);
+fn generate(random: &mut Random) -> Vec<u8> {
+    let index = *random.choose(&[0, 1, 2, 3]);
     let mut message = TRANSCRIPT[usize::from(index)].clone();
-    damage(random, &mut message);
+    mutate(random, &mut message);
     [vec![index], message].concat()
 }
 
-// RENAME read parse
-fn read(input: &Bytes) -> bool {
+fn parse(input: &Bytes) -> bool {
     let (index, corrupt) = (usize::from(input[0]), &input[1..]);
     let mut messages: Vec<&[u8]> = TRANSCRIPT.iter().map(Vec::as_slice).collect();
     messages[index] = corrupt;
     let (mut client, mut server) = peers();
     if index % 2 == 1 {
-        return client.next(messages[1]).is_ok() && client.next(messages[3]).is_ok();
+        return client.evaluate_challenge(messages[1]).is_ok()
+            && client.evaluate_challenge(messages[3]).is_ok();
     }
-    let has_challenge = matches!(server.next(messages[0], &*USERS), Step::Continue(_));
-    let is_authenticated = matches!(server.next(messages[2], &*USERS), Step::Done(..));
+    let has_challenge = matches!(
+        server.evaluate_response(messages[0], &*USERS),
+        Step::Continue(_)
+    );
+    let is_authenticated = matches!(
+        server.evaluate_response(messages[2], &*USERS),
+        Step::Done(..)
+    );
     assert!(
         !is_authenticated || corrupt == TRANSCRIPT[index],
         "a modified message authenticates"

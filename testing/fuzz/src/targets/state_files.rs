@@ -5,16 +5,16 @@ use settings::{BrokerConfig, Properties};
 use types::{LeaderEpoch, Offset};
 
 use super::Target;
-use crate::damage::{Random, crc, damage};
+use crate::mutation::{Random, crc, mutate};
 
 pub(super) const PRODUCER_SNAPSHOTS: Target = Target {
     name: "producer-snapshots",
     about: "producer snapshots",
-    make: |random| {
+    generate: |random| {
         let mut bytes =
             include_bytes!("../../../../crates/storage/log-state/tests/golden/producers.snapshot")
                 .to_vec();
-        damage(random, &mut bytes);
+        mutate(random, &mut bytes);
         // Fix the CRC, or the parser would reject the snapshot before reading its entries.
         if random.below(4) > 0 && bytes.len() > 6 {
             let checksum = crc(&bytes[6..]);
@@ -22,25 +22,25 @@ pub(super) const PRODUCER_SNAPSHOTS: Target = Target {
         }
         bytes
     },
-    read: |input| Producers::decode_snapshot(input).is_ok(),
+    parse: |input| Producers::decode_snapshot(input).is_ok(),
     bytes_per_byte: 32,
-    bytes_beside: 64 << 10,
+    base_bytes: 64 << 10,
 };
 
 pub(super) const LEADER_EPOCHS: Target = Target {
     name: "leader-epochs",
     about: "leader epoch checkpoints",
-    make: |random| {
+    generate: |random| {
         let mut epochs = LeaderEpochs::new();
         for epoch in 0..=random.below(6) {
             let epoch = i32::try_from(epoch).unwrap_or(0);
             epochs.assign(LeaderEpoch(epoch), Offset(i64::from(epoch) * 10));
         }
         let mut bytes = epochs.encode().into_bytes();
-        damage(random, &mut bytes);
+        mutate(random, &mut bytes);
         bytes
     },
-    read: |input| {
+    parse: |input| {
         let text = String::from_utf8_lossy(input);
         let Ok(epochs) = LeaderEpochs::decode(&text) else {
             return false;
@@ -54,14 +54,14 @@ pub(super) const LEADER_EPOCHS: Target = Target {
         true
     },
     bytes_per_byte: 64,
-    bytes_beside: 64 << 10,
+    base_bytes: 64 << 10,
 };
 
 pub(super) const PROPERTIES: Target = Target {
     name: "properties",
     about: "server.properties, parsed into a broker configuration",
-    make,
-    read: |input| {
+    generate: generate_properties,
+    parse: |input| {
         let text = String::from_utf8_lossy(input);
         let Ok(properties) = Properties::parse(&text) else {
             return false;
@@ -69,18 +69,17 @@ pub(super) const PROPERTIES: Target = Target {
         BrokerConfig::from_properties(&properties, "localhost").is_ok()
     },
     bytes_per_byte: 512,
-    bytes_beside: 4 << 20,
+    base_bytes: 4 << 20,
 };
 
-// RENAME make generate_properties
-fn make(random: &mut Random) -> Vec<u8> {
+fn generate_properties(random: &mut Random) -> Vec<u8> {
     let mut bytes = b"process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
         controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@localhost:9093\nlog.dirs=/a,/b\n\
         log.retention.hours=168\nlog.segment.bytes=1073741824\nnum.partitions=3\nmessage.max.bytes=1048588\n\
         advertised.listeners=PLAINTEXT://localhost:9092\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT\n\
         unclean.leader.election.enable=false\ncompression.type=zstd\n# a comment\n"
         .to_vec();
-    damage(random, &mut bytes);
+    mutate(random, &mut bytes);
     bytes
 }
 
@@ -94,6 +93,6 @@ mod tests {
     fn intact_producer_snapshot_is_accepted() {
         let whole =
             include_bytes!("../../../../crates/storage/log-state/tests/golden/producers.snapshot");
-        assert!((PRODUCER_SNAPSHOTS.read)(&Bytes::from_static(whole)));
+        assert!((PRODUCER_SNAPSHOTS.parse)(&Bytes::from_static(whole)));
     }
 }

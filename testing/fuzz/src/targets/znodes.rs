@@ -4,28 +4,26 @@ use std::sync::OnceLock;
 
 use bytes::Bytes;
 use environment::{Stat, Write};
-use metadata_store::{Tree, survey};
+use metadata_store::{ZnodeTree, plan_import};
 
 use super::Target;
-use crate::damage::{Random, damage};
+use crate::mutation::{Random, mutate};
 
 pub(super) const ZNODES: Target = Target {
     name: "znodes",
     about: "the znodes of a ZooKeeper-based cluster",
-    make,
-    read,
+    generate,
+    parse: check_tree,
     bytes_per_byte: 256,
-    bytes_beside: 256 << 10,
+    base_bytes: 256 << 10,
 };
 
 /// The znodes of a Kafka 3.9.1 cluster, one per line with path, version and data.
-// RENAME KAFKAS KAFKA_ZNODES
-const KAFKAS: &str = include_str!(
+const KAFKA_ZNODES: &str = include_str!(
     "../../../../crates/controller/metadata-store/src/zookeeper/import/kafka-3.9.1.txt"
 );
 /// The additional znodes that Highwater writes.
-// RENAME OURS HIGHWATER_ZNODES
-const OURS: &str = r#"/highwater/features 1 {"version":1,"features":{"metadata.version":29}}
+const HIGHWATER_ZNODES: &str = r#"/highwater/features 1 {"version":1,"features":{"metadata.version":29}}
 /highwater/producer_ids 0 {"version":1,"next_producer_id":1000}
 /highwater/topics/orders 0 {"version":1,"topic_id":"eWv0zwh2S7ONK7bADjR8rg"}
 /highwater/topics/orders/0 2 {"version":1,"directories":["eWv0zwh2S7ONK7bADjR8rg"],"eligible_leaders":[1],"last_known_eligible_leaders":[]}
@@ -35,23 +33,22 @@ const OURS: &str = r#"/highwater/features 1 {"version":1,"features":{"metadata.v
 "#;
 
 /// Returns Kafka's tree before and after Highwater has taken it over.
-// RENAME whole valid_trees
-fn whole() -> &'static [Vec<u8>] {
+fn valid_trees() -> &'static [Vec<u8>] {
     static VALID: OnceLock<Vec<Vec<u8>>> = OnceLock::new();
     VALID.get_or_init(|| {
-        let writes = survey(&parse(KAFKAS)).map(|survey| survey.writes.concat());
-        let mut ours = format!("{KAFKAS}{OURS}");
+        let writes = plan_import(&parse(KAFKA_ZNODES)).map(|survey| survey.writes.concat());
+        let mut ours = format!("{KAFKA_ZNODES}{HIGHWATER_ZNODES}");
         for write in writes.unwrap_or_default() {
             if let Write::Create { path, data, .. } = write {
                 let data = String::from_utf8_lossy(&data).into_owned();
                 ours.push_str(&format!("{path} 0 {data}\n"));
             }
         }
-        vec![KAFKAS.as_bytes().to_vec(), ours.into_bytes()]
+        vec![KAFKA_ZNODES.as_bytes().to_vec(), ours.into_bytes()]
     })
 }
 
-fn parse(text: &str) -> Tree {
+fn parse(text: &str) -> ZnodeTree {
     let line = |line: &str| {
         let mut words = line.splitn(3, ' ');
         let path = words.next().unwrap_or_default().to_owned();
@@ -66,17 +63,15 @@ fn parse(text: &str) -> Tree {
     text.lines().map(line).collect()
 }
 
-// RENAME make generate
-fn make(random: &mut Random) -> Vec<u8> {
-    let mut bytes = random.one_of(whole()).clone();
-    damage(random, &mut bytes);
+fn generate(random: &mut Random) -> Vec<u8> {
+    let mut bytes = random.choose(valid_trees()).clone();
+    mutate(random, &mut bytes);
     bytes
 }
 
-// RENAME read check_tree
-fn read(input: &Bytes) -> bool {
+fn check_tree(input: &Bytes) -> bool {
     let tree = parse(&String::from_utf8_lossy(input));
-    match survey(&tree) {
+    match plan_import(&tree) {
         Ok(survey) => {
             let adds = |write: &Write| match write {
                 Write::Create { path, .. } => !tree.contains_key(path),

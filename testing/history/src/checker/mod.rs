@@ -12,22 +12,19 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::Entry;
-use sweep::Sweep;
+use sweep::HistoryChecker;
 
 /// The guarantees that a history is checked against.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Promises Guarantees
-pub struct Promises {
+pub struct Guarantees {
     /// Whether records that were acknowledged with `acks=all` or delivered to a consumer must
     /// survive. False if the run had more unclean failures than replication tolerates.
     pub committed_survives: bool,
     /// Whether records that were acknowledged with `acks=1` must survive. True only if no leader
     /// failed.
-    // RENAME leader_acknowledged_survives acks_one_survives
-    pub leader_acknowledged_survives: bool,
+    pub acks_one_survives: bool,
     /// Whether the history ends with a complete read of each partition.
-    // RENAME ends_with_last_reads ends_with_final_reads
-    pub ends_with_last_reads: bool,
+    pub ends_with_final_reads: bool,
     /// Whether records are deleted only on request, and not by retention.
     pub only_requests_delete: bool,
     /// Maximum time in nanoseconds until an acknowledged record is visible to polls, or `None` for
@@ -35,12 +32,12 @@ pub struct Promises {
     pub visible_within: Option<u64>,
 }
 
-impl Default for Promises {
+impl Default for Guarantees {
     fn default() -> Self {
         Self {
             committed_survives: true,
-            leader_acknowledged_survives: false,
-            ends_with_last_reads: true,
+            acks_one_survives: false,
+            ends_with_final_reads: true,
             only_requests_delete: false,
             visible_within: None,
         }
@@ -49,8 +46,7 @@ impl Default for Promises {
 
 /// The type of an anomaly. The names follow Jepsen's Kafka workload where it has an equivalent.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-// RENAME Kind AnomalyKind
-pub enum Kind {
+pub enum AnomalyKind {
     /// An acknowledged record is missing below the highest offset that was read.
     LostWrite,
     /// An acknowledged record is beyond the end of the final read.
@@ -95,10 +91,9 @@ pub enum Kind {
     PhantomCommit,
 }
 
-impl Kind {
+impl AnomalyKind {
     /// Returns whether the anomaly is a violation even if committed records may be lost.
-    // RENAME holds_whatever_is_lost applies_despite_data_loss
-    fn holds_whatever_is_lost(self) -> bool {
+    fn applies_despite_data_loss(self) -> bool {
         !matches!(
             self,
             Self::InconsistentOffsets
@@ -116,16 +111,15 @@ impl Kind {
 /// A violation found in a history.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Anomaly {
-    pub kind: Kind,
+    pub kind: AnomalyKind,
     /// A description of the affected partition or group.
-    // RENAME place location
-    pub place: String,
+    pub location: String,
     pub evidence: String,
 }
 
 impl fmt::Display for Anomaly {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} in {}: {}", self.kind, self.place, self.evidence)
+        write!(f, "{:?} in {}: {}", self.kind, self.location, self.evidence)
     }
 }
 
@@ -143,23 +137,21 @@ pub struct Report {
 }
 
 impl Report {
-    pub(crate) fn add(&mut self, kind: Kind, place: impl fmt::Display, evidence: String) {
+    pub(crate) fn add(&mut self, kind: AnomalyKind, place: impl fmt::Display, evidence: String) {
         self.anomalies.push(Anomaly {
             kind,
-            place: place.to_string(),
+            location: place.to_string(),
             evidence,
         });
     }
 }
 
 /// A topic name and a partition index.
-// RENAME Key PartitionKey
-pub(crate) type Key = (Arc<str>, i32);
+pub(crate) type PartitionKey = (Arc<str>, i32);
 
-// RENAME Shown PartitionName
-pub(crate) struct Shown<'a>(pub(crate) &'a Key);
+pub(crate) struct PartitionName<'a>(pub(crate) &'a PartitionKey);
 
-impl fmt::Display for Shown<'_> {
+impl fmt::Display for PartitionName<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}-{}", self.0.0, self.0.1)
     }
@@ -167,11 +159,10 @@ impl fmt::Display for Shown<'_> {
 
 /// Checks a history. The entries must be sorted by time.
 #[must_use]
-// RENAME promises guarantees
-pub fn check(entries: &[Entry], promises: &Promises) -> Report {
-    let mut sweep = Sweep::new(*promises);
+pub fn check(entries: &[Entry], guarantees: &Guarantees) -> Report {
+    let mut sweep = HistoryChecker::new(*guarantees);
     for entry in entries {
-        sweep.take(entry);
+        sweep.apply(entry);
     }
     sweep.finish()
 }

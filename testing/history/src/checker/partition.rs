@@ -3,77 +3,63 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Key, Kind, Promises, Report, Shown};
-use crate::{Read, Value};
+use super::{AnomalyKind, Guarantees, PartitionKey, PartitionName, Report};
+use crate::{ConsumedRecord, Value};
 
 /// The state of a sent value.
 #[derive(Clone, Copy, Default)]
-// RENAME Sent SentValue
-struct Sent {
+struct SentValue {
     idempotent: bool,
     /// Number of sends of this value that may have taken effect.
-    // RENAME may_be_there possible_writes
-    may_be_there: u32,
+    possible_writes: u32,
 }
 
 /// An acknowledged send.
-// RENAME Send AcknowledgedSend
-pub(super) struct Send {
+pub(super) struct AcknowledgedSend {
     pub(super) producer: u32,
     pub(super) first: u64,
     pub(super) count: u32,
     pub(super) base_offset: i64,
     /// The end of the acknowledged records when the send began.
-    // RENAME floor acknowledged_end
-    pub(super) floor: i64,
+    pub(super) acknowledged_end: i64,
 }
 
 /// The observations of one client.
 #[derive(Default)]
-// RENAME Seen ClientState
-struct Seen {
+struct ClientState {
     /// The offset of the next poll.
     position: Option<i64>,
     /// The highest end offset that the client has queried or read up to.
     end: i64,
     log_start: i64,
     /// The records of the final pass.
-    // RENAME last final_records
-    last: BTreeMap<i64, Value>,
+    final_records: BTreeMap<i64, Value>,
     /// Start time of the latest poll of the final pass. Records written later need not be in it.
-    // RENAME last_began final_poll_start
-    last_began: u64,
-    // RENAME is_last_reader is_final_reader
-    is_last_reader: bool,
-    // RENAME last_start final_log_start
-    last_start: i64,
+    final_poll_start: u64,
+    is_final_reader: bool,
+    final_log_start: i64,
 }
 
 #[derive(Default)]
 pub(super) struct Partition {
-    sent: BTreeMap<Value, Sent>,
+    sent: BTreeMap<Value, SentValue>,
     /// The acknowledged values that must survive, with the time of acknowledgement.
     acknowledged: BTreeMap<i64, (Value, u64)>,
     /// The first value read or acknowledged at each offset, with the time.
     read: BTreeMap<i64, (Value, u64)>,
-    // RENAME places first_offsets
-    places: BTreeMap<Value, i64>,
-    // RENAME highest_of latest_by_producer
-    highest_of: BTreeMap<u32, (u64, i64)>,
-    // RENAME floor acknowledged_end
-    floor: i64,
+    first_offsets: BTreeMap<Value, i64>,
+    latest_by_producer: BTreeMap<u32, (u64, i64)>,
+    acknowledged_end: i64,
     /// The highest offset in a deletion request, or `i64::MAX` if retention applies.
     deleted_below: i64,
-    // RENAME seen clients
-    seen: BTreeMap<Arc<str>, Seen>,
-    reported: BTreeSet<(Kind, i64)>,
+    clients: BTreeMap<Arc<str>, ClientState>,
+    reported: BTreeSet<(AnomalyKind, i64)>,
 }
 
 impl Partition {
     /// Returns the offset after the highest acknowledged record.
-    // RENAME floor acknowledged_end
-    pub(super) fn floor(&self) -> i64 {
-        self.floor
+    pub(super) fn acknowledged_end(&self) -> i64 {
+        self.acknowledged_end
     }
 
     pub(super) fn begin_delete(&mut self, below: i64) {
@@ -84,28 +70,34 @@ impl Partition {
         for seq in first..first + u64::from(count) {
             let sent = self.sent.entry(Value(producer, seq)).or_default();
             sent.idempotent = idempotent;
-            sent.may_be_there += 1;
+            sent.possible_writes += 1;
         }
     }
 
     pub(super) fn fail(&mut self, producer: u32, first: u64, count: u32) {
         for seq in first..first + u64::from(count) {
             if let Some(sent) = self.sent.get_mut(&Value(producer, seq)) {
-                sent.may_be_there = sent.may_be_there.saturating_sub(1);
+                sent.possible_writes = sent.possible_writes.saturating_sub(1);
             }
         }
     }
 
-    pub(super) fn acknowledge(&mut self, key: &Key, send: &Send, at: u64, report: &mut Report) {
+    pub(super) fn acknowledge(
+        &mut self,
+        key: &PartitionKey,
+        send: &AcknowledgedSend,
+        at: u64,
+        report: &mut Report,
+    ) {
         for (offset, seq) in
             (send.base_offset..).zip(send.first..send.first + u64::from(send.count))
         {
             let value = Value(send.producer, seq);
             self.acknowledged.insert(offset, (value, at));
-            self.place(key, offset, value, ("acknowledged", at), report);
+            self.check_value_at(key, offset, value, ("acknowledged", at), report);
         }
         let (last_seq, last_offset) = self
-            .highest_of
+            .latest_by_producer
             .get(&send.producer)
             .copied()
             .unwrap_or((0, -1));
@@ -114,41 +106,48 @@ impl Partition {
                 "producer {} got offset {} for {}, after {last_offset} for {last_seq}",
                 send.producer, send.base_offset, send.first
             );
-            report.add(Kind::NonmonotonicSend, Shown(key), evidence);
-        } else if send.base_offset < send.floor {
+            report.add(AnomalyKind::NonmonotonicSend, PartitionName(key), evidence);
+        } else if send.base_offset < send.acknowledged_end {
             let evidence = format!(
                 "producer {} got offset {} when {} had been acknowledged before the send began",
                 send.producer,
                 send.base_offset,
-                send.floor - 1
+                send.acknowledged_end - 1
             );
-            report.add(Kind::RealtimeOrder, Shown(key), evidence);
+            report.add(AnomalyKind::RealtimeOrder, PartitionName(key), evidence);
         }
         let end = send.base_offset + i64::from(send.count);
         let last = (send.first + u64::from(send.count) - 1, end - 1);
         if last.0 > last_seq {
-            self.highest_of.insert(send.producer, last);
+            self.latest_by_producer.insert(send.producer, last);
         }
-        self.floor = self.floor.max(end);
+        self.acknowledged_end = self.acknowledged_end.max(end);
     }
 
     /// Records that a value was observed at an offset, and checks this against earlier
     /// observations.
-    // RENAME place check_value_at
-    fn place(
+    fn check_value_at(
         &mut self,
-        key: &Key,
+        key: &PartitionKey,
         offset: i64,
         value: Value,
         (said, at): (&str, u64),
         report: &mut Report,
     ) {
         let (before, _) = *self.read.entry(offset).or_insert((value, at));
-        if before != value && self.reported.insert((Kind::InconsistentOffsets, offset)) {
+        if before != value
+            && self
+                .reported
+                .insert((AnomalyKind::InconsistentOffsets, offset))
+        {
             let evidence = format!("offset {offset}: {before} first, {value} {said} later");
-            report.add(Kind::InconsistentOffsets, Shown(key), evidence);
+            report.add(
+                AnomalyKind::InconsistentOffsets,
+                PartitionName(key),
+                evidence,
+            );
         }
-        let other = *self.places.entry(value).or_insert(offset);
+        let other = *self.first_offsets.entry(value).or_insert(offset);
         let sent = self.sent.get(&value).copied().unwrap_or_default();
         // As in Kafka, a replica that restarts its log above deleted records has no producer state
         // for them. If it becomes the leader, it cannot detect a retry as a duplicate.
@@ -158,130 +157,152 @@ impl Partition {
         if other != offset
             && sent.idempotent
             && !is_forgotten
-            && self.reported.insert((Kind::Duplicate, offset.max(other)))
+            && self
+                .reported
+                .insert((AnomalyKind::Duplicate, offset.max(other)))
         {
             let evidence = format!("{value} at {other} and at {offset}");
-            report.add(Kind::Duplicate, Shown(key), evidence);
+            report.add(AnomalyKind::Duplicate, PartitionName(key), evidence);
         }
     }
 
     /// Checks the records that a poll returned.
-    // RENAME poll check_poll
-    pub(super) fn poll(
+    pub(super) fn check_poll(
         &mut self,
-        key: &Key,
+        key: &PartitionKey,
         client: &Arc<str>,
         offset: Option<i64>,
-        (records, at): (&[Read], u64),
+        (records, at): (&[ConsumedRecord], u64),
         log_start: i64,
         report: &mut Report,
     ) {
-        let seen = self.seen.entry(client.clone()).or_default();
+        let seen = self.clients.entry(client.clone()).or_default();
         let position = offset.or(seen.position);
         if log_start >= 0 {
             // A leader may delete records and fail before its followers learn of it. The records
             // then reappear.
             if log_start < seen.log_start && self.deleted_below < seen.log_start {
                 let evidence = format!("{client} saw {} and then {log_start}", seen.log_start);
-                report.add(Kind::StartWentBack, Shown(key), evidence);
+                report.add(AnomalyKind::StartWentBack, PartitionName(key), evidence);
             }
             seen.log_start = seen.log_start.max(log_start);
         }
-        if let Some(Read(first, _)) = records.first().filter(|first| first.0 < log_start) {
+        if let Some(ConsumedRecord(first, _)) = records.first().filter(|first| first.0 < log_start)
+        {
             let evidence = format!("{client} got {first}, and the log starts at {log_start}");
-            report.add(Kind::BelowStart, Shown(key), evidence);
+            report.add(AnomalyKind::BelowStart, PartitionName(key), evidence);
         }
-        if let (Some(position), Some(Read(first, _))) = (position, records.first()) {
+        if let (Some(position), Some(ConsumedRecord(first, _))) = (position, records.first()) {
             if *first < position {
                 let evidence = format!("{client} asked for {position} and got {first}");
-                report.add(Kind::NonmonotonicPoll, Shown(key), evidence);
+                report.add(AnomalyKind::NonmonotonicPoll, PartitionName(key), evidence);
             } else if *first > position.max(log_start) {
                 let evidence = format!("{client} asked for {position} and got {first} first");
-                report.add(Kind::PollSkip, Shown(key), evidence);
+                report.add(AnomalyKind::PollSkip, PartitionName(key), evidence);
             }
         }
         for pair in records.windows(2) {
-            let [Read(one, _), Read(other, _)] = pair else {
+            let [ConsumedRecord(one, _), ConsumedRecord(other, _)] = pair else {
                 continue;
             };
             if other <= one {
                 let evidence = format!("{client} got {one} and then {other}");
-                report.add(Kind::InternalNonmonotonicPoll, Shown(key), evidence);
+                report.add(
+                    AnomalyKind::InternalNonmonotonicPoll,
+                    PartitionName(key),
+                    evidence,
+                );
             } else if *other > one + 1 {
                 let evidence = format!("{client} got {one} and then {other}");
-                report.add(Kind::InternalPollSkip, Shown(key), evidence);
+                report.add(AnomalyKind::InternalPollSkip, PartitionName(key), evidence);
             }
         }
-        if let Some(Read(last, _)) = records.last() {
+        if let Some(ConsumedRecord(last, _)) = records.last() {
             seen.position = Some(last + 1);
             seen.end = seen.end.max(last + 1);
         }
-        for Read(offset, value) in records {
+        for ConsumedRecord(offset, value) in records {
             match self.sent.get(value) {
-                None if self.reported.insert((Kind::Phantom, *offset)) => {
+                None if self.reported.insert((AnomalyKind::Phantom, *offset)) => {
                     let evidence = format!("offset {offset}: {value}");
-                    report.add(Kind::Phantom, Shown(key), evidence);
+                    report.add(AnomalyKind::Phantom, PartitionName(key), evidence);
                 }
                 Some(sent)
-                    if sent.may_be_there == 0
-                        && self.reported.insert((Kind::FailedRead, *offset)) =>
+                    if sent.possible_writes == 0
+                        && self.reported.insert((AnomalyKind::FailedRead, *offset)) =>
                 {
                     let evidence = format!("offset {offset}: {value}");
-                    report.add(Kind::FailedRead, Shown(key), evidence);
+                    report.add(AnomalyKind::FailedRead, PartitionName(key), evidence);
                 }
                 _ => {}
             }
-            self.place(key, *offset, *value, ("read", at), report);
+            self.check_value_at(key, *offset, *value, ("read", at), report);
         }
     }
 
     /// Checks that a deletion request accounts for the log start offset.
-    // RENAME see_start check_log_start
-    pub(super) fn see_start(&mut self, key: &Key, log_start: i64, report: &mut Report) {
-        if log_start > self.deleted_below && self.reported.insert((Kind::DeletedUnasked, log_start))
+    pub(super) fn check_log_start(
+        &mut self,
+        key: &PartitionKey,
+        log_start: i64,
+        report: &mut Report,
+    ) {
+        if log_start > self.deleted_below
+            && self
+                .reported
+                .insert((AnomalyKind::DeletedUnasked, log_start))
         {
             let evidence = format!(
                 "the log starts at {log_start}, but deletion was requested only below {}",
                 self.deleted_below
             );
-            report.add(Kind::DeletedUnasked, Shown(key), evidence);
+            report.add(AnomalyKind::DeletedUnasked, PartitionName(key), evidence);
         }
     }
 
-    // RENAME see_watermark check_high_watermark
-    pub(super) fn see_watermark(
+    pub(super) fn check_high_watermark(
         &self,
-        key: &Key,
+        key: &PartitionKey,
         client: &Arc<str>,
-        records: &[Read],
+        records: &[ConsumedRecord],
         high_watermark: i64,
         report: &mut Report,
     ) {
         if high_watermark < 0 {
             return;
         }
-        if let Some(Read(last, _)) = records.last()
+        if let Some(ConsumedRecord(last, _)) = records.last()
             && *last >= high_watermark
         {
             let evidence = format!("{client} got {last} with a high watermark of {high_watermark}");
-            report.add(Kind::AboveWatermark, Shown(key), evidence);
+            report.add(AnomalyKind::AboveWatermark, PartitionName(key), evidence);
         }
     }
 
-    // RENAME see_end check_end_offset
-    pub(super) fn see_end(&mut self, key: &Key, client: &Arc<str>, end: i64, report: &mut Report) {
-        let seen = self.seen.entry(client.clone()).or_default();
+    pub(super) fn check_end_offset(
+        &mut self,
+        key: &PartitionKey,
+        client: &Arc<str>,
+        end: i64,
+        report: &mut Report,
+    ) {
+        let seen = self.clients.entry(client.clone()).or_default();
         if end < seen.end {
             let evidence = format!("{client} saw {} and then {end}", seen.end);
-            report.add(Kind::EndWentBack, Shown(key), evidence);
+            report.add(AnomalyKind::EndWentBack, PartitionName(key), evidence);
         }
         seen.end = seen.end.max(end);
     }
 
     /// Updates the worst visibility lag. `floor` is the end of the acknowledged records when the
     /// poll began.
-    // RENAME see_lag record_lag
-    pub(super) fn see_lag(&self, high_watermark: i64, floor: i64, began: u64, report: &mut Report) {
+    pub(super) fn record_lag(
+        &self,
+        high_watermark: i64,
+        floor: i64,
+        began: u64,
+        report: &mut Report,
+    ) {
         if high_watermark < 0 || high_watermark >= floor {
             return;
         }
@@ -290,39 +311,43 @@ impl Partition {
         }
     }
 
-    // RENAME read_last record_final_read
-    pub(super) fn read_last(
+    pub(super) fn record_final_read(
         &mut self,
         client: &Arc<str>,
         offset: Option<i64>,
-        (records, began): (&[Read], u64),
+        (records, began): (&[ConsumedRecord], u64),
         log_start: i64,
     ) {
-        let seen = self.seen.entry(client.clone()).or_default();
-        seen.last_began = seen.last_began.max(began);
-        seen.is_last_reader = true;
-        seen.last_start = seen.last_start.max(log_start);
-        let values = records.iter().map(|Read(offset, value)| (*offset, *value));
+        let seen = self.clients.entry(client.clone()).or_default();
+        seen.final_poll_start = seen.final_poll_start.max(began);
+        seen.is_final_reader = true;
+        seen.final_log_start = seen.final_log_start.max(log_start);
+        let values = records
+            .iter()
+            .map(|ConsumedRecord(offset, value)| (*offset, *value));
         let from = offset.unwrap_or(0);
-        seen.last
+        seen.final_records
             .extend(values.filter(|(offset, _)| *offset >= from));
     }
 
     /// Checks that the final reads contain all records that must survive.
-    // RENAME promises guarantees
-    pub(super) fn finish(&self, key: &Key, promises: Promises, report: &mut Report) {
-        if !promises.ends_with_last_reads {
+    pub(super) fn finish(&self, key: &PartitionKey, guarantees: Guarantees, report: &mut Report) {
+        if !guarantees.ends_with_final_reads {
             return;
         }
-        for (client, seen) in self.seen.iter().filter(|(_, seen)| seen.is_last_reader) {
-            let end = seen.last.keys().next_back().map_or(0, |last| last + 1);
+        for (client, seen) in self.clients.iter().filter(|(_, seen)| seen.is_final_reader) {
+            let end = seen
+                .final_records
+                .keys()
+                .next_back()
+                .map_or(0, |last| last + 1);
             let mut expected: BTreeMap<i64, (Value, &str)> = BTreeMap::new();
             let mut expect = |offset: i64, value: Value, at: u64, how| {
-                if at <= seen.last_began || offset < end {
+                if at <= seen.final_poll_start || offset < end {
                     expected.insert(offset, (value, how));
                 }
             };
-            if promises.committed_survives {
+            if guarantees.committed_survives {
                 for (offset, (value, at)) in &self.read {
                     expect(*offset, *value, *at, "delivered");
                 }
@@ -330,25 +355,25 @@ impl Partition {
             for (offset, (value, at)) in &self.acknowledged {
                 expect(*offset, *value, *at, "acknowledged");
             }
-            for (offset, (value, how)) in expected.range(seen.last_start..) {
-                match seen.last.get(offset) {
+            for (offset, (value, how)) in expected.range(seen.final_log_start..) {
+                match seen.final_records.get(offset) {
                     Some(there) if there == value => {}
                     Some(there) => {
                         let evidence = format!(
                             "offset {offset}: {value} was {how}, {client} read {there} in the end"
                         );
-                        report.add(Kind::LostWrite, Shown(key), evidence);
+                        report.add(AnomalyKind::LostWrite, PartitionName(key), evidence);
                     }
                     None => {
                         let kind = if *offset < end {
-                            Kind::LostWrite
+                            AnomalyKind::LostWrite
                         } else {
-                            Kind::Unseen
+                            AnomalyKind::Unseen
                         };
                         let evidence = format!(
                             "offset {offset}: {value} was {how}, {client} read up to {end} in the end"
                         );
-                        report.add(kind, Shown(key), evidence);
+                        report.add(kind, PartitionName(key), evidence);
                     }
                 }
             }

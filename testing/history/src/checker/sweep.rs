@@ -4,60 +4,54 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::groups::Groups;
-use super::partition::{Partition, Send};
-use super::{Key, Promises, Report};
-use crate::{Entry, Happened, Operation, Outcome};
+use super::partition::{AcknowledgedSend, Partition};
+use super::{Guarantees, PartitionKey, Report};
+use crate::{ClientEvent, Entry, Operation, Outcome};
 
 /// An operation without a result yet.
-// RENAME Open PendingOperation
-struct Open {
+struct PendingOperation {
     operation: Operation,
     at: u64,
     /// The end of the partition's acknowledged records at invocation.
-    // RENAME floor acknowledged_end
-    floor: i64,
+    acknowledged_end: i64,
     /// The highest acknowledged commit for the group and partition at invocation.
     committed: i64,
 }
 
-// RENAME Sweep HistoryChecker
-pub(super) struct Sweep {
-    // RENAME promises guarantees
-    promises: Promises,
-    // RENAME open pending
-    open: BTreeMap<(Arc<str>, u64), Open>,
-    partitions: BTreeMap<Key, Partition>,
+pub(super) struct HistoryChecker {
+    guarantees: Guarantees,
+    pending: BTreeMap<(Arc<str>, u64), PendingOperation>,
+    partitions: BTreeMap<PartitionKey, Partition>,
     groups: Groups,
     report: Report,
 }
 
-impl Sweep {
-    pub(super) fn new(promises: Promises) -> Self {
+impl HistoryChecker {
+    pub(super) fn new(promises: Guarantees) -> Self {
         Self {
-            promises,
-            open: BTreeMap::new(),
+            guarantees: promises,
+            pending: BTreeMap::new(),
             partitions: BTreeMap::new(),
             groups: Groups::default(),
             report: Report::default(),
         }
     }
 
-    // RENAME take apply
-    pub(super) fn take(&mut self, entry: &Entry) {
+    pub(super) fn apply(&mut self, entry: &Entry) {
         let id = (entry.client.clone(), entry.op);
-        match &entry.what {
-            Happened::Note(_) => {}
-            Happened::Invoke(operation) => {
+        match &entry.event {
+            ClientEvent::Note(_) => {}
+            ClientEvent::Invoke(operation) => {
                 let open = self.begin(operation, entry.at);
-                self.open.insert(id, open);
+                self.pending.insert(id, open);
             }
-            Happened::Ok(outcome) => {
-                if let Some(open) = self.open.remove(&id) {
+            ClientEvent::Ok(outcome) => {
+                if let Some(open) = self.pending.remove(&id) {
                     self.end(&entry.client, open, outcome, entry.at);
                 }
             }
-            Happened::Fail(_) => {
-                if let Some(open) = self.open.remove(&id)
+            ClientEvent::Fail(_) => {
+                if let Some(open) = self.pending.remove(&id)
                     && let Operation::Send {
                         topic,
                         partition,
@@ -71,8 +65,8 @@ impl Sweep {
                     partition.fail(producer, first, count);
                 }
             }
-            Happened::Info(_) => {
-                self.open.remove(&id);
+            ClientEvent::Info(_) => {
+                self.pending.remove(&id);
             }
         }
     }
@@ -82,11 +76,11 @@ impl Sweep {
         self.partitions.entry(key).or_default()
     }
 
-    fn begin(&mut self, operation: &Operation, at: u64) -> Open {
-        let mut open = Open {
+    fn begin(&mut self, operation: &Operation, at: u64) -> PendingOperation {
+        let mut open = PendingOperation {
             operation: operation.clone(),
             at,
-            floor: 0,
+            acknowledged_end: 0,
             committed: -1,
         };
         match operation {
@@ -101,13 +95,13 @@ impl Sweep {
             } => {
                 let partition = self.partition(topic, *partition);
                 partition.begin_send(*producer, *first, *count, *idempotent);
-                open.floor = partition.floor();
+                open.acknowledged_end = partition.acknowledged_end();
             }
             Operation::Poll {
                 topic, partition, ..
             }
             | Operation::End { topic, partition } => {
-                open.floor = self.partition(topic, *partition).floor();
+                open.acknowledged_end = self.partition(topic, *partition).acknowledged_end();
             }
             Operation::Delete {
                 topic,
@@ -136,7 +130,7 @@ impl Sweep {
         open
     }
 
-    fn end(&mut self, client: &Arc<str>, open: Open, outcome: &Outcome, at: u64) {
+    fn end(&mut self, client: &Arc<str>, open: PendingOperation, outcome: &Outcome, at: u64) {
         match (&open.operation, outcome) {
             (Operation::Send { .. }, Outcome::Sent { base_offset }) => {
                 self.end_send(&open, *base_offset, at);
@@ -147,19 +141,19 @@ impl Sweep {
             (Operation::End { topic, partition }, Outcome::Ended { offset }) => {
                 let key = (topic.clone(), *partition);
                 let partition = self.partitions.entry(key.clone()).or_default();
-                partition.see_end(&key, client, *offset, &mut self.report);
+                partition.check_end_offset(&key, client, *offset, &mut self.report);
             }
             (
                 Operation::Delete {
                     topic, partition, ..
                 },
                 Outcome::Deleted { log_start },
-            ) => self.see_start(&(topic.clone(), *partition), *log_start),
-            (operation, outcome) => self.end_of_group(operation, outcome, open.committed),
+            ) => self.check_log_start(&(topic.clone(), *partition), *log_start),
+            (operation, outcome) => self.end_group_operation(operation, outcome, open.committed),
         }
     }
 
-    fn end_send(&mut self, open: &Open, base_offset: Option<i64>, at: u64) {
+    fn end_send(&mut self, open: &PendingOperation, base_offset: Option<i64>, at: u64) {
         let Operation::Send {
             topic,
             partition,
@@ -175,16 +169,16 @@ impl Sweep {
         self.report.acknowledged += u64::from(*count);
         let survives = match acks {
             0 => false,
-            1 => self.promises.leader_acknowledged_survives,
-            _ => self.promises.committed_survives,
+            1 => self.guarantees.acks_one_survives,
+            _ => self.guarantees.committed_survives,
         };
         if let (Some(base_offset), true) = (base_offset, survives) {
-            let send = Send {
+            let send = AcknowledgedSend {
                 producer: *producer,
                 first: *first,
                 count: *count,
                 base_offset,
-                floor: open.floor,
+                acknowledged_end: open.acknowledged_end,
             };
             let key = (topic.clone(), *partition);
             let partition = self.partitions.entry(key.clone()).or_default();
@@ -192,7 +186,7 @@ impl Sweep {
         }
     }
 
-    fn end_poll(&mut self, client: &Arc<str>, open: &Open, outcome: &Outcome, at: u64) {
+    fn end_poll(&mut self, client: &Arc<str>, open: &PendingOperation, outcome: &Outcome, at: u64) {
         let (
             Operation::Poll {
                 topic,
@@ -213,25 +207,23 @@ impl Sweep {
         let partition = self.partitions.entry(key.clone()).or_default();
         let report = &mut self.report;
         report.read += records.len() as u64;
-        partition.poll(&key, client, *offset, (records, at), *log_start, report);
-        partition.see_watermark(&key, client, records, *high_watermark, report);
-        partition.see_lag(*high_watermark, open.floor, open.at, report);
+        partition.check_poll(&key, client, *offset, (records, at), *log_start, report);
+        partition.check_high_watermark(&key, client, records, *high_watermark, report);
+        partition.record_lag(*high_watermark, open.acknowledged_end, open.at, report);
         if *last {
-            partition.read_last(client, *offset, (records, open.at), *log_start);
+            partition.record_final_read(client, *offset, (records, open.at), *log_start);
         }
-        self.see_start(&key, *log_start);
+        self.check_log_start(&key, *log_start);
     }
 
-    // RENAME see_start check_log_start
-    fn see_start(&mut self, key: &Key, log_start: i64) {
-        if self.promises.only_requests_delete {
+    fn check_log_start(&mut self, key: &PartitionKey, log_start: i64) {
+        if self.guarantees.only_requests_delete {
             let partition = self.partitions.entry(key.clone()).or_default();
-            partition.see_start(key, log_start, &mut self.report);
+            partition.check_log_start(key, log_start, &mut self.report);
         }
     }
 
-    // RENAME end_of_group end_group_operation
-    fn end_of_group(&mut self, operation: &Operation, outcome: &Outcome, committed: i64) {
+    fn end_group_operation(&mut self, operation: &Operation, outcome: &Outcome, committed: i64) {
         let report = &mut self.report;
         match (operation, outcome) {
             (
@@ -241,7 +233,9 @@ impl Sweep {
                     member,
                     owned,
                 },
-            ) => self.groups.own(group, *generation, member, owned, report),
+            ) => self
+                .groups
+                .check_assignment(group, *generation, member, owned, report),
             (
                 Operation::Commit {
                     group,
@@ -263,7 +257,8 @@ impl Sweep {
                 Outcome::Offset { offset },
             ) => {
                 let key = (topic.clone(), *partition);
-                self.groups.read(group, &key, *offset, committed, report);
+                self.groups
+                    .check_fetched_offset(group, &key, *offset, committed, report);
             }
             // A mismatched outcome is a bug in the recorder, and says nothing about the cluster.
             _ => {}
@@ -271,7 +266,7 @@ impl Sweep {
     }
 
     pub(super) fn finish(mut self) -> Report {
-        let promises = self.promises;
+        let promises = self.guarantees;
         for (key, partition) in &self.partitions {
             partition.finish(key, promises, &mut self.report);
         }
@@ -281,12 +276,12 @@ impl Sweep {
             let lag = self.report.worst_lag;
             let evidence = format!("{lag} ns exceeds the limit of {bound} ns");
             self.report
-                .add(super::Kind::RealtimeLag, "a poll", evidence);
+                .add(super::AnomalyKind::RealtimeLag, "a poll", evidence);
         }
         if !promises.committed_survives {
             self.report
                 .anomalies
-                .retain(|anomaly| anomaly.kind.holds_whatever_is_lost());
+                .retain(|anomaly| anomaly.kind.applies_despite_data_loss());
         }
         self.report
     }

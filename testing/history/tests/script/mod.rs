@@ -3,40 +3,40 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use history::{Entry, Happened, Kind, Operation, Outcome, Promises, Read, Report, Value, check};
+use history::{
+    AnomalyKind, ClientEvent, ConsumedRecord, Entry, Guarantees, Operation, Outcome, Report, Value,
+    check,
+};
 
 /// A history builder.
 #[derive(Default)]
-// RENAME Script HistoryBuilder
-pub(crate) struct Script {
+pub(crate) struct HistoryBuilder {
     entries: Vec<Entry>,
     op: u64,
 }
 
-// RENAME T TOPIC
-pub(crate) const T: &str = "t";
+pub(crate) const TOPIC: &str = "t";
 
-impl Script {
-    // RENAME put push
-    pub(crate) fn put(&mut self, client: &str, op: u64, what: Happened) {
+impl HistoryBuilder {
+    pub(crate) fn push(&mut self, client: &str, op: u64, what: ClientEvent) {
         let at = (self.entries.len() as u64 + 1) * 1000;
         let client = client.into();
         self.entries.push(Entry {
             at,
             client,
             op,
-            what,
+            event: what,
         });
     }
 
     pub(crate) fn invoke(&mut self, client: &str, operation: Operation) -> u64 {
         self.op += 1;
-        self.put(client, self.op, Happened::Invoke(operation));
+        self.push(client, self.op, ClientEvent::Invoke(operation));
         self.op
     }
 
     pub(crate) fn ok(&mut self, client: &str, op: u64, outcome: Outcome) {
-        self.put(client, op, Happened::Ok(outcome));
+        self.push(client, op, ClientEvent::Ok(outcome));
     }
 
     pub(crate) fn begin_send(
@@ -59,7 +59,7 @@ impl Script {
         idempotent: bool,
     ) -> u64 {
         let operation = Operation::Send {
-            topic: T.into(),
+            topic: TOPIC.into(),
             partition,
             acks,
             idempotent,
@@ -112,7 +112,7 @@ impl Script {
         last: bool,
     ) {
         let operation = Operation::Poll {
-            topic: T.into(),
+            topic: TOPIC.into(),
             partition,
             offset,
             last,
@@ -120,7 +120,7 @@ impl Script {
         let op = self.invoke(client, operation);
         let records = values
             .iter()
-            .map(|&(offset, producer, seq)| Read(offset, Value(producer, seq)))
+            .map(|&(offset, producer, seq)| ConsumedRecord(offset, Value(producer, seq)))
             .collect();
         let polled = Outcome::Polled {
             records,
@@ -131,8 +131,7 @@ impl Script {
     }
 
     /// Adds a final pass by two readers.
-    // RENAME last final_read
-    pub(crate) fn last(&mut self, partition: i32, values: &[(i64, u32, u64)]) {
+    pub(crate) fn final_read(&mut self, partition: i32, values: &[(i64, u32, u64)]) {
         let end = values.last().map_or(0, |(offset, ..)| offset + 1);
         for reader in ["last-1", "last-2"] {
             let start = values.first().map_or(0, |(offset, ..)| *offset);
@@ -142,7 +141,7 @@ impl Script {
 
     pub(crate) fn end(&mut self, client: &str, partition: i32, offset: i64) {
         let operation = Operation::End {
-            topic: T.into(),
+            topic: TOPIC.into(),
             partition,
         };
         let op = self.invoke(client, operation);
@@ -151,7 +150,7 @@ impl Script {
 
     pub(crate) fn delete(&mut self, partition: i32, below: i64) {
         let operation = Operation::Delete {
-            topic: T.into(),
+            topic: TOPIC.into(),
             partition,
             below,
         };
@@ -159,10 +158,12 @@ impl Script {
         self.ok("admin", op, Outcome::Deleted { log_start: below });
     }
 
-    // RENAME own assign
-    pub(crate) fn own(&mut self, member: &str, generation: i32, partitions: &[i32]) {
+    pub(crate) fn assign(&mut self, member: &str, generation: i32, partitions: &[i32]) {
         let op = self.invoke(member, Operation::Join { group: "g".into() });
-        let owned = partitions.iter().map(|&it| (Arc::from(T), it)).collect();
+        let owned = partitions
+            .iter()
+            .map(|&it| (Arc::from(TOPIC), it))
+            .collect();
         let member: Arc<str> = member.into();
         let joined = Outcome::Joined {
             generation,
@@ -175,7 +176,7 @@ impl Script {
     pub(crate) fn begin_commit(&mut self, member: &str, offset: i64) -> u64 {
         let operation = Operation::Commit {
             group: "g".into(),
-            topic: T.into(),
+            topic: TOPIC.into(),
             partition: 0,
             offset,
         };
@@ -190,7 +191,7 @@ impl Script {
     pub(crate) fn committed(&mut self, offset: i64) {
         let operation = Operation::Committed {
             group: "g".into(),
-            topic: T.into(),
+            topic: TOPIC.into(),
             partition: 0,
         };
         let op = self.invoke("watcher", operation);
@@ -199,8 +200,7 @@ impl Script {
 
     /// Adds a valid history on another partition: one producer sends 30 batches, which one consumer
     /// and the final readers read.
-    // RENAME sound add_valid_history
-    pub(crate) fn sound(&mut self) {
+    pub(crate) fn add_valid_history(&mut self) {
         let partition = 9;
         let mut all = Vec::new();
         for batch in 0..30 {
@@ -213,22 +213,24 @@ impl Script {
             self.poll("consumer-99", partition, offset, &values);
             all.extend(values);
         }
-        self.last(partition, &all);
+        self.final_read(partition, &all);
     }
 
-    pub(crate) fn check(&self, promises: &Promises) -> Report {
+    pub(crate) fn check(&self, promises: &Guarantees) -> Report {
         check(&self.entries, promises)
     }
 }
 
 /// Returns the anomaly kinds of a history. Asserts that they do not change if a valid history
 /// precedes or follows it.
-// RENAME kinds anomaly_kinds
-pub(crate) fn kinds(promises: &Promises, write: impl Fn(&mut Script)) -> Vec<Kind> {
-    let mut alone = Script::default();
+pub(crate) fn anomaly_kinds(
+    promises: &Guarantees,
+    write: impl Fn(&mut HistoryBuilder),
+) -> Vec<AnomalyKind> {
+    let mut alone = HistoryBuilder::default();
     write(&mut alone);
-    let kinds_of = |script: &Script| {
-        let mut kinds: Vec<Kind> = script
+    let kinds_of = |script: &HistoryBuilder| {
+        let mut kinds: Vec<AnomalyKind> = script
             .check(promises)
             .anomalies
             .iter()
@@ -239,24 +241,23 @@ pub(crate) fn kinds(promises: &Promises, write: impl Fn(&mut Script)) -> Vec<Kin
         kinds
     };
     let shown = kinds_of(&alone);
-    let mut after = Script::default();
-    after.sound();
+    let mut after = HistoryBuilder::default();
+    after.add_valid_history();
     write(&mut after);
     assert_eq!(kinds_of(&after), shown);
-    let mut before = Script::default();
+    let mut before = HistoryBuilder::default();
     write(&mut before);
-    before.sound();
+    before.add_valid_history();
     assert_eq!(kinds_of(&before), shown);
     shown
 }
 
 /// Asserts that each history has this anomaly and no other.
-// RENAME all_show assert_only_anomaly
-pub(crate) fn all_show(kind: Kind, histories: &[&dyn Fn(&mut Script)]) {
+pub(crate) fn assert_only_anomaly(kind: AnomalyKind, histories: &[&dyn Fn(&mut HistoryBuilder)]) {
     assert!(histories.len() >= 3);
     for (number, write) in histories.iter().enumerate() {
         assert_eq!(
-            kinds(&Promises::default(), write),
+            anomaly_kinds(&Guarantees::default(), write),
             [kind],
             "history {number}"
         );
@@ -264,8 +265,7 @@ pub(crate) fn all_show(kind: Kind, histories: &[&dyn Fn(&mut Script)]) {
 }
 
 /// Sends `count` records from one producer, and adds a final pass that reads them.
-// RENAME there send_and_read
-pub(crate) fn there(s: &mut Script, count: u64) {
+pub(crate) fn send_and_read(s: &mut HistoryBuilder, count: u64) {
     for seq in 1..=count {
         s.send(0, 1, seq, 1, i64::try_from(seq - 1).expect("small"));
     }
@@ -273,5 +273,5 @@ pub(crate) fn there(s: &mut Script, count: u64) {
         .zip(1..=count)
         .map(|(offset, seq)| (offset, 1, seq))
         .collect();
-    s.last(0, &all);
+    s.final_read(0, &all);
 }

@@ -1,13 +1,13 @@
 //! The final read contains every acknowledged record at its acknowledged offset.
 
-use crate::Observed;
+use crate::WorkloadSummary;
 
 /// Compares the acknowledgements with the final read of each partition.
 #[must_use]
-pub fn acknowledged_never_lost(observed: &Observed) -> Vec<String> {
+pub fn acknowledged_never_lost(observed: &WorkloadSummary) -> Vec<String> {
     let lost = observed.acknowledged.iter().filter_map(|(place, value)| {
         let (partition, offset) = place;
-        match observed.last_read.get(place) {
+        match observed.final_read.get(place) {
             Some(read) if read == value => None,
             Some(read) => Some(format!(
                 "partition {partition} offset {offset}: {value:?} was acknowledged, but {read:?} was read"

@@ -15,7 +15,7 @@ use authorizer_core::Resource;
 use protocol::ApiKey;
 use types::ControllerEpoch;
 
-use super::Sight;
+use super::ClusterView;
 use crate::audit_log::{AuditEvent, AuditedRequest, Conclusion, Subject, next_sequence};
 use crate::clients::{CLIENT_PRINCIPAL, GUARDED};
 
@@ -57,11 +57,10 @@ impl AuditChecker {
     }
 
     /// Tracks the periods in which exactly one controller is active, in the newest epoch.
-    // RENAME sight view
-    pub(crate) fn observe_controllers(&mut self, sight: &Sight<'_>) {
-        let epochs = sight.nodes.iter().filter_map(|node| node.quorum_leader);
+    pub(crate) fn observe_controllers(&mut self, view: &ClusterView<'_>) {
+        let epochs = view.nodes.iter().filter_map(|node| node.quorum_leader);
         let newest = epochs.map(|(epoch, _)| epoch).max();
-        let mut active = sight.nodes.iter().filter(|node| node.is_active);
+        let mut active = view.nodes.iter().filter(|node| node.is_active);
         let epoch = match (active.next(), active.next()) {
             (Some(only), None) => only.quorum_leader.map(|(epoch, _)| epoch),
             _ => None,
@@ -296,8 +295,8 @@ mod tests {
 
     #[test]
     fn recreated_acl_needs_new_event_unless_controller_failed_over() {
-        let create = Subject::of_acl(ApiKey::CreateAcls, "create_acl", Acl::ALLOW_WRITE);
-        let delete = Subject::of_acl(ApiKey::DeleteAcls, "delete_acl", Acl::ALLOW_WRITE);
+        let create = Subject::for_acl(ApiKey::CreateAcls, "create_acl", Acl::ALLOW_WRITE);
+        let delete = Subject::for_acl(ApiKey::DeleteAcls, "delete_acl", Acl::ALLOW_WRITE);
         let events = [
             event(&create, 2, "change_unconfirmed"),
             event(&delete, 11, "changed"),

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use environment::Disk as _;
 
-use super::Sight;
+use super::ClusterView;
 use super::committed_never_changes::CommittedNeverChanges;
 
 /// The compacted topic that is deleted and recreated during a cleaning.
@@ -14,13 +14,11 @@ const CHECKPOINT: &str = "/data/cleaner-offset-checkpoint";
 
 /// Checks that no replica of the topic is marked as clean beyond the records that it ever had.
 pub(super) fn cleaner_checkpoint_is_in_the_log(
-    // RENAME sight view
-    sight: &Sight<'_>,
+    view: &ClusterView<'_>,
     committed: &CommittedNeverChanges,
-    // RENAME found violations
-    found: &mut Vec<String>,
+    violations: &mut Vec<String>,
 ) {
-    for node in &sight.nodes {
+    for node in &view.nodes {
         let replicas = node.replicas.iter();
         for replica in replicas.filter(|it| it.name.topic.as_str() == RECREATED) {
             // The predecessor's entry is removed when the first append creates the directory.
@@ -32,7 +30,7 @@ pub(super) fn cleaner_checkpoint_is_in_the_log(
             }
             let (topic, partition) = (replica.topic_id, replica.name.partition);
             let prefix = format!("{RECREATED} {} ", partition.0);
-            let entry = node.disk.look_at(Path::new(CHECKPOINT), |bytes| {
+            let entry = node.disk.inspect(Path::new(CHECKPOINT), |bytes| {
                 let mut lines = std::str::from_utf8(bytes).ok()?.lines();
                 lines.find_map(|line| line.strip_prefix(&prefix)?.parse::<i64>().ok())
             });
@@ -41,7 +39,7 @@ pub(super) fn cleaner_checkpoint_is_in_the_log(
             if let Some(cleaned) = entry.flatten().filter(|cleaned| *cleaned > end)
                 && !committed.is_unclean(topic, partition)
             {
-                found.push(format!(
+                violations.push(format!(
                     "the cleaner checkpoint is in the log: {} on broker {} ends at {end}, but is marked as clean up to {cleaned}",
                     replica.name, node.id.0
                 ));

@@ -10,13 +10,13 @@ use broker::ReplicaView;
 use metadata::LeaderRecoveryState;
 use types::{BrokerId, LeaderEpoch, PartitionIndex, TopicId, TopicPartition};
 
-use super::{BatchMark, Sight};
+use super::{BatchSummary, ClusterView};
 
 /// A partition's committed batches.
 #[derive(Debug, Default)]
 pub(super) struct CommittedLog {
     /// Sorted by offset, without overlaps.
-    batches: Vec<BatchMark>,
+    batches: Vec<BatchSummary>,
     /// The offset after the last committed record.
     pub(super) end: i64,
     /// The leader epoch of the latest unclean election. From then on only leaders are checked,
@@ -29,17 +29,15 @@ pub(super) struct CommittedLog {
 pub(super) struct CommittedNeverChanges {
     logs: BTreeMap<(TopicId, PartitionIndex), CommittedLog>,
     pub(super) unclean_elections: u64,
-    // RENAME lost lost_records
-    pub(super) lost: u64,
+    pub(super) lost_records: u64,
 }
 
 impl CommittedLog {
     /// Compares the batches below `end` with the reference log and appends the new ones. Returns
     /// the first difference.
-    // RENAME learn compare_and_extend
-    pub(super) fn learn<'a>(
+    pub(super) fn compare_and_extend<'a>(
         &mut self,
-        batches: impl IntoIterator<Item = &'a BatchMark>,
+        batches: impl IntoIterator<Item = &'a BatchSummary>,
         end: i64,
     ) -> Option<String> {
         let mut place = 0;
@@ -47,7 +45,7 @@ impl CommittedLog {
             if batch.base >= self.end {
                 self.batches.push(*batch);
                 self.end = batch.end;
-            } else if let Some(difference) = self.differs_at(&mut place, batch) {
+            } else if let Some(difference) = self.compare_batch(&mut place, batch) {
                 return Some(difference);
             }
         }
@@ -56,13 +54,12 @@ impl CommittedLog {
 
     /// Truncates the reference log to match an uncleanly elected leader. Returns the number of
     /// committed records lost.
-    // RENAME start_again reset_to_leader
-    fn start_again(&mut self, epoch: LeaderEpoch, batches: &[BatchMark], end: i64) -> u64 {
+    fn reset_to_leader(&mut self, epoch: LeaderEpoch, batches: &[BatchSummary], end: i64) -> u64 {
         self.unclean_since = Some(epoch);
         let before = self.end;
         let mut place = 0;
         let differs = batches.iter().position(|batch| {
-            batch.base < before && self.differs_at(&mut place, batch).is_some()
+            batch.base < before && self.compare_batch(&mut place, batch).is_some()
                 || batch.end > before
         });
         let same = differs.map_or(batches, |place| &batches[..place]);
@@ -81,7 +78,7 @@ impl CommittedLog {
     /// Returns the offset of the first committed batch whose epoch is newer than that of the next of `batches`.
     ///
     /// Epochs never decrease within a log. The replica therefore never had that batch, even if compaction has removed what it had there.
-    fn first_replaced(&self, batches: &[BatchMark]) -> Option<i64> {
+    fn first_replaced(&self, batches: &[BatchSummary]) -> Option<i64> {
         let replaced = self.batches.iter().find(|known| {
             let next = batches.partition_point(|batch| batch.base < known.base);
             batches
@@ -91,21 +88,19 @@ impl CommittedLog {
         replaced.map(|known| known.base)
     }
 
-    // RENAME counts is_authoritative
-    fn counts(&self, replica: &ReplicaView) -> bool {
+    fn is_authoritative(&self, replica: &ReplicaView) -> bool {
         self.unclean_since
-            .is_none_or(|since| replica.leads.is_some() && replica.leader_epoch >= since)
+            .is_none_or(|since| replica.isr_if_leader.is_some() && replica.leader_epoch >= since)
     }
 
     /// Returns the committed batches from `start` to a replica's high watermark, including those
     /// removed by compaction.
-    // RENAME known_to committed_batches
-    pub(super) fn known_to(
+    pub(super) fn committed_batches(
         &self,
         replica: &ReplicaView,
         start: i64,
-    ) -> impl Iterator<Item = &BatchMark> {
-        let end = if self.counts(replica) {
+    ) -> impl Iterator<Item = &BatchSummary> {
+        let end = if self.is_authoritative(replica) {
             replica.high_watermark.0
         } else {
             start
@@ -116,27 +111,24 @@ impl CommittedLog {
     }
 
     /// Returns the first difference between `batches` and the reference log.
-    // RENAME differs find_difference
-    pub(super) fn differs<'a>(
+    pub(super) fn find_difference<'a>(
         &self,
-        batches: impl IntoIterator<Item = &'a BatchMark>,
+        batches: impl IntoIterator<Item = &'a BatchSummary>,
     ) -> Option<String> {
         let mut place = 0;
         let mut batches = batches.into_iter();
-        batches.find_map(|batch| self.differs_at(&mut place, batch))
+        batches.find_map(|batch| self.compare_batch(&mut place, batch))
     }
 
     /// Compares one batch with the reference log. `cursor` is the index after the previous match,
     /// which usually avoids a search.
-    // RENAME differs_at compare_batch
-    // RENAME place cursor
-    fn differs_at(&self, place: &mut usize, batch: &BatchMark) -> Option<String> {
-        if self.batches.get(*place) == Some(batch) {
-            *place += 1;
+    fn compare_batch(&self, cursor: &mut usize, batch: &BatchSummary) -> Option<String> {
+        if self.batches.get(*cursor) == Some(batch) {
+            *cursor += 1;
             return None;
         }
-        *place = self.batches.partition_point(|known| known.base < batch.end);
-        match self.batches[..*place].last() {
+        *cursor = self.batches.partition_point(|known| known.base < batch.end);
+        match self.batches[..*cursor].last() {
             Some(known) if known == batch => None,
             Some(known) if known.end > batch.base => Some(format!(
                 "{known:?} was committed, but the log has {batch:?}"
@@ -147,8 +139,7 @@ impl CommittedLog {
     }
 
     /// Describes the first committed batch at or after `start` that is missing from `batches`.
-    // RENAME hole find_gap
-    pub(super) fn hole(&self, batches: &[BatchMark], start: i64) -> Option<String> {
+    pub(super) fn find_gap(&self, batches: &[BatchSummary], start: i64) -> Option<String> {
         let mut there = batches.iter().map(|batch| batch.base).peekable();
         let from = self.batches.partition_point(|batch| batch.base < start);
         let mut committed = self.batches[from..].iter().map(|batch| batch.base);
@@ -164,27 +155,24 @@ impl CommittedLog {
 }
 
 impl CommittedNeverChanges {
-    // RENAME look check
-    // RENAME found violations
-    // RENAME sight view
-    pub(super) fn look(&mut self, sight: &Sight<'_>, found: &mut Vec<String>) {
-        self.look_for_unclean_elections(sight);
-        for node in &sight.nodes {
+    pub(super) fn check(&mut self, view: &ClusterView<'_>, violations: &mut Vec<String>) {
+        self.detect_unclean_elections(view);
+        for node in &view.nodes {
             for replica in &node.replicas {
                 if replica.high_watermark <= replica.log_start {
                     continue;
                 }
                 let key = (replica.topic_id, replica.name.partition);
                 let log = self.logs.entry(key).or_default();
-                if !log.counts(replica) {
+                if !log.is_authoritative(replica) {
                     continue;
                 }
                 let batches = node.batches(&replica.name);
                 let kept = batches
                     .iter()
                     .filter(|batch| batch.base >= replica.log_start.0);
-                if let Some(difference) = log.learn(kept, replica.high_watermark.0) {
-                    found.push(format!(
+                if let Some(difference) = log.compare_and_extend(kept, replica.high_watermark.0) {
+                    violations.push(format!(
                         "committed never changes: {} on broker {}: {difference}",
                         replica.name, node.id.0
                     ));
@@ -195,10 +183,8 @@ impl CommittedNeverChanges {
 
     /// Detects unclean elections. The partition is in the `Recovering` state until its new leader
     /// reports recovery (KIP-704).
-    // RENAME look_for_unclean_elections detect_unclean_elections
-    // RENAME sight view
-    fn look_for_unclean_elections(&mut self, sight: &Sight<'_>) {
-        let Some(image) = sight.newest_image() else {
+    fn detect_unclean_elections(&mut self, view: &ClusterView<'_>) {
+        let Some(image) = view.newest_image() else {
             return;
         };
         for topic in image.topics().iter() {
@@ -216,7 +202,7 @@ impl CommittedNeverChanges {
                     ),
                     ref leader => (known.leader_epoch, Some(leader)),
                 };
-                let holder = sight.nodes.iter().find(|node| Some(&node.id) == holder);
+                let holder = view.nodes.iter().find(|node| Some(&node.id) == holder);
                 let (Some(leader), true) = (holder, log.unclean_since < Some(epoch)) else {
                     continue;
                 };
@@ -225,8 +211,8 @@ impl CommittedNeverChanges {
                     partition: *partition,
                 };
                 let batches = leader.batches(&name);
-                let end = leader.end(&name, &batches);
-                self.lost += log.start_again(epoch, &batches, end);
+                let end = leader.log_end_offset(&name, &batches);
+                self.lost_records += log.reset_to_leader(epoch, &batches, end);
                 self.unclean_elections += 1;
             }
         }

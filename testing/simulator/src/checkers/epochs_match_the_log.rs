@@ -6,17 +6,16 @@ use std::collections::BTreeMap;
 use types::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 
 use super::committed_never_changes::CommittedNeverChanges;
-use super::{BatchMark, Sight};
+use super::{BatchSummary, ClusterView};
 
 /// Remembers each replica's epochs, to compare its batches only when the epochs have changed.
 #[derive(Debug, Default)]
 pub(super) struct EpochsMatchTheLog {
-    compared: BTreeMap<(BrokerId, TopicPartition), Compared>,
+    compared: BTreeMap<(BrokerId, TopicPartition), EpochState>,
 }
 
 #[derive(Debug, Default, PartialEq, Eq)]
-// RENAME Compared EpochState
-struct Compared {
+struct EpochState {
     leader_epoch: LeaderEpoch,
     epochs: Vec<(LeaderEpoch, Offset)>,
 }
@@ -28,10 +27,9 @@ fn epoch_at(epochs: &[(LeaderEpoch, Offset)], offset: i64) -> Option<LeaderEpoch
     known.map(|(epoch, _)| *epoch)
 }
 
-// RENAME differs find_mismatch
-fn differs<'a>(
+fn find_mismatch<'a>(
     epochs: &[(LeaderEpoch, Offset)],
-    mut batches: impl Iterator<Item = &'a BatchMark>,
+    mut batches: impl Iterator<Item = &'a BatchSummary>,
 ) -> Option<String> {
     batches.find_map(|batch| {
         let known = epoch_at(epochs, batch.base);
@@ -41,16 +39,13 @@ fn differs<'a>(
 }
 
 impl EpochsMatchTheLog {
-    // RENAME look check
-    pub(super) fn look(
+    pub(super) fn check(
         &mut self,
-        // RENAME sight view
-        sight: &Sight<'_>,
+        view: &ClusterView<'_>,
         committed: &CommittedNeverChanges,
-        // RENAME found violations
-        found: &mut Vec<String>,
+        violations: &mut Vec<String>,
     ) {
-        for node in &sight.nodes {
+        for node in &view.nodes {
             for replica in &node.replicas {
                 // KAFKA-7415: a new leader must cache its epoch before the first append, because
                 // followers query it.
@@ -58,15 +53,15 @@ impl EpochsMatchTheLog {
                     continue;
                 };
                 let latest = epochs.last().map(|(epoch, _)| *epoch);
-                if replica.leads.is_some() && latest != Some(replica.leader_epoch) {
-                    found.push(format!(
+                if replica.isr_if_leader.is_some() && latest != Some(replica.leader_epoch) {
+                    violations.push(format!(
                         "epochs match the log: {} on broker {}: it is the leader in epoch {}, but its latest cached epoch is {latest:?}",
                         replica.name, node.id.0, replica.leader_epoch.0
                     ));
                 }
                 let compared = self.compared.entry((node.id, replica.name.clone()));
                 let compared = compared.or_default();
-                let now = Compared {
+                let now = EpochState {
                     leader_epoch: replica.leader_epoch,
                     epochs: epochs.clone(),
                 };
@@ -80,9 +75,9 @@ impl EpochsMatchTheLog {
                 let log = committed.log(replica.topic_id, replica.name.partition);
                 let ever = log
                     .into_iter()
-                    .flat_map(|log| log.known_to(replica, first.max(replica.log_start).0));
-                if let Some(difference) = differs(epochs, kept.chain(ever)) {
-                    found.push(format!(
+                    .flat_map(|log| log.committed_batches(replica, first.max(replica.log_start).0));
+                if let Some(difference) = find_mismatch(epochs, kept.chain(ever)) {
+                    violations.push(format!(
                         "epochs match the log: {} on broker {}: {difference}",
                         replica.name, node.id.0
                     ));

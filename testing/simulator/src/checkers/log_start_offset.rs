@@ -17,31 +17,26 @@ use metadata::{Image, Position};
 use types::{BrokerId, IncarnationId, Instant, LeaderEpoch, PartitionIndex, TopicId};
 
 use super::committed_never_changes::CommittedNeverChanges;
-use super::{NodeSight, Sight, is_being_copied};
+use super::{ClusterView, NodeView, is_being_copied};
 use crate::clients::Deletion;
-use retention::RetentionHasReasons;
+use retention::RetentionChecker;
 
-// RENAME Place PartitionId
-type Place = (TopicId, PartitionIndex);
+type PartitionId = (TopicId, PartitionIndex);
 
 /// The log start offsets and leaders at the previous check.
 #[derive(Debug, Default)]
-// RENAME LogStartMovesOn LogStartOffsetChecker
-pub(super) struct LogStartMovesOn {
-    replicas: BTreeMap<(BrokerId, Place), Seen>,
-    leaders: BTreeMap<Place, Led>,
+pub(super) struct LogStartOffsetChecker {
+    replicas: BTreeMap<(BrokerId, PartitionId), ReplicaState>,
+    leaders: BTreeMap<PartitionId, Leadership>,
     /// Number of acknowledged deletions checked so far.
-    // RENAME heard checked_deletions
-    heard: usize,
+    checked_deletions: usize,
     newest: Option<Position>,
-    retention: RetentionHasReasons,
+    retention: RetentionChecker,
 }
 
 #[derive(Debug)]
-// RENAME Seen ReplicaState
-struct Seen {
-    // RENAME run incarnation
-    run: Option<IncarnationId>,
+struct ReplicaState {
+    incarnation: Option<IncarnationId>,
     start: i64,
     /// An empty log adopts the start offset of its next leader, which may not have seen a deletion
     /// yet.
@@ -51,58 +46,54 @@ struct Seen {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-// RENAME Led Leadership
-struct Led {
+struct Leadership {
     leader: BrokerId,
     epoch: LeaderEpoch,
     since: Instant,
 }
 
-impl LogStartMovesOn {
-    // RENAME look check
-    pub(super) fn look(
+impl LogStartOffsetChecker {
+    pub(super) fn check(
         &mut self,
-        // RENAME sight view
-        sight: &Sight<'_>,
+        view: &ClusterView<'_>,
         committed: &CommittedNeverChanges,
-        // RENAME found violations
-        found: &mut Vec<String>,
+        violations: &mut Vec<String>,
     ) {
         // A restarted controller may have outdated metadata.
-        let image = sight.active_image();
+        let image = view.active_image();
         let image = image.filter(|image| Some(image.position()) >= self.newest);
         self.newest = image.map(Image::position).or(self.newest);
         let mut replicas = std::mem::take(&mut self.replicas);
-        for node in &sight.nodes {
-            for (place, seen) in see(node, sight, image, &mut replicas, committed, found) {
+        for node in &view.nodes {
+            for (place, seen) in
+                check_replicas(node, view, image, &mut replicas, committed, violations)
+            {
                 self.replicas.insert((node.id, place), seen);
             }
         }
-        self.see_leaders(sight, image);
-        let acknowledged = sight.deletions.acknowledged.get(self.heard..);
+        self.track_leaders(view, image);
+        let acknowledged = view.deletions.acknowledged.get(self.checked_deletions..);
         for deletion in acknowledged.unwrap_or_default() {
-            self.judge(deletion, sight, image, committed, found);
+            self.check_deletion(deletion, view, image, committed, violations);
         }
-        self.heard = sight.deletions.acknowledged.len();
-        self.retention.look(sight, committed, found);
+        self.checked_deletions = view.deletions.acknowledged.len();
+        self.retention.check(view, committed, violations);
     }
 
-    // RENAME see_leaders track_leaders
-    // RENAME sight view
-    fn see_leaders(&mut self, sight: &Sight<'_>, image: Option<&Image>) {
+    fn track_leaders(&mut self, view: &ClusterView<'_>, image: Option<&Image>) {
         let Some(image) = image else {
             self.leaders.clear();
             return;
         };
         for topic in image.topics().iter() {
             for (partition, known) in topic.partitions.iter() {
-                let now = Led {
+                let now = Leadership {
                     leader: known.leader,
                     epoch: known.leader_epoch,
-                    since: sight.now,
+                    since: view.now,
                 };
                 let led = self.leaders.entry((topic.id, *partition));
-                let led = led.or_insert(Led { ..now });
+                let led = led.or_insert(Leadership { ..now });
                 if (led.leader, led.epoch) != (now.leader, now.epoch) {
                     *led = now;
                 }
@@ -113,35 +104,32 @@ impl LogStartMovesOn {
     /// Checks that a deletion has reached the ISR. This applies only if the acknowledging broker
     /// has been the leader since before the request, because a stale leader cannot vouch for other
     /// replicas.
-    // RENAME judge check_deletion
-    fn judge(
+    fn check_deletion(
         &self,
         deletion: &Deletion,
-        // RENAME sight view
-        sight: &Sight<'_>,
+        view: &ClusterView<'_>,
         image: Option<&Image>,
         committed: &CommittedNeverChanges,
-        // RENAME found violations
-        found: &mut Vec<String>,
+        violations: &mut Vec<String>,
     ) {
-        let (name, partition) = (&*deletion.place.0, PartitionIndex(deletion.place.1));
+        let (name, partition) = (&*deletion.partition.0, PartitionIndex(deletion.partition.1));
         let Some(topic) = image.and_then(|image| image.topic(name)) else {
             return;
         };
         let place = (topic.id, partition);
         let led = self.leaders.get(&place);
-        let counts =
-            led.is_some_and(|led| led.leader == deletion.by && led.since < deletion.asked_at);
+        let counts = led
+            .is_some_and(|led| led.leader == deletion.broker && led.since < deletion.requested_at);
         if !counts || committed.is_unclean(topic.id, partition) {
             return;
         }
-        for node in &sight.nodes {
+        for node in &view.nodes {
             let Some(seen) = self.replicas.get(&(node.id, place)) else {
                 continue;
             };
-            let was_there = seen.in_sync_since < Some(deletion.asked_at);
+            let was_there = seen.in_sync_since < Some(deletion.requested_at);
             if seen.in_sync_since.is_some() && was_there && seen.start < deletion.below {
-                found.push(format!(
+                violations.push(format!(
                     "an acknowledged deletion has reached the ISR: {name}-{} on broker {} starts at {}, and {deletion:?}",
                     partition.0, node.id.0, seen.start
                 ));
@@ -151,39 +139,37 @@ impl LogStartMovesOn {
 }
 
 /// Checks a node's replicas against their `previous` state, and returns their current state.
-// RENAME see check_replicas
-fn see(
-    node: &NodeSight<'_>,
-    // RENAME sight view
-    sight: &Sight<'_>,
+fn check_replicas(
+    node: &NodeView<'_>,
+    view: &ClusterView<'_>,
     image: Option<&Image>,
-    // RENAME known previous
-    known: &mut BTreeMap<(BrokerId, Place), Seen>,
+    previous: &mut BTreeMap<(BrokerId, PartitionId), ReplicaState>,
     committed: &CommittedNeverChanges,
-    // RENAME found violations
-    found: &mut Vec<String>,
-) -> Vec<(Place, Seen)> {
+    violations: &mut Vec<String>,
+) -> Vec<(PartitionId, ReplicaState)> {
     let mut all = Vec::new();
     for replica in &node.replicas {
         let (topic, partition) = (&replica.name.topic, replica.name.partition);
         let place = (replica.topic_id, partition);
         let start = replica.log_start.0;
-        let asked = sight.deletions.asked(topic.as_str(), partition.0);
-        if start > asked && !sight.has_retention(topic.as_str()) {
-            found.push(format!(
+        let asked = view
+            .deletions
+            .highest_requested(topic.as_str(), partition.0);
+        if start > asked && !view.has_retention(topic.as_str()) {
+            violations.push(format!(
                 "records are deleted only on request: {} on broker {} starts at {start}, but deletion was requested only below {asked}",
                 replica.name, node.id.0
             ));
         }
-        let before = known.remove(&(node.id, place));
-        let before = before.filter(|seen| seen.run == node.incarnation);
+        let before = previous.remove(&(node.id, place));
+        let before = before.filter(|seen| seen.incarnation == node.incarnation);
         let held = before.as_ref().filter(|seen| !seen.is_empty);
         let lowest = held.map_or(0, |seen| seen.start);
         if start < lowest
             && !committed.is_unclean(replica.topic_id, partition)
             && !is_being_copied(node.disk, &replica.name.to_string())
         {
-            found.push(format!(
+            violations.push(format!(
                 "a log start never goes back: {} on broker {} starts at {start}, and started at {lowest} before",
                 replica.name, node.id.0
             ));
@@ -191,11 +177,11 @@ fn see(
         let known = image.and_then(|image| image.partition(place.0, partition));
         let is_member = known.is_some_and(|known| known.in_sync.contains(&node.id));
         let since = before.and_then(|seen| seen.in_sync_since);
-        let seen = Seen {
-            run: node.incarnation,
+        let seen = ReplicaState {
+            incarnation: node.incarnation,
             start,
             is_empty: replica.log_start == replica.log_end,
-            in_sync_since: is_member.then(|| since.unwrap_or(sight.now)),
+            in_sync_since: is_member.then(|| since.unwrap_or(view.now)),
         };
         all.push((place, seen));
     }

@@ -6,32 +6,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use metadata::{Image, Position, Record};
 use types::{BrokerId, TopicId};
 
-use super::Sight;
+use super::ClusterView;
 
 /// The metadata observed at recent positions.
 #[derive(Debug, Default)]
 pub(super) struct MetadataAgrees {
     records: BTreeMap<Position, Vec<Record>>,
-    // RENAME looked checked
-    looked: BTreeSet<(Position, BrokerId)>,
+    checked: BTreeSet<(Position, BrokerId)>,
     newest: Option<Position>,
     topics: BTreeSet<TopicId>,
     deleted: BTreeSet<TopicId>,
 }
 
 /// Maximum number of positions to remember.
-// RENAME PLACES_MAX POSITIONS_MAX
-const PLACES_MAX: usize = 64;
+const POSITIONS_MAX: usize = 64;
 
 impl MetadataAgrees {
-    // RENAME look check
-    // RENAME found violations
-    // RENAME sight view
-    pub(super) fn look(&mut self, sight: &Sight<'_>, found: &mut Vec<String>) {
-        for node in &sight.nodes {
+    pub(super) fn check(&mut self, view: &ClusterView<'_>, violations: &mut Vec<String>) {
+        for node in &view.nodes {
             let Some(image) = &node.image else { continue };
             let position = image.position();
-            if !self.looked.insert((position, node.id)) {
+            if !self.checked.insert((position, node.id)) {
                 continue;
             }
             let records = image.to_records();
@@ -40,28 +35,26 @@ impl MetadataAgrees {
                 .entry(position)
                 .or_insert_with(|| records.clone());
             if *known != records {
-                found.push(format!(
+                violations.push(format!(
                     "metadata agrees: controller {} differs from another at {position:?}",
                     node.id.0
                 ));
             }
-            if self.records.len() > PLACES_MAX {
+            if self.records.len() > POSITIONS_MAX {
                 self.records.pop_first();
-                self.looked.pop_first();
+                self.checked.pop_first();
             }
             if Some(position) > self.newest {
                 self.newest = Some(position);
-                self.see_topics(image, found);
+                self.check_topics(image, violations);
             }
         }
     }
 
-    // RENAME see_topics check_topics
-    // RENAME found violations
-    fn see_topics(&mut self, image: &Image, found: &mut Vec<String>) {
+    fn check_topics(&mut self, image: &Image, violations: &mut Vec<String>) {
         let topics: BTreeSet<TopicId> = image.topics().iter().map(|topic| topic.id).collect();
         for topic in topics.intersection(&self.deleted) {
-            found.push(format!(
+            violations.push(format!(
                 "deleted topics stay deleted: topic {topic} reappeared"
             ));
         }

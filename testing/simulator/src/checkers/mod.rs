@@ -9,61 +9,54 @@ mod acknowledged_never_lost;
 mod audit_log_matches_responses;
 mod cleaner_checkpoint_is_in_the_log;
 mod committed_never_changes;
-// RENAME compacted_keeps_the_newest compaction_keeps_latest
-mod compacted_keeps_the_newest;
+mod compaction_keeps_latest;
 mod epochs_match_the_log;
-// RENAME heals recovery
-mod heals;
-// RENAME in_sync_holds_the_watermark isr_has_committed_records
-mod in_sync_holds_the_watermark;
-// RENAME in_sync_is_alive isr_members_are_active
-mod in_sync_is_alive;
-// RENAME last_stable_moves_on last_stable_offset_is_monotonic
-mod last_stable_moves_on;
+mod isr_has_committed_records;
+mod isr_members_are_active;
+mod last_stable_offset_is_monotonic;
 mod log_start_offset;
-// RENAME made_again_is_empty recreated_topic_is_empty
-mod made_again_is_empty;
 mod metadata_agrees;
 mod offsets_dense;
 mod one_leader_per_epoch;
 mod quorum_agrees;
 mod reads_never_change;
+mod recovery;
+mod recreated_topic_is_empty;
 mod replicas_agree;
 mod replicas_serve_same_data;
 mod serving_threads_never_flush;
-// RENAME sight view
-mod sight;
+mod view;
 mod writes_resume;
 
 pub use acknowledged_never_lost::acknowledged_never_lost;
 pub(crate) use audit_log_matches_responses::AuditChecker;
 pub use cleaner_checkpoint_is_in_the_log::RECREATED;
-pub use compacted_keeps_the_newest::COMPACTED;
-pub use heals::{equal_replicas, what_is_not_healed};
-pub use last_stable_moves_on::open_transactions;
+pub use compaction_keeps_latest::COMPACTED;
+pub use last_stable_offset_is_monotonic::open_transactions;
 pub use offsets_dense::offsets_dense;
 pub use reads_never_change::reads_never_change;
+pub use recovery::{health_problems, replica_differences};
 pub use replicas_agree::{Logs, replicas_agree};
 pub use serving_threads_never_flush::serving_threads_never_flush;
-pub(crate) use sight::is_being_copied;
-pub use sight::{BatchMark, NodeSight, ObservedLogs, Sight};
+pub(crate) use view::is_being_copied;
+pub use view::{BatchSummary, ClusterView, NodeView, SegmentCache};
 pub(crate) use writes_resume::{Impairment, Impairments, Topology, WritesResume};
 
 use cleaner_checkpoint_is_in_the_log::cleaner_checkpoint_is_in_the_log;
 use committed_never_changes::CommittedNeverChanges;
-use compacted_keeps_the_newest::CompactedKeepsTheNewest;
+use compaction_keeps_latest::CompactionKeepsLatest;
 use epochs_match_the_log::EpochsMatchTheLog;
-use in_sync_holds_the_watermark::InSyncHoldsTheWatermark;
-use in_sync_is_alive::in_sync_is_alive;
-use last_stable_moves_on::LastStableMovesOn;
-use log_start_offset::LogStartMovesOn;
-use made_again_is_empty::MadeAgainIsEmpty;
+use isr_has_committed_records::IsrHasCommittedRecords;
+use isr_members_are_active::isr_members_are_active;
+use last_stable_offset_is_monotonic::LastStableOffsetIsMonotonic;
+use log_start_offset::LogStartOffsetChecker;
 use metadata_agrees::MetadataAgrees;
 use one_leader_per_epoch::OneLeaderPerEpoch;
 use quorum_agrees::QuorumAgrees;
-pub(crate) use replicas_serve_same_data::ReplicasServeTheSame;
+use recreated_topic_is_empty::RecreatedTopicIsEmpty;
+pub(crate) use replicas_serve_same_data::ReplicasServeSameData;
 
-use crate::Observed;
+use crate::WorkloadSummary;
 use crate::clients::TABLE;
 
 /// Returns whether a topic that clients create is compacted, so that its replicas differ in bytes.
@@ -73,8 +66,7 @@ fn is_compacted(topic: &str) -> bool {
 
 /// Runs all workload checkers and returns the violations.
 #[must_use]
-// RENAME all check_workload
-pub fn all(observed: &Observed) -> Vec<String> {
+pub fn check_workload(observed: &WorkloadSummary) -> Vec<String> {
     [acknowledged_never_lost, offsets_dense, reads_never_change]
         .iter()
         .flat_map(|checker| checker(observed))
@@ -83,43 +75,39 @@ pub fn all(observed: &Observed) -> Vec<String> {
 
 /// Runs the cluster checkers and holds their state between checks.
 #[derive(Debug, Default)]
-// RENAME Watch ClusterChecker
-pub struct Watch {
+pub struct ClusterChecker {
     leaders: OneLeaderPerEpoch,
     committed: CommittedNeverChanges,
-    compacted: CompactedKeepsTheNewest,
-    in_sync: InSyncHoldsTheWatermark,
+    compacted: CompactionKeepsLatest,
+    in_sync: IsrHasCommittedRecords,
     metadata: MetadataAgrees,
-    // RENAME made_again recreated
-    made_again: MadeAgainIsEmpty,
+    recreated: RecreatedTopicIsEmpty,
     quorum: QuorumAgrees,
     epochs: EpochsMatchTheLog,
-    starts: LogStartMovesOn,
-    stable: LastStableMovesOn,
+    starts: LogStartOffsetChecker,
+    stable: LastStableOffsetIsMonotonic,
     violations: Vec<String>,
 }
 
-impl Watch {
+impl ClusterChecker {
     /// Checks the cluster and records any violations. Does nothing once a violation has been found.
-    // RENAME look check
-    // RENAME sight view
-    pub fn look(&mut self, sight: &Sight<'_>) {
+    pub fn check(&mut self, view: &ClusterView<'_>) {
         if !self.violations.is_empty() {
             return;
         }
         let found = &mut self.violations;
-        self.leaders.look(sight, found);
-        self.metadata.look(sight, found);
-        self.made_again.look(sight, found);
-        self.quorum.look(sight, found);
-        in_sync_is_alive(sight, found);
-        self.committed.look(sight, found);
-        self.epochs.look(sight, &self.committed, found);
-        self.compacted.look(sight, &self.committed, found);
-        cleaner_checkpoint_is_in_the_log(sight, &self.committed, found);
-        self.in_sync.look(sight, &self.committed, found);
-        self.starts.look(sight, &self.committed, found);
-        self.stable.look(sight, &self.committed, found);
+        self.leaders.check(view, found);
+        self.metadata.check(view, found);
+        self.recreated.check(view, found);
+        self.quorum.check(view, found);
+        isr_members_are_active(view, found);
+        self.committed.check(view, found);
+        self.epochs.check(view, &self.committed, found);
+        self.compacted.check(view, &self.committed, found);
+        cleaner_checkpoint_is_in_the_log(view, &self.committed, found);
+        self.in_sync.check(view, &self.committed, found);
+        self.starts.check(view, &self.committed, found);
+        self.stable.check(view, &self.committed, found);
     }
 
     #[must_use]
@@ -130,7 +118,7 @@ impl Watch {
     /// Returns the number of partition leader epochs observed.
     #[must_use]
     pub fn leaderships(&self) -> u64 {
-        self.leaders.seen()
+        self.leaders.leadership_count()
     }
 
     /// Returns the number of unclean elections.
@@ -142,13 +130,12 @@ impl Watch {
     /// Returns the number of committed records lost in unclean elections.
     #[must_use]
     pub fn lost_records(&self) -> u64 {
-        self.committed.lost
+        self.committed.lost_records
     }
 
     /// Returns the number of records removed by compaction.
     #[must_use]
-    // RENAME compacted_away compacted_records
-    pub fn compacted_away(&self) -> u64 {
+    pub fn compacted_records(&self) -> u64 {
         self.compacted.removed()
     }
 

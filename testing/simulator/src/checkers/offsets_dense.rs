@@ -1,29 +1,28 @@
 //! Offsets are consecutive, and every record that is read was sent.
 
-use crate::Observed;
+use crate::WorkloadSummary;
 
 /// Checks the final read of each partition.
 #[must_use]
-pub fn offsets_dense(observed: &Observed) -> Vec<String> {
-    // RENAME found violations
-    let mut found = Vec::new();
+pub fn offsets_dense(observed: &WorkloadSummary) -> Vec<String> {
+    let mut violations = Vec::new();
     let mut next = (-1, 0);
-    for (&(partition, offset), value) in &observed.last_read {
+    for (&(partition, offset), value) in &observed.final_read {
         if partition != next.0 {
             next = (partition, 0);
         }
         if offset != next.1 {
-            found.push(format!(
+            violations.push(format!(
                 "partition {partition}: offset {} is missing before {offset}",
                 next.1
             ));
         }
         next.1 = offset + 1;
         if !observed.sent.contains(value) {
-            found.push(format!(
+            violations.push(format!(
                 "partition {partition} offset {offset}: {value:?} was never sent"
             ));
         }
     }
-    found
+    violations
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use types::{BrokerId, LeaderEpoch, PartitionIndex, TopicId};
 
-use super::Sight;
+use super::ClusterView;
 
 /// The observed leader of each partition and epoch.
 #[derive(Debug, Default)]
@@ -14,27 +14,24 @@ pub(super) struct OneLeaderPerEpoch {
 }
 
 impl OneLeaderPerEpoch {
-    // RENAME look check
-    // RENAME found violations
-    // RENAME sight view
-    pub(super) fn look(&mut self, sight: &Sight<'_>, found: &mut Vec<String>) {
+    pub(super) fn check(&mut self, view: &ClusterView<'_>, violations: &mut Vec<String>) {
         let mut see = |topic, name: &str, partition: PartitionIndex, epoch, leader: BrokerId| {
             let known = *self
                 .leaders
                 .entry((topic, partition, epoch))
                 .or_insert(leader);
             if known != leader {
-                found.push(format!(
+                violations.push(format!(
                     "one leader per epoch: {name}-{} epoch {}: brokers {} and {} lead",
                     partition.0, epoch.0, known.0, leader.0
                 ));
             }
         };
-        for node in &sight.nodes {
+        for node in &view.nodes {
             for replica in node
                 .replicas
                 .iter()
-                .filter(|replica| replica.leads.is_some())
+                .filter(|replica| replica.isr_if_leader.is_some())
             {
                 let name = &replica.name;
                 see(
@@ -56,8 +53,7 @@ impl OneLeaderPerEpoch {
         }
     }
 
-    // RENAME seen leadership_count
-    pub(super) fn seen(&self) -> u64 {
+    pub(super) fn leadership_count(&self) -> u64 {
         self.leaders.len() as u64
     }
 }

@@ -8,7 +8,7 @@ use metadata::internal_topics::CLUSTER_METADATA;
 use types::{BrokerId, ControllerEpoch, PartitionIndex, TopicName, TopicPartition};
 
 use super::committed_never_changes::CommittedLog;
-use super::{NodeSight, Sight};
+use super::{ClusterView, NodeView};
 
 const QUORUM_STATE: &str = "/data/__cluster_metadata-0/quorum-state";
 
@@ -21,66 +21,61 @@ pub(super) struct QuorumAgrees {
 }
 
 /// Extracts a numeric field from the JSON of a quorum state file.
-// RENAME number json_number
-fn number(text: &str, field: &str) -> Option<i64> {
+fn json_number(text: &str, field: &str) -> Option<i64> {
     let (_, rest) = text.split_once(&format!("\"{field}\":"))?;
     let end = rest.find([',', '}'])?;
     rest.get(..end)?.trim().parse().ok()
 }
 
 /// Returns the epoch and candidate of a voter's latest vote.
-// RENAME vote read_vote
-fn vote(node: &NodeSight<'_>) -> Option<(i64, i64)> {
+fn read_vote(node: &NodeView<'_>) -> Option<(i64, i64)> {
     let read = |bytes: &[u8]| {
         let text = std::str::from_utf8(bytes).ok()?;
-        Some((number(text, "leaderEpoch")?, number(text, "votedId")?))
+        Some((
+            json_number(text, "leaderEpoch")?,
+            json_number(text, "votedId")?,
+        ))
     };
-    let vote = node.disk.look_at(Path::new(QUORUM_STATE), read)??;
+    let vote = node.disk.inspect(Path::new(QUORUM_STATE), read)??;
     (vote.1 >= 0).then_some(vote)
 }
 
 impl QuorumAgrees {
-    // RENAME look check
-    // RENAME found violations
-    // RENAME sight view
-    pub(super) fn look(&mut self, sight: &Sight<'_>, found: &mut Vec<String>) {
-        for node in &sight.nodes {
+    pub(super) fn check(&mut self, view: &ClusterView<'_>, violations: &mut Vec<String>) {
+        for node in &view.nodes {
             // A voter with a lost or stale disk has forgotten its votes. It does not vote until it
             // has caught up.
-            if node.has_lost {
+            if node.has_lost_data {
                 self.votes.retain(|(voter, _), _| *voter != node.id);
                 continue;
             }
-            let Some((epoch, voted)) = vote(node) else {
+            let Some((epoch, voted)) = read_vote(node) else {
                 continue;
             };
             let known = *self.votes.entry((node.id, epoch)).or_insert(voted);
             if known != voted {
-                found.push(format!(
+                violations.push(format!(
                     "one vote per epoch: controller {} voted for {known} in epoch {epoch}, and then for {voted}",
                     node.id.0
                 ));
             }
         }
-        for node in &sight.nodes {
+        for node in &view.nodes {
             let Some((epoch, Some(leader))) = node.quorum_leader else {
                 continue;
             };
             let known = *self.leaders.entry(epoch).or_insert(leader);
             if known != leader {
-                found.push(format!(
+                violations.push(format!(
                     "one controller per epoch: {} and {} in epoch {}",
                     known.0, leader.0, epoch.0
                 ));
             }
         }
-        self.look_at_logs(sight, found);
+        self.check_logs(view, violations);
     }
 
-    // RENAME look_at_logs check_logs
-    // RENAME found violations
-    // RENAME sight view
-    fn look_at_logs(&mut self, sight: &Sight<'_>, found: &mut Vec<String>) {
+    fn check_logs(&mut self, view: &ClusterView<'_>, violations: &mut Vec<String>) {
         let Ok(topic) = TopicName::new(CLUSTER_METADATA) else {
             return;
         };
@@ -88,12 +83,12 @@ impl QuorumAgrees {
             topic,
             partition: PartitionIndex(0),
         };
-        for node in &sight.nodes {
+        for node in &view.nodes {
             let Some(image) = &node.image else { continue };
             let batches = node.batches(&name);
             let end = image.position().offset.0 + 1;
-            if let Some(difference) = self.committed.learn(&*batches, end) {
-                found.push(format!(
+            if let Some(difference) = self.committed.compare_and_extend(&*batches, end) {
+                violations.push(format!(
                     "committed metadata never changes: controller {}: {difference}",
                     node.id.0
                 ));

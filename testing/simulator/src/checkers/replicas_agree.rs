@@ -11,23 +11,22 @@ pub type Logs = BTreeMap<(i32, usize), Bytes>;
 /// Compares the replicas' batches up to the high watermark of each partition.
 #[must_use]
 pub fn replicas_agree(logs: &Logs, high_watermarks: &BTreeMap<i32, i64>) -> Vec<String> {
-    // RENAME found violations
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     for (&partition, &high_watermark) in high_watermarks {
         let replicas = logs.iter().filter(|((of, _), _)| *of == partition);
         let mut first: Option<(usize, Vec<Bytes>)> = None;
         for (&(_, node), log) in replicas {
-            let (batches, end) = below(log.clone(), high_watermark);
+            let (batches, end) = committed_batches(log.clone(), high_watermark);
             if end < high_watermark {
-                found.push(format!(
+                violations.push(format!(
                     "partition {partition}: node {node} ends at {end}, below the high watermark {high_watermark}"
                 ));
             }
             match &first {
                 None => first = Some((node, batches)),
                 Some((other, expected)) => {
-                    if let Some(at) = difference(expected, &batches) {
-                        found.push(format!(
+                    if let Some(at) = first_difference(expected, &batches) {
+                        violations.push(format!(
                             "partition {partition}: nodes {other} and {node} differ in batch {at} below {high_watermark}"
                         ));
                     }
@@ -35,15 +34,14 @@ pub fn replicas_agree(logs: &Logs, high_watermarks: &BTreeMap<i32, i64>) -> Vec<
             }
         }
         if first.is_none() {
-            found.push(format!("partition {partition}: no replica exists"));
+            violations.push(format!("partition {partition}: no replica exists"));
         }
     }
-    found
+    violations
 }
 
 /// Returns the batches that start below the high watermark, and their end offset.
-// RENAME below committed_batches
-fn below(log: Bytes, high_watermark: i64) -> (Vec<Bytes>, i64) {
+fn committed_batches(log: Bytes, high_watermark: i64) -> (Vec<Bytes>, i64) {
     let mut end = 0;
     let mut batches = Vec::new();
     for batch in Batch::split_lenient(log).map_while(Result::ok) {
@@ -56,8 +54,7 @@ fn below(log: Bytes, high_watermark: i64) -> (Vec<Bytes>, i64) {
     (batches, end)
 }
 
-// RENAME difference first_difference
-fn difference(one: &[Bytes], other: &[Bytes]) -> Option<usize> {
+fn first_difference(one: &[Bytes], other: &[Bytes]) -> Option<usize> {
     let differs = one.iter().zip(other).position(|(one, other)| one != other);
     differs.or_else(|| (one.len() != other.len()).then(|| one.len().min(other.len())))
 }

@@ -11,13 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use metadata::{Image, PartitionRegistration, Position};
 use types::{BrokerId, PartitionIndex};
 
-use super::Sight;
+use super::ClusterView;
 use crate::clients::{IDLE_PARTITION, Scan, ScannedPartition, TABLE, TableHistory};
 use expectations::{Outcomes, check_aborted_values, check_markers, visible_records};
 
 #[derive(Debug, Default)]
-// RENAME ReplicasServeTheSame ReplicasServeSameData
-pub(crate) struct ReplicasServeTheSame {
+pub(crate) struct ReplicasServeSameData {
     /// Whether the plan allows acknowledged records to be lost.
     allows_loss: bool,
     has_wrong_clocks: bool,
@@ -35,7 +34,7 @@ fn registration(image: &Image, partition: ScannedPartition) -> Option<&Partition
     topic.partition(PartitionIndex(partition.1)).map(|it| &**it)
 }
 
-impl ReplicasServeTheSame {
+impl ReplicasServeSameData {
     pub(crate) fn new(allows_loss: bool, has_wrong_clocks: bool) -> Self {
         Self {
             allows_loss,
@@ -47,15 +46,14 @@ impl ReplicasServeTheSame {
     /// Checks the scans that have completed since the last call, and returns the first violation.
     pub(crate) fn check(
         &mut self,
-        // RENAME sight view
-        sight: &Sight<'_>,
+        view: &ClusterView<'_>,
         scans: Vec<Scan>,
         history: &TableHistory,
     ) -> Result<(), String> {
         // A controller that has just restarted has outdated metadata.
-        let image = sight.newest_image();
+        let image = view.newest_image();
         let image = image.filter(|image| Some(image.position()) >= self.newest_metadata);
-        self.update_exemptions(sight, image);
+        self.update_exemptions(view, image);
         let Some(image) = image else {
             return Ok(());
         };
@@ -63,8 +61,8 @@ impl ReplicasServeTheSame {
         for scan in scans {
             let partition = registration(image, scan.partition);
             let is_in_sync = partition.is_some_and(|it| it.in_sync.contains(&scan.broker));
-            let mut nodes = sight.nodes.iter();
-            if !is_in_sync || nodes.any(|node| node.id == scan.broker && node.has_lost) {
+            let mut nodes = view.nodes.iter();
+            if !is_in_sync || nodes.any(|node| node.id == scan.broker && node.has_lost_data) {
                 continue;
             }
             let (topic, index) = scan.partition;
@@ -96,15 +94,14 @@ impl ReplicasServeTheSame {
     /// A replica that lost data may have lost a tombstone that has expired elsewhere. The broker
     /// detects that by its clock, and copies the log again only if two other replicas are in sync
     /// (see "Known limits" in `docs/guarantees.md`).
-    // RENAME sight view
-    fn update_exemptions(&mut self, sight: &Sight<'_>, image: Option<&Image>) {
+    fn update_exemptions(&mut self, view: &ClusterView<'_>, image: Option<&Image>) {
         for index in [0, IDLE_PARTITION] {
             let partition = image.and_then(|image| registration(image, (TABLE, index)));
-            for node in &sight.nodes {
-                if node.has_lost {
+            for node in &view.nodes {
+                if node.has_lost_data {
                     self.recovering.insert((index, node.id));
                 }
-                let is_recovering = node.runs && self.recovering.contains(&(index, node.id));
+                let is_recovering = node.is_running && self.recovering.contains(&(index, node.id));
                 let Some(partition) = partition.filter(|_| is_recovering) else {
                     continue;
                 };
@@ -113,7 +110,7 @@ impl ReplicasServeTheSame {
                 if is_replica && (others.count() < 2 || self.has_wrong_clocks) {
                     self.exempt.insert((TABLE, index));
                 }
-                if !node.has_lost && partition.in_sync.contains(&node.id) {
+                if !node.has_lost_data && partition.in_sync.contains(&node.id) {
                     self.recovering.remove(&(index, node.id));
                 }
             }
@@ -134,29 +131,28 @@ impl ReplicasServeTheSame {
     /// up to the leader's log end offset, and serve the same records.
     pub(crate) fn differences(
         &self,
-        // RENAME sight view
-        sight: &Sight<'_>,
+        view: &ClusterView<'_>,
         partitions: &[ScannedPartition],
     ) -> Vec<String> {
-        // RENAME found violations
-        let mut found = Vec::new();
+        let mut violations = Vec::new();
         for partition in partitions.iter().filter(|it| !self.exempt.contains(it)) {
             let name = format!("{}-{}", partition.0, partition.1);
-            let mut replicas = sight.nodes.iter().flat_map(|node| &node.replicas);
-            let leader = replicas.find(|it| it.leads.is_some() && it.name.to_string() == name);
-            let image = sight.newest_image();
+            let mut replicas = view.nodes.iter().flat_map(|node| &node.replicas);
+            let leader =
+                replicas.find(|it| it.isr_if_leader.is_some() && it.name.to_string() == name);
+            let image = view.newest_image();
             let (Some(leader), Some(registration)) =
                 (leader, image.and_then(|it| registration(it, *partition)))
             else {
-                found.push(format!("{name} has no leader"));
+                violations.push(format!("{name} has no leader"));
                 continue;
             };
             let scans = registration.replicas.iter();
             let scans = scans.map(|id| (*id, self.latest.get(&(*partition, *id))));
             let compared = compare(scans, leader.log_end.0);
-            found.extend(compared.err().map(|it| format!("{name} {it}")));
+            violations.extend(compared.err().map(|it| format!("{name} {it}")));
         }
-        found
+        violations
     }
 }
 

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use types::Instant;
 
-use crate::clients::{Place, WriteWait};
+use crate::clients::{PartitionKey, WriteWait};
 
 /// The longest time that a write may wait.
 const WAIT_MAX: Duration = Duration::from_secs(10);
@@ -36,7 +36,7 @@ pub(crate) struct Topology {
     pub(crate) nodes: usize,
     /// The number of nodes, starting with the first, that are voters. `None` with ZooKeeper.
     pub(crate) voters: Option<usize>,
-    pub(crate) replicas: BTreeMap<Place, Vec<usize>>,
+    pub(crate) replicas: BTreeMap<PartitionKey, Vec<usize>>,
 }
 
 /// The impairments of all current faults.
@@ -45,7 +45,7 @@ pub(crate) struct Impairments(pub(crate) Vec<Impairment>);
 
 impl Impairments {
     /// Returns the partitions that have a healthy majority.
-    pub(crate) fn available_partitions(&self, topology: &Topology) -> Vec<Place> {
+    pub(crate) fn available_partitions(&self, topology: &Topology) -> Vec<PartitionKey> {
         let has_majority = |replicas: &[usize]| {
             (0..1_u32 << topology.nodes).any(|set| {
                 let contains = |node: usize| set & (1 << node) != 0;
@@ -80,8 +80,8 @@ impl WritesResume {
     pub(crate) fn check(
         &mut self,
         (start, end): (Instant, Instant),
-        available: &[Place],
-        waits: &BTreeMap<Place, Vec<WriteWait>>,
+        available: &[PartitionKey],
+        waits: &BTreeMap<PartitionKey, Vec<WriteWait>>,
     ) -> Vec<String> {
         let mut violations = Vec::new();
         for place in available {
@@ -120,7 +120,7 @@ mod tests {
     use super::Impairment::{Link, Node};
     use super::*;
 
-    fn place() -> Place {
+    fn place() -> PartitionKey {
         ("t".into(), 0)
     }
 

@@ -27,42 +27,35 @@ use protocol::messages::incremental_alter_configs::{
 };
 use protocol::{ApiKey, ErrorCode};
 
-use super::wire::{check, decode, encode, missing};
-use super::{Acl, Ask, Context, Failure, Place, Task, Turn, acls};
+use super::wire::{check_error_code, decode, encode, missing_field};
+use super::{Acl, ClientRequest, Context, Failure, PartitionKey, Task, TaskAction, acls};
 use crate::audit_log::{Conclusion, Subject, next_sequence};
 
 /// An administrative operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Wish AdminOperation
-pub enum Wish {
-    // RENAME Create CreateTopic
-    Create {
+pub enum AdminOperation {
+    CreateTopic {
         topic: Arc<str>,
         partitions: i32,
         replication_factor: i16,
         configs: Vec<(String, String)>,
     },
-    // RENAME Delete DeleteTopic
-    Delete {
+    DeleteTopic {
         topic: Arc<str>,
     },
-    // RENAME Grow CreatePartitions
-    Grow {
+    CreatePartitions {
         topic: Arc<str>,
         /// The new total number of partitions.
         partitions: i32,
     },
     /// Starts or cancels a partition reassignment.
     Reassign {
-        // RENAME place partition
-        place: Place,
+        partition: PartitionKey,
         /// The target replicas, or `None` to cancel.
         replicas: Option<Vec<i32>>,
     },
-    // RENAME ElectPreferred ElectPreferredLeaders
-    ElectPreferred,
-    // RENAME Set SetTopicConfig
-    Set {
+    ElectPreferredLeaders,
+    SetTopicConfig {
         topic: Arc<str>,
         key: String,
         value: String,
@@ -76,43 +69,39 @@ pub enum Wish {
 
 /// Runs operations sequentially, retrying each until it succeeds or fails permanently.
 pub(super) struct Admin {
-    // RENAME wishes operations
-    wishes: VecDeque<Wish>,
-    // RENAME tries attempts
-    tries: u32,
+    operations: VecDeque<AdminOperation>,
+    attempts: u32,
     /// The audit sequence number at which the latest request was sent.
     sent: u64,
 }
 
 const SCRAM_USER: &str = "auditor";
-// RENAME TRIES_MAX ATTEMPTS_MAX
-const TRIES_MAX: u32 = 200;
-// RENAME PATIENCE REQUEST_TIMEOUT
-const PATIENCE: Duration = Duration::from_secs(5);
+const ATTEMPTS_MAX: u32 = 200;
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Admin {
-    pub(super) fn new(wishes: impl IntoIterator<Item = Wish>) -> Self {
+    pub(super) fn new(wishes: impl IntoIterator<Item = AdminOperation>) -> Self {
         Self {
-            wishes: wishes.into_iter().collect(),
-            tries: 0,
+            operations: wishes.into_iter().collect(),
+            attempts: 0,
             sent: 0,
         }
     }
 }
 
-impl Wish {
+impl AdminOperation {
     fn request(&self) -> Frame {
         match self {
             Self::CreateAcls(acls) => acls::create_request(acls),
             Self::DeleteAcl(acl) => acls::delete_request(acl),
             Self::SetCredential => set_credential(),
-            Self::Create {
+            Self::CreateTopic {
                 topic,
                 partitions,
                 replication_factor,
                 configs,
-            } => create(topic, *partitions, *replication_factor, configs),
-            Self::Delete { topic } => encode(&DeleteTopicsRequest {
+            } => create_topic(topic, *partitions, *replication_factor, configs),
+            Self::DeleteTopic { topic } => encode(&DeleteTopicsRequest {
                 topics: vec![DeleteTopicState {
                     name: Some((&**topic).into()),
                     ..DeleteTopicState::default()
@@ -120,7 +109,7 @@ impl Wish {
                 timeout_ms: 2000,
                 ..DeleteTopicsRequest::default()
             }),
-            Self::Grow { topic, partitions } => encode(&CreatePartitionsRequest {
+            Self::CreatePartitions { topic, partitions } => encode(&CreatePartitionsRequest {
                 topics: vec![CreatePartitionsTopic {
                     name: (&**topic).into(),
                     count: *partitions,
@@ -129,7 +118,10 @@ impl Wish {
                 timeout_ms: 2000,
                 ..CreatePartitionsRequest::default()
             }),
-            Self::Reassign { place, replicas } => encode(&AlterPartitionReassignmentsRequest {
+            Self::Reassign {
+                partition: place,
+                replicas,
+            } => encode(&AlterPartitionReassignmentsRequest {
                 timeout_ms: 2000,
                 topics: vec![ReassignableTopic {
                     name: (&*place.0).into(),
@@ -140,12 +132,12 @@ impl Wish {
                 }],
                 ..AlterPartitionReassignmentsRequest::default()
             }),
-            Self::ElectPreferred => encode(&ElectLeadersRequest {
+            Self::ElectPreferredLeaders => encode(&ElectLeadersRequest {
                 election_type: 0,
                 topic_partitions: None,
                 timeout_ms: 2000,
             }),
-            Self::Set { topic, key, value } => encode(&IncrementalAlterConfigsRequest {
+            Self::SetTopicConfig { topic, key, value } => encode(&IncrementalAlterConfigsRequest {
                 resources: vec![AlterConfigsResource {
                     resource_type: 2,
                     resource_name: (&**topic).into(),
@@ -166,83 +158,86 @@ impl Wish {
         let on_cluster = |api| Subject::new(api, Resource::CLUSTER, None);
         vec![match self {
             Self::CreateAcls(acls) => {
-                let subject = |acl: &Acl| Subject::of_acl(ApiKey::CreateAcls, "create_acl", *acl);
+                let subject = |acl: &Acl| Subject::for_acl(ApiKey::CreateAcls, "create_acl", *acl);
                 return acls.iter().map(subject).collect();
             }
-            Self::DeleteAcl(acl) => Subject::of_acl(ApiKey::DeleteAcls, "delete_acl", *acl),
+            Self::DeleteAcl(acl) => Subject::for_acl(ApiKey::DeleteAcls, "delete_acl", *acl),
             Self::SetCredential => Subject::new(
                 ApiKey::AlterUserScramCredentials,
                 Resource::user(SCRAM_USER),
                 Some("set_credential"),
             ),
-            Self::Create { topic, .. } => on_topic(ApiKey::CreateTopics, "create_topic", topic),
-            Self::Delete { topic } => on_topic(ApiKey::DeleteTopics, "delete_topic", topic),
-            Self::Grow { topic, .. } => {
+            Self::CreateTopic { topic, .. } => {
+                on_topic(ApiKey::CreateTopics, "create_topic", topic)
+            }
+            Self::DeleteTopic { topic } => on_topic(ApiKey::DeleteTopics, "delete_topic", topic),
+            Self::CreatePartitions { topic, .. } => {
                 on_topic(ApiKey::CreatePartitions, "create_partitions", topic)
             }
-            Self::Set { topic, .. } => {
+            Self::SetTopicConfig { topic, .. } => {
                 on_topic(ApiKey::IncrementalAlterConfigs, "set_config", topic)
             }
             Self::Reassign { .. } => on_cluster(ApiKey::AlterPartitionReassignments),
-            Self::ElectPreferred => on_cluster(ApiKey::ElectLeaders),
+            Self::ElectPreferredLeaders => on_cluster(ApiKey::ElectLeaders),
         }]
     }
 
     /// Decodes the response. A success proves a change only for requests that are not idempotent.
-    // RENAME outcome decode_outcome
-    // RENAME answer response
-    fn outcome(&self, answer: Bytes) -> Result<Conclusion, Failure> {
+    fn decode_outcome(&self, response: Bytes) -> Result<Conclusion, Failure> {
         let mut is_change = matches!(
             self,
-            Self::Create { .. } | Self::Delete { .. } | Self::Grow { .. } | Self::SetCredential
+            Self::CreateTopic { .. }
+                | Self::DeleteTopic { .. }
+                | Self::CreatePartitions { .. }
+                | Self::SetCredential
         );
         let code = match self {
             Self::CreateAcls(_) => {
-                let response = decode::<CreateAclsRequest>(answer)?;
+                let response = decode::<CreateAclsRequest>(response)?;
                 response.results.first().map(|result| result.error_code)
             }
             Self::DeleteAcl(_) => {
-                let response = decode::<DeleteAclsRequest>(answer)?;
+                let response = decode::<DeleteAclsRequest>(response)?;
                 let deleted = response.filter_results.first();
                 is_change = deleted.is_some_and(|result| !result.matching_acls.is_empty());
                 deleted.map(|result| result.error_code)
             }
             Self::SetCredential => {
-                let response = decode::<AlterUserScramCredentialsRequest>(answer)?;
+                let response = decode::<AlterUserScramCredentialsRequest>(response)?;
                 response.results.first().map(|result| result.error_code)
             }
-            Self::Create { .. } => {
-                let response = decode::<CreateTopicsRequest>(answer)?;
+            Self::CreateTopic { .. } => {
+                let response = decode::<CreateTopicsRequest>(response)?;
                 response.topics.first().map(|topic| topic.error_code)
             }
-            Self::Delete { .. } => {
-                let response = decode::<DeleteTopicsRequest>(answer)?;
+            Self::DeleteTopic { .. } => {
+                let response = decode::<DeleteTopicsRequest>(response)?;
                 response.responses.first().map(|topic| topic.error_code)
             }
-            Self::Grow { .. } => {
-                let response = decode::<CreatePartitionsRequest>(answer)?;
+            Self::CreatePartitions { .. } => {
+                let response = decode::<CreatePartitionsRequest>(response)?;
                 response.results.first().map(|topic| topic.error_code)
             }
             Self::Reassign { .. } => {
-                let response = decode::<AlterPartitionReassignmentsRequest>(answer)?;
-                check(response.error_code)?;
+                let response = decode::<AlterPartitionReassignmentsRequest>(response)?;
+                check_error_code(response.error_code)?;
                 let topic = response.responses.first();
                 let partition = topic.and_then(|topic| topic.partitions.first());
                 partition.map(|partition| partition.error_code)
             }
-            Self::ElectPreferred => {
-                let response = decode::<ElectLeadersRequest>(answer)?;
+            Self::ElectPreferredLeaders => {
+                let response = decode::<ElectLeadersRequest>(response)?;
                 Some(response.error_code)
             }
-            Self::Set { .. } => {
-                let response = decode::<IncrementalAlterConfigsRequest>(answer)?;
+            Self::SetTopicConfig { .. } => {
+                let response = decode::<IncrementalAlterConfigsRequest>(response)?;
                 response
                     .responses
                     .first()
                     .map(|resource| resource.error_code)
             }
         };
-        check(code.ok_or_else(|| missing("result"))?)?;
+        check_error_code(code.ok_or_else(|| missing_field("result"))?)?;
         Ok(if is_change {
             Conclusion::Changed
         } else {
@@ -265,8 +260,7 @@ fn set_credential() -> Frame {
     })
 }
 
-// RENAME create create_topic
-fn create(
+fn create_topic(
     topic: &str,
     partitions: i32,
     replication_factor: i16,
@@ -291,8 +285,7 @@ fn create(
 }
 
 /// Returns whether a retry may succeed.
-// RENAME passes is_retriable
-fn passes(failure: &Failure) -> bool {
+fn is_retriable(failure: &Failure) -> bool {
     matches!(
         failure,
         Failure::Call(_)
@@ -310,27 +303,34 @@ fn passes(failure: &Failure) -> bool {
 }
 
 impl Task for Admin {
-    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
-        let wish = self.wishes.front().filter(|_| self.tries <= TRIES_MAX);
+    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
+        let wish = self
+            .operations
+            .front()
+            .filter(|_| self.attempts <= ATTEMPTS_MAX);
         let Some(wish) = wish else {
             context.shared.unfinished -= 1;
-            return Turn::Done;
+            return TaskAction::Done;
         };
-        self.tries += 1;
+        self.attempts += 1;
         self.sent = next_sequence();
-        Turn::Ask(Ask {
+        TaskAction::Send(ClientRequest {
             to: context.shared.any_broker(context.random),
             frame: wish.request(),
-            patience: PATIENCE,
+            timeout: REQUEST_TIMEOUT,
         })
     }
 
-    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
-        let Some(wish) = self.wishes.front() else {
+    fn on_response(
+        &mut self,
+        context: &mut Context<'_>,
+        outcome: Result<Bytes, CallError>,
+    ) -> Duration {
+        let Some(wish) = self.operations.front() else {
             return Duration::ZERO;
         };
         let outcome = outcome.map_err(Failure::Call);
-        let outcome = outcome.and_then(|answer| wish.outcome(answer));
+        let outcome = outcome.and_then(|answer| wish.decode_outcome(answer));
         let conclusion = match outcome {
             Ok(conclusion) => conclusion,
             Err(Failure::Code(error)) => Conclusion::from_error(error),
@@ -344,15 +344,15 @@ impl Task for Admin {
         let is_settled = match outcome {
             Ok(_) => true,
             Err(failure) => {
-                context.shared.note("admin", &failure);
-                !passes(&failure)
+                context.shared.record_failure("admin", &failure);
+                !is_retriable(&failure)
             }
         };
         if is_settled {
-            self.wishes.pop_front();
-            self.tries = 0;
+            self.operations.pop_front();
+            self.attempts = 0;
         }
-        context.shared.is_stale = true;
+        context.shared.needs_metadata = true;
         Duration::from_millis(100)
     }
 }

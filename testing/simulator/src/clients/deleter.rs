@@ -9,28 +9,24 @@ use environment::CallError;
 use history::{Operation, Outcome};
 use types::{BrokerId, Instant};
 
-use super::{Ask, Context, Failure, Place, Task, Turn, wire};
+use super::{ClientRequest, Context, Failure, PartitionKey, Task, TaskAction, wire};
 
 /// An acknowledged record deletion.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Deletion {
-    // RENAME place partition
-    pub place: Place,
+    pub partition: PartitionKey,
     /// The first offset to keep.
     pub below: i64,
     /// The broker that acknowledged the deletion.
-    // RENAME by broker
-    pub by: BrokerId,
+    pub broker: BrokerId,
     /// When the request was sent.
-    // RENAME asked_at requested_at
-    pub asked_at: Instant,
+    pub requested_at: Instant,
 }
 
 /// The requested and the acknowledged record deletions.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Deletions {
-    // RENAME asked requested
-    asked: BTreeMap<Place, i64>,
+    requested: BTreeMap<PartitionKey, i64>,
     /// In order of acknowledgement.
     pub acknowledged: Vec<Deletion>,
 }
@@ -38,64 +34,56 @@ pub struct Deletions {
 impl Deletions {
     /// Returns the highest offset in a deletion request for a partition, or 0.
     #[must_use]
-    // RENAME asked highest_requested
-    pub fn asked(&self, topic: &str, partition: i32) -> i64 {
-        let of = |(place, below): (&Place, &i64)| {
+    pub fn highest_requested(&self, topic: &str, partition: i32) -> i64 {
+        let of = |(place, below): (&PartitionKey, &i64)| {
             (&*place.0 == topic && place.1 == partition).then_some(*below)
         };
-        self.asked.iter().find_map(of).unwrap_or(0)
+        self.requested.iter().find_map(of).unwrap_or(0)
     }
 }
 
 /// Queries a partition's end offset and then deletes a share of its records, once.
 pub(super) struct Deleter {
     name: Arc<str>,
-    // RENAME place partition
-    place: Place,
+    partition: PartitionKey,
     /// The percentage to delete, or `None` for a random share.
     share: Option<u8>,
     below: Option<i64>,
-    // RENAME asked last_request
-    asked: Option<(BrokerId, Instant)>,
+    last_request: Option<(BrokerId, Instant)>,
     op: u64,
-    // RENAME tries attempts
-    tries: u32,
+    attempts: u32,
 }
 
-// RENAME TRIES_MAX ATTEMPTS_MAX
-const TRIES_MAX: u32 = 30;
-// RENAME RETRY RETRY_BACKOFF
-const RETRY: Duration = Duration::from_millis(100);
+const ATTEMPTS_MAX: u32 = 30;
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 /// The broker-side timeout of the request.
 const TIMEOUT_MS: i32 = 2_000;
-// RENAME PATIENCE REQUEST_TIMEOUT
-const PATIENCE: Duration = Duration::from_secs(3);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Deleter {
-    pub(super) fn new(place: Place, share: Option<u8>) -> Self {
+    pub(super) fn new(place: PartitionKey, share: Option<u8>) -> Self {
         Self {
             name: format!("deleter-{}-{}", place.0, place.1).into(),
-            place,
+            partition: place,
             share,
             below: None,
-            asked: None,
+            last_request: None,
             op: 0,
-            tries: 0,
+            attempts: 0,
         }
     }
 
-    // RENAME ask_to_delete record_request
-    fn ask_to_delete(&mut self, context: &mut Context<'_>, leader: BrokerId, below: i64) {
+    fn record_request(&mut self, context: &mut Context<'_>, leader: BrokerId, below: i64) {
         let now = context.now.instant;
         let operation = Operation::Delete {
-            topic: self.place.0.clone(),
-            partition: self.place.1,
+            topic: self.partition.0.clone(),
+            partition: self.partition.1,
             below,
         };
         self.op = context.recorder.invoke(now, &self.name, operation);
-        self.asked = Some((leader, now));
-        let asked = &mut context.shared.deletions.asked;
-        let highest = asked.entry(self.place.clone()).or_default();
+        self.last_request = Some((leader, now));
+        let asked = &mut context.shared.deletions.requested;
+        let highest = asked.entry(self.partition.clone()).or_default();
         *highest = below.max(*highest);
     }
 
@@ -110,65 +98,69 @@ impl Deleter {
     }
 
     fn on_deleted(&mut self, context: &mut Context<'_>, below: i64, log_start: i64) {
-        let Some((by, asked_at)) = self.asked else {
+        let Some((by, asked_at)) = self.last_request else {
             return;
         };
         let now = context.now.instant;
         let deleted = Outcome::Deleted { log_start };
         context.recorder.ok(now, &self.name, self.op, deleted);
         context.shared.deletions.acknowledged.push(Deletion {
-            place: self.place.clone(),
+            partition: self.partition.clone(),
             below,
-            by,
-            asked_at,
+            broker: by,
+            requested_at: asked_at,
         });
-        self.tries = TRIES_MAX;
+        self.attempts = ATTEMPTS_MAX;
     }
 }
 
 impl Task for Deleter {
-    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
-        if self.tries >= TRIES_MAX {
+    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
+        if self.attempts >= ATTEMPTS_MAX {
             context.shared.unfinished -= 1;
-            return Turn::Done;
+            return TaskAction::Done;
         }
-        self.tries += 1;
-        let Some(leader) = context.shared.leader(&self.place) else {
-            context.shared.is_stale = true;
-            return Turn::Wait(RETRY);
+        self.attempts += 1;
+        let Some(leader) = context.shared.leader(&self.partition) else {
+            context.shared.needs_metadata = true;
+            return TaskAction::Wait(RETRY_BACKOFF);
         };
         let frame = match self.below {
-            None => wire::end(context.shared, &self.place, leader.epoch),
+            None => wire::list_latest_offset(context.shared, &self.partition, leader.epoch),
             Some(below) => {
-                self.ask_to_delete(context, leader.broker, below);
-                wire::delete(&self.place, below, TIMEOUT_MS)
+                self.record_request(context, leader.broker, below);
+                wire::delete_records(&self.partition, below, TIMEOUT_MS)
             }
         };
-        Turn::Ask(Ask {
+        TaskAction::Send(ClientRequest {
             to: leader.broker,
             frame,
-            patience: PATIENCE,
+            timeout: REQUEST_TIMEOUT,
         })
     }
 
-    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
+    fn on_response(
+        &mut self,
+        context: &mut Context<'_>,
+        outcome: Result<Bytes, CallError>,
+    ) -> Duration {
         let outcome = outcome.map_err(Failure::Call);
         let result = match self.below {
             None => outcome
-                .and_then(wire::ended)
+                .and_then(wire::decode_list_offsets)
                 .map(|end| self.on_end(context, end)),
             Some(below) => outcome
-                .and_then(wire::deleted)
+                .and_then(wire::decode_delete_records)
                 .map(|log_start| self.on_deleted(context, below, log_start)),
         };
         if let Err(failure) = result {
-            context.shared.note("deleter", &failure);
+            context.shared.record_failure("deleter", &failure);
             if self.below.is_some() {
                 let now = context.now.instant;
                 let why = failure.to_string();
                 context.recorder.info(now, &self.name, self.op, why);
             }
-            return RETRY;
+            return RETRY_BACKOFF;
         }
         Duration::ZERO
     }

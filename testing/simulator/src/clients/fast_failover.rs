@@ -9,7 +9,10 @@ use bytes::Bytes;
 use environment::CallError;
 use types::{BrokerId, Instant};
 
-use super::{Ask, Context, Failure, Place, Producer, ProducerSettings, Shared, Task, Turn, wire};
+use super::{
+    ClientRequest, Context, Failure, PartitionKey, Producer, ProducerSettings, SharedState, Task,
+    TaskAction, wire,
+};
 
 const METADATA_MAX_AGE: Duration = Duration::from_millis(500);
 /// The timeout of connection setup and of Metadata requests.
@@ -35,20 +38,27 @@ pub(super) struct MetadataRefresher {
 }
 
 impl Task for MetadataRefresher {
-    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
+    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
         self.last_broker = self.last_broker % context.shared.brokers + 1;
-        Turn::Ask(Ask {
+        TaskAction::Send(ClientRequest {
             to: BrokerId(self.last_broker),
             frame: wire::metadata(),
-            patience: SHORT_TIMEOUT,
+            timeout: SHORT_TIMEOUT,
         })
     }
 
-    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
-        let Ok(leaders) = outcome.map_err(Failure::Call).and_then(wire::leaders) else {
+    fn on_response(
+        &mut self,
+        context: &mut Context<'_>,
+        outcome: Result<Bytes, CallError>,
+    ) -> Duration {
+        let Ok(leaders) = outcome
+            .map_err(Failure::Call)
+            .and_then(wire::decode_leaders)
+        else {
             return RECONNECT_BACKOFF;
         };
-        context.shared.learn(leaders);
+        context.shared.update_leaders(leaders);
         METADATA_MAX_AGE
     }
 }
@@ -56,8 +66,7 @@ impl Task for MetadataRefresher {
 /// Adds connection setup and other timeouts to a [`Producer`], and records how long its writes wait.
 pub(super) struct FastFailoverProducer {
     producer: Producer,
-    // RENAME place partition
-    place: Place,
+    partition: PartitionKey,
     /// The leader at the time of the last request.
     leader: Option<BrokerId>,
     /// Whether a working connection to that leader exists.
@@ -71,58 +80,68 @@ impl FastFailoverProducer {
             "the liveness guarantee requires acks=all"
         );
         Self {
-            place: settings.place.clone(),
+            partition: settings.partition.clone(),
             producer: Producer::new(settings),
             leader: None,
             is_connected: false,
         }
     }
 
-    fn current_leader(&self, shared: &Shared) -> Option<BrokerId> {
-        shared.leader(&self.place).map(|leader| leader.broker)
+    fn current_leader(&self, shared: &SharedState) -> Option<BrokerId> {
+        shared.leader(&self.partition).map(|leader| leader.broker)
     }
 
-    fn waits<'a>(&self, shared: &'a mut Shared) -> &'a mut Vec<WriteWait> {
-        shared.write_waits.entry(self.place.clone()).or_default()
+    fn waits<'a>(&self, shared: &'a mut SharedState) -> &'a mut Vec<WriteWait> {
+        shared
+            .write_waits
+            .entry(self.partition.clone())
+            .or_default()
     }
 }
 
 impl Task for FastFailoverProducer {
-    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
+    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
         let (since, until) = (context.now.instant, Instant::NEVER);
         let waits = self.waits(context.shared);
         if waits.last().is_none_or(|last| last.until != until) {
             waits.push(WriteWait { since, until });
         }
         let Some(to) = self.current_leader(context.shared) else {
-            return Turn::Wait(RECONNECT_BACKOFF);
+            return TaskAction::Wait(RECONNECT_BACKOFF);
         };
         self.is_connected &= self.leader.replace(to) == Some(to);
         if !self.is_connected {
             let (frame, patience) = (wire::api_versions(), SHORT_TIMEOUT);
-            return Turn::Ask(Ask {
+            return TaskAction::Send(ClientRequest {
                 to,
                 frame,
-                patience,
+                timeout: patience,
             });
         }
-        match (self.producer.turn(context), self.producer.pending_batch()) {
-            (Turn::Ask(_), Some(batch)) => Turn::Ask(Ask {
+        match (
+            self.producer.next_action(context),
+            self.producer.pending_batch(),
+        ) {
+            (TaskAction::Send(_), Some(batch)) => TaskAction::Send(ClientRequest {
                 to,
-                frame: wire::produce_with_timeout(&self.place, -1, batch, BROKER_TIMEOUT_MS),
-                patience: CLIENT_TIMEOUT,
+                frame: wire::produce_with_timeout(&self.partition, -1, batch, BROKER_TIMEOUT_MS),
+                timeout: CLIENT_TIMEOUT,
             }),
             (turn, _) => turn,
         }
     }
 
-    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
+    fn on_response(
+        &mut self,
+        context: &mut Context<'_>,
+        outcome: Result<Bytes, CallError>,
+    ) -> Duration {
         let was_handshake = !std::mem::replace(&mut self.is_connected, outcome.is_ok());
         if was_handshake {
             return outcome.map_or(RECONNECT_BACKOFF, |_| Duration::ZERO);
         }
         let before = context.shared.acknowledged;
-        let pause = self.producer.heard(context, outcome);
+        let pause = self.producer.on_response(context, outcome);
         if context.shared.acknowledged > before
             && let Some(wait) = self.waits(context.shared).last_mut()
         {
@@ -131,7 +150,7 @@ impl Task for FastFailoverProducer {
         pause
     }
 
-    fn abandons_request(&self, shared: &Shared) -> bool {
+    fn abandons_request(&self, shared: &SharedState) -> bool {
         self.current_leader(shared) != self.leader
     }
 }

@@ -9,8 +9,7 @@ mod admin;
 mod deleter;
 mod fast_failover;
 mod groups;
-// RENAME permitted permission_probe
-mod permitted;
+mod permission_probe;
 mod producer;
 mod reader;
 mod recorder;
@@ -34,50 +33,45 @@ use crate::audit_log::{AuditedRequest, Conclusion, Subject, next_sequence};
 pub use acls::Acl;
 pub(crate) use acls::CLIENT_PRINCIPAL;
 use admin::Admin;
-pub use admin::Wish;
+pub use admin::AdminOperation;
 use deleter::Deleter;
 pub use deleter::{Deletion, Deletions};
 pub(crate) use fast_failover::WriteWait;
 use fast_failover::{FastFailoverProducer, MetadataRefresher};
-pub use groups::{GroupObserved, GroupSettings, GroupWorkload};
-pub use permitted::{GUARDED, Standing};
-use permitted::{Permission, Permitted};
+pub use groups::{GroupSettings, GroupSummary, GroupWorkload};
+pub use permission_probe::{AppliedPermission, GUARDED};
+use permission_probe::{PermissionChecker, PermissionProbe};
 use producer::Producer;
 pub use producer::ProducerSettings;
-use reader::{LastReader, Reader};
+use reader::{FinalReader, Reader};
 pub use recorder::Recorder;
-pub(crate) use transactions::{Content, Ending, Scan, TableHistory, TransactionStatus};
+pub(crate) use transactions::{Content, Scan, TableHistory, TransactionOutcome, TransactionStatus};
 pub use transactions::{
     IDLE_PARTITION, LEDGER, LEDGER_PARTITIONS, ReplicaReaderSettings, ScannedPartition, Script,
-    TABLE, TABLE_PARTITIONS, TransactorSettings,
+    TABLE, TABLE_PARTITIONS, TransactionalProducerSettings,
 };
 #[cfg(test)]
 pub(crate) use transactions::{KeyedRecord, LogEntry};
-use transactions::{Ledger, LedgerReader, OffsetReader, ReplicaReader, Transactor};
-pub use workload::{Observed, Workload, WorkloadSettings};
+use transactions::{Ledger, LedgerReader, OffsetReader, ReplicaReader, TransactionalProducer};
+pub use workload::{Workload, WorkloadSettings, WorkloadSummary};
 
 /// A topic name and a partition index.
-// RENAME Place PartitionKey
-pub type Place = (Arc<str>, i32);
+pub type PartitionKey = (Arc<str>, i32);
 
 /// The next step of a task.
-// RENAME Turn TaskAction
-pub(crate) enum Turn {
+pub(crate) enum TaskAction {
     /// Sleep for this duration.
     Wait(Duration),
     /// Send a request.
-    // RENAME Ask Send
-    Ask(Ask),
+    Send(ClientRequest),
     /// Terminate the task.
     Done,
 }
 
-// RENAME Ask ClientRequest
-pub(crate) struct Ask {
+pub(crate) struct ClientRequest {
     pub(crate) to: BrokerId,
     pub(crate) frame: Frame,
-    // RENAME patience timeout
-    pub(crate) patience: Duration,
+    pub(crate) timeout: Duration,
 }
 
 /// The reason why a request failed.
@@ -91,30 +85,31 @@ pub(crate) enum Failure {
     Code(ErrorCode),
     /// The response is malformed or unexpected.
     #[error("{0}")]
-    // RENAME Odd Unexpected
-    Odd(String),
+    Unexpected(String),
 }
 
 /// The environment that a task runs in.
 pub(crate) struct Context<'a> {
     pub(crate) now: Now,
     pub(crate) random: &'a mut Random,
-    pub(crate) shared: &'a mut Shared,
+    pub(crate) shared: &'a mut SharedState,
     pub(crate) recorder: &'a Recorder,
 }
 
 /// A simulated client.
 pub(crate) trait Task: Send {
     /// Returns the next step. Called only when the task has no request in flight.
-    // RENAME turn next_action
-    fn turn(&mut self, context: &mut Context<'_>) -> Turn;
+    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction;
 
     /// Handles the result of the latest request. Returns the delay until the next step.
-    // RENAME heard on_response
-    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration;
+    fn on_response(
+        &mut self,
+        context: &mut Context<'_>,
+        outcome: Result<Bytes, CallError>,
+    ) -> Duration;
 
     /// Returns whether to stop waiting for the request in flight, which then counts as disconnected.
-    fn abandons_request(&self, _shared: &Shared) -> bool {
+    fn abandons_request(&self, _shared: &SharedState) -> bool {
         false
     }
 }
@@ -142,20 +137,16 @@ impl SendActivity {
 
 /// State shared by all tasks.
 #[derive(Debug, Default)]
-// RENAME Shared SharedState
-pub(crate) struct Shared {
+pub(crate) struct SharedState {
     brokers: i32,
-    leaders: BTreeMap<Place, Leader>,
-    // RENAME is_stale needs_metadata
-    is_stale: bool,
+    leaders: BTreeMap<PartitionKey, Leader>,
+    needs_metadata: bool,
     /// Clients do not negotiate versions, so tests with older nodes have to lower this one.
     list_offsets_version: i16,
     /// Whether producers must stop sending new batches.
-    // RENAME winds_down is_stopping
-    pub(crate) winds_down: bool,
+    pub(crate) is_stopping: bool,
     errors: BTreeMap<String, u64>,
-    // RENAME contradictions violations
-    contradictions: Vec<String>,
+    violations: Vec<String>,
     acknowledged: u64,
     /// Number of fetch responses that named a preferred read replica.
     redirects: u64,
@@ -168,22 +159,21 @@ pub(crate) struct Shared {
     table: TableHistory,
     /// Completed scans that have not been checked yet.
     scans: Vec<Scan>,
-    permission: Permission,
+    permission: PermissionChecker,
     /// Requests to compare with the audit log, in the order of their completion.
     audited: Vec<AuditedRequest>,
     /// The writes of the fast-failover producers, for each partition in order.
-    write_waits: BTreeMap<Place, Vec<WriteWait>>,
+    write_waits: BTreeMap<PartitionKey, Vec<WriteWait>>,
 }
 
-impl Shared {
-    pub(crate) fn leader(&self, place: &Place) -> Option<Leader> {
+impl SharedState {
+    pub(crate) fn leader(&self, place: &PartitionKey) -> Option<Leader> {
         self.leaders.get(place).copied()
     }
 
     /// Updates the leader cache, ignoring older epochs (KIP-320). A broker that is partitioned from
     /// the controllers returns stale metadata.
-    // RENAME learn update_leaders
-    fn learn(&mut self, leaders: BTreeMap<Place, Leader>) {
+    fn update_leaders(&mut self, leaders: BTreeMap<PartitionKey, Leader>) {
         for (place, leader) in leaders {
             let known = self.leaders.entry(place).or_insert(leader);
             if leader.epoch >= known.epoch {
@@ -198,9 +188,8 @@ impl Shared {
     }
 
     /// Records a response that violates an invariant.
-    // RENAME contradict report_violation
-    pub(crate) fn contradict(&mut self, what: String) {
-        self.contradictions.push(what);
+    pub(crate) fn report_violation(&mut self, what: String) {
+        self.violations.push(what);
     }
 
     /// Records the completion of a request that was sent at sequence number `sent`.
@@ -213,25 +202,21 @@ impl Shared {
     }
 
     /// Counts an error and schedules a metadata refresh.
-    // RENAME note record_failure
-    pub(crate) fn note(&mut self, who: &str, failure: &Failure) {
+    pub(crate) fn record_failure(&mut self, who: &str, failure: &Failure) {
         *self.errors.entry(format!("{who}: {failure}")).or_default() += 1;
-        self.is_stale = true;
+        self.needs_metadata = true;
     }
 }
 
-// RENAME Due Schedule
-type Due = BTreeMap<(Instant, u64), usize>;
+type Schedule = BTreeMap<(Instant, u64), usize>;
 
 struct State {
     random: Random,
-    shared: Shared,
+    shared: SharedState,
     tasks: Vec<Option<Box<dyn Task>>>,
-    // RENAME under_way in_flight
-    under_way: BTreeMap<CallId, usize>,
-    due: Due,
-    // RENAME next next_id
-    next: u64,
+    in_flight: BTreeMap<CallId, usize>,
+    due: Schedule,
+    next_id: u64,
 }
 
 /// The simulation node that runs all clients.
@@ -249,29 +234,28 @@ pub(crate) fn endpoint_of(broker: BrokerId) -> Endpoint {
     }
 }
 
-// RENAME LOOKUP METADATA_TASK
-const LOOKUP: usize = 0;
+const METADATA_TASK: usize = 0;
 
 impl Clients {
     pub(crate) fn new(brokers: usize, random: Random, recorder: Recorder) -> Self {
-        let shared = Shared {
+        let shared = SharedState {
             brokers: i32::try_from(brokers).unwrap_or(1),
             list_offsets_version: ApiKey::ListOffsets.versions().highest,
-            ..Shared::default()
+            ..SharedState::default()
         };
         let state = State {
             random,
             shared,
             tasks: Vec::new(),
-            under_way: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             due: BTreeMap::new(),
-            next: 0,
+            next_id: 0,
         };
         let clients = Self {
             recorder,
             state: Mutex::new(state),
         };
-        clients.add(Box::new(Lookup));
+        clients.add(Box::new(MetadataUpdater));
         clients
     }
 
@@ -283,8 +267,8 @@ impl Clients {
         let mut state = self.state();
         state.tasks.push(Some(task));
         let number = state.tasks.len() - 1;
-        state.next += 1;
-        let key = (Instant(0), state.next);
+        state.next_id += 1;
+        let key = (Instant(0), state.next_id);
         state.due.insert(key, number);
     }
 
@@ -305,34 +289,31 @@ impl Clients {
     }
 
     /// Returns how long each write of the fast-failover producers has waited, by partition.
-    pub(crate) fn write_waits(&self) -> BTreeMap<Place, Vec<WriteWait>> {
+    pub(crate) fn write_waits(&self) -> BTreeMap<PartitionKey, Vec<WriteWait>> {
         self.state().shared.write_waits.clone()
     }
 
     /// Adds a consumer that tails a partition. With a rack, it may fetch from a follower in that
     /// rack.
-    // RENAME read start_reader
-    pub fn read(&self, name: &str, place: Place, rack: Option<String>) {
+    pub fn start_reader(&self, name: &str, place: PartitionKey, rack: Option<String>) {
         self.add(Box::new(Reader::new(name, place, rack)));
     }
 
     /// Adds a consumer that reads a partition once, up to its end.
-    // RENAME read_last start_final_read
-    pub fn read_last(&self, name: &str, place: Place) {
+    pub fn start_final_read(&self, name: &str, place: PartitionKey) {
         self.state().shared.unfinished += 1;
-        self.add(Box::new(LastReader::new(name, place)));
+        self.add(Box::new(FinalReader::new(name, place)));
     }
 
     /// Deletes `share` percent of a partition's committed records, or a random share if `None`.
-    pub fn delete_records(&self, place: Place, share: Option<u8>) {
+    pub fn delete_records(&self, place: PartitionKey, share: Option<u8>) {
         self.state().shared.unfinished += 1;
         self.add(Box::new(Deleter::new(place, share)));
     }
 
     /// Adds a transactional producer.
-    // RENAME transact start_transactional_producer
-    pub fn transact(&self, settings: TransactorSettings) {
-        self.add(Box::new(Transactor::new(settings)));
+    pub fn start_transactional_producer(&self, settings: TransactionalProducerSettings) {
+        self.add(Box::new(TransactionalProducer::new(settings)));
     }
 
     /// Adds a `read_committed` consumer that tails a partition of the ledger topic.
@@ -341,8 +322,7 @@ impl Clients {
     }
 
     /// Starts the final read of the ledger topic and of the offsets that these producers committed.
-    // RENAME read_ledger_last start_final_ledger_read
-    pub fn read_ledger_last(&self, producers: impl IntoIterator<Item = u32>) {
+    pub fn start_final_ledger_read(&self, producers: impl IntoIterator<Item = u32>) {
         for partition in 0..LEDGER_PARTITIONS {
             self.state().shared.unfinished += 1;
             self.add(Box::new(LedgerReader::for_final_read(partition)));
@@ -366,43 +346,40 @@ impl Clients {
 
     /// Returns the violations of the transaction invariants. Call this after the final read.
     #[must_use]
-    // RENAME judge_ledger check_ledger
-    pub fn judge_ledger(&self) -> Vec<String> {
-        self.state().shared.ledger.judge()
+    pub fn check_ledger(&self) -> Vec<String> {
+        self.state().shared.ledger.check()
     }
 
     /// Returns the number of transactions with this outcome.
-    pub(crate) fn transaction_count(&self, outcome: Ending) -> u64 {
+    pub(crate) fn transaction_count(&self, outcome: TransactionOutcome) -> u64 {
         let state = self.state();
-        let written = &state.shared.ledger.written;
-        written.iter().filter(|it| it.ending == outcome).count() as u64
+        let written = &state.shared.ledger.transactions;
+        written.iter().filter(|it| it.outcome == outcome).count() as u64
     }
 
     /// Adds clients that continuously access the guarded topic.
-    // RENAME use_permission start_permission_probes
-    pub fn use_permission(&self) {
+    pub fn start_permission_probes(&self) {
         for writes in [true, false] {
-            self.add(Box::new(Permitted::new(writes)));
+            self.add(Box::new(PermissionProbe::new(writes)));
         }
     }
 
     /// Sets the permission state that all brokers have applied, or `None` while a change
     /// propagates.
-    // RENAME note_permission set_applied_permission
-    pub fn note_permission(&self, standing: Option<Standing>) {
-        self.state().shared.permission.standing = standing;
+    pub fn set_applied_permission(&self, standing: Option<AppliedPermission>) {
+        self.state().shared.permission.applied = standing;
     }
 
     /// Returns the number of allowed requests for the guarded topic.
     #[must_use]
     pub fn allowed_requests(&self) -> u64 {
-        self.state().shared.permission.used
+        self.state().shared.permission.allowed
     }
 
     /// Returns the number of denied requests for the guarded topic.
     #[must_use]
     pub fn denied_requests(&self) -> u64 {
-        self.state().shared.permission.refused
+        self.state().shared.permission.denied
     }
 
     /// Returns the administrative and the denied requests, in the order of their completion.
@@ -417,32 +394,28 @@ impl Clients {
     }
 
     /// Adds an admin client that retries one request until it succeeds or fails permanently.
-    // RENAME wish submit
-    pub fn wish(&self, wish: Wish) {
-        self.wish_in_turn([wish]);
+    pub fn submit(&self, wish: AdminOperation) {
+        self.submit_in_order([wish]);
     }
 
     /// Adds an admin client that runs requests sequentially, retrying each until it succeeds or
     /// fails permanently.
-    // RENAME wish_in_turn submit_in_order
-    pub fn wish_in_turn(&self, wishes: impl IntoIterator<Item = Wish>) {
+    pub fn submit_in_order(&self, wishes: impl IntoIterator<Item = AdminOperation>) {
         self.state().shared.unfinished += 1;
         self.add(Box::new(Admin::new(wishes)));
     }
 
     /// Returns when the last send to a topic completed, or `None` while one is in flight.
     #[must_use]
-    // RENAME quiet_since idle_since
-    pub fn quiet_since(&self, topic: &str) -> Option<Instant> {
+    pub fn idle_since(&self, topic: &str) -> Option<Instant> {
         let sends = self.state().shared.sends.get(topic).copied();
         let sends = sends.unwrap_or(SendActivity::NONE);
         (sends.in_flight == 0).then_some(sends.last_completed)
     }
 
     /// Stops the producers from sending new batches.
-    // RENAME wind_down stop_producers
-    pub fn wind_down(&self) {
-        self.state().shared.winds_down = true;
+    pub fn stop_producers(&self) {
+        self.state().shared.is_stopping = true;
     }
 
     /// Returns the number of unfinished admin requests, final reads, batches and transactions.
@@ -459,9 +432,8 @@ impl Clients {
 
     /// Returns the responses that violated an invariant.
     #[must_use]
-    // RENAME contradictions violations
-    pub fn contradictions(&self) -> Vec<String> {
-        self.state().shared.contradictions.clone()
+    pub fn violations(&self) -> Vec<String> {
+        self.state().shared.violations.clone()
     }
 
     /// Returns the number of errors by client type and error.
@@ -472,10 +444,9 @@ impl Clients {
 }
 
 impl State {
-    // RENAME plan schedule
-    fn plan(&mut self, task: usize, at: Instant) {
-        self.next += 1;
-        self.due.insert((at, self.next), task);
+    fn schedule(&mut self, task: usize, at: Instant) {
+        self.next_id += 1;
+        self.due.insert((at, self.next_id), task);
     }
 
     /// Calls `act` with a task and its context. Returns `None` if the task has terminated.
@@ -505,35 +476,34 @@ impl State {
         recorder: &Recorder,
         now: Now,
     ) {
-        let Some(number) = self.under_way.remove(&id) else {
+        let Some(number) = self.in_flight.remove(&id) else {
             return;
         };
         let pause = self.with_task(number, recorder, now, |task, context| {
-            task.heard(context, outcome)
+            task.on_response(context, outcome)
         });
         if let Some(pause) = pause {
-            self.plan(number, now.instant + pause);
+            self.schedule(number, now.instant + pause);
         }
     }
 
     fn abandoned_call(&self) -> Option<CallId> {
-        self.under_way.iter().find_map(|(id, number)| {
+        self.in_flight.iter().find_map(|(id, number)| {
             let task = self.tasks[*number].as_ref()?;
             task.abandons_request(&self.shared).then_some(*id)
         })
     }
 
-    // RENAME hurry_lookup expedite_metadata_refresh
-    fn hurry_lookup(&mut self, now: Instant) {
-        if !self.shared.is_stale {
+    fn expedite_metadata_refresh(&mut self, now: Instant) {
+        if !self.shared.needs_metadata {
             return;
         }
-        let planned = self.due.iter().find(|(_, task)| **task == LOOKUP);
+        let planned = self.due.iter().find(|(_, task)| **task == METADATA_TASK);
         if let Some((&key, _)) = planned
-            && key.0 > now + LOOKUP_PAUSE
+            && key.0 > now + METADATA_BACKOFF
         {
             self.due.remove(&key);
-            self.plan(LOOKUP, now + LOOKUP_PAUSE);
+            self.schedule(METADATA_TASK, now + METADATA_BACKOFF);
         }
     }
 }
@@ -542,16 +512,16 @@ impl Node for Clients {
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         let mut state = self.state();
         match event {
-            Event::Called(id, outcome) => {
+            Event::CallCompleted(id, outcome) => {
                 state.complete(id, outcome.map(|answer| answer.frame), &self.recorder, now);
                 while let Some(id) = state.abandoned_call() {
                     state.complete(id, Err(CallError::Disconnected), &self.recorder, now);
                 }
             }
             Event::Stop => out.push(Output::Stopped),
-            Event::Ran(..) | Event::Disconnected(_) | Event::Ensemble(_) => {}
+            Event::JobCompleted(..) | Event::Disconnected(_) | Event::Zookeeper(_) => {}
         }
-        state.hurry_lookup(now.instant);
+        state.expedite_metadata_refresh(now.instant);
         if let Some(((at, _), _)) = state.due.first_key_value() {
             out.push(Output::WakeAt(*at));
         }
@@ -565,25 +535,25 @@ impl Node for Clients {
             }
             state.due.remove(&key);
             let turn = state.with_task(number, &self.recorder, now, |task, context| {
-                task.turn(context)
+                task.next_action(context)
             });
             match turn {
-                Some(Turn::Wait(pause)) => state.plan(number, now.instant + pause),
-                Some(Turn::Ask(ask)) => {
-                    state.next += 1;
-                    let id = CallId(state.next);
-                    state.under_way.insert(id, number);
+                Some(TaskAction::Wait(pause)) => state.schedule(number, now.instant + pause),
+                Some(TaskAction::Send(ask)) => {
+                    state.next_id += 1;
+                    let id = CallId(state.next_id);
+                    state.in_flight.insert(id, number);
                     out.push(Output::Call(Call {
                         id,
                         peer: ask.to,
                         endpoint: endpoint_of(ask.to),
                         role: environment::Role::Broker,
                         lane: environment::Lane::Client(u8::try_from(number % 250).unwrap_or(0)),
-                        question: Arc::new(ask.frame),
-                        deadline: now.instant + ask.patience,
+                        request: Arc::new(ask.frame),
+                        deadline: now.instant + ask.timeout,
                     }));
                 }
-                Some(Turn::Done) => state.tasks[number] = None,
+                Some(TaskAction::Done) => state.tasks[number] = None,
                 None => {}
             }
         }
@@ -597,33 +567,37 @@ impl Node for Clients {
     }
 }
 
-// RENAME LOOKUP_PAUSE METADATA_BACKOFF
-const LOOKUP_PAUSE: Duration = Duration::from_millis(50);
+const METADATA_BACKOFF: Duration = Duration::from_millis(50);
 
 /// Refreshes the leader cache periodically, and soon after an error.
-// RENAME Lookup MetadataUpdater
-struct Lookup;
+struct MetadataUpdater;
 
-impl Task for Lookup {
-    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
-        context.shared.is_stale = false;
-        Turn::Ask(Ask {
+impl Task for MetadataUpdater {
+    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
+        context.shared.needs_metadata = false;
+        TaskAction::Send(ClientRequest {
             to: context.shared.any_broker(context.random),
             frame: wire::metadata(),
-            patience: Duration::from_secs(1),
+            timeout: Duration::from_secs(1),
         })
     }
 
-    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
-        let leaders = outcome.map_err(Failure::Call).and_then(wire::leaders);
+    fn on_response(
+        &mut self,
+        context: &mut Context<'_>,
+        outcome: Result<Bytes, CallError>,
+    ) -> Duration {
+        let leaders = outcome
+            .map_err(Failure::Call)
+            .and_then(wire::decode_leaders);
         match leaders {
             Ok(leaders) => {
-                context.shared.learn(leaders);
+                context.shared.update_leaders(leaders);
                 Duration::from_secs(2)
             }
             Err(failure) => {
-                context.shared.note("lookup", &failure);
-                LOOKUP_PAUSE
+                context.shared.record_failure("lookup", &failure);
+                METADATA_BACKOFF
             }
         }
     }

@@ -9,14 +9,13 @@ use history::{Operation, Outcome, Value};
 use protocol::ErrorCode;
 use types::{Instant, ProducerEpoch, ProducerId};
 
-use super::{Ask, Context, Failure, Place, SendActivity, Task, Turn, wire};
+use super::{ClientRequest, Context, Failure, PartitionKey, SendActivity, Task, TaskAction, wire};
 
 #[derive(Clone, Debug)]
 pub struct ProducerSettings {
     /// The producer number, which is part of every record value.
     pub number: u32,
-    // RENAME place partition
-    pub place: Place,
+    pub partition: PartitionKey,
     /// 0, 1 or -1.
     pub acks: i16,
     /// Whether the producer uses sequence numbers and retries until a batch is acknowledged.
@@ -36,8 +35,7 @@ pub struct ProducerSettings {
 }
 
 /// A batch without a result yet.
-// RENAME Pending PendingBatch
-struct Pending {
+struct PendingBatch {
     op: u64,
     first: u64,
     count: u32,
@@ -52,16 +50,13 @@ pub(super) struct Producer {
     next: u64,
     identity: Option<(ProducerId, ProducerEpoch)>,
     sequence: i32,
-    pending: Option<Pending>,
-    // RENAME asks_for_identity awaits_producer_id
-    asks_for_identity: bool,
+    pending: Option<PendingBatch>,
+    awaits_producer_id: bool,
 }
 
 /// Like `delivery.timeout.ms`, but shorter than its default.
-// RENAME DELIVERY DELIVERY_TIMEOUT
-const DELIVERY: Duration = Duration::from_secs(40);
-// RENAME RETRY RETRY_BACKOFF
-const RETRY: Duration = Duration::from_millis(100);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(40);
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 impl Producer {
     pub(super) fn new(settings: ProducerSettings) -> Self {
@@ -72,7 +67,7 @@ impl Producer {
             identity: None,
             sequence: 0,
             pending: None,
-            asks_for_identity: false,
+            awaits_producer_id: false,
         }
     }
 
@@ -81,8 +76,7 @@ impl Producer {
         self.pending.as_ref().map(|pending| pending.bytes.clone())
     }
 
-    // RENAME begin begin_batch
-    fn begin(&mut self, context: &mut Context<'_>) {
+    fn begin_batch(&mut self, context: &mut Context<'_>) {
         let settings = &self.settings;
         let count = 1 + context.random.below(settings.batch_records_max);
         let (first, count) = (self.next, u32::try_from(count).unwrap_or(1));
@@ -90,7 +84,7 @@ impl Producer {
         let values = (first..self.next).map(|seq| Value(settings.number, seq));
         let padding = context.random.below(settings.padding_max + 1);
         let identity = self.identity.map(|(id, epoch)| (id, epoch, self.sequence));
-        let form = wire::Form {
+        let form = wire::RecordShape {
             keys: settings.keys,
             tombstones: settings.tombstones,
             padding: usize::try_from(padding).unwrap_or(0),
@@ -100,8 +94,8 @@ impl Producer {
             context.now.instant,
             &self.name,
             Operation::Send {
-                topic: settings.place.0.clone(),
-                partition: settings.place.1,
+                topic: settings.partition.0.clone(),
+                partition: settings.partition.1,
                 acks: settings.acks,
                 idempotent: settings.idempotent,
                 producer: settings.number,
@@ -110,10 +104,10 @@ impl Producer {
             },
         );
         context.shared.unfinished += 1;
-        let topic = settings.place.0.clone();
+        let topic = settings.partition.0.clone();
         let sends = context.shared.sends.entry(topic);
         sends.or_insert(SendActivity::NONE).in_flight += 1;
-        self.pending = Some(Pending {
+        self.pending = Some(PendingBatch {
             op,
             first,
             count,
@@ -122,11 +116,10 @@ impl Producer {
         });
     }
 
-    // RENAME end end_batch
-    fn end(&mut self, context: &mut Context<'_>) -> Option<Pending> {
+    fn end_batch(&mut self, context: &mut Context<'_>) -> Option<PendingBatch> {
         let pending = self.pending.take()?;
         context.shared.unfinished -= 1;
-        if let Some(sends) = context.shared.sends.get_mut(&self.settings.place.0) {
+        if let Some(sends) = context.shared.sends.get_mut(&self.settings.partition.0) {
             sends.in_flight -= 1;
             sends.last_completed = context.now.instant;
         }
@@ -134,7 +127,7 @@ impl Producer {
     }
 
     fn on_sent(&mut self, context: &mut Context<'_>, base_offset: Option<i64>) -> Duration {
-        if let Some(pending) = self.end(context) {
+        if let Some(pending) = self.end_batch(context) {
             self.sequence += i32::try_from(pending.count).unwrap_or(0);
             context.shared.acknowledged += u64::from(pending.count);
             let sent = Outcome::Sent { base_offset };
@@ -152,7 +145,7 @@ impl Producer {
 
     /// Abandons the pending batch and records its result as unknown.
     fn give_up(&mut self, context: &mut Context<'_>, why: &Failure) {
-        if let Some(pending) = self.end(context) {
+        if let Some(pending) = self.end_batch(context) {
             let now = context.now.instant;
             context
                 .recorder
@@ -169,11 +162,11 @@ impl Producer {
         } else {
             "plain producer"
         };
-        context.shared.note(who, failure);
+        context.shared.record_failure(who, failure);
         let late = self
             .pending
             .as_ref()
-            .is_some_and(|pending| context.now.instant.since(pending.since) > DELIVERY);
+            .is_some_and(|pending| context.now.instant.since(pending.since) > DELIVERY_TIMEOUT);
         let again = match failure {
             Failure::Code(
                 ErrorCode::OutOfOrderSequenceNumber
@@ -181,21 +174,21 @@ impl Producer {
                 | ErrorCode::InvalidProducerEpoch
                 | ErrorCode::ProducerFenced,
             )
-            | Failure::Odd(_) => false,
+            | Failure::Unexpected(_) => false,
             Failure::Call(_) | Failure::Code(_) => self.settings.idempotent,
         };
         let refused = matches!(failure, Failure::Code(ErrorCode::NotEnoughReplicas));
         if again && !late {
-            return RETRY;
+            return RETRY_BACKOFF;
         }
         if refused && !self.settings.idempotent {
             // This error guarantees that nothing was appended, which the history checker verifies.
-            if let Some(pending) = self.end(context) {
+            if let Some(pending) = self.end_batch(context) {
                 let now = context.now.instant;
                 let why = failure.to_string();
                 context.recorder.fail(now, &self.name, pending.op, why);
             }
-            return RETRY;
+            return RETRY_BACKOFF;
         }
         let first = self.pending.as_ref().map(|pending| pending.first);
         self.give_up(context, failure);
@@ -203,69 +196,79 @@ impl Producer {
             // Some applications resend the same values, which may create duplicates.
             self.next = first.unwrap_or(self.next);
         }
-        RETRY
+        RETRY_BACKOFF
     }
 }
 
 impl Task for Producer {
-    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
+    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
         if self.pending.is_none() {
-            if context.shared.winds_down || context.now.instant >= self.settings.until {
-                return Turn::Done;
+            if context.shared.is_stopping || context.now.instant >= self.settings.until {
+                return TaskAction::Done;
             }
             if self.settings.idempotent && self.identity.is_none() {
-                self.asks_for_identity = true;
-                return Turn::Ask(Ask {
+                self.awaits_producer_id = true;
+                return TaskAction::Send(ClientRequest {
                     to: context.shared.any_broker(context.random),
-                    frame: wire::new_producer(),
-                    patience: Duration::from_secs(2),
+                    frame: wire::init_producer_id(),
+                    timeout: Duration::from_secs(2),
                 });
             }
-            if context.shared.leader(&self.settings.place).is_none() {
-                context.shared.is_stale = true;
-                return Turn::Wait(RETRY);
+            if context.shared.leader(&self.settings.partition).is_none() {
+                context.shared.needs_metadata = true;
+                return TaskAction::Wait(RETRY_BACKOFF);
             }
-            self.begin(context);
+            self.begin_batch(context);
         }
-        let leader = context.shared.leader(&self.settings.place);
+        let leader = context.shared.leader(&self.settings.partition);
         let (Some(leader), Some(pending)) = (leader, &self.pending) else {
-            context.shared.is_stale = true;
+            context.shared.needs_metadata = true;
             let late = self
                 .pending
                 .as_ref()
-                .is_some_and(|it| context.now.instant.since(it.since) > DELIVERY);
+                .is_some_and(|it| context.now.instant.since(it.since) > DELIVERY_TIMEOUT);
             if late {
-                self.give_up(context, &Failure::Odd("the partition has no leader".into()));
+                self.give_up(
+                    context,
+                    &Failure::Unexpected("the partition has no leader".into()),
+                );
             }
-            return Turn::Wait(RETRY);
+            return TaskAction::Wait(RETRY_BACKOFF);
         };
         let patience = if self.settings.acks == 0 {
             Duration::from_millis(20)
         } else {
             Duration::from_secs(4)
         };
-        Turn::Ask(Ask {
+        TaskAction::Send(ClientRequest {
             to: leader.broker,
             frame: wire::produce(
-                &self.settings.place,
+                &self.settings.partition,
                 self.settings.acks,
                 pending.bytes.clone(),
             ),
-            patience,
+            timeout: patience,
         })
     }
 
-    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
-        if std::mem::take(&mut self.asks_for_identity) {
-            match outcome.map_err(Failure::Call).and_then(wire::producer) {
+    fn on_response(
+        &mut self,
+        context: &mut Context<'_>,
+        outcome: Result<Bytes, CallError>,
+    ) -> Duration {
+        if std::mem::take(&mut self.awaits_producer_id) {
+            match outcome
+                .map_err(Failure::Call)
+                .and_then(wire::decode_producer_id)
+            {
                 Ok(identity) => {
                     self.identity = Some(identity);
                     self.sequence = 0;
                     return Duration::ZERO;
                 }
                 Err(failure) => {
-                    context.shared.note("new producer", &failure);
-                    return RETRY;
+                    context.shared.record_failure("new producer", &failure);
+                    return RETRY_BACKOFF;
                 }
             }
         }
@@ -273,7 +276,10 @@ impl Task for Producer {
             // With acks=0 there is no response, so a timeout is expected.
             return self.on_sent(context, None);
         }
-        match outcome.map_err(Failure::Call).and_then(wire::produced) {
+        match outcome
+            .map_err(Failure::Call)
+            .and_then(wire::decode_produce)
+        {
             Ok(base_offset) => self.on_sent(context, Some(base_offset)),
             // The batch was appended earlier, but the broker no longer knows its offset.
             Err(Failure::Code(ErrorCode::DuplicateSequenceNumber)) => self.on_sent(context, None),

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use history::{Entry, Happened, Operation, Outcome};
+use history::{ClientEvent, Entry, Operation, Outcome};
 use types::Instant;
 
 /// The history of all clients of a cluster. Clones share the same history.
@@ -22,13 +22,12 @@ impl Recorder {
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    // RENAME put push
-    fn put(&self, now: Instant, client: &Arc<str>, op: u64, what: Happened) {
+    fn push(&self, now: Instant, client: &Arc<str>, op: u64, what: ClientEvent) {
         let entry = Entry {
             at: now.0,
             client: client.clone(),
             op,
-            what,
+            event: what,
         };
         self.history().entries.push(entry);
     }
@@ -39,25 +38,25 @@ impl Recorder {
             history.next += 1;
             history.next
         };
-        self.put(now, client, op, Happened::Invoke(operation));
+        self.push(now, client, op, ClientEvent::Invoke(operation));
         op
     }
 
     pub(crate) fn ok(&self, now: Instant, client: &Arc<str>, op: u64, outcome: Outcome) {
-        self.put(now, client, op, Happened::Ok(outcome));
+        self.push(now, client, op, ClientEvent::Ok(outcome));
     }
 
     pub(crate) fn fail(&self, now: Instant, client: &Arc<str>, op: u64, why: String) {
-        self.put(now, client, op, Happened::Fail(why));
+        self.push(now, client, op, ClientEvent::Fail(why));
     }
 
     pub(crate) fn info(&self, now: Instant, client: &Arc<str>, op: u64, why: String) {
-        self.put(now, client, op, Happened::Info(why));
+        self.push(now, client, op, ClientEvent::Info(why));
     }
 
     /// Adds an annotation, such as an injected fault.
     pub fn note(&self, now: Instant, what: String) {
-        self.put(now, &Arc::from("world"), 0, Happened::Note(what));
+        self.push(now, &Arc::from("world"), 0, ClientEvent::Note(what));
     }
 
     /// Returns a copy of the entries.

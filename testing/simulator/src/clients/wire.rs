@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use codec::Frame;
-use history::{Read, Value};
+use history::{ConsumedRecord, Value};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
@@ -21,7 +21,7 @@ use protocol::{ErrorCode, Request, decode_response, encode_request};
 use records::{Batch, BatchBuilder};
 use types::{BrokerId, Now, Offset, ProducerEpoch, ProducerId};
 
-use super::{Failure, Leader, Place, Shared};
+use super::{Failure, Leader, PartitionKey, SharedState};
 
 const INFLATED_BYTES_MAX: u64 = 1 << 20;
 
@@ -43,25 +43,22 @@ fn encode_version<R: Request>(version: i16, request: &R) -> Frame {
     encode_request(version, 1, Some("client"), request).unwrap_or_default()
 }
 
-// RENAME answer response
-pub(super) fn decode<R: Request>(answer: Bytes) -> Result<R::Response, Failure> {
-    decode_response::<R>(version_of::<R>(), answer)
+pub(super) fn decode<R: Request>(response: Bytes) -> Result<R::Response, Failure> {
+    decode_response::<R>(version_of::<R>(), response)
         .map(|(_, response)| response)
-        .map_err(|error| Failure::Odd(error.to_string()))
+        .map_err(|error| Failure::Unexpected(error.to_string()))
 }
 
-// RENAME check check_error_code
-pub(super) fn check(code: i16) -> Result<(), Failure> {
+pub(super) fn check_error_code(code: i16) -> Result<(), Failure> {
     match ErrorCode::from_code(code) {
         Some(ErrorCode::None) => Ok(()),
         Some(error) => Err(Failure::Code(error)),
-        None => Err(Failure::Odd(format!("error code {code}"))),
+        None => Err(Failure::Unexpected(format!("error code {code}"))),
     }
 }
 
-// RENAME missing missing_field
-pub(super) fn missing(what: &str) -> Failure {
-    Failure::Odd(format!("no {what} in the response"))
+pub(super) fn missing_field(what: &str) -> Failure {
+    Failure::Unexpected(format!("no {what} in the response"))
 }
 
 pub(super) fn metadata() -> Frame {
@@ -81,8 +78,7 @@ pub(super) fn api_versions() -> Frame {
 }
 
 /// Builds a Metadata request for one topic.
-// RENAME metadata_of topic_metadata
-pub(super) fn metadata_of(topic: &str) -> Frame {
+pub(super) fn topic_metadata(topic: &str) -> Frame {
     let topic = MetadataRequestTopic {
         name: Some(topic.into()),
         ..MetadataRequestTopic::default()
@@ -94,18 +90,17 @@ pub(super) fn metadata_of(topic: &str) -> Frame {
 }
 
 /// Returns the error of the only topic in a Metadata response.
-// RENAME described decode_topic_metadata
-// RENAME answer response
-pub(super) fn described(answer: Bytes) -> Result<(), Failure> {
-    let response = decode::<MetadataRequest>(answer)?;
-    let topic = response.topics.first().ok_or_else(|| missing("topic"))?;
-    check(topic.error_code)
+pub(super) fn decode_topic_metadata(response: Bytes) -> Result<(), Failure> {
+    let response = decode::<MetadataRequest>(response)?;
+    let topic = response
+        .topics
+        .first()
+        .ok_or_else(|| missing_field("topic"))?;
+    check_error_code(topic.error_code)
 }
 
-// RENAME leaders decode_leaders
-// RENAME answer response
-pub(super) fn leaders(answer: Bytes) -> Result<BTreeMap<Place, Leader>, Failure> {
-    let response = decode::<MetadataRequest>(answer)?;
+pub(super) fn decode_leaders(response: Bytes) -> Result<BTreeMap<PartitionKey, Leader>, Failure> {
+    let response = decode::<MetadataRequest>(response)?;
     let mut leaders = BTreeMap::new();
     for topic in response.topics {
         let Some(name) = topic.name else { continue };
@@ -124,8 +119,7 @@ pub(super) fn leaders(answer: Bytes) -> Result<BTreeMap<Place, Leader>, Failure>
     Ok(leaders)
 }
 
-// RENAME new_producer init_producer_id
-pub(super) fn new_producer() -> Frame {
+pub(super) fn init_producer_id() -> Frame {
     encode(&InitProducerIdRequest {
         transactional_id: None,
         transaction_timeout_ms: i32::MAX,
@@ -135,11 +129,9 @@ pub(super) fn new_producer() -> Frame {
     })
 }
 
-// RENAME producer decode_producer_id
-// RENAME answer response
-pub(super) fn producer(answer: Bytes) -> Result<(ProducerId, ProducerEpoch), Failure> {
-    let response = decode::<InitProducerIdRequest>(answer)?;
-    check(response.error_code)?;
+pub(super) fn decode_producer_id(response: Bytes) -> Result<(ProducerId, ProducerEpoch), Failure> {
+    let response = decode::<InitProducerIdRequest>(response)?;
+    check_error_code(response.error_code)?;
     Ok((
         ProducerId(response.producer_id),
         ProducerEpoch(response.producer_epoch),
@@ -147,15 +139,13 @@ pub(super) fn producer(answer: Bytes) -> Result<(ProducerId, ProducerEpoch), Fai
 }
 
 /// The producer ID, epoch and base sequence of an idempotent batch.
-// RENAME Identity BatchIdentity
-pub(super) type Identity = (ProducerId, ProducerEpoch, i32);
+pub(super) type BatchIdentity = (ProducerId, ProducerEpoch, i32);
 
 /// If tombstones are enabled, one in this many records is a tombstone.
 const TOMBSTONE_ONE_IN: u64 = 7;
 
 /// The keys, tombstones and padding of a batch's records.
-// RENAME Form RecordShape
-pub(super) struct Form {
+pub(super) struct RecordShape {
     /// Number of distinct keys, or `None` for records without keys.
     pub(super) keys: Option<u64>,
     pub(super) tombstones: bool,
@@ -165,8 +155,8 @@ pub(super) struct Form {
 pub(super) fn batch(
     now: Now,
     values: impl Iterator<Item = Value>,
-    form: &Form,
-    identity: Option<Identity>,
+    form: &RecordShape,
+    identity: Option<BatchIdentity>,
 ) -> Bytes {
     let mut batch = BatchBuilder::new(Offset(0));
     if let Some((id, epoch, sequence)) = identity {
@@ -185,12 +175,12 @@ pub(super) fn batch(
     batch.build()
 }
 
-pub(super) fn produce(place: &Place, acks: i16, batch: Bytes) -> Frame {
+pub(super) fn produce(place: &PartitionKey, acks: i16, batch: Bytes) -> Frame {
     produce_with_timeout(place, acks, batch, 3000)
 }
 
 pub(super) fn produce_with_timeout(
-    place: &Place,
+    place: &PartitionKey,
     acks: i16,
     batch: Bytes,
     timeout_ms: i32,
@@ -212,20 +202,23 @@ pub(super) fn produce_with_timeout(
     })
 }
 
-// RENAME produced decode_produce
-// RENAME answer response
-pub(super) fn produced(answer: Bytes) -> Result<i64, Failure> {
-    let response = decode::<ProduceRequest>(answer)?;
+pub(super) fn decode_produce(response: Bytes) -> Result<i64, Failure> {
+    let response = decode::<ProduceRequest>(response)?;
     let partition = response
         .responses
         .first()
         .and_then(|topic| topic.partition_responses.first());
-    let partition = partition.ok_or_else(|| missing("partition"))?;
-    check(partition.error_code)?;
+    let partition = partition.ok_or_else(|| missing_field("partition"))?;
+    check_error_code(partition.error_code)?;
     Ok(partition.base_offset)
 }
 
-pub(super) fn fetch(place: &Place, from: i64, leader_epoch: i32, rack: Option<&str>) -> Frame {
+pub(super) fn fetch(
+    place: &PartitionKey,
+    from: i64,
+    leader_epoch: i32,
+    rack: Option<&str>,
+) -> Frame {
     let partition = FetchPartition {
         partition: place.1,
         fetch_offset: from,
@@ -252,9 +245,8 @@ pub(super) fn fetch(place: &Place, from: i64, leader_epoch: i32, rack: Option<&s
 
 /// The data of one partition in a fetch response.
 #[derive(Debug)]
-// RENAME Fetched FetchedData
-pub(super) struct Fetched {
-    pub(super) records: Vec<Read>,
+pub(super) struct FetchedData {
+    pub(super) records: Vec<ConsumedRecord>,
     pub(super) high_watermark: i64,
     pub(super) log_start: i64,
     /// The offset after the last batch.
@@ -263,21 +255,19 @@ pub(super) struct Fetched {
     pub(super) preferred: Option<BrokerId>,
 }
 
-// RENAME fetched decode_fetch
-// RENAME answer response
-pub(super) fn fetched(answer: Bytes, from: i64) -> Result<Fetched, Failure> {
-    let response = decode::<FetchRequest>(answer)?;
-    check(response.error_code)?;
+pub(super) fn decode_fetch(response: Bytes, from: i64) -> Result<FetchedData, Failure> {
+    let response = decode::<FetchRequest>(response)?;
+    check_error_code(response.error_code)?;
     let partition = response
         .responses
         .into_iter()
         .next()
         .and_then(|topic| topic.partitions.into_iter().next());
-    let partition = partition.ok_or_else(|| missing("partition"))?;
-    check(partition.error_code)?;
-    let odd = |error: &dyn std::fmt::Display| Failure::Odd(error.to_string());
+    let partition = partition.ok_or_else(|| missing_field("partition"))?;
+    check_error_code(partition.error_code)?;
+    let odd = |error: &dyn std::fmt::Display| Failure::Unexpected(error.to_string());
     let bytes = partition.records.unwrap_or_default().into_bytes();
-    let mut fetched = Fetched {
+    let mut fetched = FetchedData {
         records: Vec::new(),
         high_watermark: partition.high_watermark,
         log_start: partition.log_start_offset,
@@ -295,32 +285,43 @@ pub(super) fn fetched(answer: Bytes, from: i64) -> Result<Fetched, Failure> {
         {
             let record = record.map_err(|error| odd(&error))?;
             let value = record.value.as_deref().and_then(Value::parse);
-            let value = value.ok_or_else(|| Failure::Odd("a record without a value".into()))?;
+            let value =
+                value.ok_or_else(|| Failure::Unexpected("a record without a value".into()))?;
             // Brokers return whole batches, so skip the records before the fetch offset.
             if record.offset.0 >= from {
-                fetched.records.push(Read(record.offset.0, value));
+                fetched.records.push(ConsumedRecord(record.offset.0, value));
             }
         }
     }
     Ok(fetched)
 }
 
-// RENAME end list_latest_offset
-pub(super) fn end(shared: &Shared, place: &Place, leader_epoch: i32) -> Frame {
-    offset(shared, place, leader_epoch, LATEST)
+pub(super) fn list_latest_offset(
+    shared: &SharedState,
+    place: &PartitionKey,
+    leader_epoch: i32,
+) -> Frame {
+    list_offsets(shared, place, leader_epoch, LATEST)
 }
 
-// RENAME start list_earliest_offset
-pub(super) fn start(shared: &Shared, place: &Place, leader_epoch: i32) -> Frame {
-    offset(shared, place, leader_epoch, EARLIEST)
+pub(super) fn list_earliest_offset(
+    shared: &SharedState,
+    place: &PartitionKey,
+    leader_epoch: i32,
+) -> Frame {
+    list_offsets(shared, place, leader_epoch, EARLIEST)
 }
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
 /// The response has the same format in all versions that are used.
-// RENAME offset list_offsets
-fn offset(shared: &Shared, place: &Place, leader_epoch: i32, timestamp: i64) -> Frame {
+fn list_offsets(
+    shared: &SharedState,
+    place: &PartitionKey,
+    leader_epoch: i32,
+    timestamp: i64,
+) -> Frame {
     let partition = ListOffsetsPartition {
         partition_index: place.1,
         current_leader_epoch: leader_epoch,
@@ -338,8 +339,7 @@ fn offset(shared: &Shared, place: &Place, leader_epoch: i32, timestamp: i64) -> 
     encode_version(shared.list_offsets_version, &request)
 }
 
-// RENAME delete delete_records
-pub(super) fn delete(place: &Place, below: i64, timeout_ms: i32) -> Frame {
+pub(super) fn delete_records(place: &PartitionKey, below: i64, timeout_ms: i32) -> Frame {
     let partition = DeleteRecordsPartition {
         partition_index: place.1,
         offset: below,
@@ -355,29 +355,25 @@ pub(super) fn delete(place: &Place, below: i64, timeout_ms: i32) -> Frame {
 }
 
 /// Returns the log start offset in a `DeleteRecords` response.
-// RENAME deleted decode_delete_records
-// RENAME answer response
-pub(super) fn deleted(answer: Bytes) -> Result<i64, Failure> {
-    let response = decode::<DeleteRecordsRequest>(answer)?;
+pub(super) fn decode_delete_records(response: Bytes) -> Result<i64, Failure> {
+    let response = decode::<DeleteRecordsRequest>(response)?;
     let partition = response
         .topics
         .first()
         .and_then(|topic| topic.partitions.first());
-    let partition = partition.ok_or_else(|| missing("partition"))?;
-    check(partition.error_code)?;
+    let partition = partition.ok_or_else(|| missing_field("partition"))?;
+    check_error_code(partition.error_code)?;
     Ok(partition.low_watermark)
 }
 
 /// Returns the offset in a `ListOffsets` response.
-// RENAME ended decode_list_offsets
-// RENAME answer response
-pub(super) fn ended(answer: Bytes) -> Result<i64, Failure> {
-    let response = decode::<ListOffsetsRequest>(answer)?;
+pub(super) fn decode_list_offsets(response: Bytes) -> Result<i64, Failure> {
+    let response = decode::<ListOffsetsRequest>(response)?;
     let partition = response
         .topics
         .first()
         .and_then(|topic| topic.partitions.first());
-    let partition = partition.ok_or_else(|| missing("partition"))?;
-    check(partition.error_code)?;
+    let partition = partition.ok_or_else(|| missing_field("partition"))?;
+    check_error_code(partition.error_code)?;
     Ok(partition.offset)
 }

@@ -6,10 +6,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use environment::CallError;
-use history::{Entry, Happened, Operation, Outcome, Read, Value};
+use history::{ClientEvent, ConsumedRecord, Entry, Operation, Outcome, Value};
 use types::Instant;
 
-use super::{Clients, Context, LastReader, ProducerSettings, Reader, Task, Turn, Wish};
+use super::{
+    AdminOperation, Clients, Context, FinalReader, ProducerSettings, Reader, Task, TaskAction,
+};
 
 /// Maximum time between a response and the next request of a producer or consumer.
 const PAUSE_MAX: Duration = Duration::from_millis(5);
@@ -48,16 +50,14 @@ type Records = BTreeMap<(i32, i64), Value>;
 
 /// A summary of the responses that the clients of a [`Workload`] received.
 #[derive(Clone, Debug, Default)]
-// RENAME Observed WorkloadSummary
-pub struct Observed {
+pub struct WorkloadSummary {
     /// Values that were sent at least once.
     pub sent: BTreeSet<Value>,
     pub acknowledged: Records,
     /// The first value that was read at each offset.
     pub read: Records,
     /// Records of the final pass, which [`Workload::read_back`] starts.
-    // RENAME last_read final_read
-    pub last_read: Records,
+    pub final_read: Records,
     /// The high watermark of each partition during the final pass.
     pub high_watermarks: BTreeMap<i32, i64>,
     /// Offsets that were acknowledged twice, or read with different values.
@@ -70,18 +70,18 @@ pub struct Observed {
     pub errors: BTreeMap<String, u64>,
 }
 
-impl Observed {
+impl WorkloadSummary {
     fn from_history(entries: &[Entry]) -> Self {
         let mut observed = Self::default();
         let mut operations = BTreeMap::new();
         for entry in entries {
-            match &entry.what {
-                Happened::Invoke(operation) => {
+            match &entry.event {
+                ClientEvent::Invoke(operation) => {
                     observed.sent.extend(sent_values(operation));
                     operations.insert(entry.op, operation);
                 }
-                Happened::Ok(outcome) => observed.add_outcome(operations[&entry.op], outcome),
-                Happened::Fail(_) | Happened::Info(_) | Happened::Note(_) => {}
+                ClientEvent::Ok(outcome) => observed.add_outcome(operations[&entry.op], outcome),
+                ClientEvent::Fail(_) | ClientEvent::Info(_) | ClientEvent::Note(_) => {}
             }
         }
         observed
@@ -110,7 +110,7 @@ impl Observed {
                     ..
                 },
             ) => {
-                for &Read(offset, value) in records {
+                for &ConsumedRecord(offset, value) in records {
                     let first = *self.read.entry((partition, offset)).or_insert(value);
                     if first != value {
                         self.contradictions.push(format!(
@@ -121,7 +121,7 @@ impl Observed {
                 }
                 if last {
                     let records = records.iter().map(|it| ((partition, it.0), it.1));
-                    self.last_read.extend(records);
+                    self.final_read.extend(records);
                     self.high_watermarks.insert(partition, *high_watermark);
                 }
             }
@@ -155,7 +155,7 @@ impl Workload {
         let topic: Arc<str> = settings.topic.into();
         let rack = Some(settings.rack).filter(|rack| !rack.is_empty());
         clients.state().shared.list_offsets_version = LIST_OFFSETS_VERSION;
-        clients.wish(Wish::Create {
+        clients.submit(AdminOperation::CreateTopic {
             topic: topic.clone(),
             partitions: settings.partitions,
             replication_factor: settings.replication_factor,
@@ -165,7 +165,7 @@ impl Workload {
             let place = (topic.clone(), partition);
             clients.produce(ProducerSettings {
                 number: partition.unsigned_abs(),
-                place: place.clone(),
+                partition: place.clone(),
                 acks: -1,
                 idempotent: false,
                 batch_records_max: 5,
@@ -180,7 +180,7 @@ impl Workload {
             clients.add(Box::new(Consumer {
                 topic: topic.clone(),
                 tail: Reader::new(&name, place.clone(), rack.clone()).with_pause_max(PAUSE_MAX),
-                final_pass: LastReader::new(&name, place),
+                final_pass: FinalReader::new(&name, place),
                 is_in_final_pass: false,
             }));
         }
@@ -189,10 +189,10 @@ impl Workload {
 
     /// Summarizes the responses so far.
     #[must_use]
-    pub fn observed(&self) -> Observed {
-        let observed = self.clients.recorder.inspect(Observed::from_history);
+    pub fn observed(&self) -> WorkloadSummary {
+        let observed = self.clients.recorder.inspect(WorkloadSummary::from_history);
         let shared = &self.clients.state().shared;
-        Observed {
+        WorkloadSummary {
             redirects: shared.redirects,
             follower_records: shared.follower_records,
             errors: shared.errors.clone(),
@@ -208,7 +208,7 @@ impl Workload {
 
     /// Stops the producers. Once no batch is in flight, all partitions are read from the start.
     pub fn read_back(&self) {
-        self.clients.wind_down();
+        self.clients.stop_producers();
     }
 
     /// Returns whether all partitions have been read to the end since [`Workload::read_back`].
@@ -229,7 +229,7 @@ impl Workload {
 struct Consumer {
     topic: Arc<str>,
     tail: Reader,
-    final_pass: LastReader,
+    final_pass: FinalReader,
     is_in_final_pass: bool,
 }
 
@@ -244,14 +244,18 @@ impl Consumer {
 }
 
 impl Task for Consumer {
-    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
+    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
         let sends = context.shared.sends.get(&self.topic);
         let is_idle = sends.is_none_or(|sends| sends.in_flight == 0);
-        self.is_in_final_pass = context.shared.winds_down && is_idle;
-        self.current_reader().turn(context)
+        self.is_in_final_pass = context.shared.is_stopping && is_idle;
+        self.current_reader().next_action(context)
     }
 
-    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
-        self.current_reader().heard(context, outcome)
+    fn on_response(
+        &mut self,
+        context: &mut Context<'_>,
+        outcome: Result<Bytes, CallError>,
+    ) -> Duration {
+        self.current_reader().on_response(context, outcome)
     }
 }

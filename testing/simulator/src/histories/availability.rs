@@ -3,11 +3,11 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use environment_sim::{Crash, DiskOperation, EnsembleModel, NameServer, Random};
+use environment_sim::{Crash, DiskOperation, NameServer, Random, SimZookeeperSettings};
 
-use super::fault::{Target, any_target};
+use super::fault::{Target, random_target};
 use super::lasting_fault::{Flow, LastingDiskFault, LastingFault};
-use super::plan::{Durability, Plan, ProducerPlan, TopicPlan, millis, pick};
+use super::plan::{Durability, Plan, ProducerPlan, TopicPlan, pick, random_millis};
 
 /// Seeds that are multiples of this number have such a plan.
 pub(super) const ONE_IN: u64 = 4;
@@ -46,9 +46,9 @@ impl Plan {
     /// Replaces the cluster, the clients and the faults of a first-edition plan.
     pub(super) fn with_lasting_faults(self, random: &mut Random) -> Self {
         let (nodes, voters) = pick(random, &[(3, 3), (3, 3), (4, 3), (5, 3), (5, 5)]);
-        let ensemble = (random.below(3) == 0).then(|| EnsembleModel {
+        let ensemble = (random.below(3) == 0).then(|| SimZookeeperSettings {
             seed: self.seed,
-            ..EnsembleModel::default()
+            ..SimZookeeperSettings::default()
         });
         let durability = pick(
             random,
@@ -85,7 +85,7 @@ impl Plan {
             }),
             nodes,
             controllers: if ensemble.is_some() { nodes } else { voters },
-            ensemble,
+            zookeeper: ensemble,
             durability,
             unclean: false,
             properties: Vec::new(),
@@ -93,7 +93,7 @@ impl Plan {
             producers: vec![large_batches; if request_memory.is_some() { 3 } else { 0 }],
             follower_reads: false,
             group: false,
-            faulty_for: Duration::ZERO,
+            fault_duration: Duration::ZERO,
             faults: Vec::new(),
             ..self
         }
@@ -102,14 +102,14 @@ impl Plan {
 
 fn episode(random: &mut Random, nodes: usize, has_zookeeper: bool) -> Episode {
     let mut faults = vec![(
-        millis(random, 2_000, 4_000),
+        random_millis(random, 2_000, 4_000),
         fault(random, nodes, has_zookeeper),
     )];
     // A name server matters only once another fault requires new connections.
     if matches!(faults[0].1, LastingFault::NameServer(_)) || random.below(2) == 0 {
         let pause_max = pick(random, &[0, 2_000, 8_000]);
         faults.push((
-            millis(random, 0, pause_max),
+            random_millis(random, 0, pause_max),
             fault(random, nodes, has_zookeeper),
         ));
     }
@@ -117,7 +117,7 @@ fn episode(random: &mut Random, nodes: usize, has_zookeeper: bool) -> Episode {
 }
 
 fn fault(random: &mut Random, nodes: usize, has_zookeeper: bool) -> LastingFault {
-    let target = any_target(random, nodes);
+    let target = random_target(random, nodes);
     let flows = [
         Flow::Both,
         Flow::Received,
@@ -132,7 +132,7 @@ fn fault(random: &mut Random, nodes: usize, has_zookeeper: bool) -> LastingFault
         3 | 4 => LastingFault::Isolate(target, flow),
         5 | 6 => LastingFault::CutFromPeers(target, flow),
         7 if has_zookeeper => LastingFault::CutFromZookeeper(target),
-        7..10 => LastingFault::CutLink(target, any_target(random, nodes), flow),
+        7..10 => LastingFault::CutLink(target, random_target(random, nodes), flow),
         10 | 11 => LastingFault::SilentConnections(target),
         12 => {
             let bytes_per_second = NonZeroU32::new(pick(random, &[100, 2_000, 20_000, 200_000]));

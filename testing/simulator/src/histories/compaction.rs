@@ -2,7 +2,7 @@
 
 use environment_sim::Random;
 
-use super::plan::{Plan, millis, pick};
+use super::plan::{Plan, pick, random_millis};
 
 /// The lowest `log.cleaner.io.max.bytes.per.second`.
 const THROTTLED: &str = "20000";
@@ -20,8 +20,8 @@ impl Plan {
         ] {
             self.properties.push(line);
         }
-        let segment_ms = millis(random, 700, 5_000).as_millis().to_string();
-        let delay_ms = millis(random, 100, 3_000).as_millis().to_string();
+        let segment_ms = random_millis(random, 700, 5_000).as_millis().to_string();
+        let delay_ms = random_millis(random, 100, 3_000).as_millis().to_string();
         self.compacted = Some(self.configs_with(&[
             ("cleanup.policy", "compact"),
             ("min.cleanable.dirty.ratio", "0.01"),

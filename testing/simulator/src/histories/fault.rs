@@ -34,8 +34,7 @@ pub enum Target {
 
 /// A disk fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME DiskTrouble TransientDiskFault
-pub enum DiskTrouble {
+pub enum TransientDiskFault {
     /// One operation of this type fails.
     Fails(DiskOperation),
     /// The disk is full for this duration.
@@ -62,18 +61,16 @@ pub enum DiskTrouble {
     CorruptMarker(Duration),
 }
 
-impl DiskTrouble {
+impl TransientDiskFault {
     /// Returns whether the fault silently corrupts log data.
-    // RENAME is_damage is_corruption
-    pub(super) fn is_damage(self) -> bool {
+    pub(super) fn is_corruption(self) -> bool {
         matches!(self, Self::BitFlip | Self::Misdirected | Self::LostWrite)
     }
 }
 
 /// A ZooKeeper fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME EnsembleTrouble ZookeeperFault
-pub enum EnsembleTrouble {
+pub enum ZookeeperFault {
     /// A node's session expires.
     Expired(Target),
     /// A node cannot reach ZooKeeper for this duration.
@@ -130,9 +127,9 @@ pub enum Fault {
     ClockStep(Target, i64),
     /// A node's wall and monotonic clocks drift by this many parts per million.
     Drift(Target, i64),
-    Disk(Target, DiskTrouble),
+    Disk(Target, TransientDiskFault),
     /// A ZooKeeper fault, if the cluster uses ZooKeeper.
-    Ensemble(EnsembleTrouble),
+    Ensemble(ZookeeperFault),
     /// The in-memory store deposes the active controller.
     Deposed,
     /// The first partition of the first topic is reassigned.
@@ -181,27 +178,27 @@ impl Fault {
             Self::ClockStep(..) => "clock step",
             Self::Drift(..) => "clock drift",
             Self::Disk(_, trouble) => match trouble {
-                DiskTrouble::Fails(DiskOperation::Read) => "disk: EIO on read",
-                DiskTrouble::Fails(DiskOperation::Write) => "disk: EIO on write",
-                DiskTrouble::Fails(_) => "disk: EIO on flush",
-                DiskTrouble::Full(_) => "disk: full",
-                DiskTrouble::Slow(_) => "disk: slow",
-                DiskTrouble::KeepsNoPace(_) => "disk: keeps no pace",
-                DiskTrouble::BitFlip => "disk: bit flip",
-                DiskTrouble::Misdirected => "disk: misdirected write",
-                DiskTrouble::LostWrite => "disk: lost write",
-                DiskTrouble::Gone(_) => "disk: lost",
-                DiskTrouble::Stale(_) => "disk: stale restore",
-                DiskTrouble::Remounted(_) => "disk: remounted",
-                DiskTrouble::LostIndexes(_) => "disk: lost indexes",
-                DiskTrouble::CorruptMarker(_) => "disk: corrupt marker",
+                TransientDiskFault::Fails(DiskOperation::Read) => "disk: EIO on read",
+                TransientDiskFault::Fails(DiskOperation::Write) => "disk: EIO on write",
+                TransientDiskFault::Fails(_) => "disk: EIO on flush",
+                TransientDiskFault::Full(_) => "disk: full",
+                TransientDiskFault::Slow(_) => "disk: slow",
+                TransientDiskFault::KeepsNoPace(_) => "disk: keeps no pace",
+                TransientDiskFault::BitFlip => "disk: bit flip",
+                TransientDiskFault::Misdirected => "disk: misdirected write",
+                TransientDiskFault::LostWrite => "disk: lost write",
+                TransientDiskFault::Gone(_) => "disk: lost",
+                TransientDiskFault::Stale(_) => "disk: stale restore",
+                TransientDiskFault::Remounted(_) => "disk: remounted",
+                TransientDiskFault::LostIndexes(_) => "disk: lost indexes",
+                TransientDiskFault::CorruptMarker(_) => "disk: corrupt marker",
             },
             Self::Ensemble(trouble) => match trouble {
-                EnsembleTrouble::Expired(_) => "ensemble: session expired",
-                EnsembleTrouble::CutOff(..) => "ensemble: cut off from it",
-                EnsembleTrouble::NoMajority(_) => "ensemble: no majority",
-                EnsembleTrouble::ControllerRemoved => "ensemble: /controller removed",
-                EnsembleTrouble::LosesReplies(_) => "ensemble: replies lost",
+                ZookeeperFault::Expired(_) => "ensemble: session expired",
+                ZookeeperFault::CutOff(..) => "ensemble: cut off from it",
+                ZookeeperFault::NoMajority(_) => "ensemble: no majority",
+                ZookeeperFault::ControllerRemoved => "ensemble: /controller removed",
+                ZookeeperFault::LosesReplies(_) => "ensemble: replies lost",
             },
             Self::Deposed => "store: controller deposed",
             Self::Reassign => "reassignment",
@@ -222,20 +219,20 @@ impl Fault {
         let target = Target::Leader;
         let zero = Duration::ZERO;
         let disk = [
-            DiskTrouble::Fails(DiskOperation::Read),
-            DiskTrouble::Fails(DiskOperation::Write),
-            DiskTrouble::Fails(DiskOperation::Flush),
-            DiskTrouble::Full(zero),
-            DiskTrouble::Slow(zero),
-            DiskTrouble::KeepsNoPace(zero),
-            DiskTrouble::BitFlip,
-            DiskTrouble::Misdirected,
-            DiskTrouble::LostWrite,
-            DiskTrouble::Gone(zero),
-            DiskTrouble::Stale(zero),
-            DiskTrouble::Remounted(zero),
-            DiskTrouble::LostIndexes(zero),
-            DiskTrouble::CorruptMarker(zero),
+            TransientDiskFault::Fails(DiskOperation::Read),
+            TransientDiskFault::Fails(DiskOperation::Write),
+            TransientDiskFault::Fails(DiskOperation::Flush),
+            TransientDiskFault::Full(zero),
+            TransientDiskFault::Slow(zero),
+            TransientDiskFault::KeepsNoPace(zero),
+            TransientDiskFault::BitFlip,
+            TransientDiskFault::Misdirected,
+            TransientDiskFault::LostWrite,
+            TransientDiskFault::Gone(zero),
+            TransientDiskFault::Stale(zero),
+            TransientDiskFault::Remounted(zero),
+            TransientDiskFault::LostIndexes(zero),
+            TransientDiskFault::CorruptMarker(zero),
         ];
         let others = [
             Self::Crash(target, Crash::Process, zero),
@@ -271,11 +268,11 @@ impl Fault {
             Self::Permission(false),
         ];
         let ensemble = [
-            EnsembleTrouble::Expired(target),
-            EnsembleTrouble::CutOff(target, zero),
-            EnsembleTrouble::NoMajority(zero),
-            EnsembleTrouble::ControllerRemoved,
-            EnsembleTrouble::LosesReplies(zero),
+            ZookeeperFault::Expired(target),
+            ZookeeperFault::CutOff(target, zero),
+            ZookeeperFault::NoMajority(zero),
+            ZookeeperFault::ControllerRemoved,
+            ZookeeperFault::LosesReplies(zero),
         ];
         let disk = disk.map(|trouble| Self::Disk(target, trouble).class());
         let ensemble = ensemble.map(|trouble| Self::Ensemble(trouble).class());
@@ -286,8 +283,7 @@ impl Fault {
 }
 
 /// Returns a random target, with a bias towards leaders, followers and the active controller.
-// RENAME any_target random_target
-pub(super) fn any_target(random: &mut Random, nodes: usize) -> Target {
+pub(super) fn random_target(random: &mut Random, nodes: usize) -> Target {
     match random.below(10) {
         0..3 => Target::Leader,
         3..5 => Target::Follower,

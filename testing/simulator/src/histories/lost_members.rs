@@ -4,14 +4,13 @@ use std::time::Duration;
 
 use environment_sim::Random;
 
-use super::combination::lost_while_proposed;
+use super::combination::data_loss_during_isr_expansion;
 use super::fault::Fault;
 use super::plan::{Durability, Plan};
 
 impl Plan {
     /// Adds faults whose random timing rarely hits the pending expansion.
-    // RENAME add_lost_members add_losses_during_expansion
-    pub(super) fn add_lost_members(&mut self, random: &mut Random) {
+    pub(super) fn add_losses_during_expansion(&mut self, random: &mut Random) {
         if !self.may_lose_members() || random.below(2) == 0 {
             return;
         }
@@ -20,8 +19,8 @@ impl Plan {
             self.properties.push(one_by_one);
         }
         for _ in 0..2 {
-            let at = self.start_of_loss(random);
-            let together = lost_while_proposed(random).into_iter();
+            let at = self.random_loss_time(random);
+            let together = data_loss_during_isr_expansion(random).into_iter();
             self.faults
                 .extend(together.map(|(after, fault)| (at + after, fault)));
         }
@@ -33,7 +32,7 @@ impl Plan {
             return;
         }
         for _ in 0..2 {
-            let at = self.start_of_loss(random);
+            let at = self.random_loss_time(random);
             self.faults.push((at, Fault::StaleExpansion));
         }
     }
@@ -42,9 +41,8 @@ impl Plan {
         self.durability == Durability::PageCache && self.controllers > 1
     }
 
-    // RENAME start_of_loss random_loss_time
-    fn start_of_loss(&self, random: &mut Random) -> Duration {
-        let last = self.faulty_for - Duration::from_secs(12);
+    fn random_loss_time(&self, random: &mut Random) -> Duration {
+        let last = self.fault_duration - Duration::from_secs(12);
         random.between(Duration::from_secs(2), last)
     }
 }

@@ -6,15 +6,14 @@ use environment_sim::Random;
 use metadata_store::MemoryFaults;
 
 use super::fault::Fault;
-use super::plan::millis;
+use super::plan::random_millis;
 
 /// One in this many histories without ZooKeeper uses the in-memory store.
 const ONE_IN: u64 = 6;
 
 /// Returns the store's fault settings if this history uses it, and adds controller failovers to
 /// `faults`.
-// RENAME of plan_memory_store
-pub(super) fn of(
+pub(super) fn plan_memory_store(
     random: &mut Random,
     faulty_for: Duration,
     faults: &mut Vec<(Duration, Fault)>,
@@ -29,7 +28,7 @@ pub(super) fn of(
     // Partial commits stay disabled, because neither real store splits a commit where this one
     // would.
     Some(MemoryFaults {
-        delay_max: millis(random, 1, 60),
+        delay_max: random_millis(random, 1, 60),
         ..MemoryFaults::default()
     })
 }

@@ -11,8 +11,7 @@
 mod availability;
 mod combination;
 mod compaction;
-// RENAME ensembles zookeeper
-mod ensembles;
+mod display;
 mod fault;
 mod lasting_fault;
 mod lost_members;
@@ -21,19 +20,18 @@ mod permissions;
 mod plan;
 mod retention;
 mod run;
-// RENAME shown display
-mod shown;
 mod shrink;
 mod table;
 mod transactions;
+mod zookeeper;
 
 pub use availability::{AvailabilityPlan, Episode};
-pub use fault::{DiskTrouble, EnsembleTrouble, Fault, Target};
+pub use fault::{Fault, Target, TransientDiskFault, ZookeeperFault};
 pub use lasting_fault::{Flow, LastingDiskFault, LastingFault};
-pub use plan::{Durability, EDITION, Plan, TopicAgain, TopicPlan};
+pub use plan::{Durability, EDITION, Plan, RecreatedTopicPlan, TopicPlan};
 pub use retention::{RETAINED, RetainedTopic, Retention};
-pub(crate) use run::PREMISE_HELD;
+pub(crate) use run::LIVENESS_CHECKED;
 pub use run::{Outcome, Run, run};
 pub use shrink::shrink;
 pub use table::{LongTransaction, TablePlan};
-pub use transactions::TransactorPlan;
+pub use transactions::TransactionalProducerPlan;

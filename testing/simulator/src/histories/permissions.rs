@@ -9,11 +9,11 @@ use metadata::{Image, Position};
 use types::Instant;
 
 use super::fault::Fault;
-use super::plan::{Plan, millis, pick};
+use super::plan::{Plan, pick, random_millis};
 use super::run::Run;
 use crate::audit_log;
 use crate::checkers::AuditChecker;
-use crate::clients::{Acl, GUARDED, Standing, Wish};
+use crate::clients::{Acl, AdminOperation, AppliedPermission, GUARDED};
 
 /// Resources without ACLs are open to everyone, so clients of other topics need no ACLs.
 const AUTHORIZER: [&str; 2] = [
@@ -22,8 +22,7 @@ const AUTHORIZER: [&str; 2] = [
 ];
 
 /// Nodes authenticate with SCRAM as a super user, and clients with PLAIN as an ordinary user.
-// RENAME LOGINS SASL_SETTINGS
-const LOGINS: [&str; 10] = [
+const SASL_SETTINGS: [&str; 10] = [
     "super.users=User:node",
     "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
     "sasl.enabled.mechanisms=SCRAM-SHA-256,PLAIN",
@@ -74,18 +73,18 @@ impl Plan {
     /// enables authentication, because the controllers must trust each other before they have
     /// loaded any ACLs.
     pub(super) fn add_permissions(&mut self, random: &mut Random) {
-        if self.ensemble.is_some() {
+        if self.zookeeper.is_some() {
             return;
         }
         self.properties.extend(AUTHORIZER.map(str::to_owned));
         self.has_permissions = true;
-        let last = self.faulty_for - Duration::from_secs(1);
+        let last = self.fault_duration - Duration::from_secs(1);
         let moments: Vec<Duration> = self.faults.iter().map(|(at, _)| *at).collect();
         let changes = 4 + random.below(8);
         let mut changes: Vec<Duration> = (0..changes)
             .map(|_| match random.below(2) {
                 0 => random.between(Duration::from_secs(2), last),
-                _ => (pick(random, &moments) + millis(random, 0, 4_000)).min(last),
+                _ => (pick(random, &moments) + random_millis(random, 0, 4_000)).min(last),
             })
             .collect();
         changes.sort_unstable();
@@ -93,15 +92,14 @@ impl Plan {
         let changes = changes.map(|(number, at)| (at, Fault::Permission(number % 2 == 1)));
         self.faults.extend(changes);
         if self.memory.is_none() {
-            self.properties.extend(LOGINS.map(str::to_owned));
+            self.properties.extend(SASL_SETTINGS.map(str::to_owned));
         }
     }
 }
 
 /// Tracks the propagation of permission changes to the brokers.
 #[derive(Debug, Default)]
-// RENAME Applied PermissionTracker
-pub(super) struct Applied {
+pub(super) struct PermissionTracker {
     /// The newest metadata position of any controller, and whether the permission is granted there.
     newest: Option<(Position, bool)>,
     /// The first metadata that was seen with the current permission. A broker with older metadata
@@ -110,20 +108,17 @@ pub(super) struct Applied {
     /// The brokers that have applied the current permission. They remain in the set across
     /// restarts.
     nodes: BTreeSet<usize>,
-    // RENAME standing applied
-    standing: Option<Standing>,
+    applied: Option<AppliedPermission>,
 }
 
-// RENAME is_given allows_write
-fn is_given(image: &Image) -> bool {
+fn allows_write(image: &Image) -> bool {
     Acl::ALLOW_WRITE.exists_in(image) && !Acl::DENY_ALL.exists_in(image)
 }
 
-impl Applied {
+impl PermissionTracker {
     /// Updates the state from the newest controller image and the brokers' images.
-    // RENAME note update
-    fn note(&mut self, newest: &Image, brokers: &[(usize, Image)], nodes: usize, now: Instant) {
-        let (position, given) = (newest.position(), is_given(newest));
+    fn update(&mut self, newest: &Image, brokers: &[(usize, Image)], nodes: usize, now: Instant) {
+        let (position, given) = (newest.position(), allows_write(newest));
         let before = self.newest;
         if before.is_some_and(|(before, _)| before > position) {
             return;
@@ -132,62 +127,67 @@ impl Applied {
         if before.is_none_or(|(_, before)| before != given) {
             self.changed_at = Some(position);
             self.nodes.clear();
-            self.standing = None;
+            self.applied = None;
         }
-        if self.standing.is_some() {
+        if self.applied.is_some() {
             return;
         }
-        let has_applied =
-            |image: &Image| Some(image.position()) >= self.changed_at && is_given(image) == given;
+        let has_applied = |image: &Image| {
+            Some(image.position()) >= self.changed_at && allows_write(image) == given
+        };
         let applied = brokers.iter().filter(|(_, image)| has_applied(image));
         self.nodes.extend(applied.map(|(node, _)| *node));
         if self.nodes.len() == nodes {
             let since = now;
-            self.standing = Some(Standing { given, since });
+            self.applied = Some(AppliedPermission {
+                is_granted: given,
+                since,
+            });
         }
     }
 }
 
 impl Run {
-    // RENAME wish_for_guarded create_guarded_topic
-    pub(super) fn wish_for_guarded(&self) {
+    pub(super) fn create_guarded_topic(&self) {
         if self.plan.has_permissions {
-            let create = Wish::Create {
+            let create = AdminOperation::CreateTopic {
                 topic: GUARDED.into(),
                 partitions: 1,
                 replication_factor: 3,
                 configs: self.plan.ledger_configs(),
             };
-            let acls = [Acl::GUARD, Acl::ALLOW_WRITE].map(|acl| Wish::CreateAcls(vec![acl]));
-            self.clients.wish_in_turn([create].into_iter().chain(acls));
+            let acls =
+                [Acl::GUARD, Acl::ALLOW_WRITE].map(|acl| AdminOperation::CreateAcls(vec![acl]));
+            self.clients
+                .submit_in_order([create].into_iter().chain(acls));
         }
         if self.plan.restricts_brokers {
             self.clients
-                .wish(Wish::CreateAcls(Acl::restricting_brokers()));
+                .submit(AdminOperation::CreateAcls(Acl::restricting_brokers()));
         }
     }
 
     pub(super) fn set_permission(&self, is_granted: bool) {
         self.clients
-            .wish(match (self.plan.revokes_with_deny_acl, is_granted) {
-                (false, true) => Wish::CreateAcls(vec![Acl::ALLOW_WRITE]),
-                (false, false) => Wish::DeleteAcl(Acl::ALLOW_WRITE),
-                (true, true) => Wish::DeleteAcl(Acl::DENY_ALL),
-                (true, false) => Wish::CreateAcls(vec![Acl::DENY_ALL]),
+            .submit(match (self.plan.revokes_with_deny_acl, is_granted) {
+                (false, true) => AdminOperation::CreateAcls(vec![Acl::ALLOW_WRITE]),
+                (false, false) => AdminOperation::DeleteAcl(Acl::ALLOW_WRITE),
+                (true, true) => AdminOperation::DeleteAcl(Acl::DENY_ALL),
+                (true, false) => AdminOperation::CreateAcls(vec![Acl::DENY_ALL]),
             });
         if self.plan.sends_audited_requests {
             // No ACL ever allows the two changes to the guarded topic.
-            self.clients.wish_in_turn([
-                Wish::Grow {
+            self.clients.submit_in_order([
+                AdminOperation::CreatePartitions {
                     topic: GUARDED.into(),
                     partitions: 2,
                 },
-                Wish::Set {
+                AdminOperation::SetTopicConfig {
                     topic: GUARDED.into(),
                     key: "max.message.bytes".into(),
                     value: "500000".into(),
                 },
-                Wish::SetCredential,
+                AdminOperation::SetCredential,
             ]);
         }
     }
@@ -208,25 +208,23 @@ impl Run {
         }
     }
 
-    // RENAME begin_to_use_permission start_permission_probes
-    pub(super) fn begin_to_use_permission(&self) {
+    pub(super) fn start_permission_probes(&self) {
         if self.plan.has_permissions {
-            self.clients.use_permission();
+            self.clients.start_permission_probes();
         }
     }
 
     /// Updates the clients with the permission state that all brokers have applied.
-    // RENAME watch_permission track_permission
-    pub(super) fn watch_permission(&mut self) {
+    pub(super) fn track_permission(&mut self) {
         if !self.plan.has_permissions {
             return;
         }
         let (newest, brokers) = self.images();
         if let Some(newest) = newest {
             let (nodes, now) = (self.plan.nodes, self.now());
-            self.applied.note(&newest, &brokers, nodes, now);
+            self.permission.update(&newest, &brokers, nodes, now);
         }
-        self.clients.note_permission(self.applied.standing);
+        self.clients.set_applied_permission(self.permission.applied);
     }
 
     pub(super) fn count_permission_uses(&mut self) {
@@ -237,7 +235,7 @@ impl Run {
         let names = ["a permission used", "a permission refused"];
         for (what, count) in names.into_iter().zip(uses) {
             if count > 0 {
-                self.outcome.sometimes.insert(what, count);
+                self.outcome.counters.insert(what, count);
             }
         }
     }

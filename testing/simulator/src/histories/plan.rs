@@ -6,17 +6,17 @@
 
 use std::time::Duration;
 
-use environment_sim::{Crash, DiskOperation, EnsembleModel, NetworkSettings, Random};
+use environment_sim::{Crash, DiskOperation, NetworkSettings, Random, SimZookeeperSettings};
 use metadata_store::MemoryFaults;
 
 use super::availability::{self, AvailabilityPlan};
 use super::combination::{combination, deleting_combination, rare_combination};
-use super::fault::{DiskTrouble, Fault, Target, any_target};
+use super::fault::{Fault, Target, TransientDiskFault, random_target};
 use super::lasting_fault::LastingFault;
 use super::retention::RetainedTopic;
 use super::table::TablePlan;
-use super::transactions::TransactorPlan;
-use super::{ensembles, memory};
+use super::transactions::TransactionalProducerPlan;
+use super::{memory, zookeeper};
 
 /// The durability model, which determines the faults that a plan may inject.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -59,11 +59,9 @@ pub struct ProducerPlan {
 /// A topic that is written to, deleted and recreated. The deletion waits until no request for the
 /// topic can still arrive; a network partition delays a request by less than 20 seconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME TopicAgain RecreatedTopicPlan
-pub struct TopicAgain {
+pub struct RecreatedTopicPlan {
     /// How long the producers write to the topic.
-    // RENAME written_for write_duration
-    pub written_for: Duration,
+    pub write_duration: Duration,
     /// When the topic is deleted and recreated. The new topic has no producers.
     pub recreated_after: Duration,
 }
@@ -82,8 +80,7 @@ pub struct Plan {
     pub controllers: usize,
     /// The ZooKeeper model, if the cluster uses ZooKeeper instead of a quorum. Every node is then a
     /// controller.
-    // RENAME ensemble zookeeper
-    pub ensemble: Option<EnsembleModel>,
+    pub zookeeper: Option<SimZookeeperSettings>,
     /// The faults of the in-memory store, if the cluster uses it instead of a quorum.
     pub memory: Option<MemoryFaults>,
     pub durability: Durability,
@@ -103,11 +100,9 @@ pub struct Plan {
     /// The minimum and maximum duration of a flush.
     pub flush: (Duration, Duration),
     /// The duration of the fault phase.
-    // RENAME faulty_for fault_duration
-    pub faulty_for: Duration,
+    pub fault_duration: Duration,
     /// The topic that is deleted and recreated, if any.
-    // RENAME again recreated_topic
-    pub again: Option<TopicAgain>,
+    pub recreated_topic: Option<RecreatedTopicPlan>,
     /// The settings of the compacted topic, if any.
     pub compacted: Option<Vec<(String, String)>>,
     /// The topic with retention, if any.
@@ -115,8 +110,7 @@ pub struct Plan {
     /// Whether the offsets topic rolls often enough to be compacted.
     pub compacts_groups: bool,
     /// The transactional producers.
-    // RENAME transactors transactional_producers
-    pub transactors: Vec<TransactorPlan>,
+    pub transactional_producers: Vec<TransactionalProducerPlan>,
     /// Whether a permission is granted and revoked.
     pub has_permissions: bool,
     /// Whether brokers have only `ClusterAction`, instead of being super users.
@@ -136,8 +130,7 @@ pub struct Plan {
     pub faults: Vec<(Duration, Fault)>,
 }
 
-// RENAME millis random_millis
-pub(super) fn millis(random: &mut Random, least: u64, most: u64) -> Duration {
+pub(super) fn random_millis(random: &mut Random, least: u64, most: u64) -> Duration {
     Duration::from_millis(least + random.below(most - least + 1))
 }
 
@@ -148,50 +141,48 @@ pub(super) fn pick<T: Copy>(random: &mut Random, choices: &[T]) -> T {
 impl Plan {
     /// Returns the plan of a seed in the newest edition.
     #[must_use]
-    // RENAME of from_seed
-    pub fn of(seed: u64) -> Self {
-        Self::of_edition(EDITION, seed)
+    pub fn from_seed(seed: u64) -> Self {
+        Self::from_edition(EDITION, seed)
     }
 
     /// Returns the plan of a seed in the given edition, without the additions of later editions.
     #[must_use]
-    // RENAME of_edition from_edition
-    pub fn of_edition(edition: u32, seed: u64) -> Self {
+    pub fn from_edition(edition: u32, seed: u64) -> Self {
         let random = &mut Random::new(seed);
-        let mut plan = Self::first(seed, random);
+        let mut plan = Self::first_edition(seed, random);
         if edition >= LastingFault::EDITION && seed.is_multiple_of(availability::ONE_IN) {
             return plan.with_lasting_faults(random);
         }
         if edition >= 2 {
-            plan.add_rare(random);
+            plan.add_rare_faults(random);
         }
         if edition >= 3 {
-            plan.add_damage(random);
+            plan.add_corruption(random);
         }
         if edition >= 4 && random.below(3) == 0 {
-            plan.again = Some(TopicAgain {
-                written_for: millis(random, 4_000, 12_000),
-                recreated_after: millis(random, 36_000, 55_000),
+            plan.recreated_topic = Some(RecreatedTopicPlan {
+                write_duration: random_millis(random, 4_000, 12_000),
+                recreated_after: random_millis(random, 36_000, 55_000),
             });
         }
         if edition >= 5 {
             plan.add_deletions(random);
         }
         if edition >= 6 {
-            plan.add_lost_members(random);
+            plan.add_losses_during_expansion(random);
         }
         if edition >= 7 {
             plan.add_slow_disks(random);
         }
-        if edition >= 8 && plan.ensemble.is_none() {
-            plan.memory = memory::of(random, plan.faulty_for, &mut plan.faults);
+        if edition >= 8 && plan.zookeeper.is_none() {
+            plan.memory = memory::plan_memory_store(random, plan.fault_duration, &mut plan.faults);
         }
         if edition >= 9
             && let Some(memory) = &mut plan.memory
         {
             memory.unknown_one_in = 10 + random.below(50);
         }
-        if edition >= 11 || (edition == 10 && !plan.has_damage()) {
+        if edition >= 11 || (edition == 10 && !plan.has_corruption()) {
             plan.add_compaction(random);
         }
         if edition >= 11 {
@@ -219,8 +210,7 @@ impl Plan {
     }
 
     /// Returns the plan of edition 1.
-    // RENAME first first_edition
-    fn first(seed: u64, random: &mut Random) -> Self {
+    fn first_edition(seed: u64, random: &mut Random) -> Self {
         let nodes = pick(random, &[3, 3, 3, 4, 5]);
         let controllers = pick(random, if nodes == 5 { &[1, 3, 5] } else { &[1, 3, 3] });
         let durability = pick(
@@ -233,20 +223,20 @@ impl Plan {
             ],
         );
         let unclean = random.below(6) == 0;
-        let topics = topics(random, durability, unclean);
-        let producers = producers(random, &topics);
-        let properties = properties(random, durability);
+        let topics = random_topics(random, durability, unclean);
+        let producers = random_producers(random, &topics);
+        let properties = random_properties(random, durability);
         let network = NetworkSettings {
             delay_max: Duration::from_micros(pick(random, &[200, 500, 2_000])),
             slow_per_million: pick(random, &[0, 500, 5_000]),
-            slow_max: millis(random, 5, 300),
+            slow_max: random_millis(random, 5, 300),
             split_per_million: pick(random, &[0, 20_000]),
             ..NetworkSettings::default()
         };
-        let flush = (Duration::from_micros(200), millis(random, 1, 20));
-        let faulty_for = millis(random, 57_000, 64_000);
-        let mut faults = faults(random, faulty_for, (nodes, controllers), durability);
-        let ensemble = ensembles::of(seed, faulty_for, &mut faults);
+        let flush = (Duration::from_micros(200), random_millis(random, 1, 20));
+        let faulty_for = random_millis(random, 57_000, 64_000);
+        let mut faults = random_faults(random, faulty_for, (nodes, controllers), durability);
+        let ensemble = zookeeper::plan_zookeeper(seed, faulty_for, &mut faults);
         faults.sort_by_key(|(at, _)| *at);
         Self {
             seed,
@@ -256,7 +246,7 @@ impl Plan {
             } else {
                 controllers
             },
-            ensemble,
+            zookeeper: ensemble,
             memory: None,
             durability,
             unclean,
@@ -267,12 +257,12 @@ impl Plan {
             group: random.below(3) == 0 && !unclean,
             network,
             flush,
-            faulty_for,
-            again: None,
+            fault_duration: faulty_for,
+            recreated_topic: None,
             compacted: None,
             retained: None,
             compacts_groups: false,
-            transactors: Vec::new(),
+            transactional_producers: Vec::new(),
             has_permissions: false,
             restricts_brokers: false,
             revokes_with_deny_acl: false,
@@ -289,8 +279,7 @@ impl Plan {
 impl Plan {
     /// Adds fault sequences that rarely have an effect, with the settings and the producer that
     /// they need.
-    // RENAME add_rare add_rare_faults
-    fn add_rare(&mut self, random: &mut Random) {
+    fn add_rare_faults(&mut self, random: &mut Random) {
         if random.below(2) == 0 {
             return;
         }
@@ -302,11 +291,11 @@ impl Plan {
             partition: 0,
             acks: 1,
             idempotent: false,
-            pause_max: millis(random, 100, 400),
+            pause_max: random_millis(random, 100, 400),
             padding_max: 100,
         });
         for _ in 0..1 + random.below(2) {
-            let last = self.faulty_for - Duration::from_secs(15);
+            let last = self.fault_duration - Duration::from_secs(15);
             let at = random.between(Duration::from_secs(2), last);
             let together = rare_combination(random, self.controllers, self.durability);
             self.faults.extend(
@@ -319,8 +308,7 @@ impl Plan {
 
     /// Adds disk corruption. Frequent scrubbing finds it within seconds, and frequent flushes
     /// provide flushed data to corrupt.
-    // RENAME add_damage add_corruption
-    fn add_damage(&mut self, random: &mut Random) {
+    fn add_corruption(&mut self, random: &mut Random) {
         if self.unclean || random.below(4) > 0 {
             return;
         }
@@ -332,15 +320,15 @@ impl Plan {
             self.properties.push(line.to_owned());
         }
         for _ in 0..2 + random.below(4) {
-            let last = self.faulty_for - Duration::from_secs(1);
+            let last = self.fault_duration - Duration::from_secs(1);
             let at = random.between(Duration::from_secs(8), last);
             let choices = [
-                DiskTrouble::BitFlip,
-                DiskTrouble::Misdirected,
-                DiskTrouble::LostWrite,
+                TransientDiskFault::BitFlip,
+                TransientDiskFault::Misdirected,
+                TransientDiskFault::LostWrite,
             ];
             let trouble = pick(random, &choices);
-            let target = any_target(random, self.nodes);
+            let target = random_target(random, self.nodes);
             self.faults.push((at, Fault::Disk(target, trouble)));
         }
     }
@@ -348,10 +336,9 @@ impl Plan {
 
 impl Plan {
     /// Returns whether the plan injects disk corruption.
-    // RENAME has_damage has_corruption
-    pub(super) fn has_damage(&self) -> bool {
+    pub(super) fn has_corruption(&self) -> bool {
         let is_damage =
-            |fault: &Fault| matches!(fault, Fault::Disk(_, trouble) if trouble.is_damage());
+            |fault: &Fault| matches!(fault, Fault::Disk(_, trouble) if trouble.is_corruption());
         self.faults.iter().any(|(_, fault)| is_damage(fault))
     }
 
@@ -359,7 +346,7 @@ impl Plan {
     /// with corruption are excluded: corruption below the log start offset is never read or
     /// repaired, so the end of the repair could not be detected.
     fn add_deletions(&mut self, random: &mut Random) {
-        if self.has_damage() || random.below(2) == 0 {
+        if self.has_corruption() || random.below(2) == 0 {
             return;
         }
         let topic = &mut self.topics[0];
@@ -367,17 +354,17 @@ impl Plan {
             ("segment.ms", 1_000, 8_000),
             ("file.delete.delay.ms", 100, 3_000),
         ] {
-            let value = millis(random, least, most).as_millis().to_string();
+            let value = random_millis(random, least, most).as_millis().to_string();
             topic.configs.push((key.to_owned(), value));
         }
         for _ in 0..1 + random.below(5) {
-            let last = self.faulty_for - Duration::from_secs(1);
+            let last = self.fault_duration - Duration::from_secs(1);
             let at = random.between(Duration::from_secs(5), last);
             let share = pick(random, &[None, None, Some(100)]);
             self.faults.push((at, Fault::DeleteRecords(share)));
         }
         for _ in 0..1 + random.below(2) {
-            let last = self.faulty_for - Duration::from_secs(18);
+            let last = self.fault_duration - Duration::from_secs(18);
             let at = random.between(Duration::from_secs(5), last);
             let together = deleting_combination(random, self.durability);
             let together = together.into_iter();
@@ -394,20 +381,19 @@ impl Plan {
             return;
         }
         for _ in 0..1 + random.below(2) {
-            let last = self.faulty_for - Duration::from_secs(5);
+            let last = self.fault_duration - Duration::from_secs(5);
             let at = random.between(Duration::from_secs(2), last);
-            let trouble = DiskTrouble::KeepsNoPace(millis(random, 1_000, 16_000));
+            let trouble = TransientDiskFault::KeepsNoPace(random_millis(random, 1_000, 16_000));
             let target = match random.below(2) {
                 0 => Target::Leader,
-                _ => any_target(random, self.nodes),
+                _ => random_target(random, self.nodes),
             };
             self.faults.push((at, Fault::Disk(target, trouble)));
         }
     }
 }
 
-// RENAME topics random_topics
-fn topics(random: &mut Random, durability: Durability, unclean: bool) -> Vec<TopicPlan> {
+fn random_topics(random: &mut Random, durability: Durability, unclean: bool) -> Vec<TopicPlan> {
     let count = 1 + random.below(2);
     (0..count)
         .map(|number| {
@@ -439,8 +425,7 @@ fn topics(random: &mut Random, durability: Durability, unclean: bool) -> Vec<Top
         .collect()
 }
 
-// RENAME producers random_producers
-fn producers(random: &mut Random, topics: &[TopicPlan]) -> Vec<ProducerPlan> {
+fn random_producers(random: &mut Random, topics: &[TopicPlan]) -> Vec<ProducerPlan> {
     let mut producers = Vec::new();
     for (topic, plan) in topics.iter().enumerate() {
         for partition in 0..plan.partitions {
@@ -454,7 +439,7 @@ fn producers(random: &mut Random, topics: &[TopicPlan]) -> Vec<ProducerPlan> {
                     partition,
                     acks,
                     idempotent,
-                    pause_max: millis(random, 200, 1_500),
+                    pause_max: random_millis(random, 200, 1_500),
                     padding_max: pick(random, &[0, 100, 100, 5_000]),
                 });
             }
@@ -464,8 +449,7 @@ fn producers(random: &mut Random, topics: &[TopicPlan]) -> Vec<ProducerPlan> {
     producers
 }
 
-// RENAME properties random_properties
-fn properties(random: &mut Random, durability: Durability) -> Vec<String> {
+fn random_properties(random: &mut Random, durability: Durability) -> Vec<String> {
     let mut lines = vec![
         format!(
             "broker.session.timeout.ms={}",
@@ -500,8 +484,7 @@ fn properties(random: &mut Random, durability: Durability) -> Vec<String> {
     lines
 }
 
-// RENAME faults random_faults
-fn faults(
+fn random_faults(
     random: &mut Random,
     faulty_for: Duration,
     (nodes, controllers): (usize, usize),
@@ -511,7 +494,7 @@ fn faults(
     let mut faults: Vec<(Duration, Fault)> = (0..count)
         .map(|_| {
             let at = random.between(Duration::from_secs(1), faulty_for - Duration::from_secs(2));
-            (at, fault(random, nodes, controllers, durability))
+            (at, random_fault(random, nodes, controllers, durability))
         })
         .collect();
     for _ in 0..1 + random.below(3) {
@@ -531,10 +514,14 @@ fn faults(
     faults
 }
 
-// RENAME fault random_fault
-fn fault(random: &mut Random, nodes: usize, controllers: usize, durability: Durability) -> Fault {
-    let target = any_target(random, nodes);
-    let down = millis(random, 100, 6_000);
+fn random_fault(
+    random: &mut Random,
+    nodes: usize,
+    controllers: usize,
+    durability: Durability,
+) -> Fault {
+    let target = random_target(random, nodes);
+    let down = random_millis(random, 100, 6_000);
     let node = |random: &mut Random| usize::try_from(random.below(nodes as u64)).unwrap_or(0);
     match random.below(100) {
         0..20 => Fault::Crash(target, Crash::Process, down),
@@ -550,13 +537,13 @@ fn fault(random: &mut Random, nodes: usize, controllers: usize, durability: Dura
         }
         34..40 => Fault::Stop(target, down),
         40..42 => Fault::RollingRestart,
-        42..49 => Fault::Pause(target, millis(random, 200, 9_000)),
-        49..52 => Fault::Slow(target, millis(random, 1, 10), down),
-        52..59 => Fault::Isolate(target, millis(random, 500, 9_000)),
+        42..49 => Fault::Pause(target, random_millis(random, 200, 9_000)),
+        49..52 => Fault::Slow(target, random_millis(random, 1, 10), down),
+        52..59 => Fault::Isolate(target, random_millis(random, 500, 9_000)),
         59..62 => Fault::Deaf(target, down),
         62..65 => Fault::Mute(target, down),
         65 | 66 => Fault::CutPair(node(random), node(random), down),
-        67 => Fault::CutFollower(millis(random, 500, 14_000)),
+        67 => Fault::CutFollower(random_millis(random, 500, 14_000)),
         68..70 => Fault::Bridge(down),
         70..73 => Fault::Reset(target),
         73..78 => Fault::BadNetwork(down),
@@ -565,7 +552,7 @@ fn fault(random: &mut Random, nodes: usize, controllers: usize, durability: Dura
             pick(random, &[-86_400_000, -5_000, 5_000, 3_600_000]),
         ),
         80..82 => Fault::Drift(target, pick(random, &[-50_000, -500, 500, 50_000])),
-        82..90 => disk_fault(random, target, controllers, durability),
+        82..90 => random_disk_fault(random, target, controllers, durability),
         90..93 => Fault::Reassign,
         93 => Fault::CancelReassignment,
         94..96 => Fault::ElectPreferred,
@@ -576,24 +563,23 @@ fn fault(random: &mut Random, nodes: usize, controllers: usize, durability: Dura
     }
 }
 
-// RENAME disk_fault random_disk_fault
-fn disk_fault(
+fn random_disk_fault(
     random: &mut Random,
     target: Target,
     controllers: usize,
     durability: Durability,
 ) -> Fault {
-    let time = millis(random, 500, 6_000);
+    let time = random_millis(random, 500, 6_000);
     let may_lose = durability == Durability::PageCache && controllers > 1;
     let trouble = match random.below(10) {
-        0 | 1 => DiskTrouble::Slow(time),
-        2 => DiskTrouble::Full(time),
-        3 if may_lose => DiskTrouble::Fails(DiskOperation::Read),
-        4 if may_lose => DiskTrouble::Fails(DiskOperation::Write),
-        5 if may_lose => DiskTrouble::Fails(DiskOperation::Flush),
-        6 if may_lose => DiskTrouble::Gone(time),
-        7 if may_lose => DiskTrouble::Stale(time),
-        _ => DiskTrouble::Slow(time),
+        0 | 1 => TransientDiskFault::Slow(time),
+        2 => TransientDiskFault::Full(time),
+        3 if may_lose => TransientDiskFault::Fails(DiskOperation::Read),
+        4 if may_lose => TransientDiskFault::Fails(DiskOperation::Write),
+        5 if may_lose => TransientDiskFault::Fails(DiskOperation::Flush),
+        6 if may_lose => TransientDiskFault::Gone(time),
+        7 if may_lose => TransientDiskFault::Stale(time),
+        _ => TransientDiskFault::Slow(time),
     };
     Fault::Disk(target, trouble)
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use environment_sim::Random;
 
-use super::plan::{Plan, millis, pick};
+use super::plan::{Plan, pick, random_millis};
 
 /// The topic whose producers exceed its retention limits.
 pub const RETAINED: &str = "retained";
@@ -17,8 +17,7 @@ pub struct Retention {
     /// `retention.bytes`.
     pub bytes_max: u64,
     /// Whether the compacted topic has the same limits.
-    // RENAME of_compacted applies_to_compacted
-    pub of_compacted: bool,
+    pub applies_to_compacted: bool,
 }
 
 /// A topic with retention.
@@ -34,17 +33,17 @@ impl Plan {
     /// enables compaction of the offsets topic, unless the plan injects corruption.
     pub(super) fn add_retention(&mut self, random: &mut Random) {
         let limits = Retention {
-            age_max: millis(random, 3_000, 15_000),
+            age_max: random_millis(random, 3_000, 15_000),
             bytes_max: 4_000 + random.below(40_000),
-            of_compacted: random.below(4) == 0,
+            applies_to_compacted: random.below(4) == 0,
         };
-        let check_ms = millis(random, 500, 3_000).as_millis();
+        let check_ms = random_millis(random, 500, 3_000).as_millis();
         let line = format!("log.retention.check.interval.ms={check_ms}");
         self.properties.push(line);
         let age_max = limits.age_max.as_millis().to_string();
         let bytes_max = limits.bytes_max.to_string();
-        let segment_ms = millis(random, 300, 3_000).as_millis().to_string();
-        let delay_ms = millis(random, 100, 3_000).as_millis().to_string();
+        let segment_ms = random_millis(random, 300, 3_000).as_millis().to_string();
+        let delay_ms = random_millis(random, 100, 3_000).as_millis().to_string();
         let both = [
             ("retention.ms", age_max.as_str()),
             ("retention.bytes", bytes_max.as_str()),
@@ -60,13 +59,13 @@ impl Plan {
                 compacted.retain(|(known, _)| known != key);
                 compacted.push((key.to_owned(), value.to_owned()));
             };
-            set("delete.retention.ms", TOMBSTONES_FOR_MS);
-            if limits.of_compacted {
+            set("delete.retention.ms", DELETE_RETENTION_MS);
+            if limits.applies_to_compacted {
                 set("cleanup.policy", "compact,delete");
                 both.iter().for_each(|(key, value)| set(key, value));
             }
         }
-        if self.group && !self.has_damage() {
+        if self.group && !self.has_corruption() {
             let roll_ms = pick(random, &[2_000, 5_000, 9_000]);
             for line in [
                 format!("log.roll.ms={roll_ms}"),
@@ -80,5 +79,4 @@ impl Plan {
 }
 
 /// 30 days.
-// RENAME TOMBSTONES_FOR_MS DELETE_RETENTION_MS
-const TOMBSTONES_FOR_MS: &str = "2592000000";
+const DELETE_RETENTION_MS: &str = "2592000000";

@@ -6,20 +6,17 @@
 //! violation ends the history.
 
 mod availability;
-// RENAME damage corruption
-mod damage;
-// RENAME ensemble zookeeper
-mod ensemble;
+mod change_detector;
+mod corruption;
 mod faults;
 mod lasting_faults;
 mod network;
 mod phases;
-// RENAME pulse change_detector
-mod pulse;
 mod recreation;
 mod restarts;
 mod stale_expansion;
 mod table;
+mod zookeeper;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -31,15 +28,15 @@ use metadata::{Image, Position};
 use types::{BrokerId, ControllerEpoch, IncarnationId, Instant};
 
 use super::fault::Fault;
-use super::permissions::Applied;
+use super::permissions::PermissionTracker;
 use super::plan::Plan;
 use crate::checkers::{
-    self, AuditChecker, NodeSight, ObservedLogs, ReplicasServeTheSame, Sight, Watch,
+    self, AuditChecker, ClusterChecker, ClusterView, NodeView, ReplicasServeSameData, SegmentCache,
 };
 use crate::clients::{Clients, GroupWorkload, Recorder};
 use crate::{Cluster, ClusterSettings, audit_log, branches, logging};
-pub(crate) use availability::PREMISE_HELD;
-use pulse::Pulse;
+pub(crate) use availability::LIVENESS_CHECKED;
+use change_detector::ChangeDetector;
 
 /// The result of a history.
 #[derive(Clone, Debug, Default)]
@@ -57,8 +54,7 @@ pub struct Outcome {
     /// The longest time that a write waited although its partition had a healthy majority, in plans with lasting faults.
     pub longest_write_wait: Duration,
     /// Number of occurrences of each fault class, recovery branch and other notable event.
-    // RENAME sometimes counters
-    pub sometimes: BTreeMap<&'static str, u64>,
+    pub counters: BTreeMap<&'static str, u64>,
     /// Number of client errors by client type and error.
     pub errors: BTreeMap<String, u64>,
     /// Digest of the trace.
@@ -72,51 +68,37 @@ pub struct Outcome {
 /// A scheduled step of a history.
 #[derive(Clone, PartialEq, Debug)]
 enum Action {
-    // RENAME Begin InjectPlanned
-    Begin(usize),
-    // RENAME Retry Inject
-    Retry(Fault),
+    InjectPlanned(usize),
+    Inject(Fault),
     Start(usize),
-    // RENAME Heal RestoreLinks
-    Heal(Vec<(ProcessId, ProcessId)>),
-    // RENAME CalmNetwork RestoreNetwork
-    CalmNetwork,
-    // RENAME CalmEnsemble RestoreZookeeper
-    CalmEnsemble,
-    // RENAME Hasten RestoreSpeed
-    Hasten(usize),
-    // RENAME FreeDisk ClearDiskFaults
-    FreeDisk(usize),
+    RestoreLinks(Vec<(ProcessId, ProcessId)>),
+    RestoreNetwork,
+    RestoreZookeeper,
+    RestoreSpeed(usize),
+    ClearDiskFaults(usize),
     DeleteTopic(Arc<str>),
-    // RENAME RollOn ContinueRollingRestart
-    RollOn(usize),
+    ContinueRollingRestart(usize),
     CopyDisks,
     Recreate,
 }
 
 /// A graceful shutdown in progress.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Stopping Shutdown
-struct Stopping {
+struct Shutdown {
     part: usize,
     since: Instant,
-    // RENAME down downtime
-    down: Duration,
+    downtime: Duration,
     /// Whether the shutdown is part of a rolling restart.
-    // RENAME rolls is_rolling
-    rolls: bool,
+    is_rolling: bool,
 }
 
 /// A data loss on a node's disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Loss DataLoss
-struct Loss {
+struct DataLoss {
     /// The broker's incarnation at the time of the loss, or `None` if it was down.
-    // RENAME run incarnation
-    run: Option<IncarnationId>,
+    incarnation: Option<IncarnationId>,
     /// Whether a later incarnation has registered, which informs the controller of the loss.
-    // RENAME is_informed is_reported
-    is_informed: bool,
+    is_reported: bool,
 }
 
 /// The state of a running history.
@@ -127,21 +109,16 @@ pub struct Run {
     clients_process: ProcessId,
     pub(super) group: Option<Arc<GroupWorkload>>,
     recorder: Recorder,
-    // RENAME watch checker
-    watch: Watch,
-    // RENAME served scan_checker
-    served: ReplicasServeTheSame,
+    checker: ClusterChecker,
+    scan_checker: ReplicasServeSameData,
     pub(super) audit: Option<AuditChecker>,
-    // RENAME observed segment_caches
-    observed: Vec<ObservedLogs>,
+    segment_caches: Vec<SegmentCache>,
     actions: BTreeMap<(Instant, u64), Action>,
     next: u64,
-    stopping: BTreeMap<usize, Stopping>,
+    stopping: BTreeMap<usize, Shutdown>,
     /// The nodes that have lost data since the cluster was last fully in sync.
-    // RENAME lost data_losses
-    lost: BTreeMap<usize, Loss>,
-    // RENAME copies disk_copies
-    copies: BTreeMap<usize, DiskCopy>,
+    data_losses: BTreeMap<usize, DataLoss>,
+    disk_copies: BTreeMap<usize, DiskCopy>,
     /// Nodes whose index files are deleted before their next start.
     losing_indexes: BTreeSet<usize>,
     /// Until this time, a cleaning of the recreated topic triggers its deletion.
@@ -153,16 +130,14 @@ pub struct Run {
     /// The metadata position of those states.
     traced_position: Option<Position>,
     random: Random,
-    // RENAME applied permission
-    pub(super) applied: Applied,
+    pub(super) permission: PermissionTracker,
     pub(super) outcome: Outcome,
 }
 
 /// The API key of `AlterPartition`.
 const ALTER_PARTITION: i16 = 56;
 /// Maximum time between two invariant checks.
-// RENAME LOOK_EVERY CHECK_INTERVAL
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Executes a plan and returns its outcome.
 #[must_use]
@@ -170,8 +145,8 @@ pub fn run(plan: &Plan, keeps_trace: bool) -> Outcome {
     logging::install(None);
     audit_log::start_capture();
     let mut run = Run::new(plan, keeps_trace);
-    run.live();
-    run.outcome()
+    run.run_phases();
+    run.into_outcome()
 }
 
 impl Run {
@@ -193,7 +168,7 @@ impl Run {
             properties: plan.properties.join("\n"),
             simulation,
         };
-        let mut cluster = match (plan.ensemble, plan.memory) {
+        let mut cluster = match (plan.zookeeper, plan.memory) {
             (Some(ensemble), _) => Cluster::on_zookeeper(&settings, ensemble),
             (None, Some(memory)) => Cluster::in_memory(&settings, plan.controllers, memory),
             (None, None) => Cluster::with_controllers(&settings, plan.controllers),
@@ -213,22 +188,22 @@ impl Run {
             clients_process,
             group: None,
             recorder,
-            watch: Watch::default(),
-            served: ReplicasServeTheSame::new(plan.unclean, has_wrong_clocks),
+            checker: ClusterChecker::default(),
+            scan_checker: ReplicasServeSameData::new(plan.unclean, has_wrong_clocks),
             audit: plan.audit_checker(),
-            observed: (0..plan.nodes).map(|_| ObservedLogs::default()).collect(),
+            segment_caches: (0..plan.nodes).map(|_| SegmentCache::default()).collect(),
             actions: BTreeMap::new(),
             next: 0,
             stopping: BTreeMap::new(),
-            lost: BTreeMap::new(),
-            copies: BTreeMap::new(),
+            data_losses: BTreeMap::new(),
+            disk_copies: BTreeMap::new(),
             losing_indexes: BTreeSet::new(),
             recreate_until: None,
             clocks_ahead: Duration::ZERO,
             traced_partitions: BTreeMap::new(),
             traced_position: None,
             random,
-            applied: Applied::default(),
+            permission: PermissionTracker::default(),
             outcome: Outcome::default(),
         }
     }
@@ -246,15 +221,14 @@ impl Run {
         (newest.max_by_key(Image::position), brokers.collect())
     }
 
-    // RENAME at schedule
-    fn at(&mut self, after: Duration, action: Action) {
+    fn schedule(&mut self, after: Duration, action: Action) {
         self.next += 1;
         let key = (self.now() + after, self.next);
         self.actions.insert(key, action);
     }
 
     fn count(&mut self, what: &'static str) {
-        *self.outcome.sometimes.entry(what).or_default() += 1;
+        *self.outcome.counters.entry(what).or_default() += 1;
     }
 
     fn note(&mut self, what: String) {
@@ -263,29 +237,26 @@ impl Run {
         self.recorder.note(now, what);
     }
 
-    // RENAME violate report_violation
-    fn violate(&mut self, what: String) {
+    fn report_violation(&mut self, what: String) {
         self.outcome.violations.push(what);
     }
 
-    // RENAME is_broken has_violations
-    fn is_broken(&self) -> bool {
-        !self.outcome.violations.is_empty() || !self.watch.violations().is_empty()
+    fn has_violations(&self) -> bool {
+        !self.outcome.violations.is_empty() || !self.checker.violations().is_empty()
     }
 
     /// Returns a snapshot of the cluster.
-    // RENAME sight view
-    pub(super) fn sight(&self) -> Sight<'_> {
+    pub(super) fn view(&self) -> ClusterView<'_> {
         let nodes = (0..self.plan.nodes).map(|member| {
             let process = self.cluster.process(member);
             let broker = self.cluster.broker(member);
-            NodeSight {
+            NodeView {
                 id: BrokerId(i32::try_from(member).unwrap_or(0) + 1),
-                runs: broker.is_some(),
+                is_running: broker.is_some(),
                 replicas: broker.map(|it| it.replica_views()).unwrap_or_default(),
                 disk: self.cluster.simulation.disk(process),
-                observed: &self.observed[member],
-                seen: Default::default(),
+                segment_cache: &self.segment_caches[member],
+                batch_cache: Default::default(),
                 image: self.cluster.controller(member).map(|it| it.image()),
                 is_active: self
                     .cluster
@@ -293,11 +264,14 @@ impl Run {
                     .is_some_and(|it| it.is_active()),
                 quorum_leader: self.leader_known_to(member),
                 incarnation: broker.map(|it| it.incarnation()),
-                has_lost: self.lost.get(&member).is_some_and(|loss| !loss.is_informed),
+                has_lost_data: self
+                    .data_losses
+                    .get(&member)
+                    .is_some_and(|loss| !loss.is_reported),
                 compacts_groups: self.plan.compacts_groups,
             }
         });
-        Sight {
+        ClusterView {
             nodes: nodes.collect(),
             now: self.now(),
             wall: self.cluster.simulation.wall(),
@@ -311,30 +285,28 @@ impl Run {
     /// are read separately, so only the active controller knows that they belong together.
     fn leader_known_to(&self, member: usize) -> Option<(ControllerEpoch, Option<BrokerId>)> {
         let controller = self.cluster.controller(member)?;
-        let counts = self.plan.ensemble.is_none() || controller.is_active();
+        let counts = self.plan.zookeeper.is_none() || controller.is_active();
         counts.then(|| controller.leader())
     }
 
     /// Marks a loss as reported once the node has registered again.
-    // RENAME hear_of_losses update_reported_losses
-    fn hear_of_losses(&mut self) {
-        if self.lost.values().all(|loss| loss.is_informed) {
+    fn update_reported_losses(&mut self) {
+        if self.data_losses.values().all(|loss| loss.is_reported) {
             return;
         }
-        // RENAME sight view
-        let sight = self.sight();
-        let image = sight.newest_image();
+        let view = self.view();
+        let image = view.newest_image();
         let registered = |member: usize, run| {
-            let broker = image.and_then(|image| image.broker(sight.nodes[member].id));
+            let broker = image.and_then(|image| image.broker(view.nodes[member].id));
             broker.is_some_and(|broker| broker.incarnation_id == run)
         };
-        let reported = self.lost.iter().filter_map(|(&member, loss)| {
+        let reported = self.data_losses.iter().filter_map(|(&member, loss)| {
             let run = self.cluster.broker(member)?.incarnation();
-            (loss.run != Some(run) && registered(member, run)).then_some(member)
+            (loss.incarnation != Some(run) && registered(member, run)).then_some(member)
         });
         for member in reported.collect::<Vec<_>>() {
-            if let Some(loss) = self.lost.get_mut(&member) {
-                loss.is_informed = true;
+            if let Some(loss) = self.data_losses.get_mut(&member) {
+                loss.is_reported = true;
             }
         }
     }
@@ -344,42 +316,38 @@ impl Run {
     fn cancel_averted_loss(&mut self, member: usize) {
         let disk = self.cluster.simulation.disk(self.cluster.process(member));
         let current = self.cluster.broker(member).map(|it| it.incarnation());
-        if let Some(loss) = self.lost.get_mut(&member)
-            && loss.run == current
-            && !disk.is_falsely_clean()
+        if let Some(loss) = self.data_losses.get_mut(&member)
+            && loss.incarnation == current
+            && !disk.has_lost_pages()
         {
-            loss.run = None;
+            loss.incarnation = None;
         }
     }
 
-    // RENAME look check_invariants
-    fn look(&mut self) {
-        self.hear_of_losses();
-        let mut watch = std::mem::take(&mut self.watch);
-        let mut served = std::mem::take(&mut self.served);
+    fn check_invariants(&mut self) {
+        self.update_reported_losses();
+        let mut watch = std::mem::take(&mut self.checker);
+        let mut served = std::mem::take(&mut self.scan_checker);
         let mut audit = self.audit.take();
-        // RENAME sight view
-        let sight = self.sight();
-        watch.look(&sight);
+        let view = self.view();
+        watch.check(&view);
         if let Some(audit) = &mut audit {
-            audit.observe_controllers(&sight);
+            audit.observe_controllers(&view);
         }
         let checked = self
             .clients
-            .take_scans(|scans, history| served.check(&sight, scans, history));
-        (self.watch, self.served, self.audit) = (watch, served, audit);
+            .take_scans(|scans, history| served.check(&view, scans, history));
+        (self.checker, self.scan_checker, self.audit) = (watch, served, audit);
         self.outcome.violations.extend(checked.err());
         self.recreate_during_cleaning();
-        self.watch_permission();
-        self.note_partitions();
+        self.track_permission();
+        self.trace_partition_changes();
     }
 
     /// Writes changes of partition state to the trace.
-    // RENAME note_partitions trace_partition_changes
-    fn note_partitions(&mut self) {
-        // RENAME sight view
-        let sight = self.sight();
-        let Some(image) = sight.newest_image() else {
+    fn trace_partition_changes(&mut self) {
+        let view = self.view();
+        let Some(image) = view.newest_image() else {
             return;
         };
         if self.traced_position >= Some(image.position()) {
@@ -425,7 +393,7 @@ impl Run {
             // The disk may still be failing, so retry.
             self.count("a start that fails");
             self.note(format!("n{} does not start: {why}", member + 1));
-            self.at(Duration::from_secs(1), Action::Start(member));
+            self.schedule(Duration::from_secs(1), Action::Start(member));
         }
     }
 
@@ -439,19 +407,18 @@ impl Run {
                 let pause = self
                     .random
                     .between(Duration::from_millis(200), Duration::from_secs(3));
-                self.at(pause, Action::Start(member));
+                self.schedule(pause, Action::Start(member));
             }
         }
     }
 
     /// Advances the simulation by `duration`, performing due actions and checking the invariants.
-    // RENAME pass advance
-    fn pass(&mut self, duration: Duration) {
+    fn advance(&mut self, duration: Duration) {
         let end = self.now() + duration;
-        while self.now() < end && !self.is_broken() {
-            let next = (self.now() + LOOK_EVERY).min(end);
+        while self.now() < end && !self.has_violations() {
+            let next = (self.now() + CHECK_INTERVAL).min(end);
             let due = self.actions.keys().next().map_or(next, |(at, _)| *at);
-            self.pass_until(due.min(next));
+            self.advance_until(due.min(next));
             self.reap();
             if self
                 .actions
@@ -460,67 +427,64 @@ impl Run {
                 .is_some_and(|key| key.0 <= self.now())
             {
                 // Check the state before the due actions change it.
-                self.look();
+                self.check_invariants();
             }
-            self.go_on_stopping();
+            self.advance_shutdowns();
             while let Some((&key, _)) = self.actions.first_key_value() {
                 if key.0 > self.now() {
                     break;
                 }
                 if let Some(action) = self.actions.remove(&key) {
-                    self.act(action);
+                    self.perform(action);
                 }
             }
-            self.look();
+            self.check_invariants();
         }
     }
 
     /// Advances the simulation to `end`, checking the invariants after each metadata change or log
     /// truncation.
-    // RENAME pass_until advance_until
-    fn pass_until(&mut self, end: Instant) {
-        while self.now() < end && !self.is_broken() {
-            let pulse = Pulse::of(&self.cluster);
+    fn advance_until(&mut self, end: Instant) {
+        while self.now() < end && !self.has_violations() {
+            let pulse = ChangeDetector::new(&self.cluster);
             let left = end.since(self.now());
             let stirred = self
                 .cluster
                 .simulation
                 .run_until(left, |_| pulse.has_changed());
             if stirred {
-                self.look();
+                self.check_invariants();
             }
         }
     }
 
-    // RENAME calm restore_network
-    fn calm(&mut self) {
+    fn restore_network(&mut self) {
         let network: NetworkSettings = self.plan.network.clone();
         self.cluster.simulation.set_network(network);
     }
 
-    // RENAME outcome into_outcome
-    fn outcome(mut self) -> Outcome {
+    fn into_outcome(mut self) -> Outcome {
         let mut outcome = std::mem::take(&mut self.outcome);
         outcome
             .violations
-            .extend_from_slice(self.watch.violations());
+            .extend_from_slice(self.checker.violations());
         let flushes = checkers::serving_threads_never_flush(&self.cluster.simulation);
         outcome.violations.extend(flushes);
-        outcome.events = self.cluster.simulation.happened();
+        outcome.events = self.cluster.simulation.event_count();
         outcome.simulated = self.now().since(Instant(1_000_000_000));
         outcome.acknowledged = self.clients.acknowledged();
-        outcome.leaderships = self.watch.leaderships();
-        let lost = self.watch.lost_records();
+        outcome.leaderships = self.checker.leaderships();
+        let lost = self.checker.lost_records();
         for (what, count) in [
-            ("an unclean election", self.watch.unclean_elections()),
+            ("an unclean election", self.checker.unclean_elections()),
             ("a committed record lost to an unclean election", lost),
-            ("a record compacted away", self.watch.compacted_away()),
+            ("a record compacted away", self.checker.compacted_records()),
         ] {
             if count > 0 {
-                outcome.sometimes.insert(what, count);
+                outcome.counters.insert(what, count);
             }
         }
-        outcome.sometimes.extend(branches::take());
+        outcome.counters.extend(branches::take());
         outcome.errors = self.clients.errors();
         let trace = self.cluster.simulation.trace();
         outcome.digest = trace.digest();

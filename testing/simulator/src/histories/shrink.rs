@@ -45,9 +45,9 @@ pub fn shrink(plan: &Plan, runs_max: usize) -> Plan {
             smallest = candidate;
         }
     }
-    for number in (0..smallest.transactors.len()).rev() {
+    for number in (0..smallest.transactional_producers.len()).rev() {
         let mut candidate = smallest.clone();
-        candidate.transactors.remove(number);
+        candidate.transactional_producers.remove(number);
         if breaks(&candidate) {
             smallest = candidate;
         }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use environment_sim::{Crash, Random};
 
-use super::fault::{DiskTrouble, Fault, Target};
-use super::plan::{Durability, Plan, millis, pick};
+use super::fault::{Fault, Target, TransientDiskFault};
+use super::plan::{Durability, Plan, pick, random_millis};
 use crate::clients::IDLE_PARTITION;
 
 /// Time for a leader to notice an open transaction and query the coordinators twice.
@@ -33,8 +33,8 @@ pub enum LongTransaction {
 impl Plan {
     /// Adds the table topic and its faults.
     pub(super) fn add_table(&mut self, random: &mut Random) {
-        let segment_ms = millis(random, 700, 3_000).as_millis().to_string();
-        let retention_ms = millis(random, 500, 3_000).as_millis().to_string();
+        let segment_ms = random_millis(random, 700, 3_000).as_millis().to_string();
+        let retention_ms = random_millis(random, 500, 3_000).as_millis().to_string();
         let mut settings = vec![
             ("cleanup.policy", "compact"),
             ("min.cleanable.dirty.ratio", "0.01"),
@@ -54,7 +54,7 @@ impl Plan {
             self.add_lost_marker(&mut table, random);
         } else if self.restricts_brokers && random.below(2) == 0 {
             // Faults restart the check by moving leaders, so the transaction outlasts them.
-            let commit_at = self.faulty_for + HANGING_CHECK;
+            let commit_at = self.fault_duration + HANGING_CHECK;
             table.long_transaction = Some(LongTransaction::Healthy(commit_at));
         }
         self.table = Some(table);
@@ -70,7 +70,7 @@ impl Plan {
                 "1".clone_into(value);
             }
         }
-        let (start, absence) = (Duration::from_secs(3), millis(random, 3_000, 8_000));
+        let (start, absence) = (Duration::from_secs(3), random_millis(random, 3_000, 8_000));
         let abort_at = start + Duration::from_millis(100);
         table.long_transaction = Some(LongTransaction::Hanging(abort_at));
         let (follower, leader) = (
@@ -91,27 +91,27 @@ impl Plan {
         let replicas = [Target::TableLeader(0), Target::TableFollower(0)];
         let mut add =
             |random: &mut Random, fault: fn(Target, Duration) -> Fault, down: Duration| {
-                let at = random.between(Duration::from_secs(4), self.faulty_for - down);
+                let at = random.between(Duration::from_secs(4), self.fault_duration - down);
                 self.faults.push((at, fault(pick(random, &replicas), down)));
             };
         if random.below(2) == 0 {
             // Long enough for a tombstone to be written, cleaned and expired.
-            let absence = millis(random, 10_000, 18_000);
+            let absence = random_millis(random, 10_000, 18_000);
             let crash = |target, down| Fault::Crash(target, Crash::Process, down);
             let fault = pick(random, &[crash, Fault::Stop, Fault::Isolate]);
             add(random, fault, absence);
         }
         // These restarts are short, because a replica that is copied again loses the evidence.
         for _ in 0..random.below(3) {
-            let down = millis(random, 50, 800);
-            let fault = |target, down| Fault::Disk(target, DiskTrouble::LostIndexes(down));
+            let down = random_millis(random, 50, 800);
+            let fault = |target, down| Fault::Disk(target, TransientDiskFault::LostIndexes(down));
             add(random, fault, down);
         }
         // After an unclean election, no replica may be left to repair the corruption.
         let corruptions = if self.unclean { 0 } else { random.below(3) };
         for _ in 0..corruptions {
-            let down = millis(random, 50, 800);
-            let fault = |target, down| Fault::Disk(target, DiskTrouble::CorruptMarker(down));
+            let down = random_millis(random, 50, 800);
+            let fault = |target, down| Fault::Disk(target, TransientDiskFault::CorruptMarker(down));
             add(random, fault, down);
         }
         if self.durability != Durability::ProcessesOnly {
@@ -122,15 +122,15 @@ impl Plan {
     /// A volume is remounted while another replica is down, so its broker would remain eligible if
     /// it reported a warm restart.
     fn add_remount(&mut self, random: &mut Random) {
-        let last = self.faulty_for - Duration::from_secs(8);
+        let last = self.fault_duration - Duration::from_secs(8);
         let at = random.between(Duration::from_secs(2), last);
-        let absence = millis(random, 2_000, 5_000);
+        let absence = random_millis(random, 2_000, 5_000);
         let target = pick(random, &[Target::Leader, Target::Follower]);
-        let remount = DiskTrouble::Remounted(millis(random, 50, 1_000));
+        let remount = TransientDiskFault::Remounted(random_millis(random, 50, 1_000));
         self.faults.extend([
             (at, Fault::Crash(Target::Follower, Crash::Process, absence)),
             (
-                at + millis(random, 200, 1_500),
+                at + random_millis(random, 200, 1_500),
                 Fault::Disk(target, remount),
             ),
         ]);

@@ -5,24 +5,24 @@ use std::time::Duration;
 
 use environment_sim::Random;
 
-use super::plan::{Plan, millis, pick};
+use super::plan::{Plan, pick, random_millis};
 use super::run::Run;
 use crate::checkers::open_transactions;
-use crate::clients::{Ending, LEDGER, LEDGER_PARTITIONS, Script, TransactorSettings, Wish};
+use crate::clients::{
+    AdminOperation, LEDGER, LEDGER_PARTITIONS, Script, TransactionOutcome,
+    TransactionalProducerSettings,
+};
 
 /// The number of the first transactional producer.
-// RENAME FIRST FIRST_PRODUCER
-const FIRST: u32 = 3000;
+const FIRST_PRODUCER: u32 = 3000;
 
 /// A transactional producer to run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME TransactorPlan TransactionalProducerPlan
-pub struct TransactorPlan {
+pub struct TransactionalProducerPlan {
     /// The number in the transactional ID. Producers that share it repeatedly fence each other.
     pub id: u32,
     /// Whether the producer uses `transaction.version` 1, and so adds partitions explicitly.
-    // RENAME is_old uses_transaction_v1
-    pub is_old: bool,
+    pub uses_transaction_v1: bool,
     /// The transaction timeout.
     pub timeout: Duration,
     /// Maximum time between two transactions.
@@ -42,12 +42,13 @@ impl Plan {
         for number in 0..2 + random.below(2) {
             let has_zombie = number > 0 && random.below(3) == 0;
             let number = u32::try_from(number).unwrap_or(0);
-            self.transactors.push(TransactorPlan {
-                id: if has_zombie { 0 } else { number },
-                is_old: random.below(3) == 0,
-                timeout: Duration::from_secs(pick(random, &[5, 10, 60])),
-                pause_max: millis(random, 100, 1_000),
-            });
+            self.transactional_producers
+                .push(TransactionalProducerPlan {
+                    id: if has_zombie { 0 } else { number },
+                    uses_transaction_v1: random.below(3) == 0,
+                    timeout: Duration::from_secs(pick(random, &[5, 10, 60])),
+                    pause_max: random_millis(random, 100, 1_000),
+                });
         }
     }
 
@@ -65,10 +66,9 @@ impl Plan {
 }
 
 impl Run {
-    // RENAME wish_for_ledger create_ledger_topic
-    pub(super) fn wish_for_ledger(&self) {
-        if !self.plan.transactors.is_empty() {
-            self.clients.wish(Wish::Create {
+    pub(super) fn create_ledger_topic(&self) {
+        if !self.plan.transactional_producers.is_empty() {
+            self.clients.submit(AdminOperation::CreateTopic {
                 topic: LEDGER.into(),
                 partitions: LEDGER_PARTITIONS,
                 replication_factor: 3,
@@ -77,54 +77,53 @@ impl Run {
         }
     }
 
-    // RENAME begin_transactions start_transactional_clients
-    pub(super) fn begin_transactions(&self) {
-        for (number, transactor) in (FIRST..).zip(&self.plan.transactors) {
-            self.clients.transact(TransactorSettings {
-                number,
-                transactional_id: Arc::from(format!("t{}", transactor.id)),
-                is_old: transactor.is_old,
-                timeout: transactor.timeout,
-                pause_max: transactor.pause_max,
-                script: Script::Ledger,
-            });
+    pub(super) fn start_transactional_clients(&self) {
+        for (number, transactor) in (FIRST_PRODUCER..).zip(&self.plan.transactional_producers) {
+            self.clients
+                .start_transactional_producer(TransactionalProducerSettings {
+                    number,
+                    transactional_id: Arc::from(format!("t{}", transactor.id)),
+                    uses_transaction_v1: transactor.uses_transaction_v1,
+                    timeout: transactor.timeout,
+                    pause_max: transactor.pause_max,
+                    script: Script::Ledger,
+                });
         }
-        if !self.plan.transactors.is_empty() {
+        if !self.plan.transactional_producers.is_empty() {
             (0..LEDGER_PARTITIONS).for_each(|partition| self.clients.read_ledger(partition));
         }
     }
 
     /// Waits until no transaction is open, and starts the final read.
     pub(super) fn read_transactions(&mut self) {
-        if self.plan.transactors.is_empty() {
+        if self.plan.transactional_producers.is_empty() {
             return;
         }
-        self.wait("transactions end", |run| open_transactions(&run.sight()));
-        let numbers = (FIRST..)
-            .zip(&self.plan.transactors)
+        self.wait("transactions end", |run| open_transactions(&run.view()));
+        let numbers = (FIRST_PRODUCER..)
+            .zip(&self.plan.transactional_producers)
             .map(|(number, _)| number);
-        self.clients.read_ledger_last(numbers);
+        self.clients.start_final_ledger_read(numbers);
     }
 
     /// Counts the transaction outcomes and checks atomicity. The check is skipped if unclean
     /// elections may have lost records.
-    // RENAME judge_transactions check_transactions
-    pub(super) fn judge_transactions(&mut self) {
+    pub(super) fn check_transactions(&mut self) {
         for (counter, ending) in [
-            ("a transaction committed", Ending::Committed),
-            ("a transaction aborted", Ending::Aborted),
+            ("a transaction committed", TransactionOutcome::Committed),
+            ("a transaction aborted", TransactionOutcome::Aborted),
             (
                 "a transaction whose producer never learns its end",
-                Ending::Unknown,
+                TransactionOutcome::Unknown,
             ),
         ] {
             let count = self.clients.transaction_count(ending);
             if count > 0 {
-                self.outcome.sometimes.insert(counter, count);
+                self.outcome.counters.insert(counter, count);
             }
         }
-        if !self.plan.transactors.is_empty() && !self.plan.unclean {
-            let found = self.clients.judge_ledger();
+        if !self.plan.transactional_producers.is_empty() && !self.plan.unclean {
+            let found = self.clients.check_ledger();
             self.outcome.violations.extend(found);
         }
     }

@@ -33,9 +33,9 @@ fn run_episode_with_pauses(
     let is_suitable = |plan: &Plan| {
         let availability = plan.availability.as_ref();
         availability.is_some_and(|it| it.request_memory.is_some() == (batches == Batches::Large))
-            && (plan.nodes, plan.ensemble, plan.durability) == (3, None, durability)
+            && (plan.nodes, plan.zookeeper, plan.durability) == (3, None, durability)
     };
-    let mut plans = (0..).map(|seed| Plan::of_edition(EDITION, seed));
+    let mut plans = (0..).map(|seed| Plan::from_edition(EDITION, seed));
     let mut plan = plans.find(is_suitable).expect("a suitable plan");
     plan.topics[0].partitions = 1;
     let faults = faults.iter().map(|fault| (pause, *fault)).collect();
@@ -57,7 +57,7 @@ fn liveness_checker_measures_wait_and_keeps_healthy_majority() {
         "liveness checked: partition with a healthy majority",
         "lasting fault skipped: it would leave no healthy majority",
     ] {
-        assert_eq!(outcome.sometimes.get(counter), Some(&1), "{counter}");
+        assert_eq!(outcome.counters.get(counter), Some(&1), "{counter}");
     }
 }
 
@@ -91,12 +91,11 @@ fn leader_with_read_errors_is_replaced() {
         Batches::Small,
         &[LastingFault::Disk(Target::Leader, fault)],
     );
-    assert_eq!(outcome.sometimes.get("lasting: disk errors"), Some(&1));
+    assert_eq!(outcome.counters.get("lasting: disk errors"), Some(&1));
 }
 
-// RENAME assert_plan_holds assert_seed_passes
-fn assert_plan_holds(seed: u64) {
-    let outcome = run(&Plan::of_edition(EDITION, seed), false);
+fn assert_seed_passes(seed: u64) {
+    let outcome = run(&Plan::from_edition(EDITION, seed), false);
     assert_eq!(outcome.violations, [""; 0], "seed {seed}");
 }
 
@@ -104,7 +103,7 @@ fn assert_plan_holds(seed: u64) {
 /// full.
 #[test]
 fn paused_follower_replaces_its_silent_connections() {
-    assert_plan_holds(4028);
+    assert_seed_passes(4028);
 }
 
 #[test]
@@ -115,52 +114,52 @@ fn full_leader_hands_over_after_unreachable_follower_left_isr() {
     ];
     let pause = Duration::from_secs(12);
     let outcome = run_episode_with_pauses(Durability::PageCache, Batches::Large, &faults, pause);
-    assert_eq!(outcome.sometimes.get("lasting: full disk"), Some(&1));
+    assert_eq!(outcome.counters.get("lasting: full disk"), Some(&1));
 }
 
 /// Regression: the new controller waited a full broker session for the leader, on top of the old
 /// controller's ZooKeeper session.
 #[test]
 fn leader_failing_with_controller_is_replaced_in_time() {
-    assert_plan_holds(1_798_292_186_000_060);
+    assert_seed_passes(1_798_292_186_000_060);
 }
 
 /// Regression: the broker was fenced while it still waited for the old controller behind a broken
 /// link.
 #[test]
 fn single_report_does_not_fence_broker_after_controller_change() {
-    assert_plan_holds(400_444);
-    assert_plan_holds(400_808);
+    assert_seed_passes(400_444);
+    assert_seed_passes(400_808);
 }
 
 #[test]
 fn crash_looping_node_does_not_stay_zookeeper_controller() {
-    assert_plan_holds(400_912);
+    assert_seed_passes(400_912);
 }
 
 #[test]
 fn isolated_node_is_not_reelected_as_zookeeper_controller() {
-    assert_plan_holds(401_788);
+    assert_seed_passes(401_788);
 }
 
 /// Regression: a commit needed the controller's own flush, because its link to another voter was
 /// down.
 #[test]
 fn controller_with_hung_disk_and_broken_link_resigns() {
-    assert_plan_holds(402_684);
-    assert_plan_holds(403_640);
+    assert_seed_passes(402_684);
+    assert_seed_passes(403_640);
 }
 
 /// Regression: the third replica was fenced only because it could not reach the controller on the
 /// leader's node.
 #[test]
 fn leader_with_hung_flush_hands_over_to_only_follower() {
-    assert_plan_holds(406_292);
+    assert_seed_passes(406_292);
 }
 
 /// Regression: the high watermark waited for a replica that crashed while joining the ISR, and no
 /// later fetch advanced it.
 #[test]
 fn write_commits_when_joining_replica_is_fenced() {
-    assert_plan_holds(404_668);
+    assert_seed_passes(404_668);
 }

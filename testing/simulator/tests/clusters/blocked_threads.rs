@@ -92,7 +92,7 @@ fn former_leader_truncates_on_offload_thread() {
         [1, 2].map(|it| fixture.cluster.process(it)),
     );
     for other in others {
-        fixture.cluster.simulation.cut(leader, other);
+        fixture.cluster.simulation.partition_one_way(leader, other);
     }
     assert_ne!(fixture.try_put("unreplicated", Some("2")), 0);
     fixture.kill(0);
@@ -123,7 +123,7 @@ fn free_space_metric_is_sampled_in_background() {
         let expected = "highwater_log_directory_free_bytes{directory=\"/data\"} 7000";
         text.finish().lines().any(|line| line.starts_with(expected))
     };
-    fixture.disk(0).set_space(7_000_500_000);
+    fixture.disk(0).set_free_space(7_000_500_000);
     assert!(!is_exposed(&fixture));
     fixture.run(6);
     assert!(is_exposed(&fixture));

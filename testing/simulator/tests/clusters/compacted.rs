@@ -9,7 +9,9 @@ use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset};
 
-use crate::one_partition::{FOLLOWER, Fixture, LIMIT, Table, directory, marker};
+use crate::one_partition::{
+    FOLLOWER, Fixture, KeyValues, LIMIT, directory, incomplete_copy_marker,
+};
 use crate::test_client::send_request;
 
 const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
@@ -102,7 +104,7 @@ fn corrupt_follower_keeps_log_if_leader_has_only_other_copy() {
     fixture.run(10);
     fixture.cluster.start(FOLLOWER).unwrap();
     let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
-    assert!(!simulation.run_until(LIMIT, |_| disk.exists(&marker())));
+    assert!(!simulation.run_until(LIMIT, |_| disk.exists(&incomplete_copy_marker())));
     assert!(disk.exists(&directory().join("damaged-ranges")));
 }
 
@@ -164,7 +166,7 @@ fn emptied_replica_cannot_lead_after_restart_until_caught_up() {
     fixture.kill(FOLLOWER);
     fixture.cluster.start(FOLLOWER).unwrap();
     let deadline = fixture.cluster.simulation.now() + LIMIT;
-    while fixture.disk(FOLLOWER).exists(&marker()) {
+    while fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()) {
         assert!(fixture.is_blocked(FOLLOWER));
         assert!(fixture.cluster.simulation.now() < deadline);
         fixture.cluster.simulation.run_for(Duration::from_millis(1));
@@ -194,7 +196,7 @@ fn returning_follower_keeps_log_if_leader_has_only_other_copy() {
     fixture.churn();
     fixture.cluster.start(FOLLOWER).unwrap();
     let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
-    assert!(!simulation.run_until(LIMIT / 3, |_| disk.exists(&marker())));
+    assert!(!simulation.run_until(LIMIT / 3, |_| disk.exists(&incomplete_copy_marker())));
     fixture.assert_replicas_serve(&["busy", "first"]);
 }
 
@@ -264,7 +266,7 @@ fn idle_partition_removes_deleted_value_and_tombstone() {
     fixture.put("user", None);
     fixture.run(10);
     for member in 0..3 {
-        assert_eq!(fixture.stored(member), Table::new(), "node {member}");
+        assert_eq!(fixture.stored(member), KeyValues::new(), "node {member}");
     }
 }
 
@@ -283,7 +285,10 @@ fn replica_without_current_metadata_keeps_tombstones() {
     fixture.put("gone", Some("private"));
     // Broker 3 keeps replicating, but does not learn that broker 4 leaves the ISR.
     let [controller, stale] = [0, 2].map(|member| fixture.cluster.process(member));
-    fixture.cluster.simulation.cut(controller, stale);
+    fixture
+        .cluster
+        .simulation
+        .partition_one_way(controller, stale);
     fixture.kill(3);
     fixture.put("gone", None);
     fixture.churn();

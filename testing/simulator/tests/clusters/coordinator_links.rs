@@ -58,8 +58,14 @@ fn leader_stops_waiting_for_replaced_transaction_coordinator() {
     let id = id.expect("an id that broker 3 coordinates");
 
     let [leader, coordinator] = [1, 2].map(|member| fixture.cluster.process(member));
-    fixture.cluster.simulation.cut(leader, coordinator);
-    fixture.cluster.simulation.cut(coordinator, leader);
+    fixture
+        .cluster
+        .simulation
+        .partition_one_way(leader, coordinator);
+    fixture
+        .cluster
+        .simulation
+        .partition_one_way(coordinator, leader);
     let deadline = fixture.cluster.simulation.now() + Duration::from_secs(8);
     let request = transactional_produce(&fixture.cluster, &id);
     send_request(&mut fixture.cluster, 1, 9, &request);

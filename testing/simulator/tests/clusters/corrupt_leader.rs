@@ -3,8 +3,8 @@
 use environment::Disk;
 use environment_sim::Crash;
 
-use crate::lost_files::{KEYS, filled, remove_segment, stop_all};
-use crate::one_partition::{FOLLOWER, Fixture, LIMIT, directory, marker};
+use crate::lost_files::{KEYS, fixture_with_segments, remove_segment, stop_all};
+use crate::one_partition::{FOLLOWER, Fixture, LIMIT, directory, incomplete_copy_marker};
 
 const BASE_OFFSET_BYTE: u64 = 7;
 const LEADER_EPOCH_BYTE: u64 = 14;
@@ -18,7 +18,7 @@ fn without_first_segments(policy: &str) -> Fixture {
         ("min.insync.replicas", "1"),
         ("min.compaction.lag.ms", "600000"),
     ];
-    let mut fixture = filled(&[1, 2, 3], &configs);
+    let mut fixture = fixture_with_segments(&[1, 2, 3], &configs);
     stop_all(&mut fixture);
     let cluster = &mut fixture.cluster;
     cluster.configure(0, "highwater.scrub.interval.ms=120000\n");
@@ -64,7 +64,10 @@ fn corrupt_leader_is_repaired_from_followers_during_recopy() {
         let mut fixture = without_first_segments(policy);
         start_with_corrupt_leader(&mut fixture, 2, (RECORD_BYTE, 0));
         for follower in [1, 2] {
-            assert!(fixture.disk(follower).exists(&marker()), "{policy}");
+            assert!(
+                fixture.disk(follower).exists(&incomplete_copy_marker()),
+                "{policy}"
+            );
             fixture.cluster.crash(follower, Crash::Process);
             fixture.cluster.start(follower).unwrap();
         }
@@ -106,12 +109,12 @@ fn previous_segments_are_kept_after_unclean_election() {
 
 #[test]
 fn previous_segments_are_deleted_if_two_other_replicas_are_in_sync() {
-    let mut fixture = filled(&[1, 2, 3], &[("cleanup.policy", "delete")]);
+    let mut fixture = fixture_with_segments(&[1, 2, 3], &[("cleanup.policy", "delete")]);
     assert!(fixture.cluster.stop(FOLLOWER, LIMIT));
     remove_segment(&fixture, FOLLOWER, 0);
     // The copy cannot get past this record.
     fixture.corrupt_segment(0, 2);
     fixture.start(FOLLOWER);
-    assert!(fixture.disk(FOLLOWER).exists(&marker()));
+    assert!(fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));
     assert_eq!(count_files(&fixture, FOLLOWER, "previous"), 0);
 }

@@ -5,14 +5,16 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::time::Duration;
 
-use environment_sim::{DiskDelay, DiskFault, DiskOperation, EnsembleModel, SimulationSettings};
+use environment_sim::{
+    DiskDelay, DiskFault, DiskOperation, SimZookeeperSettings, SimulationSettings,
+};
 use protocol::ErrorCode;
 use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset};
 
 use crate::one_partition::{FOLLOWER, Fixture};
-use crate::story::member;
 use crate::test_client::{send_request, single_batch_fetch};
+use crate::workload_fixture::member;
 
 const LEADER: usize = 0;
 const HUNG: Duration = Duration::from_secs(3600);
@@ -44,7 +46,7 @@ fn fixture(configs: &[(&str, &str)]) -> Fixture {
 fn fill_disk(fixture: &Fixture, member: usize) {
     // The reserve is limited to a fraction of the volume.
     fixture.write_file(member, Path::new("/data/ballast"), &vec![0; 6_000_000]);
-    fixture.disk(member).set_space(90_000);
+    fixture.disk(member).set_free_space(90_000);
 }
 
 /// Produces a record that is large enough to make each replica check its free space.
@@ -85,7 +87,7 @@ fn delay_flushes(fixture: &mut Fixture, member: usize, flush: Duration) {
 
 #[test]
 fn full_leader_hands_over_and_rejoins_after_space_is_freed() {
-    let zookeeper = Cluster::on_zookeeper(&settings(), EnsembleModel::default());
+    let zookeeper = Cluster::on_zookeeper(&settings(), SimZookeeperSettings::default());
     for cluster in [Cluster::new(&settings()), zookeeper] {
         let mut fixture = fixture_in(cluster, &[1, 2, 3], &[UNFLUSHED, MIN_ISR_2]);
         fill_disk(&fixture, LEADER);
@@ -93,7 +95,7 @@ fn full_leader_hands_over_and_rejoins_after_space_is_freed() {
         assert_writes_resume(&mut fixture, 4);
         fixture.run(30);
         assert!(fixture.is_blocked(LEADER));
-        fixture.disk(LEADER).set_space(1 << 30);
+        fixture.disk(LEADER).set_free_space(1 << 30);
         fixture.run(5);
         assert!(fixture.is_blocked(LEADER));
         fixture.run(10);
@@ -104,7 +106,7 @@ fn full_leader_hands_over_and_rejoins_after_space_is_freed() {
 #[test]
 fn leader_without_any_space_hands_over() {
     let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
-    fixture.disk(LEADER).set_space(0);
+    fixture.disk(LEADER).set_free_space(0);
     assert_writes_resume(&mut fixture, 6);
 }
 
@@ -231,7 +233,7 @@ fn writes_resume_if_replica_runs_out_of_file_descriptors() {
         assert_writes_resume(&mut fixture, 4);
         let partition = fixture.partition();
         assert!(fixture.is_blocked(exhausted), "{exhausted}: {partition:?}");
-        fixture.disk(exhausted).forgive();
+        fixture.disk(exhausted).clear_faults();
         fixture.run(15);
         fixture.assert_replicas_serve(&["first", "large"]);
     }

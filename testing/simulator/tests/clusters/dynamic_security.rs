@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use environment::Write;
-use environment_sim::{EnsembleModel, SimulationSettings};
+use environment_sim::{SimZookeeperSettings, SimulationSettings};
 use protocol::ErrorCode;
 use protocol::messages::alter_configs::{self, AlterConfigsRequest};
 use protocol::messages::create_topics::CreateTopicsRequest;
@@ -50,7 +50,7 @@ fn start(store: Store) -> Cluster {
     };
     let mut cluster = match store {
         Store::Kraft => Cluster::with_controllers(&settings, 1),
-        Store::Zookeeper => Cluster::on_zookeeper(&settings, EnsembleModel::default()),
+        Store::Zookeeper => Cluster::on_zookeeper(&settings, SimZookeeperSettings::default()),
     };
     for member in 0..NODES {
         let id = member + 1;
@@ -83,7 +83,7 @@ fn restart(cluster: &mut Cluster, lines: &str) {
 fn users(cluster: &Cluster, member: usize) -> Option<String> {
     let security = cluster.broker(member).expect("running").listener_security();
     let users = security.sasl("USERS")?.users;
-    assert!(users.values().all(|password| password.is("hunter2")));
+    assert!(users.values().all(|password| password.matches("hunter2")));
     Some(users.into_keys().collect())
 }
 
@@ -153,7 +153,7 @@ fn assert_rejected(outcome: Result<(), String>, reason: &str) {
 }
 
 fn znode(cluster: &Cluster, broker: usize) -> String {
-    let ensemble = cluster.simulation.ensemble().expect("an ensemble");
+    let ensemble = cluster.simulation.zookeeper().expect("an ensemble");
     let znode = ensemble.get(&format!("/config/brokers/{broker}"));
     String::from_utf8_lossy(&znode.expect("a znode").0).into_owned()
 }
@@ -168,7 +168,8 @@ fn store_unvalidated(cluster: &mut Cluster, jaas: &str) {
         version: None,
     };
     let simulation = &mut cluster.simulation;
-    let written = simulation.with_ensemble(|ensemble, now| ensemble.write_by_hand(now, &[write]));
+    let written =
+        simulation.with_zookeeper(|ensemble, now| ensemble.write_as_operator(now, &[write]));
     assert!(written.is_ok());
 }
 

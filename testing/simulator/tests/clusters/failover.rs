@@ -23,15 +23,13 @@ fn id(member: usize) -> BrokerId {
     BrokerId(i32::try_from(member + 1).expect("a small number"))
 }
 
-// RENAME Story Fixture
-struct Story {
+struct Fixture {
     cluster: Cluster,
 }
 
-impl Story {
+impl Fixture {
     /// Starts a cluster with a workload and waits until all replicas are in sync.
-    // RENAME begin start
-    fn begin(seed: u64) -> Self {
+    fn start(seed: u64) -> Self {
         let simulation = SimulationSettings {
             seed,
             ..SimulationSettings::default()
@@ -57,26 +55,24 @@ impl Story {
                 partitions.all(|partition| partition.has_leader() && partition.in_sync.len() == 3)
             })
         };
-        fixture.until(&[0, 1, 2], Duration::from_secs(20), is_fully_replicated);
+        fixture.run_until(&[0, 1, 2], Duration::from_secs(20), is_fully_replicated);
         fixture.cluster.simulation.run_for(Duration::from_secs(2));
         fixture
     }
 
     /// Runs until the metadata image of all `members` satisfies `condition`. Returns the elapsed
     /// time.
-    // RENAME until run_until
-    fn until(
+    fn run_until(
         &mut self,
         members: &[usize],
         limit: Duration,
-        // RENAME is_so condition
-        is_so: impl Fn(&Image) -> bool,
+        condition: impl Fn(&Image) -> bool,
     ) -> Duration {
         let began = self.cluster.simulation.now();
         loop {
             let image = |member: &usize| self.cluster.controller(*member).map(|it| it.image());
             let mut images = members.iter().filter_map(image);
-            if images.all(|image| is_so(&image)) {
+            if images.all(|image| condition(&image)) {
                 return self.cluster.simulation.now().since(began);
             }
             assert!(
@@ -87,8 +83,7 @@ impl Story {
         }
     }
 
-    // RENAME active active_controller
-    fn active(&self) -> usize {
+    fn active_controller(&self) -> usize {
         let is_active = |member: &usize| {
             let controller = self.cluster.controller(*member);
             controller.is_some_and(|controller| controller.is_active())
@@ -101,7 +96,7 @@ impl Story {
     fn kill(&mut self, victim: usize) -> Duration {
         self.cluster.crash(victim, Crash::Process);
         let others: Vec<_> = (0..NODES).filter(|member| *member != victim).collect();
-        self.until(&others, Duration::from_secs(20), |image| {
+        self.run_until(&others, Duration::from_secs(20), |image| {
             let topic = image.topic(TOPIC).expect("the topic");
             let mut partitions = topic.partitions.values();
             partitions.all(|partition| {
@@ -116,8 +111,8 @@ impl Story {
 #[test]
 fn killed_broker_is_replaced_once_connections_are_refused() {
     for seed in 0..20 {
-        let mut fixture = Story::begin(seed);
-        let victim = (fixture.active() + 1) % NODES;
+        let mut fixture = Fixture::start(seed);
+        let victim = (fixture.active_controller() + 1) % NODES;
         let took = fixture.kill(victim);
         // 50 ms of connection probes, and one commit.
         assert!(took < Duration::from_millis(100), "seed {seed}: {took:?}");
@@ -127,8 +122,8 @@ fn killed_broker_is_replaced_once_connections_are_refused() {
 #[test]
 fn killed_active_controller_is_fenced_by_first_commit_of_successor() {
     for seed in 0..20 {
-        let mut fixture = Story::begin(seed);
-        let victim = fixture.active();
+        let mut fixture = Fixture::start(seed);
+        let victim = fixture.active_controller();
         let took = fixture.kill(victim);
         // The connection probes run concurrently with the controller election.
         assert!(took < Duration::from_millis(150), "seed {seed}: {took:?}");
@@ -138,15 +133,15 @@ fn killed_active_controller_is_fenced_by_first_commit_of_successor() {
 #[test]
 fn paused_active_controller_is_replaced_without_fencing_others() {
     for seed in 0..10 {
-        let mut fixture = Story::begin(seed);
-        let victim = fixture.active();
+        let mut fixture = Fixture::start(seed);
+        let victim = fixture.active_controller();
         let process = fixture.cluster.process(victim);
         fixture
             .cluster
             .simulation
             .pause(process, Duration::from_secs(10));
         let others: Vec<_> = (0..NODES).filter(|member| *member != victim).collect();
-        let took = fixture.until(&others, Duration::from_secs(9), |image| {
+        let took = fixture.run_until(&others, Duration::from_secs(9), |image| {
             let topic = image.topic(TOPIC).expect("the topic");
             let mut partitions = topic.partitions.values();
             // The node may lead no partition, so also wait until it is fenced.
@@ -173,8 +168,8 @@ fn paused_active_controller_is_replaced_without_fencing_others() {
 #[test]
 fn graceful_shutdown_transfers_leadership_without_heartbeat_delay() {
     for seed in 0..10 {
-        let mut fixture = Story::begin(seed);
-        let victim = (fixture.active() + 1) % NODES;
+        let mut fixture = Fixture::start(seed);
+        let victim = (fixture.active_controller() + 1) % NODES;
         let began = fixture.cluster.simulation.now();
         assert!(fixture.cluster.stop(victim, Duration::from_secs(10)));
         let took = fixture.cluster.simulation.now().since(began);
@@ -185,20 +180,16 @@ fn graceful_shutdown_transfers_leadership_without_heartbeat_delay() {
 
 /// A client that polls one broker for metadata, and records the send time and the leaders of each
 /// request.
-// RENAME Asker MetadataPoller
-struct Asker {
-    // RENAME of endpoint
-    of: Endpoint,
+struct MetadataPoller {
+    endpoint: Endpoint,
     responses: Mutex<Vec<(Instant, Vec<i32>)>>,
 }
 
-impl Asker {
+impl MetadataPoller {
     const VERSION: i16 = 12;
-    // RENAME EVERY POLL_INTERVAL
-    const EVERY: Duration = Duration::from_micros(100);
+    const POLL_INTERVAL: Duration = Duration::from_micros(100);
 
-    // RENAME ask send_request
-    fn ask(&self, now: Instant, out: &mut Vec<Output>) {
+    fn send_request(&self, now: Instant, out: &mut Vec<Output>) {
         let topic = MetadataRequestTopic {
             name: Some(TOPIC.into()),
             ..MetadataRequestTopic::default()
@@ -213,16 +204,16 @@ impl Asker {
         out.push(Output::Call(Call {
             id: CallId(number),
             peer: BrokerId(-1),
-            endpoint: self.of.clone(),
+            endpoint: self.endpoint.clone(),
             role: environment::Role::Broker,
             lane: environment::Lane::Client(0),
-            question: Arc::new(frame.expect("a request")),
+            request: Arc::new(frame.expect("a request")),
             deadline: now + Duration::from_secs(5),
         }));
     }
 }
 
-impl Node for Asker {
+impl Node for MetadataPoller {
     fn handle(
         &self,
         _: Now,
@@ -235,7 +226,7 @@ impl Node for Asker {
     }
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
-        if let Event::Called(CallId(sent_at), result) = event {
+        if let Event::CallCompleted(CallId(sent_at), result) = event {
             let result = result.expect("the broker is running");
             let decoded = decode_response::<MetadataRequest>(Self::VERSION, result.frame);
             let (_, response) = decoded.expect("a valid response");
@@ -243,23 +234,23 @@ impl Node for Asker {
             let leaders = partitions.map(|partition| partition.leader_id).collect();
             let mut responses = self.responses.lock().expect("not poisoned");
             responses.push((Instant(sent_at), leaders));
-            out.push(Output::WakeAt(now.instant + Self::EVERY));
+            out.push(Output::WakeAt(now.instant + Self::POLL_INTERVAL));
         }
     }
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
-        self.ask(now.instant, out);
+        self.send_request(now.instant, out);
     }
 }
 
 #[test]
 fn metadata_requested_after_crash_never_names_dead_leader() {
     for seed in 0..10 {
-        let mut fixture = Story::begin(seed);
-        let victim = (fixture.active() + 1) % NODES;
-        let polled = (fixture.active() + 2) % NODES;
-        let poller = Arc::new(Asker {
-            of: Endpoint {
+        let mut fixture = Fixture::start(seed);
+        let victim = (fixture.active_controller() + 1) % NODES;
+        let polled = (fixture.active_controller() + 2) % NODES;
+        let poller = Arc::new(MetadataPoller {
+            endpoint: Endpoint {
                 host: format!("n{}", polled + 1),
                 port: 9092,
             },
@@ -269,7 +260,7 @@ fn metadata_requested_after_crash_never_names_dead_leader() {
         let node = NodeSpec {
             name: "asker",
             node: poller.clone(),
-            first: Vec::new(),
+            initial_outputs: Vec::new(),
             listeners: Vec::new(),
         };
         fixture.cluster.simulation.start(process, vec![node]);

@@ -1,6 +1,6 @@
 //! Consumers that read from the replica in their rack (KIP-392).
 
-use crate::story::{Story, seeds};
+use crate::workload_fixture::{WorkloadFixture, seeds};
 use environment_sim::{Crash, NetworkSettings};
 
 const BY_RACK: &str =
@@ -15,15 +15,15 @@ fn follower_serves_only_committed_records() {
             ..NetworkSettings::default()
         };
         let min = [("min.insync.replicas", "2")];
-        let mut fixture = Story::begin_from(seed, network, BY_RACK, &min, "r2");
-        fixture.progress(100, "at first");
+        let mut fixture = WorkloadFixture::start_in_rack(seed, network, BY_RACK, &min, "r2");
+        fixture.wait_for_acks(100, "at first");
         for victim in [0, 1, 2] {
             fixture.cluster.crash(victim, Crash::Process);
-            fixture.progress(30, "with one node down");
+            fixture.wait_for_acks(30, "with one node down");
             fixture.restart(victim);
-            fixture.progress(60, "after the restart");
+            fixture.wait_for_acks(60, "after the restart");
         }
-        let history = fixture.end();
+        let history = fixture.finish();
         assert_eq!(history.violations, [""; 0], "seed {seed}");
         let observed = history.observed;
         // Summed over all seeds, because there are no redirects if the leaders are in the
@@ -39,7 +39,7 @@ fn follower_serves_only_committed_records() {
 
 #[test]
 fn leader_serves_all_racks_without_replica_selector() {
-    let mut fixture = Story::begin_from(1, NetworkSettings::default(), "", &[], "r2");
-    fixture.progress(100, "at first");
-    assert_eq!(fixture.end().observed.redirects, 0);
+    let mut fixture = WorkloadFixture::start_in_rack(1, NetworkSettings::default(), "", &[], "r2");
+    fixture.wait_for_acks(100, "at first");
+    assert_eq!(fixture.finish().observed.redirects, 0);
 }

@@ -3,17 +3,15 @@
 use std::time::Duration;
 
 use environment_sim::{Crash, NetworkSettings, SimulationSettings};
-use simulator::{Cluster, ClusterSettings, GroupObserved, GroupSettings};
+use simulator::{Cluster, ClusterSettings, GroupSettings, GroupSummary};
 
 /// Like [`run_history`], with a single node.
-// RENAME history run_single_node_history
-fn history(seed: u64, crash: Crash, properties: &str) -> GroupObserved {
-    history_of(1, seed, crash, properties)
+fn run_single_node_history(seed: u64, crash: Crash, properties: &str) -> GroupSummary {
+    run_history(1, seed, crash, properties)
 }
 
 /// Runs consumers through three crashes of random nodes, and then reads their committed offsets.
-// RENAME history_of run_history
-fn history_of(nodes: usize, seed: u64, crash: Crash, properties: &str) -> GroupObserved {
+fn run_history(nodes: usize, seed: u64, crash: Crash, properties: &str) -> GroupSummary {
     let network = NetworkSettings {
         slow_per_million: 5_000,
         break_per_million: 1_000,
@@ -76,7 +74,7 @@ fn history_of(nodes: usize, seed: u64, crash: Crash, properties: &str) -> GroupO
 #[test]
 fn process_crash_preserves_offsets_and_exclusive_assignment() {
     for seed in 0..20 {
-        let observed = history(seed, Crash::Process, "");
+        let observed = run_single_node_history(seed, Crash::Process, "");
         assert_eq!(observed.contradictions, [""; 0], "seed {seed}");
         assert!(
             observed.owners.len() > 4,
@@ -89,7 +87,8 @@ fn process_crash_preserves_offsets_and_exclusive_assignment() {
 #[test]
 fn flushed_offsets_survive_machine_crash() {
     for seed in 0..10 {
-        let observed = history(seed, Crash::Machine, "log.flush.interval.messages=1\n");
+        let observed =
+            run_single_node_history(seed, Crash::Machine, "log.flush.interval.messages=1\n");
         assert_eq!(observed.contradictions, [""; 0], "seed {seed}");
     }
 }
@@ -97,14 +96,18 @@ fn flushed_offsets_survive_machine_crash() {
 #[test]
 fn unflushed_offsets_can_be_lost_in_machine_crash() {
     // Shows that the simulation can detect the loss that the other tests rule out.
-    let lost = (0..10).any(|seed| !history(seed, Crash::Machine, "").contradictions.is_empty());
+    let lost = (0..10).any(|seed| {
+        !run_single_node_history(seed, Crash::Machine, "")
+            .contradictions
+            .is_empty()
+    });
     assert!(lost);
 }
 
 #[test]
 fn group_fails_over_with_its_offsets_partition() {
     for seed in 0..10 {
-        let observed = history_of(3, seed, Crash::Process, "");
+        let observed = run_history(3, seed, Crash::Process, "");
         assert_eq!(observed.contradictions, [""; 0], "seed {seed}");
     }
 }

@@ -62,8 +62,8 @@ fn follower_reports_unreachable_leader_until_link_recovers() {
     };
     assert_eq!(reporting(&fixture), 0);
     let [one, other] = [1, 2].map(|member| fixture.cluster.process(member));
-    fixture.cluster.simulation.cut(one, other);
-    fixture.cluster.simulation.cut(other, one);
+    fixture.cluster.simulation.partition_one_way(one, other);
+    fixture.cluster.simulation.partition_one_way(other, one);
     fixture.run(20);
     assert_eq!(reporting(&fixture), 1);
     fixture.cluster.simulation.heal();

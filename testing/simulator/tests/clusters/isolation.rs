@@ -240,7 +240,7 @@ fn forwarded_request_is_resent_to_new_controller() {
 #[test]
 fn new_replica_uses_separate_fetch_session_until_caught_up() {
     let mut cluster = new_cluster(3, 1, "");
-    let seen = cluster.watch();
+    let seen = cluster.observe_nodes();
     let mut cluster = start(cluster);
     create_topic(&mut cluster, "orders", &[2, 3]);
     create_topic(&mut cluster, "large", &[2]);

@@ -12,8 +12,7 @@ use crate::test_client::send_request;
 pub(crate) const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
 /// Writes each key into a segment of its own, and waits for a checkpoint.
-// RENAME filled fixture_with_segments
-pub(crate) fn filled(replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
+pub(crate) fn fixture_with_segments(replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
     let mut fixture = Fixture::with_replicas(replicas, configs);
     for key in KEYS {
         fixture.put(key, Some("1"));
@@ -50,7 +49,7 @@ fn replica_without_directory_does_not_lead_after_cluster_restart() {
             ("cleanup.policy", "delete"),
             ("min.insync.replicas", min_isr),
         ];
-        let mut fixture = filled(&[1, 2, 3], &configs);
+        let mut fixture = fixture_with_segments(&[1, 2, 3], &configs);
         stop_all(&mut fixture);
         fixture.disk(0).remove_dir_all(&directory()).unwrap();
         start_all(&mut fixture);
@@ -67,7 +66,7 @@ fn lost_segment_is_restored_on_former_leader() {
                 ("min.insync.replicas", "2"),
                 ("min.compaction.lag.ms", "600000"),
             ];
-            let mut fixture = filled(&[1, 2, 3], &configs);
+            let mut fixture = fixture_with_segments(&[1, 2, 3], &configs);
             stop_all(&mut fixture);
             remove_segment(&fixture, 0, base);
             start_all(&mut fixture);
@@ -79,7 +78,7 @@ fn lost_segment_is_restored_on_former_leader() {
 #[test]
 fn partition_is_available_if_all_replicas_lost_same_segment() {
     for replicas in [&[1][..], &[1, 2, 3]] {
-        let mut fixture = filled(replicas, &[("cleanup.policy", "delete")]);
+        let mut fixture = fixture_with_segments(replicas, &[("cleanup.policy", "delete")]);
         stop_all(&mut fixture);
         for member in 0..replicas.len() {
             remove_segment(&fixture, member, 0);
@@ -92,7 +91,7 @@ fn partition_is_available_if_all_replicas_lost_same_segment() {
 
 /// Stops the replicas 3 and 1 in that order, removes the first segment of 1, and starts it again.
 fn lose_start_of_last_leader(configs: &[(&str, &str)]) -> Fixture {
-    let mut fixture = filled(&[1, 3], configs);
+    let mut fixture = fixture_with_segments(&[1, 3], configs);
     assert!(fixture.cluster.stop(2, LIMIT));
     fixture.run(5);
     fixture.cluster.crash(0, Crash::Process);
@@ -133,7 +132,7 @@ fn replica_with_lost_files_can_be_elected_uncleanly() {
 #[test]
 fn unclean_recovery_prefers_intact_log_over_missing_first_segment() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "1")];
-    let mut fixture = filled(&[1, 3], &configs);
+    let mut fixture = fixture_with_segments(&[1, 3], &configs);
     assert!(fixture.cluster.stop(2, LIMIT));
     fixture.run(5);
     fixture.cluster.crash(0, Crash::Process);
@@ -146,7 +145,7 @@ fn unclean_recovery_prefers_intact_log_over_missing_first_segment() {
 #[test]
 fn last_isr_member_with_lost_files_leads_if_elr_is_disabled() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "1")];
-    let mut fixture = filled(&[1, 3], &configs);
+    let mut fixture = fixture_with_segments(&[1, 3], &configs);
     let request = UpdateFeaturesRequest {
         timeout_ms: 5000,
         feature_updates: vec![FeatureUpdateKey {

@@ -15,16 +15,14 @@ const DATA: &str = "/data";
 const METADATA: &str = "/data/__cluster_metadata-0";
 const TOPIC: &str = "events";
 
-// RENAME Story Fixture
-struct Story {
+struct Fixture {
     nodes: usize,
     cluster: Cluster,
     workload: Arc<Workload>,
 }
 
-impl Story {
-    // RENAME begin start
-    fn begin(seed: u64, nodes: usize, properties: &str) -> Self {
+impl Fixture {
+    fn start(seed: u64, nodes: usize, properties: &str) -> Self {
         let simulation = SimulationSettings {
             seed,
             ..SimulationSettings::default()
@@ -52,7 +50,7 @@ impl Story {
             cluster,
             workload,
         };
-        fixture.progress(100);
+        fixture.wait_for_acks(100);
         fixture
     }
 
@@ -60,8 +58,7 @@ impl Story {
         self.cluster.simulation.disk(self.cluster.process(member))
     }
 
-    // RENAME progress wait_for_acks
-    fn progress(&mut self, records: usize) {
+    fn wait_for_acks(&mut self, records: usize) {
         let wanted = self.workload.acknowledged() + records;
         let workload = self.workload.clone();
         let simulation = &mut self.cluster.simulation;
@@ -74,8 +71,7 @@ impl Story {
     }
 
     /// Returns a node's segment files of the topic, including those in stray directories.
-    // RENAME records segments
-    fn records(&self, member: usize) -> BTreeMap<String, Vec<u8>> {
+    fn segments(&self, member: usize) -> BTreeMap<String, Vec<u8>> {
         let disk = self.disk(member);
         let all = disk.files_below(Path::new(DATA)).into_iter();
         let logs = all.filter(|path| path.contains(TOPIC) && path.ends_with(".log"));
@@ -104,9 +100,8 @@ impl Story {
         self.cluster.start(member).expect("the node starts");
     }
 
-    // RENAME end verify
-    fn end(mut self) {
-        self.progress(50);
+    fn verify(mut self) {
+        self.wait_for_acks(50);
         self.workload.read_back();
         let workload = self.workload.clone();
         let simulation = &mut self.cluster.simulation;
@@ -117,57 +112,57 @@ impl Story {
             "the consumer did not reach the log end: {:?}",
             observed.errors
         );
-        assert_eq!(checkers::all(&observed), [""; 0]);
+        assert_eq!(checkers::check_workload(&observed), [""; 0]);
     }
 }
 
 #[test]
 fn single_node_without_metadata_log_fails_to_start() {
     for seed in 0..4 {
-        let mut fixture = Story::begin(seed, 1, "");
+        let mut fixture = Fixture::start(seed, 1, "");
         match seed % 2 {
             0 => assert!(fixture.cluster.stop(0, LIMIT)),
             _ => fixture.cluster.crash(0, Crash::Process),
         }
-        let (copy, before) = (fixture.disk(0).copy(), fixture.records(0));
+        let (copy, before) = (fixture.disk(0).copy(), fixture.segments(0));
         fixture.lose_metadata(0);
         let error = fixture.cluster.start(0).expect_err("startup fails");
         for word in [METADATA, TOPIC, "Restore"] {
             assert!(error.contains(word), "{error}");
         }
-        assert_eq!(fixture.records(0), before, "seed {seed}");
+        assert_eq!(fixture.segments(0), before, "seed {seed}");
         fixture.restore(0, &copy);
-        fixture.end();
+        fixture.verify();
     }
 }
 
 #[test]
 fn directory_with_partitions_but_no_meta_properties_is_rejected() {
-    let mut fixture = Story::begin(1, 3, "");
+    let mut fixture = Fixture::start(1, 3, "");
     assert!(fixture.cluster.stop(1, LIMIT));
-    let (path, before) = (Path::new(DATA).join("meta.properties"), fixture.records(1));
+    let (path, before) = (Path::new(DATA).join("meta.properties"), fixture.segments(1));
     let content = fixture.disk(1).read(&path).expect("it exists");
     fixture.disk(1).remove_file(&path).expect("removed");
     let error = fixture.cluster.start(1).expect_err("startup fails");
     for word in [DATA, "meta.properties", "restore"] {
         assert!(error.contains(word), "{error}");
     }
-    assert_eq!(fixture.records(1), before);
+    assert_eq!(fixture.segments(1), before);
     let disk = fixture.disk(1);
     disk.write_atomically(&path, &content).expect("written");
     fixture.cluster.start(1).expect("the node starts");
-    fixture.end();
+    fixture.verify();
 }
 
 #[test]
 fn voter_refetches_lost_metadata_but_total_loss_does_not_bootstrap() {
     for seed in 0..3 {
-        let mut fixture = Story::begin(seed, 3, "");
+        let mut fixture = Fixture::start(seed, 3, "");
         let member = usize::try_from(seed).expect("a small number");
         fixture.cluster.crash(member, Crash::Process);
         fixture.lose_metadata(member);
         fixture.cluster.start(member).expect("the node restarts");
-        fixture.progress(100);
+        fixture.wait_for_acks(100);
         fixture.cluster.simulation.run_for(Duration::from_secs(5));
         let filled = fixture.disk(member).files_below(Path::new(METADATA));
         assert!(
@@ -178,7 +173,7 @@ fn voter_refetches_lost_metadata_but_total_loss_does_not_bootstrap() {
         let mut before = Vec::new();
         for member in 0..fixture.nodes {
             fixture.cluster.crash(member, Crash::Process);
-            before.push((fixture.disk(member).copy(), fixture.records(member)));
+            before.push((fixture.disk(member).copy(), fixture.segments(member)));
             fixture.lose_metadata(member);
         }
         for member in 0..fixture.nodes {
@@ -186,7 +181,7 @@ fn voter_refetches_lost_metadata_but_total_loss_does_not_bootstrap() {
         }
         fixture.cluster.simulation.run_for(Duration::from_secs(30));
         for (member, (_, records)) in before.iter().enumerate() {
-            assert_eq!(&fixture.records(member), records, "seed {seed}");
+            assert_eq!(&fixture.segments(member), records, "seed {seed}");
             let controller = fixture.cluster.controller(member).expect("a running node");
             assert_eq!(controller.position().offset.0, -1, "seed {seed}");
         }
@@ -194,14 +189,14 @@ fn voter_refetches_lost_metadata_but_total_loss_does_not_bootstrap() {
             fixture.cluster.crash(member, Crash::Process);
             fixture.restore(member, copy);
         }
-        fixture.end();
+        fixture.verify();
     }
 }
 
 #[test]
 fn corrupt_metadata_log_is_detected_and_replaced_by_snapshot() {
     for (seed, nodes) in [(0, 1), (1, 1), (2, 3), (3, 3), (4, 3)] {
-        let mut fixture = Story::begin(seed, nodes, "highwater.scrub.interval.ms=4000\n");
+        let mut fixture = Fixture::start(seed, nodes, "highwater.scrub.interval.ms=4000\n");
         let member = usize::try_from(seed).expect("a small number") % nodes;
         let path = Path::new(METADATA).join("00000000000000000000.log");
         let length = fixture.disk(member).read(&path).expect("it exists").len();
@@ -216,7 +211,7 @@ fn corrupt_metadata_log_is_detected_and_replaced_by_snapshot() {
         let started = fixture.cluster.start(member);
         started.unwrap_or_else(|error| panic!("seed {seed}, byte {at}: {error}"));
         // The snapshot is scrubbed too.
-        fixture.progress(20);
+        fixture.wait_for_acks(20);
         let snapshot = fixture.snapshots(member).pop().expect("a snapshot");
         let flipped = fixture.disk(member).flip_bit(Path::new(&snapshot), 200, 3);
         flipped.expect("the byte exists");
@@ -224,6 +219,6 @@ fn corrupt_metadata_log_is_detected_and_replaced_by_snapshot() {
         fixture.cluster.crash(member, Crash::Process);
         let started = fixture.cluster.start(member);
         started.unwrap_or_else(|error| panic!("seed {seed}, snapshot: {error}"));
-        fixture.end();
+        fixture.verify();
     }
 }

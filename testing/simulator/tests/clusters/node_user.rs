@@ -10,8 +10,8 @@ use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
 
-use crate::story::{NODES, Story};
 use crate::test_client::send_request;
+use crate::workload_fixture::{NODES, WorkloadFixture};
 
 /// Clients use the plaintext listener. Nodes authenticate on the controller listener.
 const SECURED: &str = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
@@ -26,22 +26,22 @@ fn login(listener: &str, user: &str, password: &str) -> String {
 }
 
 /// Starts a cluster whose nodes use `node` on the controller listener.
-fn start() -> Story {
+fn start() -> WorkloadFixture {
     let properties = format!("{SECURED}{}", login("controller", "node", "old"));
-    let mut fixture = Story::begin(1, NetworkSettings::default(), &properties, &[]);
-    fixture.progress(100, "at the start");
+    let mut fixture = WorkloadFixture::start(1, NetworkSettings::default(), &properties, &[]);
+    fixture.wait_for_acks(100, "at the start");
     fixture
 }
 
 /// Restarts one node with more settings.
-fn restart(fixture: &mut Story, member: usize, settings: &str) {
+fn restart(fixture: &mut WorkloadFixture, member: usize, settings: &str) {
     fixture.cluster.stop(member, Duration::from_secs(30));
     fixture.cluster.configure(member, settings);
     fixture.restart(member);
     fixture.cluster.simulation.run_for(Duration::from_secs(3));
 }
 
-fn alter(fixture: &mut Story, request: &AlterUserScramCredentialsRequest) -> Vec<i16> {
+fn alter(fixture: &mut WorkloadFixture, request: &AlterUserScramCredentialsRequest) -> Vec<i16> {
     let results = send_request(&mut fixture.cluster, 0, 0, request).results;
     results.iter().map(|result| result.error_code).collect()
 }
@@ -55,7 +55,9 @@ fn upsertion(user: &str, password: &str) -> AlterUserScramCredentialsRequest {
             mechanism: Hash::Sha256.number(),
             iterations: 4096,
             salt: b"salt".to_vec().into(),
-            salted_password: Hash::Sha256.salted(password, b"salt", iterations).into(),
+            salted_password: Hash::Sha256
+                .salt_password(password, b"salt", iterations)
+                .into(),
         }],
     }
 }
@@ -82,15 +84,15 @@ fn node_user_can_be_deleted_only_after_rolling_rotation() {
     assert_eq!(alter(&mut fixture, &deletion("node")), [rejected()]);
     for member in 0..NODES {
         restart(&mut fixture, member, &login("controller", "node2", "new"));
-        fixture.progress(100, "during the rotation");
+        fixture.wait_for_acks(100, "during the rotation");
         if member == 0 {
             // The forwarding broker no longer has this user, but the active controller does.
-            assert_ne!(fixture.active(), Some(0));
+            assert_ne!(fixture.active_controller(), Some(0));
             assert_eq!(alter(&mut fixture, &deletion("node")), [rejected()]);
         }
     }
     assert_eq!(alter(&mut fixture, &deletion("node")), [0]);
-    fixture.end();
+    fixture.finish();
 }
 
 #[test]
@@ -99,7 +101,7 @@ fn broker_rejects_deletion_of_its_own_user() {
     assert_eq!(alter(&mut fixture, &upsertion("node", "old")), [0]);
     assert_eq!(alter(&mut fixture, &upsertion("first", "own")), [0]);
     restart(&mut fixture, 0, &login("controller", "first", "own"));
-    assert_ne!(fixture.active(), Some(0));
+    assert_ne!(fixture.active_controller(), Some(0));
     let request = AlterUserScramCredentialsRequest {
         deletions: deletion("first").deletions,
         ..upsertion("alice", "secret")
@@ -116,19 +118,19 @@ fn new_configured_user_recovers_cluster_from_lost_password() {
     for member in 0..NODES {
         restart(&mut fixture, member, &login("controller", "node2", "new"));
     }
-    fixture.progress(100, "with the new user");
+    fixture.wait_for_acks(100, "with the new user");
     assert_eq!(alter(&mut fixture, &deletion("node")), [0]);
-    fixture.end();
+    fixture.finish();
 }
 
 /// Stores `users` and waits for a snapshot that contains them. No node writes another snapshot
 /// afterwards.
-fn start_with_snapshot_of(users: &[(&str, &str)]) -> Story {
+fn start_with_snapshot_of(users: &[(&str, &str)]) -> WorkloadFixture {
     const INTERVAL: &str = "metadata.log.max.record.bytes.between.snapshots";
     let node = login("controller", "node", "old");
     let properties = format!("{SECURED}{node}{INTERVAL}=1000\n");
-    let mut fixture = Story::begin(1, NetworkSettings::default(), &properties, &[]);
-    fixture.progress(100, "at the start");
+    let mut fixture = WorkloadFixture::start(1, NetworkSettings::default(), &properties, &[]);
+    fixture.wait_for_acks(100, "at the start");
     let padding = [("padding", "secret"); 20];
     for (user, password) in users.iter().chain(&padding) {
         assert_eq!(alter(&mut fixture, &upsertion(user, password)), [0]);
@@ -141,7 +143,7 @@ fn start_with_snapshot_of(users: &[(&str, &str)]) -> Story {
 }
 
 /// Stops all nodes, then starts each with its user and password.
-fn restart_all(fixture: &mut Story, logins: [(&str, &str); NODES]) {
+fn restart_all(fixture: &mut WorkloadFixture, logins: [(&str, &str); NODES]) {
     for member in 0..NODES {
         fixture
             .cluster
@@ -152,7 +154,7 @@ fn restart_all(fixture: &mut Story, logins: [(&str, &str); NODES]) {
         fixture.cluster.configure(member, &settings);
         fixture.restart(member);
     }
-    fixture.progress(100, "after a full restart");
+    fixture.wait_for_acks(100, "after a full restart");
 }
 
 #[test]
@@ -192,7 +194,7 @@ fn mistyped_node_password_keeps_quorum_and_can_be_corrected() {
     for member in 0..NODES {
         restart(&mut fixture, member, "");
     }
-    fixture.progress(100, "with the mistyped password");
+    fixture.wait_for_acks(100, "with the mistyped password");
     assert_eq!(alter(&mut fixture, &upsertion("node", "old")), [0]);
-    fixture.end();
+    fixture.finish();
 }

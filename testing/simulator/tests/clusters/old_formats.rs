@@ -22,8 +22,7 @@ const MESSAGES: &[&[u8]] = &[
 ];
 
 /// Returns the ISR of the partition.
-// RENAME in_sync isr
-fn in_sync(cluster: &mut Cluster) -> Vec<i32> {
+fn isr(cluster: &mut Cluster) -> Vec<i32> {
     let everything = MetadataRequest {
         topics: None,
         ..MetadataRequest::default()
@@ -47,7 +46,7 @@ fn new_replica_copies_legacy_messages_byte_for_byte() {
     }
     assert_eq!(try_create_topic(&mut cluster, 0, TOPIC), 0);
     cluster.simulation.run_for(Duration::from_secs(1));
-    let &[leader] = &in_sync(&mut cluster)[..] else {
+    let &[leader] = &isr(&mut cluster)[..] else {
         panic!("it has one replica");
     };
     let source = usize::try_from(leader - 1).expect("a broker");
@@ -75,7 +74,7 @@ fn new_replica_copies_legacy_messages_byte_for_byte() {
     let response = send_request(&mut cluster, 0, 0, &request);
     assert_eq!(response.responses[0].partitions[0].error_code, 0);
     let deadline = cluster.simulation.now() + LIMIT;
-    while in_sync(&mut cluster).len() < 2 {
+    while isr(&mut cluster).len() < 2 {
         let now = cluster.simulation.now();
         assert!(now < deadline, "the new replica did not join the ISR");
         cluster.simulation.run_for(Duration::from_millis(100));

@@ -9,29 +9,27 @@ use std::time::Duration;
 
 use environment::Disk;
 use environment_sim::{Crash, DiskFault, DiskOperation, NetworkSettings, SimulationSettings};
-use simulator::{Cluster, ClusterSettings, Observed, WorkloadSettings, checkers};
+use simulator::{Cluster, ClusterSettings, WorkloadSettings, WorkloadSummary, checkers};
 
 const FLUSHED: &[(&str, &str)] = &[("flush.messages", "1")];
 const SMALL_SEGMENTS: &[(&str, &str)] = &[("flush.messages", "1"), ("segment.bytes", "1048576")];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME End Termination
-enum End {
+enum Termination {
     Crash(Crash),
-    // RENAME Stop CleanShutdown
-    Stop,
+    CleanShutdown,
 }
 
-const PROCESS: &[End] = &[End::Crash(Crash::Process)];
-const MACHINE: &[End] = &[End::Crash(Crash::Machine)];
-const ANY: &[End] = &[
-    End::Crash(Crash::Process),
-    End::Crash(Crash::Machine),
-    End::Stop,
+const PROCESS: &[Termination] = &[Termination::Crash(Crash::Process)];
+const MACHINE: &[Termination] = &[Termination::Crash(Crash::Machine)];
+const ANY: &[Termination] = &[
+    Termination::Crash(Crash::Process),
+    Termination::Crash(Crash::Machine),
+    Termination::CleanShutdown,
 ];
 
 struct History {
-    observed: Observed,
+    observed: WorkloadSummary,
     lines: Vec<String>,
     digest: u64,
 }
@@ -49,8 +47,7 @@ fn seeds(few: u64) -> Range<u64> {
 }
 
 /// Runs a workload through three restarts of the node, and reads all records back.
-// RENAME history run_history
-fn history(seed: u64, ends: &[End], configs: &[(&str, &str)]) -> History {
+fn run_history(seed: u64, ends: &[Termination], configs: &[(&str, &str)]) -> History {
     let network = NetworkSettings {
         slow_per_million: 5_000,
         break_per_million: 2_000,
@@ -95,8 +92,8 @@ fn history(seed: u64, ends: &[End], configs: &[(&str, &str)]) -> History {
         let end = ends[usize::try_from(random.below(ends.len() as u64)).expect("a small number")];
         cluster.simulation.run_for(more);
         match end {
-            End::Crash(crash) => cluster.crash(0, crash),
-            End::Stop => {
+            Termination::Crash(crash) => cluster.crash(0, crash),
+            Termination::CleanShutdown => {
                 let stopped = cluster.stop(0, Duration::from_secs(30));
                 assert!(
                     stopped,
@@ -130,24 +127,36 @@ fn history(seed: u64, ends: &[End], configs: &[(&str, &str)]) -> History {
 #[test]
 fn flushed_acked_records_survive_machine_crash() {
     for seed in seeds(20) {
-        let history = history(seed, MACHINE, FLUSHED);
-        assert_eq!(checkers::all(&history.observed), [""; 0], "seed {seed}");
+        let history = run_history(seed, MACHINE, FLUSHED);
+        assert_eq!(
+            checkers::check_workload(&history.observed),
+            [""; 0],
+            "seed {seed}"
+        );
     }
 }
 
 #[test]
 fn process_crash_loses_no_records() {
     for seed in seeds(20) {
-        let history = history(seed, PROCESS, &[]);
-        assert_eq!(checkers::all(&history.observed), [""; 0], "seed {seed}");
+        let history = run_history(seed, PROCESS, &[]);
+        assert_eq!(
+            checkers::check_workload(&history.observed),
+            [""; 0],
+            "seed {seed}"
+        );
     }
 }
 
 #[test]
 fn mixed_crashes_and_shutdowns_lose_nothing_across_segments() {
     for seed in seeds(20) {
-        let history = history(seed, ANY, SMALL_SEGMENTS);
-        assert_eq!(checkers::all(&history.observed), [""; 0], "seed {seed}");
+        let history = run_history(seed, ANY, SMALL_SEGMENTS);
+        assert_eq!(
+            checkers::check_workload(&history.observed),
+            [""; 0],
+            "seed {seed}"
+        );
     }
 }
 
@@ -155,7 +164,7 @@ fn mixed_crashes_and_shutdowns_lose_nothing_across_segments() {
 fn unflushed_acked_records_can_be_lost_in_machine_crash() {
     // Shows that the simulation can detect the loss that the other tests rule out.
     let lost = (0..10).any(|seed| {
-        let observed = history(seed, MACHINE, &[]).observed;
+        let observed = run_history(seed, MACHINE, &[]).observed;
         !checkers::acknowledged_never_lost(&observed).is_empty()
     });
     assert!(lost);
@@ -164,7 +173,10 @@ fn unflushed_acked_records_can_be_lost_in_machine_crash() {
 #[test]
 fn same_seed_produces_same_trace() {
     for seed in seeds(2) {
-        let (first, second) = (history(seed, ANY, FLUSHED), history(seed, ANY, FLUSHED));
+        let (first, second) = (
+            run_history(seed, ANY, FLUSHED),
+            run_history(seed, ANY, FLUSHED),
+        );
         for (line, (one, other)) in first.lines.iter().zip(&second.lines).enumerate() {
             assert_eq!(one, other, "line {line}");
         }
@@ -174,8 +186,10 @@ fn same_seed_produces_same_trace() {
 }
 
 /// Starts a node and a workload, and runs until 50 records are acknowledged.
-// RENAME running start_with_workload
-fn running(seed: u64, configs: &[(&str, &str)]) -> (Cluster, std::sync::Arc<simulator::Workload>) {
+fn start_with_workload(
+    seed: u64,
+    configs: &[(&str, &str)],
+) -> (Cluster, std::sync::Arc<simulator::Workload>) {
     let simulation = SimulationSettings {
         seed,
         keeps_trace: true,
@@ -214,13 +228,17 @@ fn read_back(cluster: &mut Cluster, workload: &simulator::Workload, seed: u64) {
         "seed {seed}: the consumer did not reach the log end, {:?}",
         workload.observed().errors
     );
-    assert_eq!(checkers::all(&workload.observed()), [""; 0], "seed {seed}");
+    assert_eq!(
+        checkers::check_workload(&workload.observed()),
+        [""; 0],
+        "seed {seed}"
+    );
 }
 
 #[test]
 fn failed_flush_stops_node_without_acknowledging() {
     for seed in seeds(10) {
-        let (mut cluster, workload) = running(seed, FLUSHED);
+        let (mut cluster, workload) = start_with_workload(seed, FLUSHED);
         let process = cluster.process(0);
         cluster.simulation.disk(process).inject(DiskFault {
             operation: DiskOperation::Flush,
@@ -252,7 +270,7 @@ fn failed_flush_stops_node_without_acknowledging() {
 #[test]
 fn full_disk_rejects_writes_and_keeps_node_running() {
     for seed in seeds(10) {
-        let (mut cluster, workload) = running(seed, &[]);
+        let (mut cluster, workload) = start_with_workload(seed, &[]);
         let disk = cluster.simulation.disk(cluster.process(0)).clone();
         let usage = disk
             .usage(Path::new("/data"))

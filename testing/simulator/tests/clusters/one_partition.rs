@@ -27,24 +27,22 @@ use records::{Batch, BatchBuilder};
 use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset, PartitionIndex, Timestamp};
 
-use crate::story::member;
 use crate::test_client::send_request;
+use crate::workload_fixture::member;
 
 const TOPIC: &str = "users";
 const WALL_START_MS: i64 = 1_767_225_600_000;
 pub(crate) const LIMIT: Duration = Duration::from_secs(60);
 pub(crate) const FOLLOWER: usize = 2;
 const PROPERTIES: &str = "log.cleaner.backoff.ms=100\nlog.initial.task.delay.ms=100\n";
-// RENAME EAGER EAGER_COMPACTION
-const EAGER: [(&str, &str); 4] = [
+const EAGER_COMPACTION: [(&str, &str); 4] = [
     ("cleanup.policy", "compact"),
     ("segment.ms", "100"),
     ("min.cleanable.dirty.ratio", "0"),
     ("flush.messages", "1"),
 ];
 
-// RENAME Table KeyValues
-pub(crate) type Table = BTreeMap<Bytes, Option<Bytes>>;
+pub(crate) type KeyValues = BTreeMap<Bytes, Option<Bytes>>;
 
 pub(crate) struct Fixture {
     pub(crate) cluster: Cluster,
@@ -54,8 +52,7 @@ pub(crate) fn directory() -> PathBuf {
     Path::new("/data").join(format!("{TOPIC}-0"))
 }
 
-// RENAME marker incomplete_copy_marker
-pub(crate) fn marker() -> PathBuf {
+pub(crate) fn incomplete_copy_marker() -> PathBuf {
     directory().join("incomplete-copy")
 }
 
@@ -88,7 +85,7 @@ impl Fixture {
             name: (*name).into(),
             value: Some((*value).into()),
         };
-        let settings: BTreeMap<_, _> = EAGER.iter().chain(configs).copied().collect();
+        let settings: BTreeMap<_, _> = EAGER_COMPACTION.iter().chain(configs).copied().collect();
         let request = CreateTopicsRequest {
             topics: vec![CreatableTopic {
                 name: TOPIC.into(),
@@ -192,7 +189,7 @@ impl Fixture {
         self.lose_first_segment(FOLLOWER);
         self.cluster.start(FOLLOWER).expect("the node starts");
         let (disk, simulation) = (self.disk(FOLLOWER), &mut self.cluster.simulation);
-        assert!(simulation.run_until(LIMIT, |_| disk.exists(&marker())));
+        assert!(simulation.run_until(LIMIT, |_| disk.exists(&incomplete_copy_marker())));
     }
 
     pub(crate) fn partition(&self) -> PartitionRegistration {
@@ -270,8 +267,8 @@ impl Fixture {
     }
 
     /// Returns the latest stored value of each key, including tombstones.
-    pub(crate) fn stored(&self, member: usize) -> Table {
-        let mut table = Table::new();
+    pub(crate) fn stored(&self, member: usize) -> KeyValues {
+        let mut table = KeyValues::new();
         let files = self.files(member).into_iter();
         for (_, content) in files.filter(|(path, _)| path.extension().unwrap_or_default() == "log")
         {

@@ -31,13 +31,11 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 const OFFSETS: &str = "__consumer_offsets";
 
-// RENAME running start_broker
-fn running() -> Cluster {
-    running_with("")
+fn start_broker() -> Cluster {
+    start_broker_with("")
 }
 
-// RENAME running_with start_broker_with
-fn running_with(properties: &str) -> Cluster {
+fn start_broker_with(properties: &str) -> Cluster {
     let simulation = SimulationSettings {
         seed: 1,
         ..SimulationSettings::default()
@@ -111,8 +109,7 @@ fn batch(keys: &[Option<&[u8]>]) -> Bytes {
     builder.build()
 }
 
-// RENAME transactional transactional_batch
-fn transactional(base_offset: i64) -> Bytes {
+fn transactional_batch(base_offset: i64) -> Bytes {
     let builder = BatchBuilder::new(Offset(base_offset));
     let mut builder = builder
         .producer(ProducerId(7), ProducerEpoch(0), 0)
@@ -165,7 +162,7 @@ fn find_coordinator(cluster: &mut Cluster) -> FindCoordinatorResponse {
 
 #[test]
 fn clients_cannot_write_or_delete_records_of_internal_topics() {
-    let mut cluster = running();
+    let mut cluster = start_broker();
     let _ = find_coordinator(&mut cluster);
     for name in ["__transaction_state", "__share_group_state"] {
         create(&mut cluster, name, &[]);
@@ -180,12 +177,15 @@ fn clients_cannot_write_or_delete_records_of_internal_topics() {
 
 #[test]
 fn transactional_batch_without_transactional_id_fails_whole_request() {
-    let mut cluster = running();
+    let mut cluster = start_broker();
     create(&mut cluster, "orders", &[]);
     create(&mut cluster, "events", &[]);
     let rejected = ErrorCode::TransactionalIdAuthorizationFailed.code();
     let plain = batch(&[Some(b"key")]);
-    let both = [("orders", plain.clone()), ("events", transactional(0))];
+    let both = [
+        ("orders", plain.clone()),
+        ("events", transactional_batch(0)),
+    ];
     for response in produce_as(&mut cluster, None, &both) {
         assert_eq!(response.error_code, rejected, "{response:?}");
     }
@@ -196,7 +196,7 @@ fn transactional_batch_without_transactional_id_fails_whole_request() {
 
 #[test]
 fn open_transaction_from_kafka_ends_when_its_records_are_deleted() {
-    let mut cluster = running();
+    let mut cluster = start_broker();
     create(&mut cluster, "orders", &[]);
     for _ in 0..6 {
         let response = produce(&mut cluster, "orders", batch(&[Some(b"key")]));
@@ -210,7 +210,7 @@ fn open_transaction_from_kafka_ends_when_its_records_are_deleted() {
         builder.append(Timestamp(-1), Some(b"key"), Some(b"value"), &[]);
         let is_open = offset == 1 || offset == 3;
         log.extend(if is_open {
-            transactional(offset)
+            transactional_batch(offset)
         } else {
             builder.build()
         });
@@ -236,7 +236,7 @@ fn open_transaction_from_kafka_ends_when_its_records_are_deleted() {
 
 #[test]
 fn response_lists_every_invalid_record_of_batch() {
-    let mut cluster = running();
+    let mut cluster = start_broker();
     create(&mut cluster, "latest", &[("cleanup.policy", "compact")]);
     let keys = [Some(&b"a"[..]), None, Some(b"c"), None];
     let response = produce(&mut cluster, "latest", batch(&keys));
@@ -252,14 +252,13 @@ fn response_lists_every_invalid_record_of_batch() {
         "{second:?}"
     );
 
-    let many = answer_to_many_without_keys(&mut cluster);
+    let many = produce_many_keyless_records(&mut cluster);
     assert_eq!(many.len(), 500);
     let with_message = many.iter().filter(|has_message| **has_message).count();
     assert_eq!(with_message, 100);
 }
 
-// RENAME answer_to_many_without_keys produce_many_keyless_records
-fn answer_to_many_without_keys(cluster: &mut Cluster) -> Vec<bool> {
+fn produce_many_keyless_records(cluster: &mut Cluster) -> Vec<bool> {
     let response = produce(cluster, "latest", batch(&[None; 500]));
     let errors = response.record_errors.iter();
     errors
@@ -269,7 +268,7 @@ fn answer_to_many_without_keys(cluster: &mut Cluster) -> Vec<bool> {
 
 #[test]
 fn size_limits_apply_to_recompressed_batch() {
-    let mut cluster = running();
+    let mut cluster = start_broker();
     let mut zeros = BatchBuilder::new(Offset::ZERO).compression(Compression::Gzip);
     zeros.append(Timestamp(-1), Some(b"key"), Some(&vec![0; 2 << 20]), &[]);
     let zeros = zeros.build();
@@ -315,7 +314,7 @@ fn set_for_brokers(cluster: &mut Cluster, name: &str, value: &str) {
 #[test]
 fn producer_id_expiration_changes_without_restart() {
     let properties = "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
-    let mut cluster = running_with(properties);
+    let mut cluster = start_broker_with(properties);
     let stamped = [("message.timestamp.type", "LogAppendTime")];
     create(&mut cluster, "orders", &stamped);
     let numbered = |sequence| {

@@ -6,16 +6,20 @@
 
 use std::time::Duration;
 
-use crate::story::{History, NODES, Story, seeds};
+use crate::workload_fixture::{History, NODES, WorkloadFixture, seeds};
 use environment_sim::{Crash, NetworkSettings};
 use simulator::{Cluster, ClusterSettings};
 
 /// Crashes and restarts a random node three times.
-// RENAME crashes run_with_crashes
-fn crashes(seed: u64, network: NetworkSettings, configs: &[(&str, &str)], crash: Crash) -> History {
-    let mut fixture = Story::begin(seed, network, "", configs);
+fn run_with_crashes(
+    seed: u64,
+    network: NetworkSettings,
+    configs: &[(&str, &str)],
+    crash: Crash,
+) -> History {
+    let mut fixture = WorkloadFixture::start(seed, network, "", configs);
     for round in 0..3 {
-        fixture.progress(60, &format!("round {round}"));
+        fixture.wait_for_acks(60, &format!("round {round}"));
         let victim = {
             let random = fixture.cluster.simulation.random();
             let more = random.between(Duration::ZERO, Duration::from_millis(50));
@@ -24,19 +28,18 @@ fn crashes(seed: u64, network: NetworkSettings, configs: &[(&str, &str)], crash:
             victim
         };
         fixture.cluster.crash(victim, crash);
-        fixture.progress(30, &format!("round {round}, without node {victim}"));
+        fixture.wait_for_acks(30, &format!("round {round}, without node {victim}"));
         fixture.restart(victim);
     }
-    fixture.progress(60, "with all nodes running");
-    fixture.end()
+    fixture.wait_for_acks(60, "with all nodes running");
+    fixture.finish()
 }
 
 /// Crashes and restarts all machines at once, three times.
-// RENAME power_cuts run_with_power_failures
-fn power_cuts(seed: u64, configs: &[(&str, &str)]) -> History {
-    let mut fixture = Story::begin(seed, NetworkSettings::default(), "", configs);
+fn run_with_power_failures(seed: u64, configs: &[(&str, &str)]) -> History {
+    let mut fixture = WorkloadFixture::start(seed, NetworkSettings::default(), "", configs);
     for round in 0..3 {
-        fixture.progress(60, &format!("round {round}"));
+        fixture.wait_for_acks(60, &format!("round {round}"));
         for member in 0..NODES {
             fixture.cluster.crash(member, Crash::Machine);
         }
@@ -48,12 +51,11 @@ fn power_cuts(seed: u64, configs: &[(&str, &str)]) -> History {
             fixture.restart(member);
         }
     }
-    fixture.progress(60, "with all nodes running");
-    fixture.end()
+    fixture.wait_for_acks(60, "with all nodes running");
+    fixture.finish()
 }
 
-// RENAME MIN_TWO MIN_ISR_2
-const MIN_TWO: &[(&str, &str)] = &[("min.insync.replicas", "2")];
+const MIN_ISR_2: &[(&str, &str)] = &[("min.insync.replicas", "2")];
 const FLUSHED: &[(&str, &str)] = &[("min.insync.replicas", "2"), ("flush.messages", "1")];
 
 fn bad_network() -> NetworkSettings {
@@ -67,7 +69,7 @@ fn bad_network() -> NetworkSettings {
 #[test]
 fn acked_records_survive_single_process_crashes() {
     for seed in seeds(10) {
-        let history = crashes(seed, NetworkSettings::default(), MIN_TWO, Crash::Process);
+        let history = run_with_crashes(seed, NetworkSettings::default(), MIN_ISR_2, Crash::Process);
         assert_eq!(history.violations, [""; 0], "seed {seed}");
     }
 }
@@ -75,7 +77,7 @@ fn acked_records_survive_single_process_crashes() {
 #[test]
 fn acked_records_survive_crashes_on_unreliable_network() {
     for seed in seeds(10) {
-        let history = crashes(seed, bad_network(), MIN_TWO, Crash::Process);
+        let history = run_with_crashes(seed, bad_network(), MIN_ISR_2, Crash::Process);
         assert_eq!(history.violations, [""; 0], "seed {seed}");
     }
 }
@@ -83,7 +85,7 @@ fn acked_records_survive_crashes_on_unreliable_network() {
 #[test]
 fn acked_records_survive_single_machine_crashes() {
     for seed in seeds(10) {
-        let history = crashes(seed, NetworkSettings::default(), MIN_TWO, Crash::Machine);
+        let history = run_with_crashes(seed, NetworkSettings::default(), MIN_ISR_2, Crash::Machine);
         assert_eq!(history.violations, [""; 0], "seed {seed}");
     }
 }
@@ -91,7 +93,7 @@ fn acked_records_survive_single_machine_crashes() {
 #[test]
 fn flushed_acked_records_survive_power_failures() {
     for seed in seeds(10) {
-        let history = power_cuts(seed, FLUSHED);
+        let history = run_with_power_failures(seed, FLUSHED);
         assert_eq!(history.violations, [""; 0], "seed {seed}");
     }
 }
@@ -99,7 +101,7 @@ fn flushed_acked_records_survive_power_failures() {
 #[test]
 fn flushed_topic_survives_crashes_on_unreliable_network() {
     for seed in seeds(10) {
-        let history = crashes(seed, bad_network(), FLUSHED, Crash::Process);
+        let history = run_with_crashes(seed, bad_network(), FLUSHED, Crash::Process);
         assert_eq!(history.violations, [""; 0], "seed {seed}");
     }
 }
@@ -108,8 +110,8 @@ fn flushed_topic_survives_crashes_on_unreliable_network() {
 fn same_seed_produces_same_trace() {
     for seed in seeds(1) {
         let (first, second) = (
-            crashes(seed, bad_network(), MIN_TWO, Crash::Process),
-            crashes(seed, bad_network(), MIN_TWO, Crash::Process),
+            run_with_crashes(seed, bad_network(), MIN_ISR_2, Crash::Process),
+            run_with_crashes(seed, bad_network(), MIN_ISR_2, Crash::Process),
         );
         for (line, (one, other)) in first.lines.iter().zip(&second.lines).enumerate() {
             assert_eq!(one, other, "line {line}");
@@ -143,16 +145,16 @@ fn inter_broker_listener_can_change_in_rolling_restart() {
             cluster
         };
         let network = NetworkSettings::default();
-        let mut fixture = Story::begin_with(seed, network, "", configs, "", cluster);
-        fixture.progress(60, "before the change");
+        let mut fixture = WorkloadFixture::start_with(seed, network, "", configs, "", cluster);
+        fixture.wait_for_acks(60, "before the change");
         for member in 0..NODES {
             let stopped = fixture.cluster.stop(member, Duration::from_secs(30));
             assert!(stopped, "seed {seed}: node {member} did not stop");
             let changed = listeners(member, ports_after, "BROKER");
             fixture.cluster.configure(member, &changed);
             fixture.restart(member);
-            fixture.progress(60, &format!("node {member} is changed"));
+            fixture.wait_for_acks(60, &format!("node {member} is changed"));
         }
-        assert_eq!(fixture.end().violations, [""; 0], "seed {seed}");
+        assert_eq!(fixture.finish().violations, [""; 0], "seed {seed}");
     }
 }

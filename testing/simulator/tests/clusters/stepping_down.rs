@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use codec::{Piece, Records};
-use environment_sim::{Crash, DiskDelay, EnsembleModel, NameServer, SimulationSettings};
+use environment_sim::{Crash, DiskDelay, NameServer, SimZookeeperSettings, SimulationSettings};
 use metadata::{Image, PartitionRegistration};
 use protocol::ErrorCode;
 use protocol::messages::create_topics::{
@@ -16,8 +16,8 @@ use records::BatchBuilder;
 use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset, PartitionIndex};
 
-use crate::story::member;
 use crate::test_client::{send_request, single_batch_fetch};
+use crate::workload_fixture::member;
 
 const TOPIC: &str = "orders";
 const ACKS_ALL: i16 = -1;
@@ -72,9 +72,9 @@ impl Fixture {
 
     /// Three brokers, of which the controller is the last replica. Returns the replicas too.
     fn on_zookeeper() -> (Self, [i32; 3]) {
-        let cluster = Cluster::on_zookeeper(&settings(3, ""), EnsembleModel::default());
+        let cluster = Cluster::on_zookeeper(&settings(3, ""), SimZookeeperSettings::default());
         let mut fixture = Self::start(cluster);
-        let active = fixture.active();
+        let active = fixture.active_controller();
         let replicas = [active % 3 + 1, (active + 1) % 3 + 1, active];
         fixture.create_topic(&replicas);
         (fixture, replicas)
@@ -133,17 +133,15 @@ impl Fixture {
         self.cluster.simulation.run_for(duration);
     }
 
-    // RENAME cut disconnect
-    fn cut(&mut self, node: i32, others: &[i32]) {
+    fn disconnect(&mut self, node: i32, others: &[i32]) {
         for &other in others {
             let [one, other] = [node, other].map(|id| self.cluster.process(index(id)));
-            self.cluster.simulation.cut(one, other);
-            self.cluster.simulation.cut(other, one);
+            self.cluster.simulation.partition_one_way(one, other);
+            self.cluster.simulation.partition_one_way(other, one);
         }
     }
 
-    // RENAME active active_controller
-    fn active(&self) -> i32 {
+    fn active_controller(&self) -> i32 {
         let is_active = |node: &i32| {
             let controller = self.cluster.controller(index(*node));
             controller.is_some_and(|controller| controller.is_active())
@@ -153,7 +151,7 @@ impl Fixture {
     }
 
     fn image(&self) -> Image {
-        let controller = self.cluster.controller(index(self.active()));
+        let controller = self.cluster.controller(index(self.active_controller()));
         controller.expect("a running controller").image()
     }
 
@@ -248,7 +246,7 @@ impl Fixture {
 #[test]
 fn leader_without_followers_hands_over_and_rejoins() {
     let mut fixture = Fixture::new("");
-    fixture.cut(2, &[3, 4]);
+    fixture.disconnect(2, &[3, 4]);
     fixture.assert_writes_resume(&[2, 3, 4]);
     assert_eq!(fixture.state(), (3, vec![3, 4]));
     assert_eq!(fixture.partition().partition_epoch.0, 1, "one change");
@@ -261,7 +259,7 @@ fn leader_without_followers_hands_over_and_rejoins() {
 #[test]
 fn idle_follower_stays_out_of_isr_until_it_fetches() {
     let mut fixture = Fixture::new("");
-    fixture.cut(2, &[3]);
+    fixture.disconnect(2, &[3]);
     fixture.run(20);
     assert_eq!(fixture.state(), (2, vec![2, 4]));
     assert_eq!(fixture.partition().partition_epoch.0, 1, "one change");
@@ -273,7 +271,7 @@ fn idle_follower_stays_out_of_isr_until_it_fetches() {
 #[test]
 fn fenced_idle_follower_rejoins_with_old_fetch_session() {
     let mut fixture = Fixture::new("");
-    fixture.cut(3, &[1]);
+    fixture.disconnect(3, &[1]);
     fixture.run(6);
     assert_eq!(fixture.state(), (2, vec![2, 4]));
     fixture.cluster.simulation.heal();
@@ -284,7 +282,7 @@ fn fenced_idle_follower_rejoins_with_old_fetch_session() {
 #[test]
 fn short_network_partition_changes_nothing() {
     let mut fixture = Fixture::new("");
-    fixture.cut(2, &[3, 4]);
+    fixture.disconnect(2, &[3, 4]);
     fixture.run(3);
     fixture.cluster.simulation.heal();
     fixture.run(10);
@@ -294,7 +292,7 @@ fn short_network_partition_changes_nothing() {
 #[test]
 fn follower_that_cannot_reach_leader_leaves_isr_early() {
     let mut fixture = Fixture::new("");
-    fixture.cut(2, &[3]);
+    fixture.disconnect(2, &[3]);
     fixture.assert_writes_resume(&[2]);
     assert_eq!(fixture.state(), (2, vec![2, 4]));
 }
@@ -302,9 +300,9 @@ fn follower_that_cannot_reach_leader_leaves_isr_early() {
 #[test]
 fn leader_losing_followers_one_by_one_hands_over_to_last() {
     let mut fixture = Fixture::new("");
-    fixture.cut(2, &[3]);
+    fixture.disconnect(2, &[3]);
     fixture.assert_writes_resume(&[2]);
-    fixture.cut(2, &[4]);
+    fixture.disconnect(2, &[4]);
     fixture.assert_writes_resume(&[2, 3, 4]);
     assert_eq!(fixture.state(), (4, vec![3, 4]));
 }
@@ -312,8 +310,8 @@ fn leader_losing_followers_one_by_one_hands_over_to_last() {
 #[test]
 fn leadership_moves_at_most_once_when_all_links_are_down() {
     let mut fixture = Fixture::new("leader.imbalance.check.interval.seconds=5\n");
-    fixture.cut(2, &[3, 4]);
-    fixture.cut(3, &[4]);
+    fixture.disconnect(2, &[3, 4]);
+    fixture.disconnect(3, &[4]);
     for _ in 0..20 {
         let leader = fixture.state().0;
         assert_ne!(fixture.produce(leader, ACKS_ALL), ErrorCode::None);
@@ -360,7 +358,7 @@ fn leader_stays_leader_when_followers_flush_slowly() {
 #[test]
 fn isolated_leader_rejects_writes_and_redirects_clients() {
     let mut fixture = Fixture::new("");
-    fixture.cut(2, &[1, 3, 4]);
+    fixture.disconnect(2, &[1, 3, 4]);
     fixture.run(6);
     assert_eq!(fixture.state().0, 3);
     assert_eq!(fixture.produce(2, 1), ErrorCode::NotLeaderOrFollower);
@@ -374,7 +372,7 @@ fn isolated_leader_rejects_writes_and_redirects_clients() {
 #[test]
 fn isolated_leader_fails_pending_produce_requests() {
     let mut fixture = Fixture::new("");
-    fixture.cut(2, &[1, 3, 4]);
+    fixture.disconnect(2, &[1, 3, 4]);
     let error = fixture.produce_with_timeout(2, ACKS_ALL, 6000);
     assert_eq!(error, ErrorCode::NotLeaderOrFollower);
 }
@@ -387,7 +385,7 @@ fn leader_without_controller_serves_while_follower_fetches() {
     simulation.pause(controller, Duration::from_secs(120));
     fixture.run(20);
     assert_eq!(fixture.produce(2, ACKS_ALL), ErrorCode::None);
-    fixture.cut(2, &[3, 4]);
+    fixture.disconnect(2, &[3, 4]);
     fixture.run(6);
     assert_eq!(fixture.produce(2, 1), ErrorCode::NotLeaderOrFollower);
     fixture.cluster.simulation.heal();
@@ -402,7 +400,7 @@ fn isolated_follower_redirects_consumers_until_back_in_sync() {
     for unreachable in [&[2][..], &[1, 2]] {
         let mut fixture = Fixture::new(BY_RACK);
         assert_eq!(fixture.fetch(3, 1), ErrorCode::None);
-        fixture.cut(3, unreachable);
+        fixture.disconnect(3, unreachable);
         fixture.run(8);
         assert_eq!(fixture.fetch(3, 0), ErrorCode::None);
         assert_eq!(fixture.fetch(3, 1), ErrorCode::NotLeaderOrFollower);
@@ -415,7 +413,7 @@ fn isolated_follower_redirects_consumers_until_back_in_sync() {
 #[test]
 fn zookeeper_controller_without_peers_resigns() {
     let (mut fixture, [leader, follower, controller]) = Fixture::on_zookeeper();
-    fixture.cut(controller, &[leader, follower]);
+    fixture.disconnect(controller, &[leader, follower]);
     fixture.assert_writes_resume(&[leader]);
     assert_eq!(fixture.fenced(), [controller]);
     assert_eq!(fixture.partition().leader_epoch.0, 0);
@@ -424,8 +422,8 @@ fn zookeeper_controller_without_peers_resigns() {
 #[test]
 fn zookeeper_controllers_stop_resigning_when_all_links_are_down() {
     let (mut fixture, [one, two, three]) = Fixture::on_zookeeper();
-    fixture.cut(one, &[two, three]);
-    fixture.cut(two, &[three]);
+    fixture.disconnect(one, &[two, three]);
+    fixture.disconnect(two, &[three]);
     fixture.run(20);
     let epoch = fixture.image().position().epoch;
     fixture.run(100);
@@ -436,12 +434,12 @@ fn zookeeper_controllers_stop_resigning_when_all_links_are_down() {
 #[test]
 fn sole_controller_fences_no_broker_during_short_isolation() {
     let mut fixture = Fixture::with_dedicated_controllers(1);
-    fixture.cut(1, &[2, 3, 4]);
+    fixture.disconnect(1, &[2, 3, 4]);
     fixture.run(8);
     fixture.cluster.simulation.heal();
     fixture.run(5);
     assert_eq!(fixture.partition().partition_epoch.0, 0);
-    fixture.cut(1, &[2, 3, 4]);
+    fixture.disconnect(1, &[2, 3, 4]);
     fixture.run(40);
     assert_eq!(fixture.fenced(), [2, 3, 4]);
 }
@@ -449,20 +447,23 @@ fn sole_controller_fences_no_broker_during_short_isolation() {
 #[test]
 fn quorum_leader_without_brokers_resigns() {
     let mut fixture = Fixture::with_dedicated_controllers(3);
-    let isolated = fixture.active();
-    fixture.cut(isolated, &[4, 5, 6]);
+    let isolated = fixture.active_controller();
+    fixture.disconnect(isolated, &[4, 5, 6]);
     fixture.run(15);
-    assert_ne!(fixture.active(), isolated);
+    assert_ne!(fixture.active_controller(), isolated);
     assert_eq!(fixture.partition().partition_epoch.0, 0);
 }
 
 #[test]
 fn controller_resigns_if_partition_needs_unreachable_broker() {
     let mut fixture = Fixture::with_dedicated_controllers(3);
-    let controller = fixture.active();
-    fixture.cut(controller, &[5]);
+    let controller = fixture.active_controller();
+    fixture.disconnect(controller, &[5]);
     fixture.run(10);
-    assert_eq!((fixture.active(), fixture.fenced()), (controller, vec![5]));
+    assert_eq!(
+        (fixture.active_controller(), fixture.fenced()),
+        (controller, vec![5])
+    );
     fixture.cluster.crash(index(6), Crash::Process);
     fixture.assert_writes_resume(&[4]);
     assert_eq!(fixture.state(), (4, vec![4, 5]));
@@ -471,9 +472,9 @@ fn controller_resigns_if_partition_needs_unreachable_broker() {
 #[test]
 fn zookeeper_controller_that_loses_its_peers_one_by_one_resigns() {
     let (mut fixture, [leader, follower, controller]) = Fixture::on_zookeeper();
-    fixture.cut(controller, &[follower]);
+    fixture.disconnect(controller, &[follower]);
     fixture.run(6);
-    fixture.cut(controller, &[leader]);
+    fixture.disconnect(controller, &[leader]);
     fixture.run(1);
     fixture.assert_writes_resume(&[leader, follower]);
     assert_eq!(fixture.fenced(), [controller]);
@@ -554,15 +555,21 @@ fn only_recent_elr_member_replaces_unreachable_leader() {
     for (absence, expected) in [(5, (4, vec![3, 4])), (60, (2, vec![2]))] {
         let mut fixture = Fixture::new("");
         for follower in [3, 4] {
-            fixture.cut(follower, &[1, 2]);
+            fixture.disconnect(follower, &[1, 2]);
             fixture.run(5);
         }
         fixture.run(absence);
         assert_eq!(fixture.partition().eligible_leaders, [BrokerId(4)]);
         let controller = fixture.cluster.process(index(1));
         for follower in [3, 4].map(|node| fixture.cluster.process(index(node))) {
-            fixture.cluster.simulation.heal_way(controller, follower);
-            fixture.cluster.simulation.heal_way(follower, controller);
+            fixture
+                .cluster
+                .simulation
+                .heal_one_way(controller, follower);
+            fixture
+                .cluster
+                .simulation
+                .heal_one_way(follower, controller);
         }
         fixture.run(10);
         assert_eq!(fixture.state(), expected);

@@ -37,17 +37,15 @@ fn seeds(few: u64) -> Range<u64> {
     }
 }
 
-// RENAME Story Fixture
-struct Story {
+struct Fixture {
     seed: u64,
     nodes: usize,
     cluster: Cluster,
     workload: Arc<Workload>,
 }
 
-impl Story {
-    // RENAME begin start
-    fn begin(seed: u64, nodes: usize, properties: &str, padding_bytes_max: u64) -> Self {
+impl Fixture {
+    fn start(seed: u64, nodes: usize, properties: &str, padding_bytes_max: u64) -> Self {
         simulator::logging::install(None);
         let simulation = SimulationSettings {
             seed,
@@ -82,8 +80,7 @@ impl Story {
         }
     }
 
-    // RENAME progress wait_for_acks
-    fn progress(&mut self, records: usize) {
+    fn wait_for_acks(&mut self, records: usize) {
         let wanted = self.workload.acknowledged() + records;
         let workload = self.workload.clone();
         let has_progressed = self
@@ -94,8 +91,7 @@ impl Story {
         assert!(has_progressed, "seed {}: stuck, {errors:?}", self.seed);
     }
 
-    // RENAME below random_below
-    fn below(&mut self, bound: u64) -> u64 {
+    fn random_below(&mut self, bound: u64) -> u64 {
         self.cluster.simulation.random().below(bound)
     }
 
@@ -105,36 +101,34 @@ impl Story {
 
     /// Waits until a segment has more than five batches, and returns them. A partition gets records
     /// late if its leader is the last to be unfenced.
-    // RENAME some_batches wait_for_batches
-    fn some_batches(&mut self, member: usize, path: &Path) -> Vec<Batch> {
+    fn wait_for_batches(&mut self, member: usize, path: &Path) -> Vec<Batch> {
         for _ in 0..100 {
             let content = self.disk(member).read(path).unwrap_or_default();
             let batches: Vec<Batch> = Batch::split_lenient(content.into()).flatten().collect();
             if batches.len() > 5 {
                 return batches;
             }
-            self.progress(20);
+            self.wait_for_acks(20);
         }
         panic!("seed {}: {} stays empty", self.seed, path.display());
     }
 
     /// Flips a bit in a batch other than the first or last of a replica. Returns the batch's
     /// offsets.
-    // RENAME damage corrupt_batch
-    fn damage(&mut self, member: usize, partition: i32) -> Range<i64> {
+    fn corrupt_batch(&mut self, member: usize, partition: i32) -> Range<i64> {
         let path = PathBuf::from(format!(
             "/data/{TOPIC}-{partition}/00000000000000000000.log"
         ));
-        let batches = self.some_batches(member, &path);
-        let chosen =
-            1 + usize::try_from(self.below(batches.len() as u64 - 2)).expect("a small number");
+        let batches = self.wait_for_batches(member, &path);
+        let chosen = 1 + usize::try_from(self.random_below(batches.len() as u64 - 2))
+            .expect("a small number");
         let before: usize = batches
             .iter()
             .take(chosen)
             .map(|batch| batch.bytes().len())
             .sum();
-        let at = before as u64 + self.below(batches[chosen].bytes().len() as u64);
-        let bit = u8::try_from(self.below(8)).expect("a small number");
+        let at = before as u64 + self.random_below(batches[chosen].bytes().len() as u64);
+        let bit = u8::try_from(self.random_below(8)).expect("a small number");
         let flipped = self.disk(member).flip_bit(&path, at, bit);
         flipped.expect("the byte exists");
         let header = batches[chosen].header();
@@ -167,8 +161,7 @@ impl Story {
     }
 
     /// Returns how many partitions `member` leads, according to another node.
-    // RENAME led_by count_led_partitions
-    fn led_by(&mut self, member: usize) -> usize {
+    fn count_led_partitions(&mut self, member: usize) -> usize {
         let via = (member + 1) % self.nodes;
         let partitions = self.partitions(via);
         let leads =
@@ -199,8 +192,7 @@ impl Story {
 
     /// Reads all records back, waits until all replicas are complete and intact, and checks the
     /// invariants.
-    // RENAME end verify
-    fn end(mut self) {
+    fn verify(mut self) {
         // The CRC does not cover the base offset, so a consumer can be misled until the scrubber
         // has checked the batch.
         self.cluster.simulation.run_for(Duration::from_secs(6));
@@ -220,19 +212,18 @@ impl Story {
         for _ in 0..120 {
             self.cluster.simulation.run_for(Duration::from_secs(1));
             violations = checkers::replicas_agree(&self.logs(), &workload.high_watermarks());
-            violations.extend(broken(&self.logs()));
+            violations.extend(find_corrupt_logs(&self.logs()));
             if violations.is_empty() {
                 break;
             }
         }
-        violations.extend(checkers::all(&observed));
+        violations.extend(checkers::check_workload(&observed));
         assert_eq!(violations, [""; 0], "seed {}", self.seed);
     }
 }
 
 /// Returns a message for each log that contains an invalid batch.
-// RENAME broken find_corrupt_logs
-fn broken(logs: &Logs) -> Vec<String> {
+fn find_corrupt_logs(logs: &Logs) -> Vec<String> {
     let mut broken = Vec::new();
     for ((partition, member), log) in logs {
         let whole = |batch: Result<Batch, _>| batch.and_then(|batch| batch.verify_crc());
@@ -247,32 +238,31 @@ fn broken(logs: &Logs) -> Vec<String> {
 }
 
 /// With this interval, a scrub pass takes two seconds.
-// RENAME SCRUBBED FAST_SCRUB
-const SCRUBBED: &str = "highwater.scrub.interval.ms=4000\n";
+const FAST_SCRUB: &str = "highwater.scrub.interval.ms=4000\n";
 
 #[test]
 fn corruption_is_repaired_from_another_replica_under_load() {
     for seed in seeds(15) {
-        let mut fixture = Story::begin(seed, 3, SCRUBBED, 500);
-        fixture.progress(200);
+        let mut fixture = Fixture::start(seed, 3, FAST_SCRUB, 500);
+        fixture.wait_for_acks(200);
         for _ in 0..3 {
-            let member = usize::try_from(fixture.below(3)).expect("a small number");
-            let partition = i32::try_from(fixture.below(PARTITIONS.unsigned_abs().into()))
+            let member = usize::try_from(fixture.random_below(3)).expect("a small number");
+            let partition = i32::try_from(fixture.random_below(PARTITIONS.unsigned_abs().into()))
                 .expect("a small number");
-            fixture.damage(member, partition);
-            fixture.progress(50);
+            fixture.corrupt_batch(member, partition);
+            fixture.wait_for_acks(50);
         }
-        fixture.end();
+        fixture.verify();
     }
 }
 
 #[test]
 fn corrupt_leader_transfers_leadership_before_repair() {
     for seed in seeds(6) {
-        let mut fixture = Story::begin(seed, 3, SCRUBBED, 500);
-        fixture.progress(200);
+        let mut fixture = Fixture::start(seed, 3, FAST_SCRUB, 500);
+        fixture.wait_for_acks(200);
         let leader = fixture.leader(0, 1);
-        fixture.damage(leader, 1);
+        fixture.corrupt_batch(leader, 1);
         let mut handed_over = false;
         for _ in 0..100 {
             fixture
@@ -282,7 +272,7 @@ fn corrupt_leader_transfers_leadership_before_repair() {
             handed_over |= fixture.leader(0, 1) != leader;
         }
         assert!(handed_over, "seed {seed}");
-        assert!(broken(&fixture.logs()).is_empty(), "seed {seed}");
+        assert!(find_corrupt_logs(&fixture.logs()).is_empty(), "seed {seed}");
         // The repaired replica is online and back in the ISR.
         for partition in fixture.partitions(0) {
             assert_eq!(
@@ -291,38 +281,38 @@ fn corrupt_leader_transfers_leadership_before_repair() {
                 "seed {seed}"
             );
         }
-        fixture.end();
+        fixture.verify();
     }
 }
 
 #[test]
 fn corruption_found_at_startup_is_repaired() {
     for seed in seeds(6) {
-        let mut fixture = Story::begin(seed, 3, "", 500);
-        fixture.progress(200);
-        let member = usize::try_from(fixture.below(3)).expect("a small number");
+        let mut fixture = Fixture::start(seed, 3, "", 500);
+        fixture.wait_for_acks(200);
+        let member = usize::try_from(fixture.random_below(3)).expect("a small number");
         // Recovery scans the data after the last checkpointed recovery point.
         fixture.cluster.simulation.run_for(Duration::from_secs(6));
         fixture.cluster.crash(member, Crash::Machine);
-        fixture.damage(member, 0);
-        fixture.progress(50);
+        fixture.corrupt_batch(member, 0);
+        fixture.wait_for_acks(50);
         fixture
             .cluster
             .start(member)
             .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-        fixture.progress(50);
-        fixture.end();
+        fixture.wait_for_acks(50);
+        fixture.verify();
     }
 }
 
 #[test]
 fn sole_replica_fails_only_reads_of_corrupt_offsets() {
     for seed in seeds(6) {
-        let mut fixture = Story::begin(seed, 1, SCRUBBED, 500);
-        fixture.progress(200);
-        let corrupt = fixture.damage(0, 1);
+        let mut fixture = Fixture::start(seed, 1, FAST_SCRUB, 500);
+        fixture.wait_for_acks(200);
+        let corrupt = fixture.corrupt_batch(0, 1);
         fixture.cluster.simulation.run_for(Duration::from_secs(8));
-        let fetch = |fixture: &mut Story, offset: i64| {
+        let fetch = |fixture: &mut Fixture, offset: i64| {
             let mut response = send_request(
                 &mut fixture.cluster,
                 0,
@@ -344,10 +334,10 @@ fn sole_replica_fails_only_reads_of_corrupt_offsets() {
             );
         }
         // Writes continue, and a restart truncates nothing.
-        fixture.progress(50);
+        fixture.wait_for_acks(50);
         assert!(fixture.cluster.stop(0, LIMIT));
         fixture.cluster.start(0).expect("the node starts");
-        fixture.progress(50);
+        fixture.wait_for_acks(50);
         assert_eq!(
             fetch(&mut fixture, corrupt.start),
             Some(ErrorCode::KafkaStorageError)
@@ -359,11 +349,11 @@ fn sole_replica_fails_only_reads_of_corrupt_offsets() {
 #[test]
 fn full_disk_keeps_reserve_for_metadata_and_deletion() {
     for seed in seeds(4) {
-        let mut fixture = Story::begin(seed, 1, "highwater.disk.reserve.bytes=100000\n", 3000);
-        fixture.progress(3000);
+        let mut fixture = Fixture::start(seed, 1, "highwater.disk.reserve.bytes=100000\n", 3000);
+        fixture.wait_for_acks(3000);
         let disk = fixture.disk(0).clone();
         let space = 150_000;
-        disk.set_space(space);
+        disk.set_free_space(space);
         fixture.cluster.simulation.run_for(Duration::from_secs(20));
         let errors = fixture.workload.observed().errors;
         assert!(
@@ -390,9 +380,9 @@ fn full_disk_keeps_reserve_for_metadata_and_deletion() {
         assert_eq!(made, 0);
         let deleted = send_request(&mut fixture.cluster, 0, 6, &delete_topic_request("other"));
         assert_eq!(deleted.responses[0].error_code, 0);
-        disk.set_space(1 << 30);
-        fixture.progress(100);
-        fixture.end();
+        disk.set_free_space(1 << 30);
+        fixture.wait_for_acks(100);
+        fixture.verify();
     }
 }
 
@@ -400,15 +390,15 @@ fn full_disk_keeps_reserve_for_metadata_and_deletion() {
 #[test]
 fn voter_with_full_disk_keeps_running_and_catches_up() {
     for seed in seeds(4) {
-        let mut fixture = Story::begin(seed, 3, "", 100);
-        fixture.progress(100);
+        let mut fixture = Fixture::start(seed, 3, "", 100);
+        fixture.wait_for_acks(100);
         let is_active = |member: &usize| {
             let controller = fixture.cluster.controller(*member);
             controller.is_some_and(|it| it.is_active())
         };
         let active = (0..3).find(is_active).expect("an active controller");
         let full = (active + 1) % 3;
-        fixture.disk(full).set_space(0);
+        fixture.disk(full).set_free_space(0);
         let made = try_create_topic(&mut fixture.cluster, active, "other");
         assert_eq!(made, 0, "seed {seed}");
         fixture.cluster.simulation.run_for(Duration::from_secs(5));
@@ -419,42 +409,42 @@ fn voter_with_full_disk_keeps_running_and_catches_up() {
             "seed {seed}"
         );
 
-        fixture.disk(full).set_space(1 << 30);
-        fixture.progress(100);
+        fixture.disk(full).set_free_space(1 << 30);
+        fixture.wait_for_acks(100);
         let knows = |cluster: &Cluster| {
             let newest = cluster.controller(active).map(|it| it.position());
             cluster.controller(full).map(|it| it.position()) == newest
         };
         fixture.cluster.simulation.run_for(Duration::from_secs(2));
         assert!(knows(&fixture.cluster), "seed {seed}");
-        fixture.end();
+        fixture.verify();
     }
 }
 
 #[test]
 fn disk_restored_from_old_backup_does_not_lead_until_caught_up() {
     for seed in seeds(6) {
-        let mut fixture = Story::begin(seed, 3, "", 500);
-        fixture.progress(100);
+        let mut fixture = Fixture::start(seed, 3, "", 500);
+        fixture.wait_for_acks(100);
         let copy = fixture.disk(2).copy();
-        fixture.progress(100);
+        fixture.wait_for_acks(100);
         fixture.cluster.crash(2, Crash::Machine);
         let process = fixture.cluster.process(2);
         fixture.cluster.simulation.restore_disk(process, &copy);
-        fixture.progress(30);
+        fixture.wait_for_acks(30);
         fixture
             .cluster
             .start(2)
             .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-        let victim = usize::try_from(fixture.below(2)).expect("a small number");
-        fixture.progress(50);
+        let victim = usize::try_from(fixture.random_below(2)).expect("a small number");
+        fixture.wait_for_acks(50);
         fixture.cluster.crash(victim, Crash::Process);
-        fixture.progress(50);
+        fixture.wait_for_acks(50);
         fixture
             .cluster
             .start(victim)
             .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-        fixture.end();
+        fixture.verify();
     }
 }
 
@@ -463,39 +453,39 @@ fn clock_jumping_years_ahead_and_back_loses_no_records() {
     let years = 6 * 365 * 24 * 3600 * 1000;
     for seed in seeds(3) {
         let properties = "log.retention.check.interval.ms=1000\nlog.segment.bytes=1048576\n";
-        let mut fixture = Story::begin(seed, 1, properties, 3000);
-        fixture.progress(2000);
+        let mut fixture = Fixture::start(seed, 1, properties, 3000);
+        fixture.wait_for_acks(2000);
         let process = fixture.cluster.process(0);
         for error in [years, 0, years] {
             fixture.cluster.simulation.set_wall_error_ms(process, error);
             fixture.cluster.simulation.run_for(Duration::from_secs(10));
         }
         fixture.cluster.simulation.set_wall_error_ms(process, 0);
-        fixture.end();
+        fixture.verify();
     }
 }
 
 #[test]
 fn leader_on_slow_disk_hands_over_and_rejoins_after_recovery() {
     for seed in seeds(4) {
-        let mut fixture = Story::begin(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
-        fixture.progress(200);
+        let mut fixture = Fixture::start(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
+        fixture.wait_for_acks(200);
         let leader = fixture.leader(0, 1);
         fixture.slow_down_flushes(leader, Duration::from_secs(4));
         fixture.cluster.simulation.run_for(Duration::from_secs(6));
-        assert_eq!(fixture.led_by(leader), 0, "seed {seed}");
+        assert_eq!(fixture.count_led_partitions(leader), 0, "seed {seed}");
         // Writes continue at full speed without the slow broker.
-        fixture.progress(500);
+        fixture.wait_for_acks(500);
         fixture.slow_down_flushes(leader, Duration::ZERO);
-        fixture.end();
+        fixture.verify();
     }
 }
 
 #[test]
 fn slow_leader_stays_leader_if_no_replica_can_replace_it() {
     for seed in seeds(4) {
-        let mut fixture = Story::begin(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
-        fixture.progress(200);
+        let mut fixture = Fixture::start(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
+        fixture.wait_for_acks(200);
         let leader = fixture.leader(0, 1);
         let follower = (leader + 1) % 3;
         fixture.cluster.crash(follower, Crash::Process);
@@ -506,6 +496,6 @@ fn slow_leader_stays_leader_if_no_replica_can_replace_it() {
         assert_eq!(fixture.leader(leader, 1), leader, "seed {seed}");
         fixture.slow_down_flushes(leader, Duration::ZERO);
         fixture.cluster.start(follower).expect("the node restarts");
-        fixture.end();
+        fixture.verify();
     }
 }

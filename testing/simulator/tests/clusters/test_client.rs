@@ -25,7 +25,7 @@ struct OneShotClient {
 
 impl Node for OneShotClient {
     fn on(&self, _: Now, event: Event, _: &mut Vec<Output>) {
-        if let Event::Called(_, result) = event {
+        if let Event::CallCompleted(_, result) = event {
             *self.response.lock().unwrap_or_else(PoisonError::into_inner) =
                 Some(result.map(|response| response.frame));
         }
@@ -102,7 +102,7 @@ pub(crate) fn start_request<R: Request>(
         endpoint,
         role: environment::Role::Broker,
         lane: environment::Lane::Client(0),
-        question: Arc::new(frame),
+        request: Arc::new(frame),
         deadline: types::Instant(0),
     };
     let client = Arc::new(OneShotClient {
@@ -113,7 +113,7 @@ pub(crate) fn start_request<R: Request>(
     let node = NodeSpec {
         name: "asker",
         node: client.clone() as Arc<dyn Node>,
-        first: Vec::new(),
+        initial_outputs: Vec::new(),
         listeners: Vec::new(),
     };
     cluster.simulation.start(process, vec![node]);

@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use environment_sim::{Crash, DiskCopy, EnsembleModel, NetworkSettings, SimDisk};
+use environment_sim::{Crash, DiskCopy, NetworkSettings, SimDisk, SimZookeeperSettings};
 use simulator::{Cluster, ClusterSettings};
 
-use crate::story::{NODES, Story, TOPIC, member, seeds};
+use crate::workload_fixture::{NODES, TOPIC, WorkloadFixture, member, seeds};
 
 #[derive(Clone, Copy)]
 enum Store {
@@ -14,28 +14,28 @@ enum Store {
     Zookeeper,
 }
 
-fn start_cluster(seed: u64, store: Store) -> Story {
+fn start_cluster(seed: u64, store: Store) -> WorkloadFixture {
     let cluster = |settings: &ClusterSettings| match store {
-        Store::Zookeeper => Cluster::on_zookeeper(settings, EnsembleModel::default()),
+        Store::Zookeeper => Cluster::on_zookeeper(settings, SimZookeeperSettings::default()),
         Store::Kraft => Cluster::new(settings),
     };
     let configs = [("min.insync.replicas", "2")];
     let mut fixture =
-        Story::begin_with(seed, NetworkSettings::default(), "", &configs, "", cluster);
-    fixture.progress(50, "the cluster forms");
+        WorkloadFixture::start_with(seed, NetworkSettings::default(), "", &configs, "", cluster);
+    fixture.wait_for_acks(50, "the cluster forms");
     wait_for_full_isr(&mut fixture);
     write_to_all_partitions(&mut fixture);
     fixture
 }
 
-fn write_to_all_partitions(fixture: &mut Story) {
-    let acknowledged = |fixture: &Story| {
+fn write_to_all_partitions(fixture: &mut WorkloadFixture) {
+    let acknowledged = |fixture: &WorkloadFixture| {
         let places = fixture.workload.observed().acknowledged;
         [0, 1, 2].map(|partition| places.keys().filter(|it| it.0 == partition).count())
     };
     let before = acknowledged(fixture);
     for _ in 0..100 {
-        fixture.progress(50, "records in all partitions");
+        fixture.wait_for_acks(50, "records in all partitions");
         if before
             .iter()
             .zip(acknowledged(fixture))
@@ -47,26 +47,26 @@ fn write_to_all_partitions(fixture: &mut Story) {
     panic!("seed {}: a partition takes no records", fixture.seed);
 }
 
-fn wait_for_full_isr(fixture: &mut Story) {
+fn wait_for_full_isr(fixture: &mut WorkloadFixture) {
     for partition in 0..3 {
-        fixture.until("a full ISR", partition, |it| it.in_sync.len() == NODES);
+        fixture.wait_for_partition("a full ISR", partition, |it| it.in_sync.len() == NODES);
     }
 }
 
-fn disk(fixture: &Story, node: usize) -> &SimDisk {
+fn disk(fixture: &WorkloadFixture, node: usize) -> &SimDisk {
     fixture
         .cluster
         .simulation
         .disk(fixture.cluster.process(node))
 }
 
-fn copy_disks(fixture: &Story) -> Vec<DiskCopy> {
+fn copy_disks(fixture: &WorkloadFixture) -> Vec<DiskCopy> {
     (0..NODES).map(|node| disk(fixture, node).copy()).collect()
 }
 
 /// Reboots all machines. Only the replica of partition 0 at index `keeper` keeps its latest
 /// records. Returns that partition's leader, the complete follower and the other follower.
-fn fail_power(fixture: &mut Story, keeper: usize) -> [usize; 3] {
+fn fail_power(fixture: &mut WorkloadFixture, keeper: usize) -> [usize; 3] {
     let partition = fixture.partition(0).expect("it exists");
     assert_eq!(partition.leader, partition.replicas[0]);
     let [leader, complete, other] =
@@ -85,22 +85,22 @@ fn fail_power(fixture: &mut Story, keeper: usize) -> [usize; 3] {
 }
 
 /// Starts both followers. The partition waits for the old leader.
-fn start_followers(fixture: &mut Story, [_, complete, other]: [usize; 3]) {
+fn start_followers(fixture: &mut WorkloadFixture, [_, complete, other]: [usize; 3]) {
     fixture.restart(complete);
     fixture.restart(other);
-    fixture.until("no leader", 0, |it| !it.has_leader());
+    fixture.wait_for_partition("no leader", 0, |it| !it.has_leader());
     fixture.cluster.simulation.run_for(Duration::from_secs(10));
     assert!(!fixture.partition(0).expect("it exists").has_leader());
 }
 
-fn assert_nothing_lost(mut fixture: Story) {
+fn assert_nothing_lost(mut fixture: WorkloadFixture) {
     wait_for_full_isr(&mut fixture);
-    fixture.progress(50, "after the recovery");
+    fixture.wait_for_acks(50, "after the recovery");
     let seed = fixture.seed;
-    assert_eq!(fixture.end().violations, [""; 0], "seed {seed}");
+    assert_eq!(fixture.finish().violations, [""; 0], "seed {seed}");
 }
 
-fn on_both_stores(test: impl Fn(Story)) {
+fn on_both_stores(test: impl Fn(WorkloadFixture)) {
     for seed in seeds(2) {
         test(start_cluster(seed, Store::Kraft));
         test(start_cluster(seed, Store::Zookeeper));
@@ -152,10 +152,12 @@ fn recovery_with_missing_replica_survives_controller_restart() {
         fixture.cluster.crash(absent, Crash::Process);
         fixture.cluster.simulation.run_for(Duration::from_secs(2));
         assert!(!fixture.partition(0).expect("it exists").has_leader());
-        let controller = fixture.active().expect("two nodes are a majority");
+        let controller = fixture
+            .active_controller()
+            .expect("two nodes are a majority");
         fixture.cluster.crash(controller, Crash::Process);
         fixture.restart(controller);
-        fixture.until("a leader", 0, |it| it.has_leader());
+        fixture.wait_for_partition("a leader", 0, |it| it.has_leader());
         let elected = fixture.partition(0).expect("it exists").leader;
         assert_eq!(member(elected), complete, "seed {}", fixture.seed);
         fixture.restart(absent);
@@ -166,7 +168,7 @@ fn recovery_with_missing_replica_survives_controller_restart() {
 #[test]
 fn restore_from_rolling_backups_keeps_newest_copy() {
     on_both_stores(|mut fixture| {
-        let log = |fixture: &Story, node| {
+        let log = |fixture: &WorkloadFixture, node| {
             let log = fixture.cluster.log_on_disk(node, TOPIC, 0);
             log.expect("the disk works").expect("it has a replica")
         };
@@ -185,9 +187,9 @@ fn restore_from_rolling_backups_keeps_newest_copy() {
         fixture.cluster.simulation.run_for(Duration::from_secs(20));
         fixture.restart(2);
         fixture.restart(0);
-        fixture.until("the metadata", 0, |_| true);
+        fixture.wait_for_partition("the metadata", 0, |_| true);
         fixture.restart(1);
-        fixture.until("a leader change", 0, |it| it.in_sync.len() < NODES);
+        fixture.wait_for_partition("a leader change", 0, |it| it.in_sync.len() < NODES);
         wait_for_full_isr(&mut fixture);
         for node in 0..NODES {
             let is_complete = log(&fixture, node).starts_with(&backups[2].1);

@@ -2,47 +2,45 @@
 
 use std::time::Duration;
 
-use crate::story::{NODES, Story, member, seeds};
+use crate::workload_fixture::{NODES, WorkloadFixture, member, seeds};
 use bytes::Bytes;
 use environment::Write;
-use environment_sim::{Crash, EnsembleModel, NetworkSettings};
+use environment_sim::{Crash, NetworkSettings, SimZookeeperSettings};
 use simulator::{Cluster, ClusterSettings};
 use types::BrokerId;
 
-// RENAME begin start_cluster
-fn begin(seed: u64) -> Story {
-    let model = EnsembleModel {
+fn start_cluster(seed: u64) -> WorkloadFixture {
+    let model = SimZookeeperSettings {
         seed,
-        ..EnsembleModel::default()
+        ..SimZookeeperSettings::default()
     };
-    let mut fixture = Story::on_zookeeper(seed, model);
-    fixture.progress(50, "the cluster forms");
-    fixture.until("a full ISR", 0, |it| it.in_sync.len() == NODES);
+    let mut fixture = WorkloadFixture::on_zookeeper(seed, model);
+    fixture.wait_for_acks(50, "the cluster forms");
+    fixture.wait_for_partition("a full ISR", 0, |it| it.in_sync.len() == NODES);
     fixture
 }
 
-// RENAME end assert_no_violations
-fn end(fixture: Story) {
+fn assert_no_violations(fixture: WorkloadFixture) {
     let seed = fixture.seed;
-    let history = fixture.end();
+    let history = fixture.finish();
     assert_eq!(history.violations, Vec::<String>::new(), "seed {seed}");
 }
 
 #[test]
 fn cluster_survives_crash_of_each_broker() {
     for seed in seeds(3) {
-        let mut fixture = begin(seed);
+        let mut fixture = start_cluster(seed);
         for victim in 0..NODES {
             fixture.cluster.crash(victim, Crash::Process);
-            fixture.progress(50, "with one node down");
+            fixture.wait_for_acks(50, "with one node down");
             let gone = BrokerId(i32::try_from(victim).expect("a small number") + 1);
-            fixture.until("the crashed broker to leave the ISR", 0, |it| {
+            fixture.wait_for_partition("the crashed broker to leave the ISR", 0, |it| {
                 !it.in_sync.contains(&gone)
             });
             fixture.restart(victim);
-            fixture.until("a full ISR again", 0, |it| it.in_sync.len() == NODES);
+            fixture.wait_for_partition("a full ISR again", 0, |it| it.in_sync.len() == NODES);
         }
-        end(fixture);
+        assert_no_violations(fixture);
     }
 }
 
@@ -59,50 +57,50 @@ fn listeners(member: usize, between_brokers: &str) -> String {
 #[test]
 fn inter_broker_listener_can_change_in_rolling_restart() {
     let cluster = |settings: &ClusterSettings| {
-        let mut cluster = Cluster::on_zookeeper(settings, EnsembleModel::default());
+        let mut cluster = Cluster::on_zookeeper(settings, SimZookeeperSettings::default());
         for member in 0..NODES {
             cluster.configure(member, &listeners(member, "PLAINTEXT"));
         }
         cluster
     };
     let network = NetworkSettings::default();
-    let mut fixture = Story::begin_with(1, network, "", &[], "", cluster);
-    fixture.progress(50, "the cluster forms");
+    let mut fixture = WorkloadFixture::start_with(1, network, "", &[], "", cluster);
+    fixture.wait_for_acks(50, "the cluster forms");
     for member in 0..NODES {
         assert!(fixture.cluster.stop(member, Duration::from_secs(30)));
         fixture
             .cluster
             .configure(member, &listeners(member, "BROKER"));
         fixture.restart(member);
-        fixture.until("a full ISR again", 0, |it| it.in_sync.len() == NODES);
+        fixture.wait_for_partition("a full ISR again", 0, |it| it.in_sync.len() == NODES);
     }
-    end(fixture);
+    assert_no_violations(fixture);
 }
 
 #[test]
 fn killed_controller_is_replaced_long_before_session_expires() {
     for seed in seeds(10) {
-        let mut fixture = begin(seed);
-        let victim = fixture.active().expect("an active controller");
+        let mut fixture = start_cluster(seed);
+        let victim = fixture.active_controller().expect("an active controller");
         let began = fixture.cluster.simulation.now();
         fixture.cluster.crash(victim, Crash::Process);
         let gone = BrokerId(i32::try_from(victim).expect("a small number") + 1);
-        fixture.until("the crashed controller to leave the ISR", 0, |it| {
+        fixture.wait_for_partition("the crashed controller to leave the ISR", 0, |it| {
             !it.in_sync.contains(&gone) && it.has_leader() && member(it.leader) != victim
         });
         let took = fixture.cluster.simulation.now().since(began);
         // Connection probes, an election, a snapshot and one commit.
         assert!(took < Duration::from_millis(200), "seed {seed}: {took:?}");
         fixture.restart(victim);
-        end(fixture);
+        assert_no_violations(fixture);
     }
 }
 
 #[test]
 fn paused_controller_is_replaced_after_session_expires() {
     for seed in seeds(5) {
-        let mut fixture = begin(seed);
-        let victim = fixture.active().expect("an active controller");
+        let mut fixture = start_cluster(seed);
+        let victim = fixture.active_controller().expect("an active controller");
         let process = fixture.cluster.process(victim);
         let began = fixture.cluster.simulation.now();
         fixture
@@ -125,40 +123,40 @@ fn paused_controller_is_replaced_after_session_expires() {
         let took = fixture.cluster.simulation.now().since(began);
         // The session timeout, one ZooKeeper tick and the failover itself.
         assert!(took < Duration::from_millis(8_300), "seed {seed}: {took:?}");
-        end(fixture);
+        assert_no_violations(fixture);
     }
 }
 
 #[test]
 fn writes_continue_without_controller_while_zookeeper_has_no_quorum() {
     for seed in seeds(5) {
-        let mut fixture = begin(seed);
+        let mut fixture = start_cluster(seed);
         fixture
             .cluster
             .simulation
-            .with_ensemble(|ensemble, now| ensemble.set_majority(now, false));
-        fixture.progress(50, "without a majority");
+            .with_zookeeper(|ensemble, now| ensemble.set_majority(now, false));
+        fixture.wait_for_acks(50, "without a majority");
         fixture.cluster.simulation.run_for(Duration::from_secs(60));
         assert_eq!(
-            fixture.active(),
+            fixture.active_controller(),
             None,
             "seed {seed}: a controller without an ensemble"
         );
-        fixture.progress(50, "a minute later");
+        fixture.wait_for_acks(50, "a minute later");
         fixture
             .cluster
             .simulation
-            .with_ensemble(|ensemble, now| ensemble.set_majority(now, true));
-        fixture.until("a full ISR", 0, |it| it.in_sync.len() == NODES);
-        end(fixture);
+            .with_zookeeper(|ensemble, now| ensemble.set_majority(now, true));
+        fixture.wait_for_partition("a full ISR", 0, |it| it.in_sync.len() == NODES);
+        assert_no_violations(fixture);
     }
 }
 
 #[test]
 fn restored_zookeeper_has_no_controller_until_epoch_is_raised() {
     for seed in seeds(3) {
-        let mut fixture = begin(seed);
-        let write_epoch = |fixture: &mut Story, epoch: &'static str| {
+        let mut fixture = start_cluster(seed);
+        let write_epoch = |fixture: &mut WorkloadFixture, epoch: &'static str| {
             let set = Write::Set {
                 path: "/controller_epoch".to_owned(),
                 data: Bytes::from_static(epoch.as_bytes()),
@@ -167,7 +165,7 @@ fn restored_zookeeper_has_no_controller_until_epoch_is_raised() {
             let written = fixture
                 .cluster
                 .simulation
-                .with_ensemble(|ensemble, now| ensemble.write_by_hand(now, &[set]));
+                .with_zookeeper(|ensemble, now| ensemble.write_as_operator(now, &[set]));
             assert!(written.is_ok());
         };
         for member in 0..NODES {
@@ -179,13 +177,13 @@ fn restored_zookeeper_has_no_controller_until_epoch_is_raised() {
         }
         fixture.cluster.simulation.run_for(Duration::from_secs(20));
         assert_eq!(
-            fixture.active(),
+            fixture.active_controller(),
             None,
             "seed {seed}: a controller is active on the restored state"
         );
         write_epoch(&mut fixture, "1");
-        fixture.until("a full ISR", 0, |it| it.in_sync.len() == NODES);
-        fixture.progress(50, "after accepting the restored state");
-        end(fixture);
+        fixture.wait_for_partition("a full ISR", 0, |it| it.in_sync.len() == NODES);
+        fixture.wait_for_acks(50, "after accepting the restored state");
+        assert_no_violations(fixture);
     }
 }

@@ -5,55 +5,57 @@ use std::path::Path;
 use records::{Batch, BatchBuilder};
 use types::{Offset, Timestamp};
 
-use crate::stage::{Given, Stage, TOPIC, WALL_MS};
+use crate::fixture::{ConfigSource, Fixture, START_TIME_MS, TOPIC};
 
 /// Enables compaction, and rolls a segment for each record that is a day newer than the previous
 /// one.
 const BASE: &str = "log.cleanup.policy=compact\nlog.roll.hours=23\nlog.initial.task.delay.ms=100\n\
                     log.flush.scheduler.interval.ms=100\n";
-// RENAME SOON SHORT_BACKOFF
-const SOON: &str = "log.cleaner.backoff.ms=100\n";
+const SHORT_BACKOFF: &str = "log.cleaner.backoff.ms=100\n";
 const DAY_MS: i64 = 24 * 3_600_000;
 
 struct Case {
     key: &'static str,
     value: &'static str,
     /// Additional lines of `server.properties`.
-    // RENAME others extra_properties
-    others: &'static str,
-    has_effect: fn(&mut Stage) -> bool,
+    extra_properties: &'static str,
+    has_effect: fn(&mut Fixture) -> bool,
 }
 
-const fn case(key: &'static str, value: &'static str, has_effect: fn(&mut Stage) -> bool) -> Case {
+const fn case(
+    key: &'static str,
+    value: &'static str,
+    has_effect: fn(&mut Fixture) -> bool,
+) -> Case {
     Case {
         key,
         value,
-        others: "",
+        extra_properties: "",
         has_effect,
     }
 }
 
 impl Case {
     const fn with(mut self, others: &'static str) -> Self {
-        self.others = others;
+        self.extra_properties = others;
         self
     }
 
-    fn check(&self, sources: Vec<Given>) {
+    fn check(&self, sources: Vec<ConfigSource>) {
         let soon = if self.key == "log.cleaner.backoff.ms" {
             ""
         } else {
-            SOON
+            SHORT_BACKOFF
         };
-        let properties = format!("{BASE}{soon}{}", self.others);
-        let mut fixture = Stage::with(&properties, &Given::Nowhere);
+        let properties = format!("{BASE}{soon}{}", self.extra_properties);
+        let mut fixture = Fixture::single_node(&properties, &ConfigSource::Unset);
         assert!(
             !(self.has_effect)(&mut fixture),
             "{} at its default",
             self.key
         );
         for source in sources {
-            let mut fixture = Stage::with(&properties, &source);
+            let mut fixture = Fixture::single_node(&properties, &source);
             assert!((self.has_effect)(&mut fixture), "{}: {source:?}", self.key);
         }
     }
@@ -62,7 +64,7 @@ impl Case {
 #[test]
 fn topic_compaction_settings_apply_from_every_level() {
     let cases = [
-        case("delete.retention.ms", "100", forgets_tombstones),
+        case("delete.retention.ms", "100", removes_tombstones),
         case("max.compaction.lag.ms", "3600000", cleans_active_segment)
             .with("log.cleaner.min.cleanable.ratio=1\n"),
         case("min.cleanable.dirty.ratio", "1", |fixture| !cleans(fixture)),
@@ -71,7 +73,7 @@ fn topic_compaction_settings_apply_from_every_level() {
         }),
     ];
     for case in cases {
-        case.check(Given::to_topic(case.key, case.value));
+        case.check(ConfigSource::for_topic_setting(case.key, case.value));
     }
 }
 
@@ -89,30 +91,30 @@ fn log_cleaner_settings_apply_from_every_level() {
         // The offset map holds only some of the eight keys, so cleaning stops once too little of
         // the log is dirty.
         case("log.cleaner.dedupe.buffer.size", "48", |fixture| {
-            cleaned_of_eight(fixture) < 7
+            cleaned_offset_of_eight_keys(fixture) < 7
         }),
         case("log.cleaner.io.buffer.load.factor", "0.3", |fixture| {
-            cleaned_of_eight(fixture) < 6
+            cleaned_offset_of_eight_keys(fixture) < 6
         })
         .with("log.cleaner.dedupe.buffer.size=96\n"),
         case("log.cleaner.threads", "2", cleans_two_topics_at_once)
             .with("log.cleaner.io.max.bytes.per.second=100\n"),
     ];
     for case in cases {
-        case.check(Given::to_brokers(case.key, case.value));
+        case.check(ConfigSource::for_broker_setting(case.key, case.value));
     }
 }
 
 /// Writes a record with a timestamp of `days` after the start of the simulation.
-fn write(fixture: &mut Stage, topic: &str, days: i64, key: &str, value: Option<&[u8]>) {
+fn write(fixture: &mut Fixture, topic: &str, days: i64, key: &str, value: Option<&[u8]>) {
     let mut builder = BatchBuilder::new(Offset::ZERO);
-    let time = Timestamp(WALL_MS + days * DAY_MS);
+    let time = Timestamp(START_TIME_MS + days * DAY_MS);
     builder.append(time, Some(key.as_bytes()), value, &[]);
     assert_eq!(fixture.produce(topic, builder.build()).error_code, 0);
 }
 
 /// Returns the key of each stored record and whether it has a value.
-fn keys(fixture: &Stage) -> Vec<(String, bool)> {
+fn keys(fixture: &Fixture) -> Vec<(String, bool)> {
     let log = fixture.cluster.log_on_disk(0, TOPIC, 0);
     let log = log.expect("a readable disk").expect("a log");
     let batches = Batch::split_lenient(log).map(|batch| batch.expect("valid data"));
@@ -126,16 +128,16 @@ fn keys(fixture: &Stage) -> Vec<(String, bool)> {
 
 /// Writes four versions of a key to four segments. Returns whether compaction soon leaves only the
 /// latest two, one of which is in the active segment.
-fn cleans(fixture: &mut Stage) -> bool {
+fn cleans(fixture: &mut Fixture) -> bool {
     versions_left(fixture) == 2
 }
 
 /// Like [`cleans`], but the overdue active segment is rolled and cleaned too.
-fn cleans_active_segment(fixture: &mut Stage) -> bool {
+fn cleans_active_segment(fixture: &mut Fixture) -> bool {
     versions_left(fixture) == 1
 }
 
-fn versions_left(fixture: &mut Stage) -> usize {
+fn versions_left(fixture: &mut Fixture) -> usize {
     for days in -4..0 {
         write(fixture, TOPIC, days, "key", Some(&[b'.'; 1000]));
     }
@@ -143,8 +145,7 @@ fn versions_left(fixture: &mut Stage) -> usize {
     keys(fixture).len()
 }
 
-// RENAME forgets_tombstones removes_tombstones
-fn forgets_tombstones(fixture: &mut Stage) -> bool {
+fn removes_tombstones(fixture: &mut Fixture) -> bool {
     write(fixture, TOPIC, -9, "gone", Some(b"value"));
     write(fixture, TOPIC, -8, "gone", None);
     for days in -7..-4 {
@@ -158,8 +159,7 @@ fn forgets_tombstones(fixture: &mut Stage) -> bool {
 }
 
 /// Writes eight keys to eight segments. Returns the cleaner's checkpoint offset after five seconds.
-// RENAME cleaned_of_eight cleaned_offset_of_eight_keys
-fn cleaned_of_eight(fixture: &mut Stage) -> i64 {
+fn cleaned_offset_of_eight_keys(fixture: &mut Fixture) -> i64 {
     for days in -8..0 {
         write(fixture, TOPIC, days, &days.to_string(), Some(&[b'.'; 1000]));
     }
@@ -170,11 +170,11 @@ fn cleaned_of_eight(fixture: &mut Stage) -> i64 {
         let line = text.lines().find_map(|line| line.strip_prefix("orders 0 "));
         line.and_then(|offset| offset.parse().ok())
     };
-    fixture.disk().look_at(path, cleaned).flatten().unwrap_or(0)
+    fixture.disk().inspect(path, cleaned).flatten().unwrap_or(0)
 }
 
-fn cleans_two_topics_at_once(fixture: &mut Stage) -> bool {
-    fixture.create("second", 1, &[]);
+fn cleans_two_topics_at_once(fixture: &mut Fixture) -> bool {
+    fixture.create_topic("second", 1, &[]);
     for topic in [TOPIC, "second"] {
         for days in -4..0 {
             write(fixture, topic, days, "key", Some(&[b'.'; 1000]));

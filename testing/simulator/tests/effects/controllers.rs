@@ -10,16 +10,14 @@ use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use settings::{BrokerConfig, Properties};
 use types::{BrokerId, Uuid};
 
-use crate::stage::{Given, Layout, Stage};
+use crate::fixture::{ConfigSource, Fixture, Layout};
 
 const METADATA: &str = "/data/__cluster_metadata-0";
 
 /// Runs until the condition holds and returns the elapsed milliseconds. Panics after a minute.
-// RENAME until run_until
-// RENAME is_so condition
-fn until(fixture: &mut Stage, is_so: impl Fn(&Stage) -> bool) -> u64 {
+fn run_until(fixture: &mut Fixture, condition: impl Fn(&Fixture) -> bool) -> u64 {
     for waited in 0..6000 {
-        if is_so(fixture) {
+        if condition(fixture) {
             return waited * 10;
         }
         fixture.run(10);
@@ -30,15 +28,15 @@ fn until(fixture: &mut Stage, is_so: impl Fn(&Stage) -> bool) -> u64 {
 #[test]
 fn unresponsive_active_controller_is_replaced_after_fetch_timeout() {
     let failover_ms = |line: &str| {
-        let mut fixture = Stage::running(Layout::Combined(3), line);
+        let mut fixture = Fixture::running(Layout::Combined(3), line);
         fixture.run(2000);
-        let old = fixture.active().expect("an active controller");
+        let old = fixture.active_controller().expect("an active controller");
         let process = fixture.cluster.process(old);
         fixture
             .cluster
             .simulation
             .pause(process, Duration::from_secs(60));
-        until(&mut fixture, |fixture| {
+        run_until(&mut fixture, |fixture| {
             let mut others = (0..3).filter(|member| *member != old);
             others.any(|it| {
                 fixture
@@ -60,12 +58,12 @@ fn candidate_without_responses_retries_after_election_timeout() {
     let count_attempts = |line: &str| {
         // Prevents retries within one election.
         let once = "controller.quorum.retry.backoff.ms=60000\n";
-        let mut fixture = Stage::running(Layout::Combined(3), &format!("{once}{line}"));
+        let mut fixture = Fixture::running(Layout::Combined(3), &format!("{once}{line}"));
         fixture.run(2000);
         for gone in [1, 2] {
             fixture.cluster.crash(gone, Crash::Process);
         }
-        fixture.happens(30_000, &["n1/controller dials"])
+        fixture.count_events(30_000, &["n1/controller dials"])
     };
     let (by_default, rarely) = (
         count_attempts(""),
@@ -96,12 +94,12 @@ fn election_backoff_max_is_read_from_config() {
 #[test]
 fn controller_backs_off_before_reconnecting_to_voter() {
     let dials = |line: &str| {
-        let mut fixture = Stage::running(Layout::Combined(3), line);
+        let mut fixture = Fixture::running(Layout::Combined(3), line);
         fixture.run(2000);
         for gone in [1, 2] {
             fixture.cluster.crash(gone, Crash::Process);
         }
-        fixture.happens(10_000, &["n1/controller dials"])
+        fixture.count_events(10_000, &["n1/controller dials"])
     };
     let (by_default, rarely) = (
         dials(""),
@@ -112,15 +110,14 @@ fn controller_backs_off_before_reconnecting_to_voter() {
 
 /// Creates topics for ten seconds, and returns the number of metadata log files with the given
 /// suffix.
-// RENAME end suffix
-fn metadata_files(line: &str, end: &str) -> usize {
-    let mut fixture = Stage::running(Layout::Combined(1), line);
+fn metadata_files(line: &str, suffix: &str) -> usize {
+    let mut fixture = Fixture::running(Layout::Combined(1), line);
     for number in 0..20 {
-        fixture.create(&format!("topic-{number}"), 1, &[]);
+        fixture.create_topic(&format!("topic-{number}"), 1, &[]);
         fixture.run(500);
     }
     let files = fixture.disk().files_below(Path::new(METADATA));
-    files.iter().filter(|path| path.ends_with(end)).count()
+    files.iter().filter(|path| path.ends_with(suffix)).count()
 }
 
 #[test]
@@ -142,10 +139,13 @@ fn metadata_segment_rolls_by_time_or_size() {
     // Writes 9 MB of metadata, with snapshots disabled so that no segment is deleted.
     let no_snapshots = "metadata.log.max.record.bytes.between.snapshots=1000000000\n";
     for (line, segments) in [("", 1), ("metadata.log.segment.bytes=8388608\n", 2)] {
-        let mut fixture = Stage::running(Layout::Combined(1), &format!("{no_snapshots}{line}"));
+        let mut fixture = Fixture::running(Layout::Combined(1), &format!("{no_snapshots}{line}"));
         let value = "x".repeat(30_000);
         for _ in 0..300 {
-            fixture.give(&Given::AllBrokers("my.plugin.key".into(), value.clone()));
+            fixture.apply(&ConfigSource::AllBrokers(
+                "my.plugin.key".into(),
+                value.clone(),
+            ));
         }
         let files = fixture.disk().files_below(Path::new(METADATA));
         let logs = files.iter().filter(|path| path.ends_with(".log"));
@@ -161,10 +161,10 @@ enum Failure {
 
 /// Crashes or pauses a broker, and returns the milliseconds until it is fenced.
 fn fenced_after(layout: Layout, lines: &str, failure: Failure) -> u64 {
-    let mut fixture = Stage::running(layout, lines);
+    let mut fixture = Fixture::running(layout, lines);
     fixture.run(2000);
-    let active = fixture.active().expect("an active controller");
-    let brokers = fixture.first..fixture.cluster.len();
+    let active = fixture.active_controller().expect("an active controller");
+    let brokers = fixture.first_broker..fixture.cluster.len();
     let victim = brokers
         .clone()
         .find(|it| *it != active)
@@ -178,7 +178,7 @@ fn fenced_after(layout: Layout, lines: &str, failure: Failure) -> u64 {
         Failure::Crash => fixture.cluster.crash(victim, Crash::Process),
     }
     let id = BrokerId(i32::try_from(victim).expect("a small number") + 1);
-    until(&mut fixture, |fixture| {
+    run_until(&mut fixture, |fixture| {
         let controller = fixture.cluster.controller(active).expect("a running node");
         controller
             .image()
@@ -208,11 +208,12 @@ fn paused_broker_is_fenced_after_session_and_killed_broker_at_once() {
 #[test]
 fn broker_sends_heartbeats_at_configured_interval() {
     for (line, expected) in [("", 20), ("broker.heartbeat.interval.ms=1000\n", 10)] {
-        let mut fixture = Stage::with_replicas(Layout::Separate(1), 1, line, &Given::Nowhere);
+        let mut fixture =
+            Fixture::with_replicas(Layout::Separate(1), 1, line, &ConfigSource::Unset);
         fixture.run(2000);
-        let before = fixture.seen.requests::<BrokerHeartbeatRequest>(0).len();
+        let before = fixture.recorded.requests::<BrokerHeartbeatRequest>(0).len();
         fixture.run(10_000);
-        let sent = fixture.seen.requests::<BrokerHeartbeatRequest>(0).len() - before;
+        let sent = fixture.recorded.requests::<BrokerHeartbeatRequest>(0).len() - before;
         assert!(sent.abs_diff(expected) <= 2, "{line}: {sent}");
     }
 }

@@ -10,30 +10,31 @@ use protocol::messages::alter_partition_reassignments::{
 use records::BatchBuilder;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS, record};
+use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, record};
 use crate::test_client::{delete_topic_request, single_batch_fetch};
 
 /// Runs the retention check every 100 ms, starting right after startup.
-// RENAME OFTEN FREQUENT_RETENTION_CHECKS
-const OFTEN: &str = "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
+const FREQUENT_RETENTION_CHECKS: &str =
+    "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
 
 #[test]
 fn producer_id_expiration_applies_from_every_level() {
     let key = "producer.id.expiration.ms";
     let gap = ErrorCode::OutOfOrderSequenceNumber.code();
-    let mut sources = vec![(Given::Nowhere, gap)];
+    let mut sources = vec![(ConfigSource::Unset, gap)];
     sources.extend(
-        Given::to_brokers(key, "1000")
+        ConfigSource::for_broker_setting(key, "1000")
             .into_iter()
             .map(|source| (source, 0)),
     );
     for (source, error) in sources {
         let stamped = "log.message.timestamp.type=LogAppendTime\n";
-        let mut fixture = Stage::with(&format!("{OFTEN}{stamped}"), &source);
+        let mut fixture =
+            Fixture::single_node(&format!("{FREQUENT_RETENTION_CHECKS}{stamped}"), &source);
         let mut write = |sequence| {
             let builder = BatchBuilder::new(Offset::ZERO);
             let mut builder = builder.producer(ProducerId(7), ProducerEpoch(0), sequence);
-            builder.append(Timestamp(WALL_MS), Some(b"key"), Some(b"value"), &[]);
+            builder.append(Timestamp(START_TIME_MS), Some(b"key"), Some(b"value"), &[]);
             let response = fixture.produce(TOPIC, builder.build());
             fixture.run(5000);
             response.error_code
@@ -45,8 +46,7 @@ fn producer_id_expiration_applies_from_every_level() {
 }
 
 /// Returns whether the first record can be fetched.
-// RENAME reads can_fetch
-fn reads(fixture: &mut Stage) -> bool {
+fn can_fetch(fixture: &mut Fixture) -> bool {
     fixture.send(12, &single_batch_fetch(TOPIC, 0, 0)).responses[0].partitions[0].error_code == 0
 }
 
@@ -56,24 +56,25 @@ fn scrubber_uses_configured_interval_and_rate() {
     let slowly = "highwater.scrub.interval.ms=4000\nhighwater.scrub.bytes.per.second=1\n";
     for (lines, is_found) in [("", false), (often, true), (slowly, false)] {
         let flushed = format!("log.flush.interval.messages=1\n{lines}");
-        let mut fixture = Stage::with(&flushed, &Given::Nowhere);
+        let mut fixture = Fixture::single_node(&flushed, &ConfigSource::Unset);
         assert!(fixture.write(0, 100_000) && fixture.write(0, 10));
         fixture.run(10_000);
         let log = format!("/data/{TOPIC}-0/00000000000000000000.log");
         let disk = fixture.disk();
         disk.flip_bit(Path::new(&log), 1000, 0).expect("a byte");
         fixture.run(10_000);
-        assert_eq!(reads(&mut fixture), !is_found, "{lines}");
+        assert_eq!(can_fetch(&mut fixture), !is_found, "{lines}");
     }
 }
 
 #[test]
 fn stray_log_is_kept_for_configured_retention() {
     for (line, is_kept) in [("", true), ("highwater.stray.retention.ms=1000\n", false)] {
-        let lines = format!("{OFTEN}{line}");
-        let mut fixture = Stage::with_replicas(Layout::Separate(2), 2, &lines, &Given::Nowhere);
+        let lines = format!("{FREQUENT_RETENTION_CHECKS}{line}");
+        let mut fixture =
+            Fixture::with_replicas(Layout::Separate(2), 2, &lines, &ConfigSource::Unset);
         assert!(fixture.write(0, 10));
-        let away = fixture.first + 1;
+        let away = fixture.first_broker + 1;
         fixture.cluster.crash(away, Crash::Process);
         fixture.run(5000);
         let request = AlterPartitionReassignmentsRequest {
@@ -104,11 +105,11 @@ fn stray_log_is_kept_for_configured_retention() {
 #[test]
 fn open_log_files_stay_below_configured_limit() {
     let open = |line: &str| {
-        let mut fixture = Stage::running(Layout::Combined(1), line);
+        let mut fixture = Fixture::running(Layout::Combined(1), line);
         for number in 0..150 {
             let name = format!("topic-{number}");
-            fixture.create(&name, 1, &[]);
-            let response = fixture.produce(&name, record(WALL_MS, b"value"));
+            fixture.create_topic(&name, 1, &[]);
+            let response = fixture.produce(&name, record(START_TIME_MS, b"value"));
             assert_eq!(response.error_code, 0);
         }
         fixture.disk().open_files()
@@ -119,7 +120,8 @@ fn open_log_files_stay_below_configured_limit() {
 
 #[test]
 fn deleted_topic_is_removed_after_delay_without_retention_check() {
-    let mut fixture = Stage::with("log.segment.delete.delay.ms=2000\n", &Given::Nowhere);
+    let mut fixture =
+        Fixture::single_node("log.segment.delete.delay.ms=2000\n", &ConfigSource::Unset);
     assert!(fixture.write(0, 10));
     assert_eq!(
         fixture.send(6, &delete_topic_request(TOPIC)).responses[0].error_code,

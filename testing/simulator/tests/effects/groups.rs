@@ -13,31 +13,31 @@ use protocol::messages::offset_commit::{
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
 use records::{Batch, Compression};
 
-use crate::stage::{Given, Layout, Stage, TOPIC};
+use crate::fixture::{ConfigSource, Fixture, Layout, TOPIC};
 use crate::test_client::start_request;
 
 const GROUP: &str = "billing";
 const OFFSETS: &str = "offsets.topic.num.partitions=1\n";
 
 /// Starts a broker and waits until it coordinates the group.
-fn coordinator(properties: &str) -> Stage {
+fn coordinator(properties: &str) -> Fixture {
     let properties = format!("{OFFSETS}{properties}");
-    let mut fixture = Stage::with(&properties, &Given::Nowhere);
-    find(&mut fixture);
+    let mut fixture = Fixture::single_node(&properties, &ConfigSource::Unset);
+    find_coordinator(&mut fixture);
     fixture
 }
 
 /// Finds the coordinator, which creates `__consumer_offsets`, and waits until it has loaded its
 /// groups.
-// RENAME find find_coordinator
-fn find(fixture: &mut Stage) -> i32 {
+fn find_coordinator(fixture: &mut Fixture) -> i32 {
     let request = FindCoordinatorRequest {
         key: GROUP.into(),
         ..FindCoordinatorRequest::default()
     };
     for _ in 0..100 {
         let found = fixture.send(3, &request);
-        if found.error_code == 0 && (committed(fixture).0 == 0 || found.node_id != own_id(fixture))
+        if found.error_code == 0
+            && (fetch_committed_offset(fixture).0 == 0 || found.node_id != own_id(fixture))
         {
             return found.node_id;
         }
@@ -46,12 +46,11 @@ fn find(fixture: &mut Stage) -> i32 {
     panic!("there is no coordinator");
 }
 
-fn own_id(fixture: &Stage) -> i32 {
-    i32::try_from(fixture.first).expect("a small number") + 1
+fn own_id(fixture: &Fixture) -> i32 {
+    i32::try_from(fixture.first_broker).expect("a small number") + 1
 }
 
-// RENAME member join_request
-fn member(session_timeout_ms: i32) -> JoinGroupRequest {
+fn join_request(session_timeout_ms: i32) -> JoinGroupRequest {
     JoinGroupRequest {
         group_id: GROUP.into(),
         session_timeout_ms,
@@ -65,13 +64,12 @@ fn member(session_timeout_ms: i32) -> JoinGroupRequest {
     }
 }
 
-fn join(fixture: &mut Stage, session_timeout_ms: i32) -> JoinGroupResponse {
+fn join(fixture: &mut Fixture, session_timeout_ms: i32) -> JoinGroupResponse {
     // Later versions require a second request with the assigned member ID.
-    fixture.send(3, &member(session_timeout_ms))
+    fixture.send(3, &join_request(session_timeout_ms))
 }
 
-// RENAME commitment commit_request
-fn commitment(metadata: &str) -> OffsetCommitRequest {
+fn commit_request(metadata: &str) -> OffsetCommitRequest {
     OffsetCommitRequest {
         group_id: GROUP.into(),
         generation_id_or_member_epoch: -1,
@@ -91,14 +89,13 @@ fn commitment(metadata: &str) -> OffsetCommitRequest {
 }
 
 /// Commits an offset and returns the error code.
-fn commit(fixture: &mut Stage, metadata: &str) -> i16 {
-    let response = fixture.send(8, &commitment(metadata));
+fn commit(fixture: &mut Fixture, metadata: &str) -> i16 {
+    let response = fixture.send(8, &commit_request(metadata));
     response.topics[0].partitions[0].error_code
 }
 
 /// Returns the error code and the committed offset, which is -1 if there is none.
-// RENAME committed fetch_committed_offset
-fn committed(fixture: &mut Stage) -> (i16, i64) {
+fn fetch_committed_offset(fixture: &mut Fixture) -> (i16, i64) {
     let request = OffsetFetchRequest {
         group_id: GROUP.into(),
         topics: Some(vec![OffsetFetchRequestTopic {
@@ -125,8 +122,8 @@ fn join_is_rejected_outside_session_timeout_and_size_limits() {
         ("group.max.size=1", 10_000, full),
     ] {
         let mut fixture = coordinator(&format!("group.initial.rebalance.delay.ms=0\n{line}\n"));
-        let at = (fixture.first, 9092);
-        let first = start_request(&mut fixture.cluster, at, 3, &member(timeout_ms));
+        let at = (fixture.first_broker, 9092);
+        let first = start_request(&mut fixture.cluster, at, 3, &join_request(timeout_ms));
         fixture.run(100);
         let response = match second {
             0 => first.wait::<JoinGroupRequest>(&mut fixture.cluster),
@@ -190,9 +187,9 @@ fn offsets_of_empty_group_expire_at_retention_check() {
         let mut fixture = coordinator(&lines);
         assert_eq!(commit(&mut fixture, ""), 0);
         fixture.run(50_000);
-        assert_eq!(committed(&mut fixture), (0, 7));
+        assert_eq!(fetch_committed_offset(&mut fixture), (0, 7));
         fixture.run(30_000);
-        assert_eq!(committed(&mut fixture), (0, offset), "{lines}");
+        assert_eq!(fetch_committed_offset(&mut fixture), (0, offset), "{lines}");
     }
 }
 
@@ -206,7 +203,7 @@ fn coordinator_loads_offsets_in_chunks_of_load_buffer_size() {
         assert!(fixture.cluster.stop(0, Duration::from_secs(30)));
         fixture.cluster.start(0).expect("the node restarts");
         let began = fixture.cluster.simulation.now();
-        while committed(&mut fixture).1 != 7 {
+        while fetch_committed_offset(&mut fixture).1 != 7 {
             fixture.run(1);
         }
         fixture.cluster.simulation.now().since(began)
@@ -226,11 +223,11 @@ fn offset_commit_times_out_waiting_for_replicas() {
                    controlled.shutdown.enable=false\noffsets.topic.replication.factor=2\n";
     for (line, limit_ms) in [("", 5000), ("offsets.commit.timeout.ms=1500\n", 1500)] {
         let properties = format!("{OFFSETS}{long_timeouts}{line}");
-        let mut fixture = Stage::running(Layout::Separate(2), &properties);
-        fixture.create(TOPIC, 1, &[]);
-        let leader = usize::try_from(find(&mut fixture)).expect("a broker") - 1;
+        let mut fixture = Fixture::running(Layout::Separate(2), &properties);
+        fixture.create_topic(TOPIC, 1, &[]);
+        let leader = usize::try_from(find_coordinator(&mut fixture)).expect("a broker") - 1;
         fixture.run(2000);
-        fixture.first = leader;
+        fixture.first_broker = leader;
         let follower = fixture.cluster.process(3 - leader);
         fixture
             .cluster

@@ -13,9 +13,12 @@ use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::init_producer_id::InitProducerIdResponse;
 use protocol::messages::list_transactions::ListTransactionsRequest;
 
-use crate::stage::{Layout, Stage, TOPIC, WALL_MS};
+use crate::fixture::{Fixture, Layout, START_TIME_MS, TOPIC};
 use crate::test_client::{send_request, single_batch_fetch};
-use crate::transactions::{ID, STATE, begin, coordinating, init, produce_request, state, write};
+use crate::transactions::{
+    SINGLE_STATE_PARTITION, TRANSACTIONAL_ID, begin_transaction, init_producer, produce_request,
+    state, wait_for_coordinator, write,
+};
 
 /// Verification is disabled, so that a test can open a transaction without its coordinator.
 const PROPERTIES: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
@@ -29,7 +32,7 @@ const DETECTION_MS: u64 = 80_000;
 /// An ACL resource type and name.
 type Resource = (i8, &'static str);
 const CLUSTER: Resource = (4, "kafka-cluster");
-const HIDDEN_RESOURCES: [Resource; 2] = [(5, ID), (2, TOPIC)];
+const HIDDEN_RESOURCES: [Resource; 2] = [(5, TRANSACTIONAL_ID), (2, TOPIC)];
 const DESCRIBE: i8 = 8;
 const CLUSTER_ACTION: i8 = 9;
 
@@ -42,30 +45,33 @@ enum Outcome {
 
 /// Starts a cluster whose first broker is the coordinator and whose second broker leads the test
 /// topic.
-fn cluster() -> Stage {
-    let mut fixture = Stage::running(Layout::Separate(2), &format!("{STATE}{PROPERTIES}"));
-    fixture.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
-    fixture.create(OTHER_TOPIC, 1, &[]);
-    at_leader(&mut fixture, |fixture| fixture.create(TOPIC, 1, &[]));
+fn cluster() -> Fixture {
+    let mut fixture = Fixture::running(
+        Layout::Separate(2),
+        &format!("{SINGLE_STATE_PARTITION}{PROPERTIES}"),
+    );
+    fixture.create_topic("__transaction_state", 1, &[("cleanup.policy", "compact")]);
+    fixture.create_topic(OTHER_TOPIC, 1, &[]);
+    at_leader(&mut fixture, |fixture| fixture.create_topic(TOPIC, 1, &[]));
     fixture.run(1000);
-    coordinating(fixture)
+    wait_for_coordinator(fixture)
 }
 
-fn at_leader(fixture: &mut Stage, action: impl FnOnce(&mut Stage)) {
-    fixture.first += 1;
+fn at_leader(fixture: &mut Fixture, action: impl FnOnce(&mut Fixture)) {
+    fixture.first_broker += 1;
     action(fixture);
-    fixture.first -= 1;
+    fixture.first_broker -= 1;
 }
 
-fn write_record(fixture: &mut Stage, producer: &InitProducerIdResponse) {
+fn write_record(fixture: &mut Fixture, producer: &InitProducerIdResponse) {
     let producer = (producer.producer_id, producer.producer_epoch);
     at_leader(fixture, |fixture| {
-        assert_eq!(write(fixture, 9, producer, WALL_MS), 0);
+        assert_eq!(write(fixture, 9, producer, START_TIME_MS), 0);
     });
 }
 
 /// Denies one operation on a resource to all principals, and allows all others.
-fn deny(fixture: &mut Stage, operation: i8, (resource_type, name): Resource) {
+fn deny(fixture: &mut Fixture, operation: i8, (resource_type, name): Resource) {
     let (all, deny, allow) = (2, 2, 3);
     let acl = |operation, permission_type| AclCreation {
         resource_type,
@@ -82,9 +88,9 @@ fn deny(fixture: &mut Stage, operation: i8, (resource_type, name): Resource) {
     fixture.run(1000);
 }
 
-fn add_other_topic(fixture: &mut Stage, producer: &InitProducerIdResponse) {
+fn add_other_topic(fixture: &mut Fixture, producer: &InitProducerIdResponse) {
     let request = AddPartitionsToTxnRequest {
-        v3_and_below_transactional_id: ID.into(),
+        v3_and_below_transactional_id: TRANSACTIONAL_ID.into(),
         v3_and_below_producer_id: producer.producer_id,
         v3_and_below_producer_epoch: producer.producer_epoch,
         v3_and_below_topics: vec![AddPartitionsToTxnTopic {
@@ -98,9 +104,9 @@ fn add_other_topic(fixture: &mut Stage, producer: &InitProducerIdResponse) {
 }
 
 /// Version 5 of the request bumps the producer epoch; earlier versions do not.
-fn commit(fixture: &mut Stage, version: i16, producer: &InitProducerIdResponse) {
+fn commit(fixture: &mut Fixture, version: i16, producer: &InitProducerIdResponse) {
     let request = EndTxnRequest {
-        transactional_id: ID.into(),
+        transactional_id: TRANSACTIONAL_ID.into(),
         producer_id: producer.producer_id,
         producer_epoch: producer.producer_epoch,
         committed: true,
@@ -109,15 +115,15 @@ fn commit(fixture: &mut Stage, version: i16, producer: &InitProducerIdResponse) 
 }
 
 /// Gives the leader time to end the first transaction in the test topic, and returns its outcome.
-fn outcome(fixture: &mut Stage) -> Outcome {
+fn outcome(fixture: &mut Fixture) -> Outcome {
     fixture.run(DETECTION_MS);
     current_outcome(fixture)
 }
 
-fn current_outcome(fixture: &mut Stage) -> Outcome {
+fn current_outcome(fixture: &mut Fixture) -> Outcome {
     let mut request = single_batch_fetch(TOPIC, 0, 0);
     request.isolation_level = 1;
-    let response = send_request(&mut fixture.cluster, fixture.first + 1, 12, &request);
+    let response = send_request(&mut fixture.cluster, fixture.first_broker + 1, 12, &request);
     let partition = &response.responses[0].partitions[0];
     assert_eq!(partition.error_code, 0);
     let aborted = partition.aborted_transactions.iter().flatten().count();
@@ -132,7 +138,7 @@ fn current_outcome(fixture: &mut Stage) -> Outcome {
 fn open_transaction_survives_when_brokers_lack_describe_permission() {
     for resource in HIDDEN_RESOURCES {
         let mut fixture = cluster();
-        let producer = begin(&mut fixture, TIMEOUT_MS);
+        let producer = begin_transaction(&mut fixture, TIMEOUT_MS);
         write_record(&mut fixture, &producer);
         deny(&mut fixture, DESCRIBE, resource);
         assert_eq!(outcome(&mut fixture), Outcome::Open, "{resource:?}");
@@ -145,7 +151,7 @@ fn open_transaction_survives_when_brokers_lack_describe_permission() {
 fn hanging_transaction_is_aborted_when_brokers_lack_describe_permission() {
     for resource in HIDDEN_RESOURCES {
         let mut fixture = cluster();
-        let producer = init(&mut fixture, TIMEOUT_MS);
+        let producer = init_producer(&mut fixture, TIMEOUT_MS);
         write_record(&mut fixture, &producer);
         add_other_topic(&mut fixture, &producer);
         deny(&mut fixture, DESCRIBE, resource);
@@ -156,7 +162,7 @@ fn hanging_transaction_is_aborted_when_brokers_lack_describe_permission() {
 #[test]
 fn transaction_of_unknown_producer_is_aborted() {
     let mut fixture = cluster();
-    let mut producer = init(&mut fixture, TIMEOUT_MS);
+    let mut producer = init_producer(&mut fixture, TIMEOUT_MS);
     producer.producer_id += 1;
     write_record(&mut fixture, &producer);
     assert_eq!(outcome(&mut fixture), Outcome::Aborted);
@@ -166,14 +172,14 @@ fn transaction_of_unknown_producer_is_aborted() {
 fn unfiltered_lookup_requires_cluster_action() {
     let unfiltered = "__highwater_unfiltered";
     let mut fixture = cluster();
-    begin(&mut fixture, TIMEOUT_MS);
+    begin_transaction(&mut fixture, TIMEOUT_MS);
     deny(&mut fixture, DESCRIBE, HIDDEN_RESOURCES[0]);
     let list = ListTransactionsRequest {
         state_filters: vec![unfiltered.into(), "Ongoing".into()],
         ..ListTransactionsRequest::default()
     };
     let describe = DescribeTransactionsRequest {
-        transactional_ids: vec![ID.into(), unfiltered.into()],
+        transactional_ids: vec![TRANSACTIONAL_ID.into(), unfiltered.into()],
     };
     let denied = ErrorCode::TransactionalIdAuthorizationFailed.code();
     assert_eq!(
@@ -197,14 +203,14 @@ fn unfiltered_lookup_requires_cluster_action() {
 
 #[test]
 fn transaction_stays_open_if_producer_writes_during_lookup() {
-    let lookups = |fixture: &Stage| {
-        let seen = &fixture.seen;
-        seen.requests::<ListTransactionsRequest>(fixture.first)
+    let lookups = |fixture: &Fixture| {
+        let seen = &fixture.recorded;
+        seen.requests::<ListTransactionsRequest>(fixture.first_broker)
             .len()
     };
     for (writes, expected) in [(false, Outcome::Aborted), (true, Outcome::Open)] {
         let mut fixture = cluster();
-        let producer = init(&mut fixture, TIMEOUT_MS);
+        let producer = init_producer(&mut fixture, TIMEOUT_MS);
         write_record(&mut fixture, &producer);
         while lookups(&fixture) == 0 {
             fixture.run(50);
@@ -212,14 +218,15 @@ fn transaction_stays_open_if_producer_writes_during_lookup() {
         // Lookups are ten seconds apart. The second one decides, and finds the coordinator paused
         // for less than its session timeout.
         fixture.run(9800);
-        let coordinator = fixture.cluster.process(fixture.first);
+        let coordinator = fixture.cluster.process(fixture.first_broker);
         let pause = Duration::from_millis(500);
         fixture.cluster.simulation.pause(coordinator, pause);
         fixture.run(300);
         if writes {
             let producer = (producer.producer_id, producer.producer_epoch);
-            let request = produce_request(producer, 1, WALL_MS);
-            let response = send_request(&mut fixture.cluster, fixture.first + 1, 9, &request);
+            let request = produce_request(producer, 1, START_TIME_MS);
+            let response =
+                send_request(&mut fixture.cluster, fixture.first_broker + 1, 9, &request);
             assert_eq!(response.responses[0].partition_responses[0].base_offset, 1);
         }
         assert_eq!(lookups(&fixture), 1);
@@ -231,9 +238,9 @@ fn transaction_stays_open_if_producer_writes_during_lookup() {
 #[test]
 fn commit_of_restarted_producer_does_not_commit_hanging_transaction() {
     let mut fixture = cluster();
-    let producer = init(&mut fixture, TIMEOUT_MS);
+    let producer = init_producer(&mut fixture, TIMEOUT_MS);
     write_record(&mut fixture, &producer);
-    let restarted = init(&mut fixture, TIMEOUT_MS);
+    let restarted = init_producer(&mut fixture, TIMEOUT_MS);
     add_other_topic(&mut fixture, &restarted);
     commit(&mut fixture, 3, &restarted);
     assert_eq!(outcome(&mut fixture), Outcome::Aborted);
@@ -242,9 +249,9 @@ fn commit_of_restarted_producer_does_not_commit_hanging_transaction() {
 #[test]
 fn hanging_transaction_is_aborted_before_later_epoch_commits() {
     let mut fixture = cluster();
-    let producer = init(&mut fixture, TIMEOUT_MS);
+    let producer = init_producer(&mut fixture, TIMEOUT_MS);
     write_record(&mut fixture, &producer);
-    let restarted = begin(&mut fixture, TIMEOUT_MS);
+    let restarted = begin_transaction(&mut fixture, TIMEOUT_MS);
     fixture.run(DETECTION_MS);
     commit(&mut fixture, 3, &restarted);
     assert_eq!(outcome(&mut fixture), Outcome::Aborted);
@@ -253,7 +260,7 @@ fn hanging_transaction_is_aborted_before_later_epoch_commits() {
 #[test]
 fn hanging_transaction_is_committed_if_commit_bumped_epoch() {
     let mut fixture = cluster();
-    let producer = init(&mut fixture, TIMEOUT_MS);
+    let producer = init_producer(&mut fixture, TIMEOUT_MS);
     write_record(&mut fixture, &producer);
     add_other_topic(&mut fixture, &producer);
     commit(&mut fixture, 5, &producer);

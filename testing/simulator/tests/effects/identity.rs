@@ -5,13 +5,12 @@ use std::path::Path;
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataResponse};
 
-use crate::stage::{Layout, Stage, TOPIC};
+use crate::fixture::{Fixture, Layout, TOPIC};
 use crate::test_client::start_request;
 
 /// Starts a single node with `properties` as its entire configuration.
-// RENAME alone start_single_node
-fn alone(properties: &str) -> Stage {
-    let mut fixture = Stage::new(Layout::Combined(1), "");
+fn start_single_node(properties: &str) -> Fixture {
+    let mut fixture = Fixture::new(Layout::Combined(1), "");
     fixture.cluster.replace_properties(0, properties);
     fixture.cluster.start(0).expect("the node starts");
     fixture.run(3000);
@@ -19,9 +18,8 @@ fn alone(properties: &str) -> Stage {
 }
 
 /// Returns the Metadata response of the first broker's listener on `port`.
-// RENAME described request_metadata
-fn described(fixture: &mut Stage, port: u16) -> MetadataResponse {
-    let at = (fixture.first, port);
+fn request_metadata(fixture: &mut Fixture, port: u16) -> MetadataResponse {
+    let at = (fixture.first_broker, port);
     let pending = start_request(&mut fixture.cluster, at, 12, &MetadataRequest::default());
     pending.wait::<MetadataRequest>(&mut fixture.cluster)
 }
@@ -32,8 +30,8 @@ const LISTENERS: &str = "log.dirs=/data\nlisteners=PLAINTEXT://n1:9092,CONTROLLE
 #[test]
 fn broker_uses_configured_id_and_rack() {
     for (line, id) in [("", 1), ("node.id=7\n", 7), ("broker.id=8\n", 8)] {
-        let mut fixture = alone(&format!("{LISTENERS}{line}broker.rack=east\n"));
-        let response = described(&mut fixture, 9092);
+        let mut fixture = start_single_node(&format!("{LISTENERS}{line}broker.rack=east\n"));
+        let response = request_metadata(&mut fixture, 9092);
         let broker = &response.brokers[0];
         assert_eq!((broker.node_id, broker.rack.as_deref()), (id, Some("east")));
     }
@@ -41,14 +39,14 @@ fn broker_uses_configured_id_and_rack() {
 
 #[test]
 fn node_runs_configured_roles() {
-    let separate = Stage::running(Layout::Separate(1), "");
+    let separate = Fixture::running(Layout::Separate(1), "");
     let (controller, broker) = (0, 1);
     assert!(separate.cluster.broker(controller).is_none());
     assert!(separate.cluster.controller(controller).is_some());
     assert!(separate.cluster.broker(broker).is_some());
     assert!(separate.cluster.controller(broker).is_none());
     // Without `process.roles`, a node has both roles.
-    let both = alone(LISTENERS);
+    let both = start_single_node(LISTENERS);
     assert!(both.cluster.broker(0).is_some() && both.cluster.controller(0).is_some());
 }
 
@@ -59,9 +57,9 @@ fn metadata_advertises_address_of_request_listener() {
                  listener.security.protocol.map=CLIENTS:PLAINTEXT,BROKERS:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
                  inter.broker.listener.name=BROKERS\n\
                  advertised.listeners=CLIENTS://example.com:19092,BROKERS://n1:9094\n";
-    let mut fixture = alone(lines);
+    let mut fixture = start_single_node(lines);
     for (port, host, advertised) in [(9092, "example.com", 19092), (9094, "n1", 9094)] {
-        let response = described(&mut fixture, port);
+        let response = request_metadata(&mut fixture, port);
         let broker = &response.brokers[0];
         assert_eq!((broker.host.as_str(), broker.port), (host, advertised));
     }
@@ -83,16 +81,16 @@ fn replication_uses_configured_inter_broker_listener() {
         // Without a listener name, the listener named after this protocol is used.
         ("security.inter.broker.protocol=SSL\n", 9094),
     ] {
-        let mut fixture = Stage::new(Layout::Separate(2), "");
+        let mut fixture = Fixture::new(Layout::Separate(2), "");
         for member in [1, 2] {
             fixture
                 .cluster
                 .replace_properties(member, &file(member, line));
         }
         fixture.start();
-        fixture.create(TOPIC, 2, &[]);
+        fixture.create_topic(TOPIC, 2, &[]);
         fixture.run(2000);
-        assert!(!fixture.seen.requests::<FetchRequest>(1).is_empty());
+        assert!(!fixture.recorded.requests::<FetchRequest>(1).is_empty());
         let dialled = format!("n3/broker dials n2:{port}");
         let mut lines = fixture.cluster.simulation.trace().lines().iter();
         assert!(lines.any(|line| line.contains(&dialled)), "{line}");
@@ -109,15 +107,15 @@ fn quorum_consists_of_configured_voters() {
         "controller.quorum.voters=5@n1:9093\n",
         "controller.quorum.bootstrap.servers=n1:9093\n",
     ] {
-        let mut fixture = alone(&format!("{own}{names}{quorum}"));
-        assert_eq!(fixture.active(), Some(0), "{quorum}");
-        assert_eq!(described(&mut fixture, 9092).brokers[0].node_id, 5);
+        let mut fixture = start_single_node(&format!("{own}{names}{quorum}"));
+        assert_eq!(fixture.active_controller(), Some(0), "{quorum}");
+        assert_eq!(request_metadata(&mut fixture, 9092).brokers[0].node_id, 5);
     }
     // With one of two voters missing, there is no majority.
-    let fixture = alone(&format!(
+    let fixture = start_single_node(&format!(
         "{own}{names}controller.quorum.voters=5@n1:9093,6@n2:9093\n"
     ));
-    assert_eq!(fixture.active(), None);
+    assert_eq!(fixture.active_controller(), None);
 }
 
 #[test]
@@ -128,8 +126,8 @@ fn logs_and_metadata_are_stored_in_configured_directories() {
         ("log.dir=/one\nlog.dirs=/two\n", "/two", "/two"),
         ("log.dirs=/two\nmetadata.log.dir=/three\n", "/two", "/three"),
     ] {
-        let mut fixture = alone(&format!("{listener}{lines}"));
-        fixture.create(TOPIC, 1, &[]);
+        let mut fixture = start_single_node(&format!("{listener}{lines}"));
+        fixture.create_topic(TOPIC, 1, &[]);
         assert!(fixture.write(0, 10));
         let has = |folder: &str| !fixture.disk().files_below(Path::new(folder)).is_empty();
         assert!(has(&format!("{logs}/{TOPIC}-0")), "{lines}");

@@ -6,11 +6,11 @@ use protocol::messages::describe_topic_partitions::{DescribeTopicPartitionsReque
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
 use records::Batch;
 
-use crate::stage::{Given, Layout, Stage, TOPIC};
+use crate::fixture::{ConfigSource, Fixture, Layout, TOPIC};
 use crate::test_client::start_request;
 
 /// Opens a fetch session and fetches up to 1 MiB from the start of the log.
-fn fetch(fixture: &mut Stage) -> FetchResponse {
+fn fetch(fixture: &mut Fixture) -> FetchResponse {
     let partition = FetchPartition {
         current_leader_epoch: -1,
         last_fetched_epoch: -1,
@@ -34,7 +34,7 @@ fn fetch(fixture: &mut Stage) -> FetchResponse {
 #[test]
 fn fetch_response_is_limited_by_fetch_max_bytes() {
     for (line, batches) in [("", 4), ("fetch.max.bytes=2500\n", 2)] {
-        let mut fixture = Stage::with(line, &Given::Nowhere);
+        let mut fixture = Fixture::single_node(line, &ConfigSource::Unset);
         for _ in 0..4 {
             assert!(fixture.write(0, 1000));
         }
@@ -50,7 +50,7 @@ fn fetch_response_is_limited_by_fetch_max_bytes() {
 fn fetch_session_is_not_created_without_cache_slots() {
     let key = "max.incremental.fetch.session.cache.slots";
     for (line, opens) in [(String::new(), true), (format!("{key}=0\n"), false)] {
-        let mut fixture = Stage::with(&line, &Given::Nowhere);
+        let mut fixture = Fixture::single_node(&line, &ConfigSource::Unset);
         assert!(fixture.write(0, 10));
         assert_eq!(fetch(&mut fixture).session_id != 0, opens, "{line}");
     }
@@ -59,7 +59,8 @@ fn fetch_session_is_not_created_without_cache_slots() {
 #[test]
 fn describe_topic_partitions_is_limited_by_partition_size_limit() {
     for (line, partitions) in [("", 5), ("max.request.partition.size.limit=2\n", 2)] {
-        let mut fixture = Stage::running(Layout::Combined(1), &format!("num.partitions=5\n{line}"));
+        let mut fixture =
+            Fixture::running(Layout::Combined(1), &format!("num.partitions=5\n{line}"));
         let request = CreateTopicsRequest {
             topics: vec![CreatableTopic {
                 name: TOPIC.into(),
@@ -85,7 +86,7 @@ fn describe_topic_partitions_is_limited_by_partition_size_limit() {
 #[test]
 fn forwarded_request_fails_after_request_timeout() {
     for (line, limit_ms) in [("", 30_000), ("request.timeout.ms=4000\n", 4000)] {
-        let mut fixture = Stage::running(Layout::Separate(1), line);
+        let mut fixture = Fixture::running(Layout::Separate(1), line);
         fixture.cluster.crash(0, Crash::Process);
         let request = CreateTopicsRequest {
             timeout_ms: 60_000,

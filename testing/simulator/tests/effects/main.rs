@@ -2,15 +2,11 @@
 //! `crates/base/settings/tests/effects/table.rs` maps the settings to these tests.
 
 mod audit;
-#[path = "../clusters/test_client.rs"]
-mod test_client;
-// RENAME changes dynamic_configs
-mod changes;
 mod compaction;
 mod controllers;
-// RENAME creating topic_creation
-mod creating;
 mod disks;
+mod dynamic_configs;
+mod fixture;
 mod groups;
 mod hanging_transactions;
 mod identity;
@@ -19,8 +15,9 @@ mod metadata_fetches;
 mod permissions;
 mod quotas;
 mod replication;
-// RENAME stage fixture
-mod stage;
+#[path = "../clusters/test_client.rs"]
+mod test_client;
+mod topic_creation;
 mod topics;
 mod transactions;
 mod zookeeper;

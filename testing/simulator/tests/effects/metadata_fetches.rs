@@ -6,7 +6,7 @@ use environment_sim::Crash;
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
 
-use crate::stage::{Layout, Stage};
+use crate::fixture::{Fixture, Layout};
 
 #[test]
 fn metadata_fetches_use_configured_max_bytes() {
@@ -14,9 +14,9 @@ fn metadata_fetches_use_configured_max_bytes() {
         ("", 1 << 20),
         ("controller.quorum.fetch.max.bytes=300\n", 300),
     ] {
-        let fixture = Stage::running(Layout::Combined(3), line);
-        let active = fixture.active().expect("an active controller");
-        let fetches = fixture.seen.requests::<FetchRequest>(active);
+        let fixture = Fixture::running(Layout::Combined(3), line);
+        let active = fixture.active_controller().expect("an active controller");
+        let fetches = fixture.recorded.requests::<FetchRequest>(active);
         // The broker of a combined node fetches without a replica id.
         let sizes: BTreeSet<_> = fetches
             .iter()
@@ -32,17 +32,21 @@ fn snapshot_fetches_use_configured_max_bytes() {
     let properties = "controller.quorum.fetch.snapshot.max.bytes=400\n\
                       metadata.log.max.record.bytes.between.snapshots=1000\n\
                       metadata.log.segment.ms=500\n";
-    let mut fixture = Stage::running(Layout::Combined(3), properties);
-    let late = if fixture.active() == Some(2) { 1 } else { 2 };
+    let mut fixture = Fixture::running(Layout::Combined(3), properties);
+    let late = if fixture.active_controller() == Some(2) {
+        1
+    } else {
+        2
+    };
     fixture.cluster.crash(late, Crash::Process);
     for number in 0..20 {
-        fixture.create(&format!("topic-{number}"), 1, &[]);
+        fixture.create_topic(&format!("topic-{number}"), 1, &[]);
         fixture.run(300);
     }
     fixture.cluster.start(late).expect("the node restarts");
     fixture.run(3000);
-    let active = fixture.active().expect("an active controller");
-    let fetches = fixture.seen.requests::<FetchSnapshotRequest>(active);
+    let active = fixture.active_controller().expect("an active controller");
+    let fetches = fixture.recorded.requests::<FetchSnapshotRequest>(active);
     let sizes: BTreeSet<_> = fetches
         .iter()
         .map(|(_, fetch)| (fetch.replica_id >= 0, fetch.max_bytes))

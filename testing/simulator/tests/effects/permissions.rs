@@ -5,27 +5,22 @@ use std::fmt::Debug;
 use protocol::messages::*;
 use protocol::{ApiKey, ErrorCode, Request};
 
-use crate::stage::{Layout, Stage, TOPIC, WALL_MS, record};
+use crate::fixture::{Fixture, Layout, START_TIME_MS, TOPIC, record};
 
 pub(crate) const AUTHORIZER: &str =
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
 /// Allows access to resources without ACLs, so that a test can set itself up.
-// RENAME OPEN ALLOW_IF_NO_ACL
-pub(crate) const OPEN: &str = "allow.everyone.if.no.acl.found=true\n";
+pub(crate) const ALLOW_IF_NO_ACL: &str = "allow.everyone.if.no.acl.found=true\n";
 const GROUP: &str = "billing";
 const TOPICS: i8 = 2;
 
-// RENAME NO_TOPIC TOPIC_DENIED
-const NO_TOPIC: ErrorCode = ErrorCode::TopicAuthorizationFailed;
-// RENAME NO_GROUP GROUP_DENIED
-const NO_GROUP: ErrorCode = ErrorCode::GroupAuthorizationFailed;
-// RENAME NO_ID TXN_ID_DENIED
-const NO_ID: ErrorCode = ErrorCode::TransactionalIdAuthorizationFailed;
+const TOPIC_DENIED: ErrorCode = ErrorCode::TopicAuthorizationFailed;
+const GROUP_DENIED: ErrorCode = ErrorCode::GroupAuthorizationFailed;
+const TXN_ID_DENIED: ErrorCode = ErrorCode::TransactionalIdAuthorizationFailed;
 const CLUSTER_DENIED: ErrorCode = ErrorCode::ClusterAuthorizationFailed;
 
 /// Creates ACLs that allow only the node's own host, which denies everything to the test client.
-// RENAME close deny_test_client
-pub(crate) fn close(fixture: &mut Stage) {
+pub(crate) fn deny_test_client(fixture: &mut Fixture) {
     let all = [(2, "*"), (3, "*"), (4, "kafka-cluster"), (5, "*")];
     let creation = |(resource_type, name): (i8, &str)| create_acls::AclCreation {
         resource_type,
@@ -48,8 +43,7 @@ pub(crate) fn close(fixture: &mut Stage) {
 }
 
 /// Asserts that `error` is the only error code in a response.
-// RENAME assert_only assert_only_error
-fn assert_only(api: ApiKey, response: &impl Debug, error: ErrorCode) {
+fn assert_only_error(api: ApiKey, response: &impl Debug, error: ErrorCode) {
     let text = format!("{response:?}");
     let codes = text.split("error_code: ").skip(1);
     let codes = codes.map(|rest| rest.split([',', ' ', '}']).next().unwrap_or_default());
@@ -65,14 +59,13 @@ pub(crate) enum Access {
     Denied,
 }
 
-// RENAME Refused ApiCheck
-struct Refused<'a> {
-    fixture: &'a mut Stage,
+struct ApiCheck<'a> {
+    fixture: &'a mut Fixture,
     api: ApiKey,
     access: Access,
 }
 
-impl Refused<'_> {
+impl ApiCheck<'_> {
     fn send<R: Request>(&mut self, version: i16, request: &R, error: ErrorCode)
     where
         R::Response: Debug,
@@ -80,28 +73,27 @@ impl Refused<'_> {
         assert_eq!(R::KEY, self.api);
         let response = self.fixture.send(version, request);
         if self.access == Access::Denied {
-            assert_only(self.api, &response, error);
+            assert_only_error(self.api, &response, error);
         }
     }
 }
 
 /// Sends a topic request. Existing and missing topics must be denied in the same way. Returns
 /// `false` for other APIs.
-// RENAME refuses_topics check_topic_api
-fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
+fn check_topic_api(check: &mut ApiCheck<'_>, name: &str) -> bool {
     match check.api {
         ApiKey::Produce => {
-            let batch = record(WALL_MS, b"value");
+            let batch = record(START_TIME_MS, b"value");
             let response = check.fixture.produce(name, batch);
             assert_eq!(
-                response.error_code == NO_TOPIC.code(),
+                response.error_code == TOPIC_DENIED.code(),
                 check.access == Access::Denied
             );
         }
         ApiKey::Fetch => check.send(
             12,
             &crate::test_client::single_batch_fetch(name, 0, 0),
-            NO_TOPIC,
+            TOPIC_DENIED,
         ),
         ApiKey::ListOffsets => {
             let partitions = vec![list_offsets::ListOffsetsPartition::default()];
@@ -114,7 +106,7 @@ fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
                 topics,
                 ..Default::default()
             };
-            check.send(5, &request, NO_TOPIC);
+            check.send(5, &request, TOPIC_DENIED);
         }
         ApiKey::Metadata => {
             let topics = vec![metadata::MetadataRequestTopic {
@@ -125,7 +117,7 @@ fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
                 topics: Some(topics),
                 ..Default::default()
             };
-            check.send(9, &request, NO_TOPIC);
+            check.send(9, &request, TOPIC_DENIED);
         }
         ApiKey::CreateTopics => {
             let topics = vec![create_topics::CreatableTopic {
@@ -138,11 +130,13 @@ fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
                 topics,
                 ..Default::default()
             };
-            check.send(5, &request, NO_TOPIC);
+            check.send(5, &request, TOPIC_DENIED);
         }
-        ApiKey::DeleteTopics => {
-            check.send(6, &crate::test_client::delete_topic_request(name), NO_TOPIC)
-        }
+        ApiKey::DeleteTopics => check.send(
+            6,
+            &crate::test_client::delete_topic_request(name),
+            TOPIC_DENIED,
+        ),
         ApiKey::DeleteRecords => {
             let partitions = vec![delete_records::DeleteRecordsPartition::default()];
             let topics = vec![delete_records::DeleteRecordsTopic {
@@ -153,7 +147,7 @@ fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
                 topics,
                 ..Default::default()
             };
-            check.send(2, &request, NO_TOPIC);
+            check.send(2, &request, TOPIC_DENIED);
         }
         ApiKey::OffsetForLeaderEpoch => {
             let partitions = vec![offset_for_leader_epoch::OffsetForLeaderPartition::default()];
@@ -165,7 +159,7 @@ fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
                 topics,
                 ..Default::default()
             };
-            check.send(4, &request, NO_TOPIC);
+            check.send(4, &request, TOPIC_DENIED);
         }
         ApiKey::DescribeConfigs => {
             let resources = vec![describe_configs::DescribeConfigsResource {
@@ -177,7 +171,7 @@ fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
                 resources,
                 ..Default::default()
             };
-            check.send(4, &request, NO_TOPIC);
+            check.send(4, &request, TOPIC_DENIED);
         }
         ApiKey::AlterConfigs => {
             let resources = vec![alter_configs::AlterConfigsResource {
@@ -189,7 +183,7 @@ fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
                 resources,
                 ..Default::default()
             };
-            check.send(2, &request, NO_TOPIC);
+            check.send(2, &request, TOPIC_DENIED);
         }
         ApiKey::IncrementalAlterConfigs => {
             let resources = vec![incremental_alter_configs::AlterConfigsResource {
@@ -201,7 +195,7 @@ fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
                 resources,
                 ..Default::default()
             };
-            check.send(1, &request, NO_TOPIC);
+            check.send(1, &request, TOPIC_DENIED);
         }
         ApiKey::CreatePartitions => {
             let topics = vec![create_partitions::CreatePartitionsTopic {
@@ -213,7 +207,7 @@ fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
                 topics,
                 ..Default::default()
             };
-            check.send(3, &request, NO_TOPIC);
+            check.send(3, &request, TOPIC_DENIED);
         }
         ApiKey::DescribeProducers => {
             let topics = vec![describe_producers::TopicRequest {
@@ -221,7 +215,7 @@ fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
                 partition_indexes: vec![0],
             }];
             let request = describe_producers::DescribeProducersRequest { topics };
-            check.send(0, &request, NO_TOPIC);
+            check.send(0, &request, TOPIC_DENIED);
         }
         ApiKey::DescribeTopicPartitions => {
             let topics = vec![describe_topic_partitions::TopicRequest { name: name.into() }];
@@ -229,15 +223,14 @@ fn refuses_topics(check: &mut Refused<'_>, name: &str) -> bool {
                 topics,
                 ..Default::default()
             };
-            check.send(0, &request, NO_TOPIC);
+            check.send(0, &request, TOPIC_DENIED);
         }
         _ => return false,
     }
     true
 }
 
-// RENAME refuses_groups check_group_api
-fn refuses_groups(check: &mut Refused<'_>) -> bool {
+fn check_group_api(check: &mut ApiCheck<'_>) -> bool {
     let group_id = || GROUP.into();
     match check.api {
         ApiKey::OffsetCommit => {
@@ -252,7 +245,7 @@ fn refuses_groups(check: &mut Refused<'_>) -> bool {
                 topics,
                 ..Default::default()
             };
-            check.send(7, &request, NO_GROUP);
+            check.send(7, &request, GROUP_DENIED);
         }
         ApiKey::OffsetFetch => {
             let groups = vec![offset_fetch::OffsetFetchRequestGroup {
@@ -264,14 +257,14 @@ fn refuses_groups(check: &mut Refused<'_>) -> bool {
                 groups,
                 ..Default::default()
             };
-            check.send(8, &request, NO_GROUP);
+            check.send(8, &request, GROUP_DENIED);
         }
         ApiKey::FindCoordinator => {
             let request = find_coordinator::FindCoordinatorRequest {
                 coordinator_keys: vec![group_id()],
                 ..Default::default()
             };
-            check.send(4, &request, NO_GROUP);
+            check.send(4, &request, GROUP_DENIED);
         }
         ApiKey::JoinGroup => {
             let request = join_group::JoinGroupRequest {
@@ -279,55 +272,54 @@ fn refuses_groups(check: &mut Refused<'_>) -> bool {
                 session_timeout_ms: 10_000,
                 ..Default::default()
             };
-            check.send(5, &request, NO_GROUP);
+            check.send(5, &request, GROUP_DENIED);
         }
         ApiKey::Heartbeat => {
             let request = heartbeat::HeartbeatRequest {
                 group_id: group_id(),
                 ..Default::default()
             };
-            check.send(4, &request, NO_GROUP);
+            check.send(4, &request, GROUP_DENIED);
         }
         ApiKey::LeaveGroup => {
             let request = leave_group::LeaveGroupRequest {
                 group_id: group_id(),
                 ..Default::default()
             };
-            check.send(4, &request, NO_GROUP);
+            check.send(4, &request, GROUP_DENIED);
         }
         ApiKey::SyncGroup => {
             let request = sync_group::SyncGroupRequest {
                 group_id: group_id(),
                 ..Default::default()
             };
-            check.send(4, &request, NO_GROUP);
+            check.send(4, &request, GROUP_DENIED);
         }
         ApiKey::DescribeGroups => {
             let request = describe_groups::DescribeGroupsRequest {
                 groups: vec![group_id()],
                 ..Default::default()
             };
-            check.send(5, &request, NO_GROUP);
+            check.send(5, &request, GROUP_DENIED);
         }
         ApiKey::DeleteGroups => {
             let groups_names = vec![group_id()];
             let request = delete_groups::DeleteGroupsRequest { groups_names };
-            check.send(2, &request, NO_GROUP);
+            check.send(2, &request, GROUP_DENIED);
         }
         ApiKey::OffsetDelete => {
             let request = offset_delete::OffsetDeleteRequest {
                 group_id: group_id(),
                 ..Default::default()
             };
-            check.send(0, &request, NO_GROUP);
+            check.send(0, &request, GROUP_DENIED);
         }
         _ => return false,
     }
     true
 }
 
-// RENAME refuses_transactions check_transaction_api
-fn refuses_transactions(check: &mut Refused<'_>) -> bool {
+fn check_transaction_api(check: &mut ApiCheck<'_>) -> bool {
     let id = || "payments".into();
     match check.api {
         ApiKey::AddPartitionsToTxn => {
@@ -340,7 +332,7 @@ fn refuses_transactions(check: &mut Refused<'_>) -> bool {
                 v3_and_below_topics: topics,
                 ..Default::default()
             };
-            check.send(3, &request, NO_ID);
+            check.send(3, &request, TXN_ID_DENIED);
             // The version that brokers use.
             let request = add_partitions_to_txn::AddPartitionsToTxnRequest::default();
             check.send(5, &request, CLUSTER_DENIED);
@@ -351,14 +343,14 @@ fn refuses_transactions(check: &mut Refused<'_>) -> bool {
                 group_id: GROUP.into(),
                 ..Default::default()
             };
-            check.send(3, &request, NO_ID);
+            check.send(3, &request, TXN_ID_DENIED);
         }
         ApiKey::EndTxn => {
             let request = end_txn::EndTxnRequest {
                 transactional_id: id(),
                 ..Default::default()
             };
-            check.send(3, &request, NO_ID);
+            check.send(3, &request, TXN_ID_DENIED);
         }
         ApiKey::TxnOffsetCommit => {
             let partitions = vec![txn_offset_commit::TxnOffsetCommitRequestPartition::default()];
@@ -373,12 +365,12 @@ fn refuses_transactions(check: &mut Refused<'_>) -> bool {
                 topics,
                 ..Default::default()
             };
-            check.send(3, &request, NO_ID);
+            check.send(3, &request, TXN_ID_DENIED);
         }
         ApiKey::DescribeTransactions => {
             let transactional_ids = vec![id()];
             let request = describe_transactions::DescribeTransactionsRequest { transactional_ids };
-            check.send(0, &request, NO_ID);
+            check.send(0, &request, TXN_ID_DENIED);
         }
         ApiKey::WriteTxnMarkers => {
             let topics = vec![write_txn_markers::WritableTxnMarkerTopic {
@@ -397,8 +389,7 @@ fn refuses_transactions(check: &mut Refused<'_>) -> bool {
     true
 }
 
-// RENAME refuses_cluster check_cluster_api
-fn refuses_cluster(check: &mut Refused<'_>) -> bool {
+fn check_cluster_api(check: &mut ApiCheck<'_>) -> bool {
     macro_rules! whole {
         ($version:literal, $request:path) => {
             check.send($version, &<$request>::default(), CLUSTER_DENIED)
@@ -504,8 +495,7 @@ fn refuses_cluster(check: &mut Refused<'_>) -> bool {
 }
 
 /// APIs that need no permission or are not supported yet.
-// RENAME WITHOUT UNCHECKED_APIS
-const WITHOUT: [ApiKey; 13] = [
+const UNCHECKED_APIS: [ApiKey; 13] = [
     ApiKey::ApiVersions,
     ApiKey::SaslHandshake,
     ApiKey::SaslAuthenticate,
@@ -525,25 +515,28 @@ const WITHOUT: [ApiKey; 13] = [
 
 /// Sends the requests of an API and, if access is denied, checks their errors. Returns `false` for
 /// an API that is missing here.
-pub(crate) fn send_requests(fixture: &mut Stage, api: ApiKey, access: Access) -> bool {
-    let check = &mut Refused {
+pub(crate) fn send_requests(fixture: &mut Fixture, api: ApiKey, access: Access) -> bool {
+    let check = &mut ApiCheck {
         fixture,
         api,
         access,
     };
-    refuses_topics(check, TOPIC) && refuses_topics(check, "missing")
-        || refuses_groups(check)
-        || refuses_transactions(check)
-        || refuses_cluster(check)
-        || WITHOUT.contains(&api)
+    check_topic_api(check, TOPIC) && check_topic_api(check, "missing")
+        || check_group_api(check)
+        || check_transaction_api(check)
+        || check_cluster_api(check)
+        || UNCHECKED_APIS.contains(&api)
 }
 
 #[test]
 fn every_api_denies_unauthorized_client() {
-    let mut fixture = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
-    fixture.create(TOPIC, 1, &[]);
+    let mut fixture = Fixture::running(
+        Layout::Combined(1),
+        &format!("{AUTHORIZER}{ALLOW_IF_NO_ACL}"),
+    );
+    fixture.create_topic(TOPIC, 1, &[]);
     assert!(fixture.write(0, 10));
-    close(&mut fixture);
+    deny_test_client(&mut fixture);
     let served = fixture.send(0, &api_versions::ApiVersionsRequest::default());
     let mut keys = served.api_keys.iter();
     assert!(keys.any(|it| it.api_key == ApiKey::CreateAcls.code()));
@@ -561,16 +554,19 @@ fn every_api_denies_unauthorized_client() {
 #[test]
 fn super_user_needs_no_acl() {
     let properties = format!("{AUTHORIZER}super.users=User:ANONYMOUS\n");
-    let mut fixture = Stage::running(Layout::Combined(1), &properties);
-    fixture.create(TOPIC, 1, &[]);
-    close(&mut fixture);
+    let mut fixture = Fixture::running(Layout::Combined(1), &properties);
+    fixture.create_topic(TOPIC, 1, &[]);
+    deny_test_client(&mut fixture);
     assert!(fixture.write(0, 10));
 }
 
 #[test]
 fn follower_list_offsets_needs_only_cluster_action() {
-    let mut fixture = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
-    fixture.create(TOPIC, 1, &[]);
+    let mut fixture = Fixture::running(
+        Layout::Combined(1),
+        &format!("{AUTHORIZER}{ALLOW_IF_NO_ACL}"),
+    );
+    fixture.create_topic(TOPIC, 1, &[]);
     // The cluster has no ACL, so ClusterAction stays allowed while the topic is restricted.
     let creations = vec![create_acls::AclCreation {
         resource_type: TOPICS,
@@ -594,20 +590,25 @@ fn follower_list_offsets_needs_only_cluster_action() {
         };
         fixture.send(5, &request).topics[0].partitions[0].error_code
     };
-    assert_eq!(error_of(-1), NO_TOPIC.code());
+    assert_eq!(error_of(-1), TOPIC_DENIED.code());
     assert_eq!(error_of(2), 0);
 }
 
 #[test]
 fn repair_fetch_needs_cluster_action_but_not_read() {
-    let mut fixture = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
-    fixture.create(TOPIC, 1, &[]);
+    let mut fixture = Fixture::running(
+        Layout::Combined(1),
+        &format!("{AUTHORIZER}{ALLOW_IF_NO_ACL}"),
+    );
+    fixture.create_topic(TOPIC, 1, &[]);
     let image = fixture.cluster.broker(0).unwrap().image();
     let mut request = crate::test_client::single_batch_fetch(TOPIC, 0, 0);
     (request.topics[0].topic_id, request.max_wait_ms) = (image.topic(TOPIC).unwrap().id, 0);
     // An ACL for another user closes the resource to the test client.
-    for (resource_type, name, repair) in [(TOPICS, TOPIC, 0), (4, "kafka-cluster", NO_TOPIC.code())]
-    {
+    for (resource_type, name, repair) in [
+        (TOPICS, TOPIC, 0),
+        (4, "kafka-cluster", TOPIC_DENIED.code()),
+    ] {
         let creations = vec![create_acls::AclCreation {
             resource_type,
             resource_name: name.into(),
@@ -619,7 +620,7 @@ fn repair_fetch_needs_cluster_action_but_not_read() {
         }];
         fixture.send(3, &create_acls::CreateAclsRequest { creations });
         fixture.run(1000);
-        for (replica_id, expected) in [(-1, NO_TOPIC.code()), (-2, repair)] {
+        for (replica_id, expected) in [(-1, TOPIC_DENIED.code()), (-2, repair)] {
             request.replica_state.replica_id = replica_id;
             let response = fixture.send(15, &request);
             assert_eq!(

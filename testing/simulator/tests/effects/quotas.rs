@@ -13,12 +13,11 @@ use protocol::messages::fetch::FetchRequest;
 use protocol::messages::produce::ProduceRequest;
 use types::PartitionIndex;
 
-use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS, record};
+use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, record};
 use crate::test_client::single_batch_fetch;
 
 /// Sets the default user quota.
-// RENAME limit set_default_quota
-fn limit(fixture: &mut Stage, key: &str, value: f64) {
+fn set_default_quota(fixture: &mut Fixture, key: &str, value: f64) {
     let everybody = EntityData {
         entity_type: "user".into(),
         entity_name: None,
@@ -39,9 +38,8 @@ fn limit(fixture: &mut Stage, key: &str, value: f64) {
     fixture.run(1000);
 }
 
-// RENAME bytes batch_of_size
-fn bytes(count: usize) -> bytes::Bytes {
-    record(WALL_MS, &vec![b'.'; count])
+fn batch_of_size(count: usize) -> bytes::Bytes {
+    record(START_TIME_MS, &vec![b'.'; count])
 }
 
 #[test]
@@ -51,10 +49,10 @@ fn byte_rate_quotas_use_configured_windows() {
         ("quota.window.num=3\n", 2),
         ("quota.window.size.seconds=2\n", 20),
     ] {
-        let mut fixture = Stage::with(line, &Given::Nowhere);
-        limit(&mut fixture, "producer_byte_rate", 1000.0);
-        limit(&mut fixture, "consumer_byte_rate", 1000.0);
-        let pending = fixture.begin_produce(TOPIC, bytes(50_000));
+        let mut fixture = Fixture::single_node(line, &ConfigSource::Unset);
+        set_default_quota(&mut fixture, "producer_byte_rate", 1000.0);
+        set_default_quota(&mut fixture, "consumer_byte_rate", 1000.0);
+        let pending = fixture.begin_produce(TOPIC, batch_of_size(50_000));
         let response = pending.wait::<ProduceRequest>(&mut fixture.cluster);
         assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
         // 50 KB take 50 s at this rate, minus the full windows that count from the start.
@@ -74,7 +72,7 @@ fn byte_rate_quotas_use_configured_windows() {
 
 #[test]
 fn controller_mutation_quota_uses_configured_windows() {
-    let create = |fixture: &mut Stage, version, name: &str, partitions| -> CreateTopicsResponse {
+    let create = |fixture: &mut Fixture, version, name: &str, partitions| -> CreateTopicsResponse {
         let topic = CreatableTopic {
             name: name.into(),
             num_partitions: partitions,
@@ -93,8 +91,8 @@ fn controller_mutation_quota_uses_configured_windows() {
         ("controller.quota.window.num=3\n", 3),
         ("controller.quota.window.size.seconds=2\n", 22),
     ] {
-        let mut fixture = Stage::with(line, &Given::Nowhere);
-        limit(&mut fixture, "controller_mutation_rate", 1.0);
+        let mut fixture = Fixture::single_node(line, &ConfigSource::Unset);
+        set_default_quota(&mut fixture, "controller_mutation_rate", 1.0);
         let response = create(&mut fixture, 7, "a", 30);
         assert_eq!(
             (response.topics[0].error_code, response.throttle_time_ms),
@@ -115,18 +113,24 @@ fn controller_mutation_quota_uses_configured_windows() {
 
 #[test]
 fn connection_rates_reach_driver_from_every_level() {
-    for source in Given::to_brokers("max.connection.creation.rate", "70") {
-        let fixture = Stage::with(
+    for source in ConfigSource::for_broker_setting("max.connection.creation.rate", "70") {
+        let fixture = Fixture::single_node(
             "listener.name.plaintext.max.connection.creation.rate=7\n",
             &source,
         );
-        let rates = fixture.seen.connection_rates(fixture.first, "broker");
+        let rates = fixture
+            .recorded
+            .connection_rates(fixture.first_broker, "broker");
         let rates = rates.expect("rates were set");
         assert_eq!(rates.all, Some(70.0), "{source:?}");
         assert_eq!(rates.by_listener.get("PLAINTEXT"), Some(&7.0));
     }
-    let mut fixture = Stage::with("", &Given::Nowhere);
-    let rates = |fixture: &Stage| fixture.seen.connection_rates(fixture.first, "broker");
+    let mut fixture = Fixture::single_node("", &ConfigSource::Unset);
+    let rates = |fixture: &Fixture| {
+        fixture
+            .recorded
+            .connection_rates(fixture.first_broker, "broker")
+    };
     assert_eq!(rates(&fixture).expect("rates were set").all, None);
     let request = AlterClientQuotasRequest {
         entries: vec![EntryData {
@@ -150,16 +154,19 @@ fn connection_rates_reach_driver_from_every_level() {
 
 /// Starts a cluster, writes `batches` batches to a partition, and adds a replica on the second
 /// broker.
-// RENAME reassigned start_reassignment
-// RENAME one configured_node
-fn reassigned(properties: &str, source: &Given, batches: usize, one: usize) -> Stage {
+fn start_reassignment(
+    properties: &str,
+    source: &ConfigSource,
+    batches: usize,
+    configured_node: usize,
+) -> Fixture {
     let all = format!(
         "replica.fetch.max.bytes=50000\n{properties}{}",
         source.line()
     );
-    let mut fixture = Stage::running(Layout::Separate(2), &all);
-    fixture.one = one;
-    fixture.create(
+    let mut fixture = Fixture::running(Layout::Separate(2), &all);
+    fixture.configured_node = configured_node;
+    fixture.create_topic(
         TOPIC,
         1,
         &[
@@ -167,9 +174,9 @@ fn reassigned(properties: &str, source: &Given, batches: usize, one: usize) -> S
             ("follower.replication.throttled.replicas", "0:3"),
         ],
     );
-    fixture.give(source);
+    fixture.apply(source);
     for _ in 0..batches {
-        assert_eq!(fixture.produce(TOPIC, bytes(50_000)).error_code, 0);
+        assert_eq!(fixture.produce(TOPIC, batch_of_size(50_000)).error_code, 0);
     }
     let partition = ReassignablePartition {
         partition_index: 0,
@@ -192,7 +199,7 @@ fn reassigned(properties: &str, source: &Given, batches: usize, one: usize) -> S
 }
 
 /// Runs for `seconds`, and returns whether the new replica has joined the ISR.
-fn catches_up(fixture: &mut Stage, seconds: u64) -> bool {
+fn catches_up(fixture: &mut Fixture, seconds: u64) -> bool {
     fixture.run(seconds * 1000);
     let controller = fixture.cluster.controller(0).expect("a running node");
     let image = controller.image();
@@ -203,14 +210,14 @@ fn catches_up(fixture: &mut Stage, seconds: u64) -> bool {
 
 #[test]
 fn replication_throttles_apply_from_every_level() {
-    let mut fixture = reassigned("", &Given::Nowhere, 20, 1);
+    let mut fixture = start_reassignment("", &ConfigSource::Unset, 20, 1);
     assert!(catches_up(&mut fixture, 5), "nothing is throttled");
     for (key, one) in [
         ("leader.replication.throttled.rate", 1),
         ("follower.replication.throttled.rate", 2),
     ] {
-        for source in Given::to_brokers(key, "50000") {
-            let mut fixture = reassigned("", &source, 20, one);
+        for source in ConfigSource::for_broker_setting(key, "50000") {
+            let mut fixture = start_reassignment("", &source, 20, one);
             // 1 MB takes 20 s.
             assert!(!catches_up(&mut fixture, 14), "{source:?}");
             assert!(catches_up(&mut fixture, 30), "{source:?}");
@@ -227,7 +234,7 @@ fn replication_throttle_uses_configured_windows() {
     ] {
         // Each batch delays the next by 50 s, provided that the quota windows span that long.
         let throttle = format!("{line}follower.replication.throttled.rate=1000\n");
-        let mut fixture = reassigned(&throttle, &Given::Nowhere, 5, 1);
+        let mut fixture = start_reassignment(&throttle, &ConfigSource::Unset, 5, 1);
         assert_eq!(catches_up(&mut fixture, 20), in_20_s, "{line}");
         assert_eq!(catches_up(&mut fixture, 80), in_100_s, "{line}");
     }
@@ -235,7 +242,7 @@ fn replication_throttle_uses_configured_windows() {
 
 #[test]
 fn max_lag_metric_follows_throttled_replica() {
-    let max_lag = |fixture: &Stage| -> i64 {
+    let max_lag = |fixture: &Fixture| -> i64 {
         let mut text = metrics::Exposition::default();
         let follower = fixture.cluster.broker(2).expect("the broker is running");
         follower.expose(&mut text);
@@ -245,7 +252,7 @@ fn max_lag_metric_follows_throttled_replica() {
         value.expect("the metric exists").parse().expect("a number")
     };
     let throttle = "follower.replication.throttled.rate=50000\n";
-    let mut fixture = reassigned(throttle, &Given::Nowhere, 20, 1);
+    let mut fixture = start_reassignment(throttle, &ConfigSource::Unset, 20, 1);
     assert!(!catches_up(&mut fixture, 5));
     let lag = max_lag(&fixture);
     assert!((1..20).contains(&lag), "{lag}");

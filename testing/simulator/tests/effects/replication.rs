@@ -7,19 +7,20 @@ use protocol::ErrorCode;
 use protocol::messages::fetch::FetchRequest;
 use types::{BrokerId, PartitionIndex};
 
-use crate::stage::{BROKERS, Given, Layout, Stage, TOPIC, WALL_MS, record};
+use crate::fixture::{
+    BROKER_RESOURCE, ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, record,
+};
 
 /// Keeps an unresponsive broker unfenced and in the ISR for a minute.
-// RENAME PATIENT LONG_TIMEOUTS
-const PATIENT: &str = "broker.session.timeout.ms=60000\nreplica.lag.time.max.ms=60000\n";
+const LONG_TIMEOUTS: &str = "broker.session.timeout.ms=60000\nreplica.lag.time.max.ms=60000\n";
 
-fn two_replicas(properties: &str) -> Stage {
-    Stage::with_replicas(Layout::Separate(2), 2, properties, &Given::Nowhere)
+fn two_replicas(properties: &str) -> Fixture {
+    Fixture::with_replicas(Layout::Separate(2), 2, properties, &ConfigSource::Unset)
 }
 
 /// Returns the leader and the ISR of the test partition on the active controller.
-fn state(fixture: &Stage) -> (i32, Vec<i32>) {
-    let active = fixture.active().expect("an active controller");
+fn state(fixture: &Fixture) -> (i32, Vec<i32>) {
+    let active = fixture.active_controller().expect("an active controller");
     let image = fixture
         .cluster
         .controller(active)
@@ -33,13 +34,12 @@ fn state(fixture: &Stage) -> (i32, Vec<i32>) {
 
 #[test]
 fn follower_fetches_use_configured_limits() {
-    // RENAME Number FetchField
-    type Number = fn(&FetchRequest) -> Option<i32>;
-    let of_partition: Number = |request| {
+    type FetchField = fn(&FetchRequest) -> Option<i32>;
+    let of_partition: FetchField = |request| {
         let partition = request.topics.first()?.partitions.first()?;
         Some(partition.partition_max_bytes)
     };
-    let cases: [(&str, i32, i32, Number); 4] = [
+    let cases: [(&str, i32, i32, FetchField); 4] = [
         ("replica.fetch.max.bytes", 1_048_576, 5000, of_partition),
         ("replica.fetch.min.bytes", 1, 50, |it| Some(it.min_bytes)),
         ("replica.fetch.wait.max.ms", 500, 200, |it| {
@@ -56,7 +56,9 @@ fn follower_fetches_use_configured_limits() {
         ] {
             let mut fixture = two_replicas(&line);
             fixture.run(3000);
-            let fetches = fixture.seen.requests::<FetchRequest>(fixture.first);
+            let fetches = fixture
+                .recorded
+                .requests::<FetchRequest>(fixture.first_broker);
             let values: Vec<i32> = fetches.iter().filter_map(|(_, it)| number(it)).collect();
             assert!(!values.is_empty(), "{key}");
             assert!(values.iter().all(|it| *it == expected), "{key}: {values:?}");
@@ -68,11 +70,11 @@ fn follower_fetches_use_configured_limits() {
 fn follower_backs_off_between_connections_to_dead_leader() {
     let often = |line: &str| {
         let mut fixture = two_replicas(&format!(
-            "{PATIENT}highwater.fence.on.refused=false\n{line}"
+            "{LONG_TIMEOUTS}highwater.fence.on.refused=false\n{line}"
         ));
-        let leader = fixture.first;
+        let leader = fixture.first_broker;
         fixture.cluster.crash(leader, Crash::Process);
-        fixture.happens(20_000, &["n3/broker dials n2:9092"])
+        fixture.count_events(20_000, &["n3/broker dials n2:9092"])
     };
     let (by_default, rarely) = (often(""), often("replica.fetch.backoff.ms=10000\n"));
     assert!(by_default > 15 && rarely < 15, "{by_default}, {rarely}");
@@ -85,13 +87,13 @@ fn follower_fetch_times_out_on_unresponsive_leader() {
         ("replica.socket.timeout.ms=30000\n", false),
         ("replica.socket.timeout.ms=2000\n", true),
     ] {
-        let mut fixture = two_replicas(&format!("{PATIENT}{line}"));
-        let leader = fixture.cluster.process(fixture.first);
+        let mut fixture = two_replicas(&format!("{LONG_TIMEOUTS}{line}"));
+        let leader = fixture.cluster.process(fixture.first_broker);
         fixture
             .cluster
             .simulation
             .pause(leader, Duration::from_secs(20));
-        let given_up = fixture.happens(10_000, &["n3/broker call", "TimedOut"]);
+        let given_up = fixture.count_events(10_000, &["n3/broker call", "TimedOut"]);
         assert_eq!(given_up > 0, gives_up, "{line}");
     }
 }
@@ -103,12 +105,12 @@ fn lagging_follower_leaves_isr_after_max_lag_time() {
         let mut fixture = two_replicas(&format!("{session}{line}"));
         fixture.run(2000);
         assert_eq!(state(&fixture).1.len(), 2);
-        let follower = fixture.cluster.process(fixture.first + 1);
+        let follower = fixture.cluster.process(fixture.first_broker + 1);
         fixture
             .cluster
             .simulation
             .pause(follower, Duration::from_secs(30));
-        fixture.begin_produce(TOPIC, record(WALL_MS, b"value"));
+        fixture.begin_produce(TOPIC, record(START_TIME_MS, b"value"));
         fixture.run(5000);
         assert_eq!(state(&fixture).1.len(), in_sync, "{line}");
     }
@@ -121,13 +123,13 @@ fn high_watermark_is_checkpointed_at_configured_interval() {
         (format!("{key}=60000\n"), false),
         (format!("{key}=500\n"), true),
     ] {
-        let mut fixture = Stage::with(&line, &Given::Nowhere);
+        let mut fixture = Fixture::single_node(&line, &ConfigSource::Unset);
         assert!(fixture.write(0, 10));
         fixture.run(2000);
         let path = std::path::Path::new("/data/replication-offset-checkpoint");
         let text = fixture
             .disk()
-            .look_at(path, |bytes| String::from_utf8_lossy(bytes).into_owned());
+            .inspect(path, |bytes| String::from_utf8_lossy(bytes).into_owned());
         let marks = text.unwrap_or_default();
         assert_eq!(
             marks.contains(&format!("{TOPIC} 0 1")),
@@ -143,8 +145,8 @@ fn auto_rebalance_restores_preferred_leader_if_enabled() {
     let never = "leader.imbalance.check.interval.seconds=5\nauto.leader.rebalance.enable=false\n";
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
         for (lines, returns) in [("", false), (often, true), (never, false)] {
-            let mut fixture = Stage::with_replicas(layout, 2, lines, &Given::Nowhere);
-            let first = fixture.first;
+            let mut fixture = Fixture::with_replicas(layout, 2, lines, &ConfigSource::Unset);
+            let first = fixture.first_broker;
             let id = i32::try_from(first).expect("a small number") + 1;
             fixture.run(2000);
             fixture.cluster.crash(first, Crash::Process);
@@ -162,23 +164,23 @@ fn min_isr_applies_from_every_level() {
     let key = "min.insync.replicas";
     let rejected = ErrorCode::NotEnoughReplicas.code();
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
-        let mut sources = vec![(Given::Nowhere, 0)];
-        let others = Given::to_topic(key, "2").into_iter();
+        let mut sources = vec![(ConfigSource::Unset, 0)];
+        let others = ConfigSource::for_topic_setting(key, "2").into_iter();
         sources.extend(others.map(|source| (source, rejected)));
         for (source, error) in sources {
-            if let Given::OneBroker(key, value) = &source {
+            if let ConfigSource::OneBroker(key, value) = &source {
                 // Rejected as in Kafka: the leader and the controller must use the same value to
                 // maintain the ELR.
-                let mut fixture = Stage::running(layout, "");
-                let (error, message) = fixture.change((BROKERS, "2"), key, value);
+                let mut fixture = Fixture::running(layout, "");
+                let (error, message) = fixture.try_alter((BROKER_RESOURCE, "2"), key, value);
                 assert_eq!(error, ErrorCode::InvalidConfig.code(), "{message}");
                 continue;
             }
-            let mut fixture = Stage::with_replicas(layout, 2, "", &source);
-            let follower = fixture.first + 1;
+            let mut fixture = Fixture::with_replicas(layout, 2, "", &source);
+            let follower = fixture.first_broker + 1;
             fixture.cluster.crash(follower, Crash::Process);
             fixture.run(5000);
-            let response = fixture.produce(TOPIC, record(WALL_MS, b"value"));
+            let response = fixture.produce(TOPIC, record(START_TIME_MS, b"value"));
             assert_eq!(response.error_code, error, "{layout:?}, {source:?}");
         }
     }
@@ -188,22 +190,24 @@ fn min_isr_applies_from_every_level() {
 fn unclean_election_setting_applies_from_every_level() {
     let key = "unclean.leader.election.enable";
     for layout in [Layout::Separate(2), Layout::Combined(5)] {
-        let mut sources = vec![(Given::Nowhere, false)];
+        let mut sources = vec![(ConfigSource::Unset, false)];
         sources.extend(
-            Given::to_topic(key, "true")
+            ConfigSource::for_topic_setting(key, "true")
                 .into_iter()
                 .map(|source| (source, true)),
         );
         for (source, is_elected) in sources {
-            let mut fixture = Stage::running(layout, source.line());
-            fixture.one = fixture.active().expect("an active controller");
-            if fixture.one == fixture.first || fixture.one == fixture.first + 1 {
+            let mut fixture = Fixture::running(layout, source.line());
+            fixture.configured_node = fixture.active_controller().expect("an active controller");
+            if fixture.configured_node == fixture.first_broker
+                || fixture.configured_node == fixture.first_broker + 1
+            {
                 // Keep the replicas off the active controller's node, so that it is not crashed.
-                fixture.first = fixture.one + 1;
+                fixture.first_broker = fixture.configured_node + 1;
             }
-            fixture.create(TOPIC, 2, &[]);
-            fixture.give(&source);
-            let (leader, follower) = (fixture.first, fixture.first + 1);
+            fixture.create_topic(TOPIC, 2, &[]);
+            fixture.apply(&source);
+            let (leader, follower) = (fixture.first_broker, fixture.first_broker + 1);
             fixture.run(2000);
             fixture.cluster.crash(follower, Crash::Process);
             fixture.run(5000);

@@ -17,26 +17,26 @@ use protocol::messages::write_txn_markers::{
 use records::BatchBuilder;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS};
+use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC};
 use crate::test_client;
 
-// RENAME ID TRANSACTIONAL_ID
-pub(crate) const ID: &str = "payments";
+pub(crate) const TRANSACTIONAL_ID: &str = "payments";
 const TRANSACTION: i8 = 1;
-// RENAME STATE SINGLE_STATE_PARTITION
-pub(crate) const STATE: &str = "transaction.state.log.num.partitions=1\n";
+pub(crate) const SINGLE_STATE_PARTITION: &str = "transaction.state.log.num.partitions=1\n";
 
 /// Starts a broker and waits until it coordinates transactions.
-fn coordinator(properties: &str) -> Stage {
-    let fixture = Stage::with(&format!("{STATE}{properties}"), &Given::Nowhere);
-    coordinating(fixture)
+fn coordinator(properties: &str) -> Fixture {
+    let fixture = Fixture::single_node(
+        &format!("{SINGLE_STATE_PARTITION}{properties}"),
+        &ConfigSource::Unset,
+    );
+    wait_for_coordinator(fixture)
 }
 
 /// Waits until the first broker of a cluster coordinates transactions.
-// RENAME coordinating wait_for_coordinator
-pub(crate) fn coordinating(mut fixture: Stage) -> Stage {
+pub(crate) fn wait_for_coordinator(mut fixture: Fixture) -> Fixture {
     let request = FindCoordinatorRequest {
-        key: ID.into(),
+        key: TRANSACTIONAL_ID.into(),
         key_type: TRANSACTION,
         ..FindCoordinatorRequest::default()
     };
@@ -50,10 +50,9 @@ pub(crate) fn coordinating(mut fixture: Stage) -> Stage {
     panic!("there is no coordinator");
 }
 
-// RENAME init init_producer
-pub(crate) fn init(fixture: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
+pub(crate) fn init_producer(fixture: &mut Fixture, timeout_ms: i32) -> InitProducerIdResponse {
     let request = InitProducerIdRequest {
-        transactional_id: Some(ID.into()),
+        transactional_id: Some(TRANSACTIONAL_ID.into()),
         transaction_timeout_ms: timeout_ms,
         ..InitProducerIdRequest::default()
     };
@@ -61,12 +60,11 @@ pub(crate) fn init(fixture: &mut Stage, timeout_ms: i32) -> InitProducerIdRespon
 }
 
 /// Initializes a producer and begins a transaction with the given timeout.
-// RENAME begin begin_transaction
-pub(crate) fn begin(fixture: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
-    let producer = init(fixture, timeout_ms);
+pub(crate) fn begin_transaction(fixture: &mut Fixture, timeout_ms: i32) -> InitProducerIdResponse {
+    let producer = init_producer(fixture, timeout_ms);
     assert_eq!(producer.error_code, 0);
     let request = AddPartitionsToTxnRequest {
-        v3_and_below_transactional_id: ID.into(),
+        v3_and_below_transactional_id: TRANSACTIONAL_ID.into(),
         v3_and_below_producer_id: producer.producer_id,
         v3_and_below_producer_epoch: producer.producer_epoch,
         v3_and_below_topics: vec![AddPartitionsToTxnTopic {
@@ -83,7 +81,12 @@ pub(crate) fn begin(fixture: &mut Stage, timeout_ms: i32) -> InitProducerIdRespo
 }
 
 /// Writes the first record of a transaction with the timestamp `time`. Returns the error code.
-pub(crate) fn write(fixture: &mut Stage, version: i16, (id, epoch): (i64, i16), time: i64) -> i16 {
+pub(crate) fn write(
+    fixture: &mut Fixture,
+    version: i16,
+    (id, epoch): (i64, i16),
+    time: i64,
+) -> i16 {
     let response = fixture.send(version, &produce_request((id, epoch), 0, time));
     response.responses[0].partition_responses[0].error_code
 }
@@ -103,7 +106,7 @@ pub(crate) fn produce_request((id, epoch): (i64, i16), sequence: i32, time: i64)
         ..TopicProduceData::default()
     };
     ProduceRequest {
-        transactional_id: Some(ID.into()),
+        transactional_id: Some(TRANSACTIONAL_ID.into()),
         acks: -1,
         timeout_ms: 2000,
         topic_data: vec![topic],
@@ -111,9 +114,9 @@ pub(crate) fn produce_request((id, epoch): (i64, i16), sequence: i32, time: i64)
 }
 
 /// Returns the error code and the transaction state from DescribeTransactions.
-pub(crate) fn state(fixture: &mut Stage) -> (i16, String) {
+pub(crate) fn state(fixture: &mut Fixture) -> (i16, String) {
     let request = DescribeTransactionsRequest {
-        transactional_ids: vec![ID.into()],
+        transactional_ids: vec![TRANSACTIONAL_ID.into()],
     };
     let response = fixture.send(0, &request);
     let reported = &response.transaction_states[0];
@@ -125,8 +128,12 @@ fn transaction_timeout_above_maximum_is_rejected() {
     let rejected = ErrorCode::InvalidTransactionTimeout.code();
     for (line, error) in [("", 0), ("transaction.max.timeout.ms=5000\n", rejected)] {
         let mut fixture = coordinator(line);
-        assert_eq!(init(&mut fixture, 5000).error_code, 0);
-        assert_eq!(init(&mut fixture, 5001).error_code, error, "{line}");
+        assert_eq!(init_producer(&mut fixture, 5000).error_code, 0);
+        assert_eq!(
+            init_producer(&mut fixture, 5001).error_code,
+            error,
+            "{line}"
+        );
     }
 }
 
@@ -140,7 +147,7 @@ fn timed_out_transaction_is_aborted_at_cleanup_interval() {
         ),
     ] {
         let mut fixture = coordinator(line);
-        begin(&mut fixture, 1000);
+        begin_transaction(&mut fixture, 1000);
         fixture.run(2500);
         assert_eq!(state(&mut fixture).1 == "Ongoing", is_open, "{line}");
         fixture.run(10_000);
@@ -161,7 +168,7 @@ fn unused_transactional_id_expires_at_cleanup_interval() {
         (format!("{short}{often}"), gone),
     ] {
         let mut fixture = coordinator(&lines);
-        assert_eq!(init(&mut fixture, 1000).error_code, 0);
+        assert_eq!(init_producer(&mut fixture, 1000).error_code, 0);
         fixture.run(50_000);
         assert_eq!(state(&mut fixture).0, 0);
         fixture.run(30_000);
@@ -174,7 +181,7 @@ fn coordinator_loads_transactions_in_chunks_of_load_buffer_size() {
     let loading_took = |line: &str| {
         let mut fixture = coordinator(line);
         for _ in 0..200 {
-            assert_eq!(init(&mut fixture, 1000).error_code, 0);
+            assert_eq!(init_producer(&mut fixture, 1000).error_code, 0);
         }
         assert!(fixture.cluster.stop(0, Duration::from_secs(30)));
         fixture.cluster.start(0).expect("the node restarts");
@@ -196,17 +203,18 @@ fn coordinator_loads_transactions_in_chunks_of_load_buffer_size() {
 fn partition_verification_can_be_disabled_at_every_level() {
     let key = "transaction.partition.verification.enable";
     let rejected = ErrorCode::InvalidTxnState.code();
-    let mut sources = vec![(Given::Nowhere, rejected)];
-    let off = Given::to_brokers(key, "false").into_iter();
+    let mut sources = vec![(ConfigSource::Unset, rejected)];
+    let off = ConfigSource::for_broker_setting(key, "false").into_iter();
     sources.extend(off.map(|source| (source, 0)));
     for (source, error) in sources {
-        let mut fixture = coordinating(Stage::with(STATE, &source));
-        let producer = init(&mut fixture, 60_000);
+        let mut fixture =
+            wait_for_coordinator(Fixture::single_node(SINGLE_STATE_PARTITION, &source));
+        let producer = init_producer(&mut fixture, 60_000);
         // In this Produce version the client must add the partition to the transaction, and it has
         // not.
         let producer = (producer.producer_id, producer.producer_epoch);
         assert_eq!(
-            write(&mut fixture, 9, producer, WALL_MS),
+            write(&mut fixture, 9, producer, START_TIME_MS),
             error,
             "{source:?}"
         );
@@ -217,40 +225,39 @@ fn partition_verification_can_be_disabled_at_every_level() {
 /// ending, because a paused follower keeps its marker uncommitted.
 #[test]
 fn leader_retries_add_partitions_with_configured_backoff() {
-    // RENAME questions count_requests
-    let questions = |lines: &str| {
-        let mut fixture = Stage::running(Layout::Separate(2), lines);
-        fixture.create(TOPIC, 2, &[]);
-        fixture.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
-        let mut fixture = coordinating(fixture);
-        let producer = init(&mut fixture, 60_000);
+    let count_requests = |lines: &str| {
+        let mut fixture = Fixture::running(Layout::Separate(2), lines);
+        fixture.create_topic(TOPIC, 2, &[]);
+        fixture.create_topic("__transaction_state", 1, &[("cleanup.policy", "compact")]);
+        let mut fixture = wait_for_coordinator(fixture);
+        let producer = init_producer(&mut fixture, 60_000);
         let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-        assert_eq!(write(&mut fixture, 12, (id, epoch), WALL_MS), 0);
-        let follower = fixture.cluster.process(fixture.first + 1);
+        assert_eq!(write(&mut fixture, 12, (id, epoch), START_TIME_MS), 0);
+        let follower = fixture.cluster.process(fixture.first_broker + 1);
         let pause = Duration::from_secs(10);
         fixture.cluster.simulation.pause(follower, pause);
         let end = EndTxnRequest {
-            transactional_id: ID.into(),
+            transactional_id: TRANSACTIONAL_ID.into(),
             producer_id: id,
             producer_epoch: epoch,
             committed: true,
         };
         let next = fixture.send(5, &end);
         assert_eq!(next.error_code, 0);
-        let request_count = |fixture: &Stage| {
+        let request_count = |fixture: &Fixture| {
             let seen = fixture
-                .seen
-                .requests::<AddPartitionsToTxnRequest>(fixture.first);
+                .recorded
+                .requests::<AddPartitionsToTxnRequest>(fixture.first_broker);
             seen.len()
         };
         let before = request_count(&fixture);
         let next = (next.producer_id, next.producer_epoch);
-        assert_ne!(write(&mut fixture, 12, next, WALL_MS), 0);
+        assert_ne!(write(&mut fixture, 12, next, START_TIME_MS), 0);
         request_count(&fixture) - before
     };
-    let by_default = questions("");
-    let longer = questions("add.partitions.to.txn.retry.backoff.max.ms=1000\n");
-    let seldom = questions(
+    let by_default = count_requests("");
+    let longer = count_requests("add.partitions.to.txn.retry.backoff.max.ms=1000\n");
+    let seldom = count_requests(
         "add.partitions.to.txn.retry.backoff.max.ms=1000\nadd.partitions.to.txn.retry.backoff.ms=400\n",
     );
     assert!(
@@ -261,11 +268,11 @@ fn leader_retries_add_partitions_with_configured_backoff() {
 
 #[test]
 fn long_idle_transaction_is_counted_as_late() {
-    let late = |fixture: &Stage| {
+    let late = |fixture: &Fixture| {
         let mut text = metrics::Exposition::default();
         let broker = fixture
             .cluster
-            .broker(fixture.first)
+            .broker(fixture.first_broker)
             .expect("a running node");
         broker.expose(&mut text);
         let text = text.finish();
@@ -275,9 +282,9 @@ fn long_idle_transaction_is_counted_as_late() {
     };
     for (minutes_ago, count) in [(19, "0"), (21, "1")] {
         let mut fixture = coordinator("");
-        let producer = begin(&mut fixture, 60_000);
+        let producer = begin_transaction(&mut fixture, 60_000);
         let producer = (producer.producer_id, producer.producer_epoch);
-        let time = WALL_MS - minutes_ago * 60_000;
+        let time = START_TIME_MS - minutes_ago * 60_000;
         assert_eq!(write(&mut fixture, 9, producer, time), 0);
         fixture.run(30_000);
         assert_eq!(late(&fixture).as_deref(), Some(count));
@@ -290,22 +297,26 @@ fn long_idle_transaction_is_counted_as_late() {
 /// The abort marker arrives while the leader waits for the coordinator to verify the batch.
 #[test]
 fn batch_overtaken_by_abort_marker_gets_invalid_producer_epoch() {
-    let mut fixture = Stage::running(Layout::Separate(2), STATE);
-    fixture.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
-    let coordinator = fixture.cluster.process(fixture.first);
-    fixture.first += 1;
-    fixture.create(TOPIC, 1, &[]);
-    fixture.first -= 1;
+    let mut fixture = Fixture::running(Layout::Separate(2), SINGLE_STATE_PARTITION);
+    fixture.create_topic("__transaction_state", 1, &[("cleanup.policy", "compact")]);
+    let coordinator = fixture.cluster.process(fixture.first_broker);
+    fixture.first_broker += 1;
+    fixture.create_topic(TOPIC, 1, &[]);
+    fixture.first_broker -= 1;
     fixture.run(1000);
-    let mut fixture = coordinating(fixture);
-    let producer = begin(&mut fixture, 60_000);
+    let mut fixture = wait_for_coordinator(fixture);
+    let producer = begin_transaction(&mut fixture, 60_000);
     let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-    fixture.first += 1;
+    fixture.first_broker += 1;
     let pause = Duration::from_secs(1);
     fixture.cluster.simulation.pause(coordinator, pause);
-    let request = produce_request((id, epoch), 0, WALL_MS);
-    let pending =
-        test_client::start_request(&mut fixture.cluster, (fixture.first, 9092), 9, &request);
+    let request = produce_request((id, epoch), 0, START_TIME_MS);
+    let pending = test_client::start_request(
+        &mut fixture.cluster,
+        (fixture.first_broker, 9092),
+        9,
+        &request,
+    );
     fixture.run(100);
     let markers = vec![WritableTxnMarker {
         producer_id: id,
@@ -329,11 +340,11 @@ fn batch_overtaken_by_abort_marker_gets_invalid_producer_epoch() {
 fn fetch_lists_only_aborted_transactions_of_returned_records() {
     let mut fixture = coordinator("");
     for _ in 0..5 {
-        let producer = begin(&mut fixture, 60_000);
+        let producer = begin_transaction(&mut fixture, 60_000);
         let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-        assert_eq!(write(&mut fixture, 9, (id, epoch), WALL_MS), 0);
+        assert_eq!(write(&mut fixture, 9, (id, epoch), START_TIME_MS), 0);
         let abort = EndTxnRequest {
-            transactional_id: ID.into(),
+            transactional_id: TRANSACTIONAL_ID.into(),
             producer_id: id,
             producer_epoch: epoch,
             committed: false,

@@ -2,19 +2,18 @@
 
 use std::time::Duration;
 
-use environment_sim::{EnsembleModel, SimulationSettings};
+use environment_sim::{SimZookeeperSettings, SimulationSettings};
 use settings::{BrokerConfig, Properties};
 use simulator::{Cluster, ClusterSettings};
 use types::BrokerId;
 
-// RENAME running start_cluster
-fn running(nodes: usize, properties: &str) -> Cluster {
+fn start_cluster(nodes: usize, properties: &str) -> Cluster {
     let settings = ClusterSettings {
         nodes,
         properties: properties.to_owned(),
         simulation: SimulationSettings::default(),
     };
-    let mut cluster = Cluster::on_zookeeper(&settings, EnsembleModel::default());
+    let mut cluster = Cluster::on_zookeeper(&settings, SimZookeeperSettings::default());
     for member in 0..nodes {
         cluster.start(member).expect("the node starts");
     }
@@ -25,8 +24,8 @@ fn running(nodes: usize, properties: &str) -> Cluster {
 #[test]
 fn metadata_is_stored_under_configured_chroot() {
     for (line, root) in [("", ""), ("zookeeper.connect=zk:2181/one\n", "/one")] {
-        let cluster = running(1, line);
-        let paths = cluster.simulation.ensemble().expect("an ensemble").paths();
+        let cluster = start_cluster(1, line);
+        let paths = cluster.simulation.zookeeper().expect("an ensemble").paths();
         let broker = format!("{root}/brokers/ids/1");
         assert!(paths.contains(&broker), "{line}: {paths:?}");
     }
@@ -36,7 +35,7 @@ fn metadata_is_stored_under_configured_chroot() {
 /// requests.
 #[test]
 fn single_node_registers_with_its_own_controller() {
-    let cluster = running(1, "");
+    let cluster = start_cluster(1, "");
     let controller = cluster.controller(0).expect("a running node");
     assert!(controller.image().is_active(BrokerId(1)));
 }
@@ -44,7 +43,7 @@ fn single_node_registers_with_its_own_controller() {
 #[test]
 fn unresponsive_controller_is_replaced_after_session_timeout() {
     let takes = |line: &str| {
-        let mut cluster = running(3, line);
+        let mut cluster = start_cluster(3, line);
         let is_active = |cluster: &Cluster, member: usize| {
             let controller = cluster.controller(member);
             controller.is_some_and(|controller| controller.is_active())
@@ -77,7 +76,7 @@ fn connection_timeout_and_tls_protocols_reach_driver() {
         let properties = Properties::parse(&text).expect("well formed");
         let config = BrokerConfig::from_properties(&properties, "box");
         let zookeeper = config.expect("accepted").0.zookeeper.expect("an ensemble");
-        let settings = node::ensemble_settings(&zookeeper);
+        let settings = node::zookeeper_client_settings(&zookeeper);
         let tls = settings.tls.expect("encrypted");
         (settings.connection_timeout.as_secs(), tls.allows_1_2)
     };

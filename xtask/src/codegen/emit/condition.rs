@@ -7,37 +7,32 @@ use super::Versions;
 pub(super) enum Condition {
     Always,
     Never,
-    // RENAME Partly When
-    Partly(String),
+    When(String),
 }
 
 impl Condition {
     /// Returns the expression if the condition depends on the version.
-    // RENAME partly into_expression
-    pub(super) fn partly(self) -> Option<String> {
+    pub(super) fn into_expression(self) -> Option<String> {
         match self {
-            Self::Partly(when) => Some(when),
+            Self::When(when) => Some(when),
             Self::Always | Self::Never => None,
         }
     }
 }
 
 /// Returns the condition under which a version in `possible` is also in `matching`.
-// RENAME wanted matching
-pub(super) fn condition(wanted: Versions, possible: Versions) -> Condition {
-    let both = wanted.intersect(possible);
+pub(super) fn condition(matching: Versions, possible: Versions) -> Condition {
+    let both = matching.intersect(possible);
     if both.is_empty() {
         return Condition::Never;
     }
     match (both.min > possible.min, both.max < possible.max) {
         (false, false) => Condition::Always,
-        (true, false) => Condition::Partly(format!("version >= {}", both.min)),
-        (false, true) => Condition::Partly(format!("version <= {}", both.max)),
-        (true, true) if both.min == both.max => {
-            Condition::Partly(format!("version == {}", both.min))
-        }
+        (true, false) => Condition::When(format!("version >= {}", both.min)),
+        (false, true) => Condition::When(format!("version <= {}", both.max)),
+        (true, true) if both.min == both.max => Condition::When(format!("version == {}", both.min)),
         (true, true) => {
-            Condition::Partly(format!("({}..={}).contains(&version)", both.min, both.max))
+            Condition::When(format!("({}..={}).contains(&version)", both.min, both.max))
         }
     }
 }

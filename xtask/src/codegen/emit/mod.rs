@@ -7,12 +7,11 @@ mod write;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use super::schema::{Field, Message, Type, Versions};
+use super::schema::{Field, FieldType, Message, Versions};
 use condition::{Condition, condition};
 
 /// Converts a `CamelCase` name to `snake_case`, treating `KRaft` as one word.
-// RENAME snake snake_case
-pub(crate) fn snake(name: &str) -> String {
+pub(crate) fn snake_case(name: &str) -> String {
     let name = name.replace("KRaft", "Kraft");
     let characters: Vec<char> = name.chars().collect();
     let mut snake = String::new();
@@ -33,7 +32,7 @@ pub(crate) fn snake(name: &str) -> String {
 }
 
 fn field_name(field: &Field) -> String {
-    let name = snake(&field.name);
+    let name = snake_case(&field.name);
     match name.as_str() {
         "type" | "match" | "move" | "ref" | "use" | "where" => format!("r#{name}"),
         _ => name,
@@ -41,8 +40,7 @@ fn field_name(field: &Field) -> String {
 }
 
 /// A struct to generate: the message itself or a nested struct.
-// RENAME Shape StructDef
-struct Shape<'a> {
+struct StructDef<'a> {
     name: &'a str,
     versions: Versions,
     fields: &'a [Field],
@@ -68,7 +66,7 @@ enum Section {
 /// Returns the names of all structs in a message, starting with the message itself.
 pub(crate) fn struct_names(message: &Message) -> Vec<String> {
     Emitter::new(message)
-        .shapes
+        .structs
         .iter()
         .map(|shape| shape.name.to_owned())
         .collect()
@@ -76,23 +74,21 @@ pub(crate) fn struct_names(message: &Message) -> Vec<String> {
 
 /// Returns the code for one message, without imports. Fails if the schema uses an unsupported
 /// feature.
-// RENAME message generate_message
-pub(crate) fn message(message: &Message) -> Result<String, String> {
+pub(crate) fn generate_message(message: &Message) -> Result<String, String> {
     let emitter = Emitter::new(message);
     let mut code = String::new();
-    for shape in &emitter.shapes {
+    for shape in &emitter.structs {
         emitter
-            .shape(&mut code, shape)
+            .emit_struct(&mut code, shape)
             .map_err(|e| format!("{}.{}: {e}", message.name, shape.name))?;
     }
-    emitter.message_impl(&mut code);
+    emitter.emit_message_impl(&mut code);
     Ok(code)
 }
 
 struct Emitter<'a> {
     message: &'a Message,
-    // RENAME shapes structs
-    shapes: Vec<Shape<'a>>,
+    structs: Vec<StructDef<'a>>,
     by_name: BTreeMap<&'a str, usize>,
 }
 
@@ -100,41 +96,39 @@ impl<'a> Emitter<'a> {
     fn new(message: &'a Message) -> Self {
         let mut emitter = Self {
             message,
-            shapes: Vec::new(),
+            structs: Vec::new(),
             by_name: BTreeMap::new(),
         };
-        emitter.add(&message.name, message.versions, &message.fields);
+        emitter.add_struct(&message.name, message.versions, &message.fields);
         for shared in &message.shared {
             let versions = message.versions.intersect(shared.versions);
-            emitter.add(&shared.name, versions, &shared.fields);
+            emitter.add_struct(&shared.name, versions, &shared.fields);
         }
         emitter
     }
 
-    // RENAME add add_struct
-    fn add(&mut self, name: &'a str, versions: Versions, fields: &'a [Field]) {
-        self.by_name.insert(name, self.shapes.len());
-        self.shapes.push(Shape {
+    fn add_struct(&mut self, name: &'a str, versions: Versions, fields: &'a [Field]) {
+        self.by_name.insert(name, self.structs.len());
+        self.structs.push(StructDef {
             name,
             versions,
             fields,
         });
         for field in fields {
             if let (false, Some(name)) = (field.fields.is_empty(), field.kind.struct_name()) {
-                self.add(name, versions.intersect(field.versions), &field.fields);
+                self.add_struct(name, versions.intersect(field.versions), &field.fields);
             }
         }
     }
 
-    // RENAME shape_of find_struct
-    fn shape_of(&self, name: &str) -> Result<&Shape<'a>, String> {
+    fn find_struct(&self, name: &str) -> Result<&StructDef<'a>, String> {
         self.by_name
             .get(name)
-            .map(|&place| &self.shapes[place])
+            .map(|&place| &self.structs[place])
             .ok_or(format!("no struct {name}"))
     }
 
-    fn is_nullable(&self, shape: &Shape<'_>, field: &Field) -> bool {
+    fn is_nullable(&self, shape: &StructDef<'_>, field: &Field) -> bool {
         !field
             .nullable
             .intersect(field.versions)
@@ -143,7 +137,7 @@ impl<'a> Emitter<'a> {
     }
 
     /// A tagged field is nullable either in all of its versions or in none.
-    fn tagged_nullability(&self, shape: &Shape<'_>, field: &Field) -> Nullability {
+    fn tagged_nullability(&self, shape: &StructDef<'_>, field: &Field) -> Nullability {
         if self.is_nullable(shape, field) {
             Nullability::Nullable
         } else {
@@ -151,7 +145,7 @@ impl<'a> Emitter<'a> {
         }
     }
 
-    fn rust_type(&self, shape: &Shape<'_>, field: &Field) -> String {
+    fn rust_type(&self, shape: &StructDef<'_>, field: &Field) -> String {
         let plain = plain_type(&field.kind);
         if self.is_nullable(shape, field) {
             format!("Option<{plain}>")
@@ -160,9 +154,8 @@ impl<'a> Emitter<'a> {
         }
     }
 
-    // RENAME default default_expression
-    fn default(&self, shape: &Shape<'_>, field: &Field) -> Result<String, String> {
-        let null = field.default.as_deref() == Some("null") || field.kind == Type::Records;
+    fn default_expression(&self, shape: &StructDef<'_>, field: &Field) -> Result<String, String> {
+        let null = field.default.as_deref() == Some("null") || field.kind == FieldType::Records;
         if self.is_nullable(shape, field) {
             if null {
                 return Ok("None".into());
@@ -178,12 +171,11 @@ impl<'a> Emitter<'a> {
         plain_default(field)
     }
 
-    // RENAME shape emit_struct
-    fn shape(&self, code: &mut String, shape: &Shape<'_>) -> Result<(), String> {
+    fn emit_struct(&self, code: &mut String, shape: &StructDef<'_>) -> Result<(), String> {
         let name = shape.name;
         let mut defaults = Vec::new();
         for field in shape.fields {
-            defaults.push((field_name(field), self.default(shape, field)?));
+            defaults.push((field_name(field), self.default_expression(shape, field)?));
         }
         let derived = defaults.iter().all(|(_, default)| {
             matches!(
@@ -230,7 +222,7 @@ impl<'a> Emitter<'a> {
         code.push_str(
             "fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {\n",
         );
-        self.flexible_line(code, shape);
+        self.emit_flexible_flag(code, shape);
         code.push_str("let mut value = Self::default();\n");
         for field in shape.fields {
             self.read_field(code, shape, field)?;
@@ -240,7 +232,7 @@ impl<'a> Emitter<'a> {
         code.push_str(
             "fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {\n",
         );
-        self.flexible_line(code, shape);
+        self.emit_flexible_flag(code, shape);
         for field in shape.fields {
             self.write_field(code, shape, field)?;
         }
@@ -249,28 +241,26 @@ impl<'a> Emitter<'a> {
         Ok(())
     }
 
-    // RENAME flexible_line emit_flexible_flag
-    fn flexible_line(&self, code: &mut String, shape: &Shape<'_>) {
-        if let Some(condition) = condition(self.message.flexible, shape.versions).partly() {
+    fn emit_flexible_flag(&self, code: &mut String, shape: &StructDef<'_>) {
+        if let Some(condition) = condition(self.message.flexible, shape.versions).into_expression()
+        {
             let _ = writeln!(code, "let flexible = {condition};");
         }
     }
 
     /// Returns an expression that is true if the field uses the flexible encoding.
-    // RENAME flexible flexible_expression
-    fn flexible(&self, shape: &Shape<'_>, field: &Field) -> &'static str {
+    fn flexible_expression(&self, shape: &StructDef<'_>, field: &Field) -> &'static str {
         if field.never_flexible {
             return "false";
         }
         match condition(self.message.flexible, shape.versions) {
             Condition::Always => "true",
             Condition::Never => "false",
-            Condition::Partly(_) => "flexible",
+            Condition::When(_) => "flexible",
         }
     }
 
-    // RENAME untagged untagged_versions
-    fn untagged(&self, field: &Field) -> Result<Versions, String> {
+    fn untagged_versions(&self, field: &Field) -> Result<Versions, String> {
         match field.tag {
             None => Ok(field.versions),
             Some((_, tagged)) if tagged.covers(field.versions.intersect(self.message.versions)) => {
@@ -281,34 +271,35 @@ impl<'a> Emitter<'a> {
     }
 
     /// Returns an expression that is true if the field differs from its default.
-    // RENAME is_set is_set_expression
-    fn is_set(&self, shape: &Shape<'_>, field: &Field) -> Result<String, String> {
+    fn is_set_expression(&self, shape: &StructDef<'_>, field: &Field) -> Result<String, String> {
         let place = format!("self.{}", field_name(field));
-        let default = self.default(shape, field)?;
+        let default = self.default_expression(shape, field)?;
         if default == "None" {
             return Ok(format!("{place}.is_some()"));
         }
         let nullable = self.is_nullable(shape, field);
         let text = field.default.as_deref().unwrap_or_default();
         Ok(match (&field.kind, nullable) {
-            (Type::String, true) => format!("{place}.as_deref() != Some(\"{text}\")"),
-            (Type::String, false) if text.is_empty() => format!("!{place}.is_empty()"),
-            (Type::String, false) => format!("{place} != \"{text}\""),
-            (Type::Bytes | Type::Array(_), true) => {
+            (FieldType::String, true) => format!("{place}.as_deref() != Some(\"{text}\")"),
+            (FieldType::String, false) if text.is_empty() => format!("!{place}.is_empty()"),
+            (FieldType::String, false) => format!("{place} != \"{text}\""),
+            (FieldType::Bytes | FieldType::Array(_), true) => {
                 format!("{place}.as_ref().is_none_or(|value| !value.is_empty())")
             }
-            (Type::Bytes | Type::Array(_) | Type::Records, false) => format!("!{place}.is_empty()"),
-            (Type::Struct(name), true) => format!("{place} != Some({name}::default())"),
-            (Type::Struct(name), false) => format!("{place} != {name}::default()"),
-            (Type::Uuid, _) => format!("!{place}.is_zero()"),
-            (Type::Bool, _) if default == "false" => place,
-            (Type::Bool, _) => format!("!{place}"),
+            (FieldType::Bytes | FieldType::Array(_) | FieldType::Records, false) => {
+                format!("!{place}.is_empty()")
+            }
+            (FieldType::Struct(name), true) => format!("{place} != Some({name}::default())"),
+            (FieldType::Struct(name), false) => format!("{place} != {name}::default()"),
+            (FieldType::Uuid, _) => format!("!{place}.is_zero()"),
+            (FieldType::Bool, _) if default == "false" => place,
+            (FieldType::Bool, _) => format!("!{place}"),
             _ => format!("{place} != {default}"),
         })
     }
 
     /// Returns the minimum encoded size of the struct across all its versions.
-    fn struct_bytes_min(&self, shape: &Shape<'a>) -> Result<usize, String> {
+    fn struct_bytes_min(&self, shape: &StructDef<'a>) -> Result<usize, String> {
         let mut least = usize::MAX;
         for version in shape.versions.min..=shape.versions.max.min(self.message.versions.max) {
             let flexible = self.message.flexible.contains(version);
@@ -330,21 +321,20 @@ impl<'a> Emitter<'a> {
         flexible: bool,
     ) -> Result<usize, String> {
         Ok(match &field.kind {
-            Type::Bool | Type::Int8 => 1,
-            Type::Int16 | Type::Uint16 => 2,
-            Type::Int32 | Type::Uint32 => 4,
-            Type::Int64 | Type::Float64 => 8,
-            Type::Uuid => 16,
-            Type::Struct(_) if field.nullable.contains(version) => 1,
-            Type::Struct(name) => self.struct_bytes_min(self.shape_of(name)?)?,
+            FieldType::Bool | FieldType::Int8 => 1,
+            FieldType::Int16 | FieldType::Uint16 => 2,
+            FieldType::Int32 | FieldType::Uint32 => 4,
+            FieldType::Int64 | FieldType::Float64 => 8,
+            FieldType::Uuid => 16,
+            FieldType::Struct(_) if field.nullable.contains(version) => 1,
+            FieldType::Struct(name) => self.struct_bytes_min(self.find_struct(name)?)?,
             _ if flexible => 1,
-            Type::String => 2,
-            Type::Bytes | Type::Records | Type::Array(_) => 4,
+            FieldType::String => 2,
+            FieldType::Bytes | FieldType::Records | FieldType::Array(_) => 4,
         })
     }
 
-    // RENAME message_impl emit_message_impl
-    fn message_impl(&self, code: &mut String) {
+    fn emit_message_impl(&self, code: &mut String) {
         let message = self.message;
         let Versions { min, max } = message.versions;
         let _ = write!(
@@ -358,35 +348,37 @@ impl<'a> Emitter<'a> {
     }
 }
 
-fn label(shape: &Shape<'_>, field: &Field) -> String {
+fn label(shape: &StructDef<'_>, field: &Field) -> String {
     format!("\"{}.{}\"", shape.name, field.name)
 }
 
-fn primitive(kind: &Type) -> &'static str {
+fn primitive(kind: &FieldType) -> &'static str {
     match kind {
-        Type::Bool => "bool",
-        Type::Int8 => "i8",
-        Type::Int16 => "i16",
-        Type::Int32 => "i32",
-        Type::Int64 => "i64",
-        Type::Uint16 => "u16",
-        Type::Uint32 => "u32",
-        Type::Float64 => "f64",
-        Type::Uuid => "uuid",
-        Type::String | Type::Bytes | Type::Records | Type::Struct(_) | Type::Array(_) => {
-            "unsupported"
-        }
+        FieldType::Bool => "bool",
+        FieldType::Int8 => "i8",
+        FieldType::Int16 => "i16",
+        FieldType::Int32 => "i32",
+        FieldType::Int64 => "i64",
+        FieldType::Uint16 => "u16",
+        FieldType::Uint32 => "u32",
+        FieldType::Float64 => "f64",
+        FieldType::Uuid => "uuid",
+        FieldType::String
+        | FieldType::Bytes
+        | FieldType::Records
+        | FieldType::Struct(_)
+        | FieldType::Array(_) => "unsupported",
     }
 }
 
-fn plain_type(kind: &Type) -> String {
+fn plain_type(kind: &FieldType) -> String {
     match kind {
-        Type::Uuid => "Uuid".into(),
-        Type::String => "Text".into(),
-        Type::Bytes => "Bytes".into(),
-        Type::Records => "Records".into(),
-        Type::Struct(name) => name.clone(),
-        Type::Array(element) => format!("Vec<{}>", plain_type(element)),
+        FieldType::Uuid => "Uuid".into(),
+        FieldType::String => "Text".into(),
+        FieldType::Bytes => "Bytes".into(),
+        FieldType::Records => "Records".into(),
+        FieldType::Struct(name) => name.clone(),
+        FieldType::Array(element) => format!("Vec<{}>", plain_type(element)),
         kind => primitive(kind).into(),
     }
 }
@@ -395,26 +387,31 @@ fn plain_default(field: &Field) -> Result<String, String> {
     let text = field.default.as_deref().unwrap_or_default();
     let unexpected = || format!("{} cannot have the default {text:?}", field.name);
     Ok(match &field.kind {
-        Type::Bool => if text == "true" { "true" } else { "false" }.into(),
-        Type::Float64 if text.is_empty() => "0.0".into(),
-        Type::Float64 => text
+        FieldType::Bool => if text == "true" { "true" } else { "false" }.into(),
+        FieldType::Float64 if text.is_empty() => "0.0".into(),
+        FieldType::Float64 => text
             .parse::<f64>()
             .map(|number| format!("{number:?}"))
             .map_err(|_| unexpected())?,
-        Type::Int8 | Type::Int16 | Type::Int32 | Type::Int64 | Type::Uint16 | Type::Uint32 => {
+        FieldType::Int8
+        | FieldType::Int16
+        | FieldType::Int32
+        | FieldType::Int64
+        | FieldType::Uint16
+        | FieldType::Uint32 => {
             let number = match text.strip_prefix("0x") {
                 _ if text.is_empty() => 0,
                 Some(digits) => i64::from_str_radix(digits, 16).map_err(|_| unexpected())?,
                 None => text.parse().map_err(|_| unexpected())?,
             };
             match (&field.kind, number) {
-                (Type::Int64, i64::MAX) => "i64::MAX".into(),
-                (Type::Int32, 0x7fff_ffff) => "i32::MAX".into(),
-                (Type::Int32, -0x8000_0000) => "i32::MIN".into(),
+                (FieldType::Int64, i64::MAX) => "i64::MAX".into(),
+                (FieldType::Int32, 0x7fff_ffff) => "i32::MAX".into(),
+                (FieldType::Int32, -0x8000_0000) => "i32::MIN".into(),
                 _ => number.to_string(),
             }
         }
-        Type::String if !text.is_empty() => format!("\"{text}\".into()"),
+        FieldType::String if !text.is_empty() => format!("\"{text}\".into()"),
         _ if text.is_empty() || text == "null" => "Default::default()".into(),
         _ => return Err(unexpected()),
     })

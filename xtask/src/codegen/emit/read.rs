@@ -4,22 +4,23 @@ use std::fmt::Write as _;
 
 use super::condition::{Condition, condition};
 use super::{
-    Emitter, Field, Nullability, Section, Shape, Type, Versions, field_name, label, primitive,
+    Emitter, Field, FieldType, Nullability, Section, StructDef, Versions, field_name, label,
+    primitive,
 };
 
 impl Emitter<'_> {
     pub(super) fn read_field(
         &self,
         code: &mut String,
-        shape: &Shape<'_>,
+        shape: &StructDef<'_>,
         field: &Field,
     ) -> Result<(), String> {
-        let versions = self.untagged(field)?;
+        let versions = self.untagged_versions(field)?;
         let condition = condition(versions, shape.versions);
         if condition == Condition::Never {
             return Ok(());
         }
-        let flexible = self.flexible(shape, field);
+        let flexible = self.flexible_expression(shape, field);
         let present = versions.intersect(shape.versions);
         let read = |nullability| {
             self.read_expression(shape, field, flexible, nullability, Section::Regular)
@@ -29,7 +30,7 @@ impl Emitter<'_> {
             (false, _) => format!("{}?", read(Nullability::Never)?),
             (true, Condition::Always) => format!("{}?", read(Nullability::Nullable)?),
             (true, Condition::Never) => format!("Some({}?)", read(Nullability::Required)?),
-            (true, Condition::Partly(when)) => {
+            (true, Condition::When(when)) => {
                 format!(
                     "if {when} {{ {}? }} else {{ Some({}?) }}",
                     read(Nullability::Nullable)?,
@@ -38,7 +39,7 @@ impl Emitter<'_> {
             }
         };
         let assignment = format!("value.{} = {expression};", field_name(field));
-        match condition.partly() {
+        match condition.into_expression() {
             Some(when) => {
                 let _ = writeln!(code, "if {when} {{ {assignment} }}");
             }
@@ -55,7 +56,7 @@ impl Emitter<'_> {
 
     fn read_expression(
         &self,
-        shape: &Shape<'_>,
+        shape: &StructDef<'_>,
         field: &Field,
         flexible: &str,
         nullability: Nullability,
@@ -65,22 +66,22 @@ impl Emitter<'_> {
         let nullable = nullability == Nullability::Nullable;
         let prefix = if nullable { "nullable_" } else { "" };
         Ok(match &field.kind {
-            Type::Struct(name) if nullable && section == Section::Tagged => {
+            FieldType::Struct(name) if nullable && section == Section::Tagged => {
                 format!("reader.nullable_tagged_struct::<{name}>({label}, version)")
             }
-            Type::Struct(name) if nullable => {
+            FieldType::Struct(name) if nullable => {
                 format!("reader.nullable_struct::<{name}>({label}, version)")
             }
-            Type::Struct(name) => format!("{name}::read(reader, version)"),
-            Type::String => format!("reader.{prefix}text({label}, {flexible})"),
-            Type::Bytes => format!("reader.{prefix}bytes({label}, {flexible})"),
-            Type::Records => format!("reader.{prefix}records({label}, {flexible})"),
-            Type::Array(element) => match element.as_ref() {
-                Type::Struct(name) => {
-                    let least = self.struct_bytes_min(self.shape_of(name)?)?;
+            FieldType::Struct(name) => format!("{name}::read(reader, version)"),
+            FieldType::String => format!("reader.{prefix}text({label}, {flexible})"),
+            FieldType::Bytes => format!("reader.{prefix}bytes({label}, {flexible})"),
+            FieldType::Records => format!("reader.{prefix}records({label}, {flexible})"),
+            FieldType::Array(element) => match element.as_ref() {
+                FieldType::Struct(name) => {
+                    let least = self.struct_bytes_min(self.find_struct(name)?)?;
                     format!("reader.{prefix}structs({label}, {flexible}, {least}, version)")
                 }
-                Type::Array(_) | Type::Records => {
+                FieldType::Array(_) | FieldType::Records => {
                     return Err("arrays of arrays or records are not supported".into());
                 }
                 _ => format!("reader.{prefix}values({label}, {flexible})"),
@@ -90,7 +91,7 @@ impl Emitter<'_> {
         })
     }
 
-    pub(super) fn read_tags(&self, code: &mut String, shape: &Shape<'_>) -> Result<(), String> {
+    pub(super) fn read_tags(&self, code: &mut String, shape: &StructDef<'_>) -> Result<(), String> {
         let flexible = condition(self.message.flexible, shape.versions);
         if flexible == Condition::Never {
             return Ok(());
@@ -106,7 +107,7 @@ impl Emitter<'_> {
             let when = match condition(present, shape.versions.intersect(self.message.flexible)) {
                 Condition::Never => continue,
                 Condition::Always => String::new(),
-                Condition::Partly(when) => format!("if {when}"),
+                Condition::When(when) => format!("if {when}"),
             };
             let nullability = self.tagged_nullability(shape, field);
             if nullability == Nullability::Nullable
@@ -135,7 +136,7 @@ impl Emitter<'_> {
             )
         };
         match flexible {
-            Condition::Partly(_) => writeln!(code, "if flexible {{ {body} }}"),
+            Condition::When(_) => writeln!(code, "if flexible {{ {body} }}"),
             _ => writeln!(code, "{body}"),
         }
         .map_err(|e| e.to_string())

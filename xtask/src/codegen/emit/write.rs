@@ -4,18 +4,19 @@ use std::fmt::Write as _;
 
 use super::condition::{Condition, condition};
 use super::{
-    Emitter, Field, Nullability, Section, Shape, Type, Versions, field_name, label, primitive,
+    Emitter, Field, FieldType, Nullability, Section, StructDef, Versions, field_name, label,
+    primitive,
 };
 
 impl Emitter<'_> {
     pub(super) fn write_field(
         &self,
         code: &mut String,
-        shape: &Shape<'_>,
+        shape: &StructDef<'_>,
         field: &Field,
     ) -> Result<(), String> {
-        let versions = self.untagged(field)?;
-        let flexible = self.flexible(shape, field);
+        let versions = self.untagged_versions(field)?;
+        let flexible = self.flexible_expression(shape, field);
         let present = versions.intersect(shape.versions);
         let write = |nullability| {
             self.write_expression(shape, field, flexible, nullability, Section::Regular)
@@ -24,7 +25,7 @@ impl Emitter<'_> {
             match self.nullable_condition(field, present) {
                 Condition::Always => write(Nullability::Nullable)?,
                 Condition::Never => write(Nullability::Required)?,
-                Condition::Partly(when) => {
+                Condition::When(when) => {
                     format!(
                         "if {when} {{ {} }} else {{ {} }}",
                         write(Nullability::Nullable)?,
@@ -38,7 +39,7 @@ impl Emitter<'_> {
         let otherwise = if field.ignorable {
             None
         } else {
-            let (set, label) = (self.is_set(shape, field)?, label(shape, field));
+            let (set, label) = (self.is_set_expression(shape, field)?, label(shape, field));
             let error =
                 format!("return Err(EncodeError::NotInVersion {{ field: {label}, version }});");
             Some((set, error))
@@ -58,17 +59,17 @@ impl Emitter<'_> {
                 let _ = writeln!(code, "if {set} {{ {error} }}");
             }
             (Condition::Never, None) => {}
-            (Condition::Partly(when), Some((set, error))) if tagged => {
+            (Condition::When(when), Some((set, error))) if tagged => {
                 let _ = writeln!(code, "if !({when}) && {set} {{ {error} }}");
             }
-            (Condition::Partly(_), None) if tagged => {}
-            (Condition::Partly(when), Some((set, error))) => {
+            (Condition::When(_), None) if tagged => {}
+            (Condition::When(when), Some((set, error))) => {
                 let _ = writeln!(
                     code,
                     "if {when} {{ {statement} }} else if {set} {{ {error} }}"
                 );
             }
-            (Condition::Partly(when), None) => {
+            (Condition::When(when), None) => {
                 let _ = writeln!(code, "if {when} {{ {statement} }}");
             }
         }
@@ -77,7 +78,7 @@ impl Emitter<'_> {
 
     fn write_expression(
         &self,
-        shape: &Shape<'_>,
+        shape: &StructDef<'_>,
         field: &Field,
         flexible: &str,
         nullability: Nullability,
@@ -94,19 +95,21 @@ impl Emitter<'_> {
             Nullability::Never => format!("&{place}"),
         };
         Ok(match &field.kind {
-            Type::Struct(_) if nullable && section == Section::Tagged => {
+            FieldType::Struct(_) if nullable && section == Section::Tagged => {
                 format!("writer.nullable_tagged_struct({value}, version)?;")
             }
-            Type::Struct(_) if nullable => format!("writer.nullable_struct({value}, version)?;"),
-            Type::Struct(_) if nullability == Nullability::Required => {
+            FieldType::Struct(_) if nullable => {
+                format!("writer.nullable_struct({value}, version)?;")
+            }
+            FieldType::Struct(_) if nullability == Nullability::Required => {
                 format!("{value}.write(writer, version)?;")
             }
-            Type::Struct(_) => format!("{place}.write(writer, version)?;"),
-            Type::String => format!("writer.{prefix}text({label}, {flexible}, {value})?;"),
-            Type::Bytes => format!("writer.{prefix}bytes({label}, {flexible}, {value})?;"),
-            Type::Records => format!("writer.{prefix}records({label}, {flexible}, {value})?;"),
-            Type::Array(element) => match element.as_ref() {
-                Type::Struct(_) => {
+            FieldType::Struct(_) => format!("{place}.write(writer, version)?;"),
+            FieldType::String => format!("writer.{prefix}text({label}, {flexible}, {value})?;"),
+            FieldType::Bytes => format!("writer.{prefix}bytes({label}, {flexible}, {value})?;"),
+            FieldType::Records => format!("writer.{prefix}records({label}, {flexible}, {value})?;"),
+            FieldType::Array(element) => match element.as_ref() {
+                FieldType::Struct(_) => {
                     format!("writer.{prefix}structs({label}, {flexible}, {value}, version)?;")
                 }
                 _ => format!("writer.{prefix}values({label}, {flexible}, {value})?;"),
@@ -115,7 +118,11 @@ impl Emitter<'_> {
         })
     }
 
-    pub(super) fn write_tags(&self, code: &mut String, shape: &Shape<'_>) -> Result<(), String> {
+    pub(super) fn write_tags(
+        &self,
+        code: &mut String,
+        shape: &StructDef<'_>,
+    ) -> Result<(), String> {
         let flexible = condition(self.message.flexible, shape.versions);
         if flexible == Condition::Never {
             return Ok(());
@@ -132,12 +139,12 @@ impl Emitter<'_> {
             let when = match condition(versions, shape.versions.intersect(self.message.flexible)) {
                 Condition::Never => continue,
                 Condition::Always => String::new(),
-                Condition::Partly(when) => format!("{when} && "),
+                Condition::When(when) => format!("{when} && "),
             };
             let nullability = self.tagged_nullability(shape, field);
             let statement =
                 self.write_expression(shape, field, "true", nullability, Section::Tagged)?;
-            let set = self.is_set(shape, field)?;
+            let set = self.is_set_expression(shape, field)?;
             let set = if when.is_empty() || !set.contains("||") {
                 set
             } else {
@@ -154,7 +161,7 @@ impl Emitter<'_> {
             format!("let count = writer.begin_tags();\n{fields}")
         };
         match flexible {
-            Condition::Partly(_) => writeln!(code, "if flexible {{ {body} }}"),
+            Condition::When(_) => writeln!(code, "if flexible {{ {body} }}"),
             _ => writeln!(code, "{body}"),
         }
         .map_err(|e| e.to_string())

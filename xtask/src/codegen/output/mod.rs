@@ -10,11 +10,10 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use super::schema::{Message, Versions, parse};
-use super::{Files, emit, listed};
+use super::{Files, emit, list_files};
 
 /// Directories that contain only generated code.
-// RENAME FOLDERS GENERATED_DIRECTORIES
-pub(crate) const FOLDERS: [&str; 2] = [
+pub(crate) const GENERATED_DIRECTORIES: [&str; 2] = [
     "crates/formats/protocol/src/generated",
     "crates/formats/metadata/src/records",
 ];
@@ -36,8 +35,7 @@ pub mod records;
 ";
 
 /// Record families that are generated into a single file each, with the file's doc comment.
-// RENAME FLAT SINGLE_FILE_FAMILIES
-const FLAT: [(&str, &str); 3] = [
+const SINGLE_FILE_FAMILIES: [(&str, &str); 3] = [
     ("control", "Records of control batches."),
     (
         "consumer",
@@ -53,59 +51,56 @@ const COORDINATORS: [(&str, &str); 3] = [
 ];
 
 /// Returns all generated files, formatted with rustfmt.
-// RENAME files generate_files
-pub(crate) fn files(root: &Path) -> Result<Files, String> {
+pub(crate) fn generate_files(root: &Path) -> Result<Files, String> {
     let mut files = Files::new();
-    let apis = apis(root)?;
+    let apis = read_apis(root)?;
     let mut every = Vec::new();
     for (request, response) in &apis {
-        let module = emit::snake(stem(request));
+        let module = emit::snake_case(stem(request));
         files.insert(
-            protocol(&format!("messages/{module}.rs")),
-            api(request, response)?,
+            protocol_path(&format!("messages/{module}.rs")),
+            api_file(request, response)?,
         );
         every.extend([
             ("messages", request.clone()),
             ("messages", response.clone()),
         ]);
     }
-    files.insert(protocol("messages/mod.rs"), messages_mod(&apis));
-    files.insert(protocol("records/mod.rs"), records::records_mod());
-    for (family, what) in FLAT {
-        let messages = family_of(root, family)?;
+    files.insert(protocol_path("messages/mod.rs"), messages_mod(&apis));
+    files.insert(protocol_path("records/mod.rs"), records::records_mod());
+    for (family, what) in SINGLE_FILE_FAMILIES {
+        let messages = read_family(root, family)?;
         files.insert(
-            protocol(&format!("records/{family}.rs")),
-            flat(what, &messages)?,
+            protocol_path(&format!("records/{family}.rs")),
+            family_file(what, &messages)?,
         );
         every.extend(messages.into_iter().map(|message| (family, message)));
     }
     for (family, topic) in COORDINATORS {
-        let messages = family_of(root, family)?;
-        records::coordinator(&mut files, family, topic, &messages)?;
+        let messages = read_family(root, family)?;
+        records::add_coordinator_files(&mut files, family, topic, &messages)?;
         every.extend(messages.into_iter().map(|message| (family, message)));
     }
-    files.insert(protocol("mod.rs"), GENERATED_MOD.into());
-    files.insert(protocol("api_key.rs"), api_key(&apis)?);
-    files.insert(protocol("every.rs"), every_message(&every));
-    records::metadata(
+    files.insert(protocol_path("mod.rs"), GENERATED_MOD.into());
+    files.insert(protocol_path("api_key.rs"), api_key_file(&apis)?);
+    files.insert(protocol_path("every.rs"), for_each_macros(&every));
+    records::add_metadata_files(
         &mut files,
-        &read(root, "crates/formats/metadata/schemas/records.schema")?,
+        &read_schema(root, "crates/formats/metadata/schemas/records.schema")?,
     )?;
     format_all(files)
 }
 
 /// Returns the path of a generated file in the protocol crate.
-// RENAME protocol protocol_path
-fn protocol(path: &str) -> String {
+fn protocol_path(path: &str) -> String {
     format!("crates/formats/protocol/src/generated/{path}")
 }
 
 /// Reads the request and response schemas of all APIs, sorted by API key.
-// RENAME apis read_apis
-fn apis(root: &Path) -> Result<Vec<(Message, Message)>, String> {
+fn read_apis(root: &Path) -> Result<Vec<(Message, Message)>, String> {
     let mut apis = Vec::new();
-    for path in listed(root, "crates/formats/protocol/schemas/messages")? {
-        let messages = read(root, &path)?;
+    for path in list_files(root, "crates/formats/protocol/schemas/messages")? {
+        let messages = read_schema(root, &path)?;
         let [request, response] = messages.as_slice() else {
             return Err(format!("{path}: expected a request and a response"));
         };
@@ -115,16 +110,14 @@ fn apis(root: &Path) -> Result<Vec<(Message, Message)>, String> {
     Ok(apis)
 }
 
-// RENAME family_of read_family
-fn family_of(root: &Path, family: &str) -> Result<Vec<Message>, String> {
-    read(
+fn read_family(root: &Path, family: &str) -> Result<Vec<Message>, String> {
+    read_schema(
         root,
         &format!("crates/formats/protocol/schemas/records/{family}.schema"),
     )
 }
 
-// RENAME read read_schema
-fn read(root: &Path, path: &str) -> Result<Vec<Message>, String> {
+fn read_schema(root: &Path, path: &str) -> Result<Vec<Message>, String> {
     let text = fs::read_to_string(root.join(path)).map_err(|e| format!("{path}: {e}"))?;
     parse(&text).map_err(|e| format!("{path}: {e}"))
 }
@@ -138,16 +131,14 @@ fn stem(message: &Message) -> &str {
 }
 
 /// Generates a file with one module per message, and re-exports the unambiguous struct names.
-// RENAME grouped file_with_modules
-// RENAME what doc
-fn grouped(what: &str, modules: &[(String, &Message)]) -> Result<String, String> {
+fn file_with_modules(doc: &str, modules: &[(String, &Message)]) -> Result<String, String> {
     let mut count: BTreeMap<String, usize> = BTreeMap::new();
     for (_, message) in modules {
         for name in emit::struct_names(message) {
             *count.entry(name).or_default() += 1;
         }
     }
-    let mut code = format!("//! {what}\n\n");
+    let mut code = format!("//! {doc}\n\n");
     for (module, message) in modules {
         let names: Vec<String> = emit::struct_names(message)
             .into_iter()
@@ -159,30 +150,27 @@ fn grouped(what: &str, modules: &[(String, &Message)]) -> Result<String, String>
         let _ = write!(
             code,
             "\npub mod {module} {{\n{ALLOW}{IMPORTS}{}}}\n",
-            emit::message(message)?
+            emit::generate_message(message)?
         );
     }
     Ok(code)
 }
 
-// RENAME flat family_file
-// RENAME what doc
-fn flat(what: &str, messages: &[Message]) -> Result<String, String> {
+fn family_file(doc: &str, messages: &[Message]) -> Result<String, String> {
     let modules: Vec<(String, &Message)> = messages
         .iter()
-        .map(|message| (emit::snake(&message.name), message))
+        .map(|message| (emit::snake_case(&message.name), message))
         .collect();
-    grouped(what, &modules)
+    file_with_modules(doc, &modules)
 }
 
-// RENAME api api_file
-fn api(request: &Message, response: &Message) -> Result<String, String> {
+fn api_file(request: &Message, response: &Message) -> Result<String, String> {
     let api = stem(request);
     let modules = [
         ("request".to_owned(), request),
         ("response".to_owned(), response),
     ];
-    let mut code = grouped(
+    let mut code = file_with_modules(
         &format!("The {api} API, key {}.", request.key.unwrap_or(-1)),
         &modules,
     )?;
@@ -201,7 +189,7 @@ fn messages_mod(apis: &[(Message, Message)]) -> String {
     let mut code = String::from("//! Requests and responses, one module for each API.\n\n");
     let mut modules = BTreeMap::new();
     for (request, response) in apis {
-        modules.insert(emit::snake(stem(request)), (request, response));
+        modules.insert(emit::snake_case(stem(request)), (request, response));
     }
     for module in modules.keys() {
         let _ = writeln!(code, "pub mod {module};");
@@ -218,8 +206,7 @@ fn messages_mod(apis: &[(Message, Message)]) -> String {
 }
 
 /// Generates the macros with which tests iterate over all message types.
-// RENAME every_message for_each_macros
-fn every_message(messages: &[(&str, Message)]) -> String {
+fn for_each_macros(messages: &[(&str, Message)]) -> String {
     let mut code = String::from(
         "//! Macros that iterate over all message types.\n\n\
          /// Calls a macro once for each API, with the type of its request.\n\
@@ -247,8 +234,7 @@ fn every_message(messages: &[(&str, Message)]) -> String {
     code
 }
 
-// RENAME api_key api_key_file
-fn api_key(apis: &[(Message, Message)]) -> Result<String, String> {
+fn api_key_file(apis: &[(Message, Message)]) -> Result<String, String> {
     let mut code = String::from(
         "//! Every API key with its versions.\n\nuse crate::api_key::{Listener, Row, VersionRange};\n\n\
          /// Identifies the API of a request.\n\

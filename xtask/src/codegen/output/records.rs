@@ -3,17 +3,15 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use super::{ALLOW, Files, IMPORTS, Message, emit, grouped, protocol, stem};
+use super::{ALLOW, Files, IMPORTS, Message, emit, file_with_modules, protocol_path, stem};
 
 /// Replacement text for each `@placeholder@` in a template.
 #[derive(Default)]
-// RENAME Places Placeholders
-struct Places(BTreeMap<&'static str, String>);
+struct Placeholders(BTreeMap<&'static str, String>);
 
-impl Places {
-    // RENAME place placeholder
-    fn add(&mut self, place: &'static str, line: &str) {
-        let text = self.0.entry(place).or_default();
+impl Placeholders {
+    fn add(&mut self, placeholder: &'static str, line: &str) {
+        let text = self.0.entry(placeholder).or_default();
         text.push_str(line);
         text.push('\n');
     }
@@ -28,8 +26,7 @@ impl Places {
 
 /// Generates a coordinator's records: one file per record type, and a `mod.rs` with the `Key` and
 /// `Value` enums.
-// RENAME coordinator add_coordinator_files
-pub(super) fn coordinator(
+pub(super) fn add_coordinator_files(
     files: &mut Files,
     family: &str,
     topic: &str,
@@ -45,17 +42,17 @@ pub(super) fn coordinator(
             _ => pair.1 = Some(message),
         }
     }
-    let mut places = Places::default();
+    let mut places = Placeholders::default();
     places.add("topic", topic);
     for (kind, pair) in pairs {
         let (Some(key), Some(value)) = pair else {
             return Err(format!("type {kind} lacks its key or value"));
         };
-        let (name, module) = (stem(key), emit::snake(stem(key)));
+        let (name, module) = (stem(key), emit::snake_case(stem(key)));
         let what = format!("Record type {kind} of {topic}.");
         let modules = [("key".to_owned(), key), ("value".to_owned(), value)];
-        let path = protocol(&format!("records/{family}/{module}.rs"));
-        files.insert(path, grouped(&what, &modules)?);
+        let path = protocol_path(&format!("records/{family}/{module}.rs"));
+        files.insert(path, file_with_modules(&what, &modules)?);
         let (key, value) = (&key.name, &value.name);
         places.add("modules", &format!("/// {what}\npub mod {module};"));
         places.add("uses", &format!("pub use {module}::{{{key}, {value}}};"));
@@ -87,7 +84,7 @@ pub(super) fn coordinator(
         );
     }
     let code = places.fill(include_str!("../templates/coordinator.txt"));
-    files.insert(protocol(&format!("records/{family}/mod.rs")), code);
+    files.insert(protocol_path(&format!("records/{family}/mod.rs")), code);
     Ok(())
 }
 
@@ -111,21 +108,20 @@ pub(super) fn records_mod() -> String {
 }
 
 /// Generates the metadata records: one file per record type, and a `mod.rs` with the `Record` enum.
-// RENAME metadata add_metadata_files
-pub(super) fn metadata(files: &mut Files, messages: &[Message]) -> Result<(), String> {
+pub(super) fn add_metadata_files(files: &mut Files, messages: &[Message]) -> Result<(), String> {
     let mut count: BTreeMap<String, usize> = BTreeMap::new();
     for name in messages.iter().flat_map(emit::struct_names) {
         *count.entry(name).or_default() += 1;
     }
-    let mut places = Places::default();
+    let mut places = Placeholders::default();
     for message in messages {
         let name = &message.name;
         let kind = message.key.ok_or("a record without a type")?;
         let short = name.strip_suffix("Record").unwrap_or(name);
-        let module = emit::snake(short);
+        let module = emit::snake_case(short);
         let head = format!("//! Metadata record {kind}, `{name}`.\n\n{ALLOW}{IMPORTS}");
         let path = format!("crates/formats/metadata/src/records/{module}.rs");
-        files.insert(path, head + &emit::message(message)?);
+        files.insert(path, head + &emit::generate_message(message)?);
         let mut exported = emit::struct_names(message);
         exported.retain(|name| count[name] == 1);
         places.add("modules", &format!("/// Record {kind}.\npub mod {module};"));

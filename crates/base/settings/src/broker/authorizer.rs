@@ -5,27 +5,23 @@ use std::collections::BTreeSet;
 use types::Principal;
 
 use crate::error::ConfigError;
-use crate::read::Read;
+use crate::read::SettingsReader;
 
 const CLASS: &str = "authorizer.class.name";
 const SUPER_USERS: &str = "super.users";
-// RENAME BY_DEFAULT ALLOW_IF_NO_ACL
-const BY_DEFAULT: &str = "allow.everyone.if.no.acl.found";
+const ALLOW_IF_NO_ACL: &str = "allow.everyone.if.no.acl.found";
 /// Kafka's KRaft authorizer, which stores ACLs in the cluster metadata.
 const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 /// Kafka's ZooKeeper-mode authorizer, which stores ACLs in znodes.
-// RENAME ON_ZOOKEEPER ACL_AUTHORIZER
-const ON_ZOOKEEPER: &str = "kafka.security.authorizer.AclAuthorizer";
+const ACL_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
 /// Makes Kafka's `AclAuthorizer` use a different ZooKeeper ensemble, which is not supported.
-// RENAME ELSEWHERE AUTHORIZER_ZOOKEEPER_URL
-const ELSEWHERE: &str = "authorizer.zookeeper.url";
+const AUTHORIZER_ZOOKEEPER_URL: &str = "authorizer.zookeeper.url";
 
 const CONNECT: &str = "zookeeper.connect";
 
 /// Selects a custom mapping from clients to principals.
 const BUILDER: &str = "principal.builder.class";
-// RENAME KAFKAS_BUILDER DEFAULT_BUILDER
-const KAFKAS_BUILDER: &str =
+const DEFAULT_BUILDER: &str =
     "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,18 +35,18 @@ pub struct AuthorizerConfig {
 /// Reads the authorizer settings. An unsupported authorizer is an error, because ignoring it would
 /// grant access to everyone.
 pub(crate) fn authorizer(
-    read: &Read<'_, '_>,
+    read: &SettingsReader<'_, '_>,
     on_zookeeper: bool,
     errors: &mut Vec<ConfigError>,
 ) -> Option<AuthorizerConfig> {
-    let class = read.set_text(CLASS)?;
+    let class = read.static_text(CLASS)?;
     let (expected, reason) = match (on_zookeeper, class) {
         (true, STANDARD) => (
-            ON_ZOOKEEPER,
+            ACL_AUTHORIZER,
             "It is for clusters in KRaft mode, and zookeeper.connect keeps this one in ZooKeeper",
         ),
-        (true, _) => (ON_ZOOKEEPER, "Highwater has no such authorizer"),
-        (false, ON_ZOOKEEPER) => (
+        (true, _) => (ACL_AUTHORIZER, "Highwater has no such authorizer"),
+        (false, ACL_AUTHORIZER) => (
             STANDARD,
             "It is for clusters that are kept in ZooKeeper, and zookeeper.connect is missing",
         ),
@@ -60,15 +56,17 @@ pub(crate) fn authorizer(
         let error = ConfigError::new(CLASS, Some(class), reason);
         errors.push(error.remedy(format!("Set {CLASS}={expected}")));
     }
-    let elsewhere = read.set.get(ELSEWHERE).map(String::as_str);
-    if let Some(elsewhere) = elsewhere.filter(|it| Some(it.trim()) != read.set_text(CONNECT)) {
+    let elsewhere = read.set.get(AUTHORIZER_ZOOKEEPER_URL).map(String::as_str);
+    if let Some(elsewhere) = elsewhere.filter(|it| Some(it.trim()) != read.static_text(CONNECT)) {
         let reason = "ACLs are kept where zookeeper.connect points";
-        let error = ConfigError::new(ELSEWHERE, Some(elsewhere), reason);
-        errors.push(error.remedy(format!("Remove {ELSEWHERE}, and copy the ACLs")));
+        let error = ConfigError::new(AUTHORIZER_ZOOKEEPER_URL, Some(elsewhere), reason);
+        errors.push(error.remedy(format!(
+            "Remove {AUTHORIZER_ZOOKEEPER_URL}, and copy the ACLs"
+        )));
     }
     // ACLs written for a custom builder's principal names would match the wrong clients.
     let builders = read.set.iter().filter(|(name, value)| {
-        name.ends_with(BUILDER) && !value.is_empty() && *value != KAFKAS_BUILDER
+        name.ends_with(BUILDER) && !value.is_empty() && *value != DEFAULT_BUILDER
     });
     errors.extend(builders.map(|(name, value)| {
         let reason = "Clients are named as Kafka does by default";
@@ -76,12 +74,15 @@ pub(crate) fn authorizer(
     }));
     Some(AuthorizerConfig {
         super_users: super_users(read, errors),
-        allow_everyone_if_no_acl_found: read.boolean(BY_DEFAULT),
+        allow_everyone_if_no_acl_found: read.boolean(ALLOW_IF_NO_ACL),
     })
 }
 
-fn super_users(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> BTreeSet<Principal> {
-    let text = read.set_text(SUPER_USERS).unwrap_or_default();
+fn super_users(
+    read: &SettingsReader<'_, '_>,
+    errors: &mut Vec<ConfigError>,
+) -> BTreeSet<Principal> {
+    let text = read.static_text(SUPER_USERS).unwrap_or_default();
     let names = text.split(';').map(str::trim);
     let mut users = BTreeSet::new();
     for name in names.filter(|name| !name.is_empty()) {

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::BrokerConfig;
 use crate::error::ConfigError;
 use crate::properties::Properties;
-use crate::providers::{ALLOWED_PROVIDERS, Elsewhere, resolve};
-use crate::read::Read;
+use crate::providers::{ALLOWED_PROVIDERS, HostEnvironment, resolve};
+use crate::read::SettingsReader;
 use crate::sasl::{self, SaslConfig};
 use crate::setting::{Setting, list};
 use crate::table::broker_settings;
@@ -84,7 +84,7 @@ impl BrokerConfig {
         &self,
         listener: &str,
         dynamic: &SecurityValues,
-        sources: &dyn Elsewhere,
+        sources: &dyn HostEnvironment,
     ) -> Result<ListenerSettings, Vec<ConfigError>> {
         let mut resolved = SecurityValues::new();
         for (key, value) in dynamic {
@@ -93,19 +93,19 @@ impl BrokerConfig {
                 resolved.insert(key.clone(), value.map_err(|error| vec![error])?);
             }
         }
-        let read = Read {
+        let read = SettingsReader {
             set: &self.set,
             dynamic: &|key| resolved.get(key).or(dynamic.get(key)).map(String::as_str),
         };
         let mut errors = Vec::new();
         let tls = self.tls.get(listener).and_then(|current| {
-            let new = tls::of_listener(&read, listener, current.uses, &mut errors)?;
+            let new = tls::read_listener(&read, listener, current.uses, &mut errors)?;
             // The principal mapping rules are fixed when the listener is bound.
             let names = current.names.clone();
             Some(TlsConfig { names, ..new })
         });
         let sasl = self.sasl.get(listener);
-        let sasl = sasl.and_then(|it| sasl::of_listener(&read, listener, it.uses, &mut errors));
+        let sasl = sasl.and_then(|it| sasl::read_listener(&read, listener, it.uses, &mut errors));
         if errors.is_empty() {
             return Ok(ListenerSettings { tls, sasl });
         }
@@ -136,7 +136,7 @@ impl BrokerConfig {
         &self,
         key: &str,
         value: &str,
-        sources: &dyn Elsewhere,
+        sources: &dyn HostEnvironment,
     ) -> Result<String, ConfigError> {
         let error = |reason: &str, remedy: &str| {
             ConfigError::new(key, None, format!("{key} {reason}")).remedy(remedy)
@@ -147,7 +147,7 @@ impl BrokerConfig {
                 "Set the value itself",
             ));
         }
-        let defined = self.set_value(PROVIDERS).unwrap_or_default();
+        let defined = self.static_value(PROVIDERS).unwrap_or_default();
         if !referenced_providers(value).all(|name| list(defined).any(|it| it == name)) {
             return Err(error(
                 "refers to a provider that is not defined",
@@ -157,7 +157,7 @@ impl BrokerConfig {
         let mut properties = Properties::default();
         let configures_providers =
             |name: &str| name.starts_with(PROVIDERS) || name == ALLOWED_PROVIDERS;
-        for (name, text) in self.set_values().filter(|it| configures_providers(it.0)) {
+        for (name, text) in self.static_values().filter(|it| configures_providers(it.0)) {
             properties.set(name, text);
         }
         properties.set(key, value);

@@ -3,7 +3,7 @@
 use authentication::Secret;
 
 use super::BrokerConfig;
-use crate::read::Read;
+use crate::read::SettingsReader;
 
 /// The `password.encoder.*` settings.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -26,11 +26,11 @@ impl BrokerConfig {
     /// Returns the password encoder settings, or `None` in KRaft mode, where passwords are stored unencrypted.
     pub fn password_encoder(&self) -> Option<PasswordEncoderConfig> {
         self.zookeeper.as_ref()?;
-        let read = Read {
+        let read = SettingsReader {
             set: &self.set,
             dynamic: &|_| None,
         };
-        let secret = |key| read.set_text(key).map(|text| Secret(text.to_owned()));
+        let secret = |key| read.static_text(key).map(|text| Secret(text.to_owned()));
         let key_factory = read.text("password.encoder.keyfactory.algorithm");
         Some(PasswordEncoderConfig {
             secret: secret("password.encoder.secret"),

@@ -7,7 +7,7 @@ use super::{Usage, UsedListener, listener_value, value};
 use crate::error::ConfigError;
 use crate::jaas::{JaasFile, LoginModule};
 use crate::properties::Properties;
-use crate::providers::Elsewhere;
+use crate::providers::HostEnvironment;
 use crate::setting::list;
 use crate::zookeeper;
 
@@ -28,7 +28,7 @@ pub(super) fn apply_to_server(
     properties: &mut Properties,
     usage: &Usage,
     options: &JvmOptions,
-    elsewhere: &dyn Elsewhere,
+    elsewhere: &dyn HostEnvironment,
     errors: &mut Vec<ConfigError>,
 ) {
     if !usage.uses(super::Feature::Login) {
@@ -73,10 +73,10 @@ pub(super) fn apply_to_server(
 pub(super) fn apply_to_client(
     properties: &mut Properties,
     options: &JvmOptions,
-    elsewhere: &dyn Elsewhere,
+    elsewhere: &dyn HostEnvironment,
 ) -> Result<(), ConfigError> {
     if value(properties, JAAS).is_none()
-        && let Some(mechanism) = value(properties, "sasl.mechanism").and_then(Mechanism::of)
+        && let Some(mechanism) = value(properties, "sasl.mechanism").and_then(Mechanism::from_name)
         && let Some(config) = LoginConfig::read(options, elsewhere)?
         && let Some(module) = config.module(&["KafkaClient"], mechanism)?
     {
@@ -98,7 +98,7 @@ fn is_enabled(properties: &Properties, listener: &UsedListener, mechanism: Mecha
 impl<'a> LoginConfig<'a> {
     fn read(
         options: &'a JvmOptions,
-        elsewhere: &dyn Elsewhere,
+        elsewhere: &dyn HostEnvironment,
     ) -> Result<Option<Self>, ConfigError> {
         let Some((path, text)) = options.read_file(LOGIN_CONFIG, elsewhere)? else {
             return Ok(None);

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::error::ConfigError;
 use crate::properties::Properties;
-use crate::providers::Elsewhere;
+use crate::providers::HostEnvironment;
 
 const SECURITY_PROPERTIES: &str = "java.security.properties";
 
@@ -56,7 +56,7 @@ pub(super) struct JvmOptions(BTreeMap<String, Property>);
 impl JvmOptions {
     pub(super) fn read(
         program: Program,
-        elsewhere: &dyn Elsewhere,
+        elsewhere: &dyn HostEnvironment,
         errors: &mut Vec<ConfigError>,
     ) -> Self {
         let mut options = Self::default();
@@ -77,7 +77,7 @@ impl JvmOptions {
         variable: &str,
         text: &str,
         splitting: Splitting,
-        elsewhere: &dyn Elsewhere,
+        elsewhere: &dyn HostEnvironment,
     ) -> Result<(), String> {
         let options = match splitting {
             Splitting::Shell => text.split_whitespace().map(unquote).collect(),
@@ -121,7 +121,7 @@ impl JvmOptions {
     pub(super) fn read_file(
         &self,
         name: &str,
-        elsewhere: &dyn Elsewhere,
+        elsewhere: &dyn HostEnvironment,
     ) -> Result<Option<(PathBuf, String)>, ConfigError> {
         let Some(property) = self.0.get(name).filter(|it| !it.value.is_empty()) else {
             return Ok(None);
@@ -142,7 +142,7 @@ impl JvmOptions {
     /// Reads the file that overrides the JVM's security properties.
     pub(super) fn security_properties(
         &self,
-        elsewhere: &dyn Elsewhere,
+        elsewhere: &dyn HostEnvironment,
     ) -> Result<BTreeMap<String, Property>, ConfigError> {
         let Some((path, text)) = self.read_file(SECURITY_PROPERTIES, elsewhere)? else {
             return Ok(BTreeMap::new());

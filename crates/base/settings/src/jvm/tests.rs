@@ -26,7 +26,7 @@ const ZOOKEEPER: &str = "broker.id=1\nzookeeper.connect=zk\n";
 /// Environment variables, and the content of `/file`.
 struct Host<'a>(&'a [(&'a str, &'a str)], &'a str);
 
-impl Elsewhere for Host<'_> {
+impl HostEnvironment for Host<'_> {
     fn file(&self, path: &Path) -> Result<String, String> {
         match path == Path::new("/file") {
             true => Ok(self.1.to_owned()),
@@ -49,7 +49,7 @@ fn join(errors: &[ConfigError]) -> String {
     lines.join("\n")
 }
 
-fn apply(settings: &str, options: &str, file: &str) -> Applied {
+fn apply(settings: &str, options: &str, file: &str) -> AppliedJvmOptions {
     apply_jvm_options(&parse(settings), &Host(&[("KAFKA_OPTS", options)], file))
 }
 
@@ -134,7 +134,7 @@ fn harmless_options_are_ignored() {
         -Djdk.tls.rejectClientInitiatedRenegotiation=true -Dcom.redhat.fips=false -Dcom.sun.net.ssl.checkRevocation=FALSE \
         -Djava.security.manager=allow -Dzookeeper.ssl.crl=true -Djava.security.properties=/file";
     let applied = apply(TLS, options, "networkaddress.cache.ttl=30\n");
-    assert_eq!(applied, Applied::new(&parse(TLS)));
+    assert_eq!(applied, AppliedJvmOptions::new(&parse(TLS)));
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn kerberos_options_are_ignored_with_warning() {
     let applied = apply("", "-Djava.security.krb5.conf=/etc/krb5.conf", "");
     assert_eq!(applied.errors, []);
     assert_eq!(
-        applied.warnings[0].why_no_effect(),
+        applied.warnings[0].ignored_reason(),
         Some("Kerberos is not supported")
     );
 }
@@ -212,7 +212,7 @@ fn default_trust_store_applies_if_no_other_is_set() {
         config.tls["B"]
             .trust_store_password
             .as_ref()
-            .is_some_and(|it| it.is("hunter2"))
+            .is_some_and(|it| it.matches("hunter2"))
     );
     let changed = with_security(&config, &[("ssl.truststore.location", "/new")]).expect("valid");
     assert_eq!(changed.tls["B"].trust, file("/new"));
@@ -233,7 +233,7 @@ fn default_trust_store_applies_if_no_other_is_set() {
     let config = start(&in_file, options, "").expect("accepted");
     assert_eq!(config.tls["B"].trust, file("/set"));
     let password = config.tls["B"].trust_store_password.as_ref();
-    assert!(password.is_some_and(|it| it.is("set")));
+    assert!(password.is_some_and(|it| it.matches("set")));
 
     let properties = client("security.protocol=SSL", options, "").expect("accepted");
     assert_eq!(properties.get("ssl.truststore.location"), Some("/jvm"));
@@ -297,7 +297,10 @@ fn setting_overrides_listener_section_which_overrides_kafka_server() {
         assert_eq!(users(&config, "A"), ["alice:a"]);
         assert_eq!(users(&config, "B"), ["node:n"]);
         assert_eq!(
-            config.sasl["B"].own.as_ref().map(|it| &*it.user),
+            config.sasl["B"]
+                .client_credentials
+                .as_ref()
+                .map(|it| &*it.user),
             Some("node")
         );
     }
@@ -325,7 +328,10 @@ fn section_modules_are_merged_and_survive_dynamic_changes() {
         (&changed, Mechanism::Scram(Hash::Sha512), "scram"),
     ] {
         assert_eq!(users(config, "A"), ["alice:a", "bob:s/${{b}}"]);
-        let own = config.sasl["B"].own.as_ref().expect("a login");
+        let own = config.sasl["B"]
+            .client_credentials
+            .as_ref()
+            .expect("a login");
         assert_eq!(
             (own.mechanism, &*own.user, &*own.password.0),
             (mechanism, user, "hunter2")
@@ -343,7 +349,10 @@ fn plain_uses_scram_module_credentials_but_not_its_users() {
     let config = start(SASL, JAAS_OPTION, &file).expect("accepted");
     assert_eq!(users(&config, "B"), [""; 0]);
     assert_eq!(
-        config.sasl["B"].own.as_ref().map(|it| &*it.user),
+        config.sasl["B"]
+            .client_credentials
+            .as_ref()
+            .map(|it| &*it.user),
         Some("node")
     );
 }
@@ -475,5 +484,5 @@ fn provider_allowlist_applies_to_clients_but_not_server_file() {
     }
     assert_rejected(client(&reference, &format!("-D{key}=none"), ""), key);
     let config = start(&settings, &format!("-D{key}=none"), "").expect("accepted");
-    assert_eq!(config.set_value(key), Some("none"));
+    assert_eq!(config.static_value(key), Some("none"));
 }

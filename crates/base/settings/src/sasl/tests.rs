@@ -12,8 +12,7 @@ const PLAIN: &str = "sasl.enabled.mechanisms=PLAIN\n\
     listener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
     user_alice=\"hunter2\";\n";
 /// A broker whose inter-broker listener uses SASL.
-// RENAME BETWEEN INTER_BROKER
-const BETWEEN: &str = "broker.id=1\nzookeeper.connect=zk:2181\nlisteners=SASL_PLAINTEXT://:9092\n\
+const INTER_BROKER: &str = "broker.id=1\nzookeeper.connect=zk:2181\nlisteners=SASL_PLAINTEXT://:9092\n\
     security.inter.broker.protocol=SASL_PLAINTEXT\n";
 const SCRAM: &str = "sasl.enabled.mechanisms=SCRAM-SHA-512\nsasl.mechanism.inter.broker.protocol=SCRAM-SHA-512\n\
     listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
@@ -30,8 +29,8 @@ fn sasl_settings_apply_from_file_and_dynamically() {
     let clients = &config.sasl["CLIENTS"];
     assert_eq!(clients.mechanisms, [Mechanism::Plain]);
     assert_eq!(clients.users["alice"].0, "hunter2");
-    assert_eq!(clients.own, None);
-    assert!(clients.valid_for.is_empty());
+    assert_eq!(clients.client_credentials, None);
+    assert!(clients.session_lifetimes.is_empty());
     assert!(!config.sasl.contains_key("INSIDE"));
     assert!(!format!("{config:?}").contains("hunter2"));
 
@@ -40,7 +39,10 @@ fn sasl_settings_apply_from_file_and_dynamically() {
     );
     let config = check(&limited).expect("accepted");
     let limit = Duration::from_secs(5);
-    assert_eq!(config.sasl["CLIENTS"].valid_for[&Mechanism::Plain], limit);
+    assert_eq!(
+        config.sasl["CLIENTS"].session_lifetimes[&Mechanism::Plain],
+        limit
+    );
 
     let dynamic = [
         (
@@ -62,8 +64,11 @@ fn sasl_settings_apply_from_file_and_dynamically() {
 
 #[test]
 fn inter_broker_credentials_come_from_listener_login_module() {
-    let config = check(&format!("{BETWEEN}{SCRAM}")).expect("accepted");
-    let own = config.sasl["SASL_PLAINTEXT"].own.as_ref().expect("a login");
+    let config = check(&format!("{INTER_BROKER}{SCRAM}")).expect("accepted");
+    let own = config.sasl["SASL_PLAINTEXT"]
+        .client_credentials
+        .as_ref()
+        .expect("a login");
     assert_eq!((&*own.user, &*own.password.0), ("node", "hunter2"));
     assert_eq!(own.mechanism, Mechanism::Scram(Hash::Sha512));
 
@@ -77,7 +82,7 @@ fn inter_broker_credentials_come_from_listener_login_module() {
         ),
     ];
     let changed = with_security(&config, &dynamic).expect("valid");
-    let own = changed.sasl["SASL_PLAINTEXT"].own.as_ref();
+    let own = changed.sasl["SASL_PLAINTEXT"].client_credentials.as_ref();
     assert_eq!(own.map(|own| &*own.user), Some("other"));
 }
 
@@ -140,7 +145,8 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
         let said = errors.iter().any(|error| error.to_string().contains(why));
         assert!(said, "{why}: {errors:?}");
     }
-    let between = format!("{BETWEEN}{tokens}sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n");
+    let between =
+        format!("{INTER_BROKER}{tokens}sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n");
     let between = between.replace("clients", "sasl_plaintext");
     let module = "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=\
         org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required clientId=\"node\" clientSecret=\"hunter2\";\n";
@@ -162,7 +168,7 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
         assert!(errors[0].to_string().contains(why), "{errors:?}");
     }
     let config = check(&format!("{between}{module}{tokens}")).expect("accepted");
-    let own = config.sasl["SASL_PLAINTEXT"].own_tokens.as_ref();
+    let own = config.sasl["SASL_PLAINTEXT"].token_endpoint.as_ref();
     assert_eq!(own.map(|own| &*own.client_id), Some("node"));
     assert!(!format!("{config:?}").contains("hunter2"));
 }
@@ -221,10 +227,10 @@ fn missing_empty_or_conflicting_sasl_settings_are_rejected() {
             )),
             "milliseconds",
         ),
-        (BETWEEN.to_owned(), "GSSAPI"),
+        (INTER_BROKER.to_owned(), "GSSAPI"),
         (
             format!(
-                "{BETWEEN}{}",
+                "{INTER_BROKER}{}",
                 SCRAM.replace(
                     "inter.broker.protocol=SCRAM-SHA-512",
                     "inter.broker.protocol=SCRAM-SHA-256"
@@ -233,12 +239,15 @@ fn missing_empty_or_conflicting_sasl_settings_are_rejected() {
             "scram-sha-256.sasl.jaas.config is missing",
         ),
         (
-            format!("{BETWEEN}{}", SCRAM.replace("password=\"hunter2\"", "")),
+            format!(
+                "{INTER_BROKER}{}",
+                SCRAM.replace("password=\"hunter2\"", "")
+            ),
             "has no password",
         ),
         (
             format!(
-                "{BETWEEN}{}",
+                "{INTER_BROKER}{}",
                 SCRAM.replace("mechanisms=SCRAM-SHA-512", "mechanisms=SCRAM-SHA-256")
             ),
             "does not have it",
@@ -277,7 +286,7 @@ fn plain_without_users_causes_warning() {
 #[test]
 fn inter_broker_listener_error_is_reported_once() {
     let plain = "sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN";
-    let errors = check(&format!("{BETWEEN}{plain}")).expect_err("no login module");
+    let errors = check(&format!("{INTER_BROKER}{plain}")).expect_err("no login module");
     assert_eq!(errors.len(), 1, "{errors:?}");
     assert!(errors[0].remedy.contains("java.security.auth.login.config"));
 }

@@ -1,6 +1,6 @@
 //! Settings of groups and committed offsets.
 
-use super::why;
+use super::reasons;
 use crate::setting::{Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
@@ -60,21 +60,21 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("classic,consumer,streams"),
     )
     .each_of(&["consumer", "classic", "share", "streams"])
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Enabled group protocols. The classic protocol is always enabled."),
     Setting::broker("group.coordinator.append.linger.ms", Kind::Int, Some("-1"))
         .at_least(-1)
-        .ignored(why::COORDINATOR)
+        .ignored(reasons::COORDINATOR)
         .doc("How long a coordinator accumulates records before appending them."),
     Setting::broker("group.coordinator.threads", Kind::Int, Some("4"))
         .at_least(1)
         .high()
-        .ignored(why::THREADS)
+        .ignored(reasons::THREADS)
         .doc("Number of group coordinator threads."),
     Setting::broker("group.coordinator.background.threads", Kind::Int, Some("2"))
         .at_least(1)
         .high()
-        .ignored(why::THREADS)
+        .ignored(reasons::THREADS)
         .doc("Number of group coordinator background threads."),
     Setting::broker(
         "group.coordinator.cached.buffer.max.bytes",
@@ -83,7 +83,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(524288)
     .cluster_wide()
-    .ignored(why::COORDINATOR)
+    .ignored(reasons::COORDINATOR)
     .doc("Maximum size of a buffer that a coordinator keeps for reuse."),
     Setting::broker(
         "group.consumer.assignment.interval.ms",
@@ -92,14 +92,14 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.consumer.assignors",
         Kind::List,
         Some("uniform,range"),
     )
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.consumer.heartbeat.interval.ms",
@@ -107,7 +107,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("5000"),
     )
     .at_least(1)
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.consumer.max.assignment.interval.ms",
@@ -115,7 +115,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("15000"),
     )
     .at_least(0)
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.consumer.max.heartbeat.interval.ms",
@@ -123,7 +123,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("15000"),
     )
     .at_least(1)
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.consumer.max.session.timeout.ms",
@@ -131,18 +131,18 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("60000"),
     )
     .at_least(1)
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker("group.consumer.max.size", Kind::Int, Some("2147483647"))
         .at_least(1)
-        .ignored(why::KIP848)
+        .ignored(reasons::KIP848)
         .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.consumer.migration.policy",
         Kind::Text,
         Some("bidirectional"),
     )
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.consumer.min.assignment.interval.ms",
@@ -150,7 +150,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("0"),
     )
     .at_least(0)
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.consumer.min.heartbeat.interval.ms",
@@ -158,7 +158,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("5000"),
     )
     .at_least(1)
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.consumer.min.session.timeout.ms",
@@ -166,7 +166,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("45000"),
     )
     .at_least(1)
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.consumer.regex.refresh.interval.ms",
@@ -175,7 +175,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(10000)
     .internal()
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.consumer.session.timeout.ms",
@@ -183,7 +183,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("45000"),
     )
     .at_least(1)
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.share.assignment.interval.ms",
@@ -192,18 +192,18 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker("group.share.assignors", Kind::List, Some("simple"))
-        .ignored(why::SHARE)
+        .ignored(reasons::SHARE)
         .doc("Part of share groups."),
     Setting::broker("group.share.delivery.count.limit", Kind::Int, Some("5"))
         .between(2, 10)
-        .ignored(why::SHARE)
+        .ignored(reasons::SHARE)
         .doc("Part of share groups."),
     Setting::broker("group.share.heartbeat.interval.ms", Kind::Int, Some("5000"))
         .at_least(1)
-        .ignored(why::SHARE)
+        .ignored(reasons::SHARE)
         .doc("Part of share groups."),
     Setting::broker(
         "group.share.initialize.retry.interval.ms",
@@ -213,7 +213,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(1)
     .low()
     .internal()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.max.assignment.interval.ms",
@@ -221,7 +221,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("15000"),
     )
     .at_least(0)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.max.delivery.count.limit",
@@ -229,7 +229,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("10"),
     )
     .between(5, 25)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.max.heartbeat.interval.ms",
@@ -237,7 +237,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("15000"),
     )
     .at_least(1)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.max.partition.max.record.locks",
@@ -245,7 +245,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("4000"),
     )
     .between(2000, 10000)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.max.record.lock.duration.ms",
@@ -253,7 +253,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("60000"),
     )
     .between(30000, 3600000)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.max.session.timeout.ms",
@@ -261,15 +261,15 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("60000"),
     )
     .at_least(1)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker("group.share.max.share.sessions", Kind::Int, Some("2000"))
         .at_least(1)
-        .ignored(why::SHARE)
+        .ignored(reasons::SHARE)
         .doc("Part of share groups."),
     Setting::broker("group.share.max.size", Kind::Int, Some("200"))
         .between(1, 1000)
-        .ignored(why::SHARE)
+        .ignored(reasons::SHARE)
         .doc("Part of share groups."),
     Setting::broker(
         "group.share.min.assignment.interval.ms",
@@ -277,11 +277,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("0"),
     )
     .at_least(0)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker("group.share.min.delivery.count.limit", Kind::Int, Some("2"))
         .between(2, 5)
-        .ignored(why::SHARE)
+        .ignored(reasons::SHARE)
         .doc("Part of share groups."),
     Setting::broker(
         "group.share.min.heartbeat.interval.ms",
@@ -289,7 +289,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("5000"),
     )
     .at_least(1)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.min.partition.max.record.locks",
@@ -297,7 +297,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("100"),
     )
     .between(100, 2000)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.min.record.lock.duration.ms",
@@ -305,7 +305,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("15000"),
     )
     .between(1000, 30000)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.min.session.timeout.ms",
@@ -313,7 +313,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("45000"),
     )
     .at_least(1)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.partition.max.record.locks",
@@ -321,7 +321,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("2000"),
     )
     .between(100, 10000)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.persister.class.name",
@@ -329,7 +329,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("org.apache.kafka.server.share.persister.DefaultStatePersister"),
     )
     .internal()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.record.lock.duration.ms",
@@ -337,11 +337,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("30000"),
     )
     .between(1000, 3600000)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker("group.share.session.timeout.ms", Kind::Int, Some("45000"))
         .at_least(1)
-        .ignored(why::SHARE)
+        .ignored(reasons::SHARE)
         .doc("Part of share groups."),
     Setting::broker(
         "group.streams.assignment.interval.ms",
@@ -350,7 +350,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.heartbeat.interval.ms",
@@ -358,7 +358,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("5000"),
     )
     .at_least(1)
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.initial.rebalance.delay.ms",
@@ -366,7 +366,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("3000"),
     )
     .at_least(0)
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.max.assignment.interval.ms",
@@ -374,7 +374,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("15000"),
     )
     .at_least(0)
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.max.heartbeat.interval.ms",
@@ -382,7 +382,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("15000"),
     )
     .at_least(1)
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.max.session.timeout.ms",
@@ -390,15 +390,15 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("60000"),
     )
     .at_least(1)
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker("group.streams.max.size", Kind::Int, Some("2147483647"))
         .at_least(1)
-        .ignored(why::STREAMS)
+        .ignored(reasons::STREAMS)
         .doc("Part of streams groups."),
     Setting::broker("group.streams.max.standby.replicas", Kind::Int, Some("2"))
         .at_least(0)
-        .ignored(why::STREAMS)
+        .ignored(reasons::STREAMS)
         .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.min.assignment.interval.ms",
@@ -406,7 +406,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("0"),
     )
     .at_least(0)
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.min.heartbeat.interval.ms",
@@ -414,7 +414,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("5000"),
     )
     .at_least(1)
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.min.session.timeout.ms",
@@ -422,15 +422,15 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("45000"),
     )
     .at_least(1)
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker("group.streams.num.standby.replicas", Kind::Int, Some("0"))
         .at_least(0)
-        .ignored(why::STREAMS)
+        .ignored(reasons::STREAMS)
         .doc("Part of streams groups."),
     Setting::broker("group.streams.session.timeout.ms", Kind::Int, Some("45000"))
         .at_least(1)
-        .ignored(why::STREAMS)
+        .ignored(reasons::STREAMS)
         .doc("Part of streams groups."),
     Setting::broker(
         "group.consumer.assignor.offload.enable",
@@ -439,7 +439,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .cluster_wide()
     .internal()
-    .ignored(why::KIP848)
+    .ignored(reasons::KIP848)
     .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.share.assignor.offload.enable",
@@ -448,7 +448,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .cluster_wide()
     .internal()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.share.dlq.manager.class.name",
@@ -456,7 +456,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager"),
     )
     .internal()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "errors.deadletterqueue.auto.create.topics.enable",
@@ -464,7 +464,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("false"),
     )
     .cluster_wide()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "errors.deadletterqueue.topic.name.prefix",
@@ -472,7 +472,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("dlq."),
     )
     .cluster_wide()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "group.streams.assignor.offload.enable",
@@ -481,10 +481,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .cluster_wide()
     .internal()
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker("group.streams.assignors", Kind::List, Some("sticky"))
-        .ignored(why::STREAMS)
+        .ignored(reasons::STREAMS)
         .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.rack.aware.assignment.tags",
@@ -492,14 +492,14 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some(""),
     )
     .low()
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.topology.description.plugin.class",
         Kind::Class,
         None,
     )
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.acceptable.recovery.lag",
@@ -508,17 +508,17 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .internal()
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker("group.streams.num.warmup.replicas", Kind::Int, Some("2"))
         .at_least(0)
         .internal()
-        .ignored(why::STREAMS)
+        .ignored(reasons::STREAMS)
         .doc("Part of streams groups."),
     Setting::broker("group.streams.max.warmup.replicas", Kind::Int, Some("20"))
         .at_least(0)
         .internal()
-        .ignored(why::STREAMS)
+        .ignored(reasons::STREAMS)
         .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.task.offset.interval.ms",
@@ -527,7 +527,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .internal()
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
     Setting::broker(
         "group.streams.min.task.offset.interval.ms",
@@ -536,6 +536,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .internal()
-    .ignored(why::STREAMS)
+    .ignored(reasons::STREAMS)
     .doc("Part of streams groups."),
 ];

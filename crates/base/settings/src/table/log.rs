@@ -1,6 +1,6 @@
 //! Settings of logs and their directories.
 
-use super::why;
+use super::reasons;
 use crate::setting::{Check, Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
@@ -14,7 +14,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Comma-separated list of log directories."),
     Setting::broker("cordoned.log.dirs", Kind::List, Some(""))
         .per_broker()
-        .refused(why::CORDON)
+        .rejected(reasons::CORDON)
         .doc("Log directories that accept no new partitions."),
     Setting::broker("log.dir.failure.timeout.ms", Kind::Long, Some("30000"))
         .at_least(1)
@@ -26,7 +26,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .high()
         .cluster_wide()
-        .ignored(why::HOSTING)
+        .ignored(reasons::RECOVERY)
         .doc("Number of logs per directory that are recovered concurrently."),
     Setting::broker("log.segment.bytes", Kind::Int, Some("1073741824"))
         .at_least(1048576)
@@ -121,7 +121,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .high()
-    .ignored(why::CHECKPOINTS)
+    .ignored(reasons::CHECKPOINTS)
     .doc("How often recovery points are written."),
     Setting::broker(
         "log.flush.start.offset.checkpoint.interval.ms",
@@ -130,7 +130,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .high()
-    .ignored(why::CHECKPOINTS)
+    .ignored(reasons::CHECKPOINTS)
     .doc("How often log start offsets are written."),
     Setting::broker("log.index.interval.bytes", Kind::Int, Some("4096"))
         .at_least(0)
@@ -176,12 +176,12 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("log.local.retention.bytes", Kind::Long, Some("-2"))
         .at_least(-2)
         .cluster_wide()
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Local size limit with tiered storage."),
     Setting::broker("log.local.retention.ms", Kind::Long, Some("-2"))
         .at_least(-2)
         .cluster_wide()
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Local age limit with tiered storage."),
     Setting::broker("log.cleaner.enable", Kind::Boolean, Some("true"))
         .doc("Whether log compaction is enabled."),
@@ -203,7 +203,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("log.cleaner.io.buffer.size", Kind::Int, Some("524288"))
         .at_least(0)
         .cluster_wide()
-        .ignored(why::COMPACTION)
+        .ignored(reasons::COMPACTION)
         .doc("Total memory for I/O buffers during compaction."),
     Setting::broker(
         "log.cleaner.io.buffer.load.factor",
@@ -255,7 +255,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("compression.lz4.level", Kind::Int, Some("9"))
         .between(1, 17)
         .cluster_wide()
-        .ignored(why::LEVEL)
+        .ignored(reasons::LZ4_LEVEL)
         .doc("Level of lz4."),
     Setting::broker("compression.zstd.level", Kind::Int, Some("3"))
         .between(-131072, 22)
@@ -276,6 +276,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("Maximum decompressed size of a record in a compressed batch."),
     Setting::broker("num.replica.alter.log.dirs.threads", Kind::Int, None)
         .high()
-        .ignored(why::THREADS)
+        .ignored(reasons::THREADS)
         .doc("Number of threads that move replicas between log directories."),
 ];

@@ -1,26 +1,24 @@
 //! The table of all settings, with one module per subject.
 
 mod groups;
+mod highwater;
 mod log;
 mod network;
 mod nodes;
-// RENAME own highwater
-mod own;
 mod producers;
+mod reasons;
 mod removed;
 mod replication;
 mod security;
 mod tiered;
 mod topic;
-// RENAME why reasons
-mod why;
 mod zookeeper;
 
 use authentication::Mechanism;
 
 use crate::setting::Setting;
 
-pub(crate) use removed::{REMOVED, why_removed};
+pub(crate) use removed::{REMOVED, removal_reason};
 pub(crate) use replication::RACK_AWARE_SELECTOR;
 
 pub(crate) const HOUR_MS: i64 = 3_600_000;
@@ -28,14 +26,13 @@ pub(crate) const MINUTE_MS: i64 = 60_000;
 
 /// Returns all broker and controller settings, in the order of the manual.
 pub fn broker_settings() -> impl Iterator<Item = &'static Setting> {
-    parts().into_iter().flat_map(|(_, part)| part)
+    sections().into_iter().flat_map(|(_, part)| part)
 }
 
 /// Returns the broker settings grouped by section of the manual.
-// RENAME parts sections
-pub(crate) fn parts() -> [(&'static str, &'static [Setting]); 10] {
+pub(crate) fn sections() -> [(&'static str, &'static [Setting]); 10] {
     [
-        ("Highwater-specific settings", own::SETTINGS),
+        ("Highwater-specific settings", highwater::SETTINGS),
         ("ZooKeeper", zookeeper::SETTINGS),
         ("Nodes, listeners, quorum and metadata", nodes::SETTINGS),
         ("Sockets, limits and metrics", network::SETTINGS),
@@ -70,7 +67,7 @@ pub(crate) fn listener_setting(name: &str) -> Option<&'static Setting> {
     let of_mechanism = || {
         let (mechanism, key) = key.split_once('.')?;
         let mechanism = mechanism.to_uppercase();
-        let is_known = Mechanism::of(&mechanism).is_some() || mechanism == "GSSAPI";
+        let is_known = Mechanism::from_name(&mechanism).is_some() || mechanism == "GSSAPI";
         broker_setting(key).filter(|_| is_known)
     };
     broker_setting(key).or_else(of_mechanism)

@@ -1,6 +1,6 @@
 //! Settings of sockets, limits, threads and metrics.
 
-use super::why;
+use super::reasons;
 use crate::setting::{Check, Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
@@ -8,31 +8,31 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .high()
         .cluster_wide()
-        .ignored(why::THREADS)
+        .ignored(reasons::THREADS)
         .doc("Number of network threads."),
     Setting::broker("num.io.threads", Kind::Int, Some("8"))
         .at_least(1)
         .high()
         .cluster_wide()
-        .ignored(why::THREADS)
+        .ignored(reasons::THREADS)
         .doc("Number of request handler threads."),
     Setting::broker("background.threads", Kind::Int, Some("10"))
         .at_least(1)
         .high()
         .cluster_wide()
-        .ignored(why::THREADS)
+        .ignored(reasons::THREADS)
         .doc("Number of threads for background tasks."),
     Setting::broker("socket.send.buffer.bytes", Kind::Int, Some("102400"))
         .at_least(-1)
         .high()
         .doc("Send buffer size of accepted connections; -1 uses the OS default."),
     Setting::broker("socket.receive.buffer.bytes", Kind::Int, Some("102400"))
-        .ours("-1")
+        .highwater_default("-1")
         .at_least(-1)
         .high()
         .doc("Receive buffer size of accepted connections; -1 uses the OS default."),
     Setting::broker("socket.listen.backlog.size", Kind::Int, Some("50"))
-        .ours("1024")
+        .highwater_default("1024")
         .at_least(1)
         .doc("Maximum number of connections waiting to be accepted."),
     Setting::broker("socket.request.max.bytes", Kind::Int, Some("104857600"))
@@ -50,7 +50,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Long,
         Some("30000"),
     )
-    .ignored(why::DIALS)
+    .ignored(reasons::CONNECT_TIMEOUT)
     .doc("Maximum timeout for connecting to another node after repeated failures."),
     Setting::broker("connections.max.idle.ms", Kind::Long, Some("600000"))
         .doc("How long a connection may be idle before it is closed."),
@@ -91,7 +91,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("queued.max.requests", Kind::Int, Some("500"))
         .at_least(1)
         .high()
-        .ignored(why::BYTES)
+        .ignored(reasons::QUEUED_BYTES)
         .doc("Maximum number of queued requests."),
     Setting::broker("queued.max.request.bytes", Kind::Long, Some("-1")).doc(
         "Memory limit for in-flight requests. With -1, it is four times socket.request.max.bytes, capped at 256 MiB, but always enough for one request. Replication and control requests may exceed the limit by 25 %.",
@@ -117,28 +117,28 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Int,
         Some("1000"),
     )
-    .ignored(why::WAITING)
+    .ignored(reasons::PURGATORY)
     .doc("Purge interval of the fetch purgatory, in requests."),
     Setting::broker(
         "producer.purgatory.purge.interval.requests",
         Kind::Int,
         Some("1000"),
     )
-    .ignored(why::WAITING)
+    .ignored(reasons::PURGATORY)
     .doc("Purge interval of the produce purgatory, in requests."),
     Setting::broker(
         "delete.records.purgatory.purge.interval.requests",
         Kind::Int,
         Some("1"),
     )
-    .ignored(why::WAITING)
+    .ignored(reasons::PURGATORY)
     .doc("Purge interval of the DeleteRecords purgatory, in requests."),
     Setting::broker(
         "share.fetch.purgatory.purge.interval.requests",
         Kind::Int,
         Some("1000"),
     )
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Purge interval of the share fetch purgatory, in requests."),
     Setting::broker("quota.window.num", Kind::Int, Some("11"))
         .at_least(1)
@@ -177,7 +177,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .ignored(why::DIRECTORIES)
+    .ignored(reasons::DIRECTORIES)
     .doc("Number of samples for throttling moves between log directories."),
     Setting::broker(
         "alter.log.dirs.replication.quota.window.size.seconds",
@@ -186,11 +186,11 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .ignored(why::DIRECTORIES)
+    .ignored(reasons::DIRECTORIES)
     .doc("Duration of each sample for throttling moves between log directories."),
     Setting::broker("client.quota.callback.class", Kind::Class, None)
         .low()
-        .refused(why::CLASSES)
+        .rejected(reasons::CLASSES)
         .doc("Class that determines client quotas."),
     Setting::broker(
         "metric.reporters",
@@ -199,34 +199,34 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .low()
     .cluster_wide()
-    .ignored(why::JVM)
+    .ignored(reasons::JVM)
     .doc("Classes that report metrics."),
     Setting::broker("metrics.num.samples", Kind::Int, Some("2"))
         .at_least(1)
         .low()
-        .ignored(why::JVM)
+        .ignored(reasons::JVM)
         .doc("Number of samples kept for each metric."),
     Setting::broker("metrics.recording.level", Kind::Text, Some("INFO"))
         .low()
-        .ignored(why::JVM)
+        .ignored(reasons::JVM)
         .doc("Which metrics are recorded."),
     Setting::broker("metrics.sample.window.ms", Kind::Long, Some("30000"))
         .at_least(1)
         .low()
-        .ignored(why::JVM)
+        .ignored(reasons::JVM)
         .doc("Duration of each metric sample."),
     Setting::broker("kafka.metrics.polling.interval.secs", Kind::Int, Some("10"))
         .at_least(1)
         .low()
-        .ignored(why::JVM)
+        .ignored(reasons::JVM)
         .doc("How often metrics are polled."),
     Setting::broker("kafka.metrics.reporters", Kind::List, Some(""))
         .low()
-        .ignored(why::JVM)
+        .ignored(reasons::JVM)
         .doc("Classes that report Yammer metrics."),
     Setting::broker("telemetry.max.bytes", Kind::Int, Some("1048576"))
         .at_least(1)
         .low()
-        .ignored(why::TELEMETRY)
+        .ignored(reasons::TELEMETRY)
         .doc("Maximum size of the metrics that a client pushes."),
 ];

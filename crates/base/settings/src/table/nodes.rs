@@ -1,6 +1,6 @@
 //! Settings of nodes, their listeners, the quorum and the metadata log.
 
-use super::why;
+use super::reasons;
 use crate::setting::{Check, Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
@@ -67,7 +67,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Int,
         Some("1000"),
     )
-    .ours("500")
+    .highwater_default("500")
     .at_least(0)
     .high()
     .doc("How long a candidate waits for votes before it retries."),
@@ -84,7 +84,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Int,
         Some("2000"),
     )
-    .ours("1000")
+    .highwater_default("1000")
     .at_least(0)
     .high()
     .doc(
@@ -96,7 +96,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("2000"),
     )
     .at_least(0)
-    .ignored(why::PATIENCE)
+    .ignored(reasons::QUORUM_TIMEOUT)
     .doc("Timeout for requests between controllers."),
     Setting::broker("controller.quorum.retry.backoff.ms", Kind::Int, Some("20"))
         .at_least(0)
@@ -104,7 +104,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Backoff before a request between controllers is retried."),
     Setting::broker("controller.quorum.append.linger.ms", Kind::Int, Some("25"))
         .at_least(0)
-        .ignored(why::LINGER)
+        .ignored(reasons::LINGER)
         .doc(
             "How long the active controller accumulates records before appending them.",
         ),
@@ -130,13 +130,13 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("false"),
     )
     .low()
-    .ignored(why::MEMBERSHIP)
+    .ignored(reasons::MEMBERSHIP)
     .doc("Whether a new controller joins the quorum automatically."),
     Setting::broker("broker.heartbeat.interval.ms", Kind::Int, Some("2000"))
-        .ours("500")
+        .highwater_default("500")
         .doc("How often a broker sends a heartbeat to the active controller."),
     Setting::broker("broker.session.timeout.ms", Kind::Int, Some("9000"))
-        .ours("3000")
+        .highwater_default("3000")
         .doc("How long the controller waits for a heartbeat before it fences a broker."),
     Setting::broker(
         "initial.broker.registration.timeout.ms",
@@ -179,7 +179,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("metadata.max.idle.interval.ms", Kind::Int, Some("500"))
         .at_least(0)
         .low()
-        .ignored(why::IDLE)
+        .ignored(reasons::IDLE)
         .doc("How often an idle active controller writes a no-op record; 0 means never."),
     Setting::broker(
         "metadata.max.retention.bytes",
@@ -187,16 +187,16 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("104857600"),
     )
     .high()
-    .ignored(why::SNAPSHOTS)
+    .ignored(reasons::SNAPSHOTS)
     .doc("Size of metadata log and snapshots beyond which old ones are deleted."),
     Setting::broker("metadata.max.retention.ms", Kind::Long, Some("604800000"))
         .high()
-        .ignored(why::SNAPSHOTS)
+        .ignored(reasons::SNAPSHOTS)
         .doc("Age beyond which old metadata segments and snapshots are deleted."),
     Setting::broker("internal.metadata.log.segment.bytes", Kind::Int, None)
         .low()
         .internal()
-        .ignored(why::TESTING)
+        .ignored(reasons::TESTING)
         .doc("Segment size of the metadata log in tests."),
     Setting::broker(
         "internal.metadata.max.batch.size.in.bytes",
@@ -205,7 +205,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .low()
     .internal()
-    .ignored(why::TESTING)
+    .ignored(reasons::TESTING)
     .doc("Largest metadata batch in tests."),
     Setting::broker(
         "internal.metadata.delete.delay.millis",
@@ -214,7 +214,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .low()
     .internal()
-    .ignored(why::TESTING)
+    .ignored(reasons::TESTING)
     .doc("Deletion delay of metadata files in tests."),
     Setting::broker(
         "controller.performance.always.log.threshold.ms",
@@ -223,7 +223,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .internal()
-    .ignored(why::LOGGING)
+    .ignored(reasons::LOGGING)
     .doc("Controller events that take longer than this are always logged."),
     Setting::broker(
         "controller.performance.sample.period.ms",
@@ -232,10 +232,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(100)
     .internal()
-    .ignored(why::LOGGING)
+    .ignored(reasons::LOGGING)
     .doc("How often the controller logs how long its events take."),
     Setting::broker("controller.socket.timeout.ms", Kind::Int, Some("30000"))
-        .ignored(why::TIMEOUTS)
+        .ignored(reasons::TIMEOUTS)
         .doc("Timeout for requests between the controller and brokers."),
     Setting::broker(
         "server.max.startup.time.ms",
@@ -244,12 +244,12 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .internal()
-    .ignored(why::TIMEOUTS)
+    .ignored(reasons::TIMEOUTS)
     .doc("Maximum startup time."),
     Setting::broker("unstable.api.versions.enable", Kind::Boolean, Some("false"))
         .high()
         .internal()
-        .refused(why::UNSTABLE)
+        .rejected(reasons::UNSTABLE)
         .doc("Whether protocol versions still in development are offered."),
     Setting::broker(
         "unstable.feature.versions.enable",
@@ -258,7 +258,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .high()
     .internal()
-    .refused(why::UNSTABLE)
+    .rejected(reasons::UNSTABLE)
     .doc("Whether feature levels still in development are offered."),
     Setting::broker("config.providers", Kind::List, Some(""))
         .low()

@@ -1,6 +1,6 @@
 //! Settings of producers, transactions and share groups.
 
-use super::why;
+use super::reasons;
 use crate::setting::{Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
@@ -17,7 +17,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(1)
     .low()
     .internal()
-    .ignored(why::EXPIRATION)
+    .ignored(reasons::EXPIRATION)
     .doc("How often the broker checks for expired producer IDs."),
     Setting::broker(
         "add.partitions.to.txn.retry.backoff.max.ms",
@@ -106,7 +106,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("false"),
     )
     .low()
-    .ignored(why::TWO_PHASE)
+    .ignored(reasons::TWO_PHASE)
     .doc("Part of two-phase commit."),
     Setting::broker(
         "transactional.id.expiration.ms",
@@ -118,7 +118,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("How long an unused transactional ID is kept."),
     Setting::broker("share.coordinator.append.linger.ms", Kind::Int, Some("-1"))
         .at_least(-1)
-        .ignored(why::SHARE)
+        .ignored(reasons::SHARE)
         .doc("Part of share groups."),
     Setting::broker(
         "share.coordinator.cached.buffer.max.bytes",
@@ -127,7 +127,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(524288)
     .cluster_wide()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "share.coordinator.cold.partition.snapshot.interval.ms",
@@ -137,7 +137,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(1)
     .low()
     .internal()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "share.coordinator.load.buffer.size",
@@ -146,7 +146,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "share.coordinator.snapshot.update.records.per.snapshot",
@@ -154,7 +154,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("500"),
     )
     .between(0, 500)
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "share.coordinator.state.topic.compression.codec",
@@ -162,7 +162,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("0"),
     )
     .high()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "share.coordinator.state.topic.min.isr",
@@ -188,7 +188,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(1)
     .low()
     .internal()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
     Setting::broker(
         "share.coordinator.state.topic.replication.factor",
@@ -209,7 +209,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("Segment size of __share_group_state."),
     Setting::broker("share.coordinator.threads", Kind::Int, Some("1"))
         .at_least(1)
-        .ignored(why::SHARE)
+        .ignored(reasons::SHARE)
         .doc("Part of share groups."),
     Setting::broker(
         "share.coordinator.write.timeout.ms",
@@ -218,6 +218,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Part of share groups."),
 ];

@@ -3,11 +3,9 @@
 const ADDRESS: &str = "Kafka 3 removed it: set listeners instead";
 const ADVERTISED: &str = "Kafka 3 removed it: set advertised.listeners instead";
 const FORMAT: &str = "Kafka 4 removed it: records are always stored in message format v2";
-// RENAME OF_QUOTAS QUOTAS
-const OF_QUOTAS: &str = "Kafka 3 removed it: use quotas of users and client ids, which `kafka-configs` and `highwater quota` set";
+const QUOTAS: &str = "Kafka 3 removed it: use quotas of users and client ids, which `kafka-configs` and `highwater quota` set";
 const SHUTDOWN: &str = "Kafka 4 removed it: a broker that stops asks the controller until it has answered, at most for one session";
-// RENAME TIMES TIMESTAMPS
-const TIMES: &str = "Kafka 4 removed it: set log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms instead";
+const TIMESTAMPS: &str = "Kafka 4 removed it: set log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms instead";
 
 /// Removed keys, each with the reason for its warning.
 pub(crate) const REMOVED: &[(&str, &str)] = &[
@@ -54,7 +52,7 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
     ),
     ("log.message.downconversion.enable", FORMAT),
     ("log.message.format.version", FORMAT),
-    ("log.message.timestamp.difference.max.ms", TIMES),
+    ("log.message.timestamp.difference.max.ms", TIMESTAMPS),
     (
         "metadata.log.segment.min.bytes",
         "Kafka 4 removed it: set metadata.log.segment.bytes instead",
@@ -64,8 +62,8 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
         "Kafka 4 removed it: a commit always waits for all in-sync replicas",
     ),
     ("port", ADDRESS),
-    ("quota.consumer.default", OF_QUOTAS),
-    ("quota.producer.default", OF_QUOTAS),
+    ("quota.consumer.default", QUOTAS),
+    ("quota.producer.default", QUOTAS),
     (
         "zookeeper.metadata.migration.min.batch.size",
         "Kafka 4 removed it: a cluster that is kept in ZooKeeper stays there",
@@ -73,8 +71,7 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
 ];
 
 /// Returns the warning text for a removed setting, or `None` for any other key.
-// RENAME why_removed removal_reason
-pub(crate) fn why_removed(key: &str) -> Option<&'static str> {
+pub(crate) fn removal_reason(key: &str) -> Option<&'static str> {
     let removed = REMOVED.iter().find(|(name, _)| *name == key);
     removed.map(|(_, why)| *why)
 }

@@ -1,6 +1,6 @@
 //! Settings of topics, replicas and leadership.
 
-use super::why;
+use super::reasons;
 use crate::setting::{Kind, Setting};
 
 /// Consumers read from the leader.
@@ -30,11 +30,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Whether topics may be deleted."),
     Setting::broker("create.topic.policy.class.name", Kind::Class, None)
         .low()
-        .refused(why::CLASSES)
+        .rejected(reasons::CLASSES)
         .doc("Class that validates new topics."),
     Setting::broker("alter.config.policy.class.name", Kind::Class, None)
         .low()
-        .refused(why::CLASSES)
+        .rejected(reasons::CLASSES)
         .doc("Class that validates configuration changes."),
     Setting::broker(
         "unclean.leader.election.enable",
@@ -66,7 +66,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .high()
     .doc("How often the controller checks for partitions that are not led by their preferred replica."),
     Setting::broker("replica.lag.time.max.ms", Kind::Long, Some("30000"))
-        .ours("10000")
+        .highwater_default("10000")
         .high()
         .doc(
             "How long a follower may lag before it is removed from the ISR. If not set, a follower is removed after 7 s as long as min.insync.replicas other replicas are in sync.",
@@ -106,13 +106,13 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("65536"),
     )
     .high()
-    .ignored(why::BUFFERS)
+    .ignored(reasons::BUFFERS)
     .doc("Receive buffer size of a follower's connection."),
     Setting::broker("num.replica.fetchers", Kind::Int, Some("1"))
         .at_least(1)
         .high()
         .cluster_wide()
-        .ignored(why::FETCHERS)
+        .ignored(reasons::FETCHERS)
         .doc("Number of fetcher threads per leader."),
     Setting::broker("replica.selector.class", Kind::Text, None)
         .one_of(&["", LEADER_SELECTOR, RACK_AWARE_SELECTOR])
@@ -142,7 +142,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .ignored(why::DIRECTORIES)
+    .ignored(reasons::DIRECTORIES)
     .doc("Maximum rate of moves between log directories."),
     Setting::broker(
         "follower.fetch.last.tiered.offset.enable",
@@ -150,6 +150,6 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("false"),
     )
     .cluster_wide()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Whether an empty follower starts after the tiered segments."),
 ];

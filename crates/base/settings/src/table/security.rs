@@ -1,6 +1,6 @@
 //! Settings of encryption, authentication and authorization.
 
-use super::why;
+use super::reasons;
 use crate::setting::{Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
@@ -20,15 +20,15 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"),
     )
     .per_broker()
-    .ignored(why::AUTHORIZER)
+    .ignored(reasons::AUTHORIZER)
     .doc("Class that determines the principal of a connection."),
     Setting::broker("early.start.listeners", Kind::List, None)
         .high()
-        .ignored(why::EARLY)
+        .ignored(reasons::EARLY_START)
         .doc("Listeners that open before the authorizer is ready."),
     Setting::broker("security.providers", Kind::Text, None)
         .low()
-        .ignored(why::JVM)
+        .ignored(reasons::JVM)
         .doc("Java security provider classes."),
     Setting::broker(
         "delegation.token.expiry.check.interval.ms",
@@ -81,14 +81,14 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("ssl.engine.factory.class", Kind::Class, None)
         .low()
         .per_broker()
-        .ignored(why::JVM)
+        .ignored(reasons::JVM)
         .doc("Java class that creates TLS engines."),
     Setting::broker("ssl.key.password", Kind::Password, None)
         .per_broker()
         .doc("Password of the private key, if it differs from that of the key store."),
     Setting::broker("ssl.keymanager.algorithm", Kind::Text, Some("SunX509"))
         .per_broker()
-        .ignored(why::JVM)
+        .ignored(reasons::JVM)
         .doc("Algorithm of Java's key manager."),
     Setting::broker("ssl.keystore.certificate.chain", Kind::Password, None)
         .per_broker()
@@ -110,20 +110,20 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Rules that map a certificate's subject to a principal name. A client that matches no rule is rejected."),
     Setting::broker("ssl.protocol", Kind::Text, Some("TLSv1.3"))
         .per_broker()
-        .ignored(why::VERSIONS)
+        .ignored(reasons::VERSIONS)
         .doc("TLS version of Java's SSL context."),
     Setting::broker("ssl.provider", Kind::Text, None)
         .per_broker()
-        .ignored(why::JVM)
+        .ignored(reasons::JVM)
         .doc("Java class that provides TLS."),
     Setting::broker("ssl.secure.random.implementation", Kind::Text, None)
         .low()
         .per_broker()
-        .ignored(why::JVM)
+        .ignored(reasons::JVM)
         .doc("Java class that provides random numbers."),
     Setting::broker("ssl.trustmanager.algorithm", Kind::Text, Some("PKIX"))
         .per_broker()
-        .ignored(why::JVM)
+        .ignored(reasons::JVM)
         .doc("Algorithm of Java's trust manager."),
     Setting::broker("ssl.truststore.certificates", Kind::Password, None)
         .per_broker()
@@ -138,7 +138,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .per_broker()
         .doc("Format of the trust store."),
     Setting::broker("sasl.client.callback.handler.class", Kind::Class, None)
-        .ignored(why::SASL)
+        .ignored(reasons::SASL)
         .doc("Part of SASL."),
     Setting::broker("sasl.enabled.mechanisms", Kind::List, Some("GSSAPI"))
         .per_broker()
@@ -152,7 +152,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("/usr/bin/kinit"),
     )
     .per_broker()
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker(
         "sasl.kerberos.min.time.before.relogin",
@@ -160,7 +160,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("60000"),
     )
     .per_broker()
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker(
         "sasl.kerberos.principal.to.local.rules",
@@ -168,11 +168,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("DEFAULT"),
     )
     .per_broker()
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker("sasl.kerberos.service.name", Kind::Text, None)
         .per_broker()
-        .ignored(why::SASL)
+        .ignored(reasons::SASL)
         .doc("Part of SASL."),
     Setting::broker(
         "sasl.kerberos.ticket.renew.jitter",
@@ -180,7 +180,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("0.05"),
     )
     .per_broker()
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker(
         "sasl.kerberos.ticket.renew.window.factor",
@@ -188,13 +188,13 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("0.8"),
     )
     .per_broker()
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker("sasl.login.callback.handler.class", Kind::Class, None)
-        .ignored(why::SASL)
+        .ignored(reasons::SASL)
         .doc("Part of SASL."),
     Setting::broker("sasl.login.class", Kind::Class, None)
-        .ignored(why::SASL)
+        .ignored(reasons::SASL)
         .doc("Part of SASL."),
     Setting::broker("sasl.login.connect.timeout.ms", Kind::Int, None)
         .low()
@@ -208,7 +208,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("300"),
     )
     .per_broker()
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker(
         "sasl.login.refresh.min.period.seconds",
@@ -216,7 +216,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("60"),
     )
     .per_broker()
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker(
         "sasl.login.refresh.window.factor",
@@ -224,7 +224,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("0.8"),
     )
     .per_broker()
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker(
         "sasl.login.refresh.window.jitter",
@@ -232,7 +232,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("0.05"),
     )
     .per_broker()
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker("sasl.login.retry.backoff.max.ms", Kind::Long, Some("10000"))
         .low()
@@ -259,10 +259,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Text,
         Some("RS256"),
     )
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker("sasl.oauthbearer.assertion.claim.aud", Kind::Text, None)
-        .ignored(why::SASL)
+        .ignored(reasons::SASL)
         .doc("Part of SASL."),
     Setting::broker(
         "sasl.oauthbearer.assertion.claim.exp.seconds",
@@ -271,17 +271,17 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .between(0, 86400)
     .low()
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker("sasl.oauthbearer.assertion.claim.iss", Kind::Text, None)
-        .ignored(why::SASL)
+        .ignored(reasons::SASL)
         .doc("Part of SASL."),
     Setting::broker(
         "sasl.oauthbearer.assertion.claim.jti.include",
         Kind::Boolean,
         Some("false"),
     )
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker(
         "sasl.oauthbearer.assertion.claim.nbf.seconds",
@@ -290,30 +290,30 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .between(0, 3600)
     .low()
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker("sasl.oauthbearer.assertion.claim.sub", Kind::Text, None)
-        .ignored(why::SASL)
+        .ignored(reasons::SASL)
         .doc("Part of SASL."),
     Setting::broker("sasl.oauthbearer.assertion.file", Kind::Text, None)
-        .ignored(why::SASL)
+        .ignored(reasons::SASL)
         .doc("Part of SASL."),
     Setting::broker(
         "sasl.oauthbearer.assertion.private.key.file",
         Kind::Text,
         None,
     )
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker(
         "sasl.oauthbearer.assertion.private.key.passphrase",
         Kind::Password,
         None,
     )
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker("sasl.oauthbearer.assertion.template.file", Kind::Text, None)
-        .ignored(why::SASL)
+        .ignored(reasons::SASL)
         .doc("Part of SASL."),
     Setting::broker(
         "sasl.oauthbearer.client.credentials.client.id",
@@ -384,7 +384,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Class,
         Some("org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator"),
     )
-    .ignored(why::CLASSES)
+    .ignored(reasons::CLASSES)
     .doc("Class that validates tokens. An OAUTHBEARER listener starts only with Kafka's built-in classes."),
     Setting::broker("sasl.oauthbearer.header.urlencode", Kind::Boolean, Some("false"))
         .doc("Whether the client ID and secret are URL-encoded in the token request's Authorization header."),
@@ -417,7 +417,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("scope"),
     )
     .low()
-    .ignored(why::SASL)
+    .ignored(reasons::SASL)
     .doc("Part of SASL."),
     Setting::broker("sasl.oauthbearer.sub.claim.name", Kind::Text, Some("sub"))
         .low()
@@ -427,7 +427,7 @@ pub(super) const SETTINGS: &[Setting] = &[
             "URL from which this node fetches tokens to authenticate to other nodes. It must be listed in org.apache.kafka.sasl.oauthbearer.allowed.urls.",
         ),
     Setting::broker("sasl.server.callback.handler.class", Kind::Class, None)
-        .ignored(why::CLASSES)
+        .ignored(reasons::CLASSES)
         .doc("Class that verifies credentials. Only Kafka's OAuthBearerValidatorCallbackHandler is supported."),
     Setting::broker("sasl.server.max.receive.size", Kind::Int, Some("524288"))
         .doc("Maximum request size before a client has authenticated."),

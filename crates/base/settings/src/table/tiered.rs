@@ -1,6 +1,6 @@
 //! Settings of tiered storage.
 
-use super::why;
+use super::reasons;
 use crate::setting::{Kind, Setting};
 
 const METADATA_MANAGER: &str = "org.apache.kafka.server.log.remote.metadata.storage.\
@@ -12,12 +12,12 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Boolean,
         Some("false"),
     )
-    .refused(why::TIERED)
+    .rejected(reasons::TIERED)
     .doc("Whether old segments move to remote storage."),
     Setting::broker("remote.fetch.max.wait.ms", Kind::Int, Some("500"))
         .at_least(1)
         .cluster_wide()
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Part of tiered storage."),
     Setting::broker(
         "remote.list.offsets.request.timeout.ms",
@@ -26,7 +26,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .cluster_wide()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.index.file.cache.total.size.bytes",
@@ -36,7 +36,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(1)
     .low()
     .cluster_wide()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.index.file.cache.ttl.ms",
@@ -46,7 +46,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(-1)
     .low()
     .internal()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.copier.thread.pool.size",
@@ -55,7 +55,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .cluster_wide()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.copy.max.bytes.per.second",
@@ -64,7 +64,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .cluster_wide()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.copy.quota.window.num",
@@ -72,7 +72,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("11"),
     )
     .at_least(1)
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.copy.quota.window.size.seconds",
@@ -80,7 +80,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("1"),
     )
     .at_least(1)
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.expiration.thread.pool.size",
@@ -89,7 +89,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .cluster_wide()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.fetch.max.bytes.per.second",
@@ -98,7 +98,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .cluster_wide()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.fetch.quota.window.num",
@@ -106,7 +106,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("11"),
     )
     .at_least(1)
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.fetch.quota.window.size.seconds",
@@ -114,7 +114,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("1"),
     )
     .at_least(1)
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.follower.thread.pool.size",
@@ -123,7 +123,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .cluster_wide()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.task.interval.ms",
@@ -132,7 +132,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.task.retry.backoff.max.ms",
@@ -142,7 +142,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(1)
     .low()
     .internal()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.task.retry.backoff.ms",
@@ -152,7 +152,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(1)
     .low()
     .internal()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.manager.task.retry.jitter",
@@ -161,11 +161,11 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .low()
     .internal()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker("remote.log.manager.thread.pool.size", Kind::Int, Some("2"))
         .at_least(1)
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.metadata.custom.metadata.max.bytes",
@@ -174,31 +174,31 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .low()
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.metadata.manager.class.name",
         Kind::Text,
         Some(METADATA_MANAGER),
     )
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker("remote.log.metadata.manager.class.path", Kind::Text, None)
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.metadata.manager.impl.prefix",
         Kind::Text,
         Some("rlmm.config."),
     )
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.metadata.manager.listener.name",
         Kind::Text,
         None,
     )
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.reader.max.pending.tasks",
@@ -206,34 +206,34 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("100"),
     )
     .at_least(1)
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker("remote.log.reader.threads", Kind::Int, Some("10"))
         .at_least(1)
         .cluster_wide()
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Part of tiered storage."),
     Setting::broker("remote.log.storage.manager.class.name", Kind::Text, None)
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Part of tiered storage."),
     Setting::broker("remote.log.storage.manager.class.path", Kind::Text, None)
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Part of tiered storage."),
     Setting::broker(
         "remote.log.storage.manager.impl.prefix",
         Kind::Text,
         Some("rsm.config."),
     )
-    .ignored(why::TIERED)
+    .ignored(reasons::TIERED)
     .doc("Part of tiered storage."),
     Setting::broker("log.remote.copy.lag.ms", Kind::Long, Some("0"))
         .at_least(-1)
         .cluster_wide()
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Part of tiered storage."),
     Setting::broker("log.remote.copy.lag.bytes", Kind::Long, Some("-1"))
         .at_least(-1)
         .cluster_wide()
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Part of tiered storage."),
 ];

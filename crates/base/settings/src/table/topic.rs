@@ -1,6 +1,6 @@
 //! Settings that a topic can override.
 
-use super::why;
+use super::reasons;
 use super::{HOUR_MS, MINUTE_MS};
 use crate::setting::{Check, Kind, Setting};
 
@@ -22,7 +22,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::topic("compression.lz4.level", Kind::Int, Some("9"))
         .between(1, 17)
         .synonyms(&[("compression.lz4.level", 1)])
-        .ignored(why::LEVEL)
+        .ignored(reasons::LZ4_LEVEL)
         .doc("Level of lz4."),
     Setting::topic("compression.zstd.level", Kind::Int, Some("3"))
         .between(-131072, 22)
@@ -37,7 +37,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Boolean,
         Some("false"),
     )
-    .ignored(why::SHARE)
+    .ignored(reasons::SHARE)
     .doc("Whether share groups may write here what they cannot deliver."),
     Setting::topic("file.delete.delay.ms", Kind::Long, Some("60000"))
         .at_least(0)
@@ -78,12 +78,12 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::topic("local.retention.bytes", Kind::Long, Some("-2"))
         .at_least(-2)
         .synonyms(&[("log.local.retention.bytes", 1)])
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Local size limit with tiered storage."),
     Setting::topic("local.retention.ms", Kind::Long, Some("-2"))
         .at_least(-2)
         .synonyms(&[("log.local.retention.ms", 1)])
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Local age limit with tiered storage."),
     Setting::topic(
         "max.compaction.lag.ms",
@@ -143,21 +143,21 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::topic("remote.copy.lag.bytes", Kind::Long, Some("-1"))
         .at_least(-1)
         .synonyms(&[("log.remote.copy.lag.bytes", 1)])
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Size of newer data after which a segment is copied to remote storage."),
     Setting::topic("remote.copy.lag.ms", Kind::Long, Some("0"))
         .at_least(-1)
         .synonyms(&[("log.remote.copy.lag.ms", 1)])
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Age at which a segment is copied to remote storage."),
     Setting::topic("remote.log.copy.disable", Kind::Boolean, Some("false"))
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Whether copying to remote storage stops."),
     Setting::topic("remote.log.delete.on.disable", Kind::Boolean, Some("false"))
-        .ignored(why::TIERED)
+        .ignored(reasons::TIERED)
         .doc("Whether switching remote storage off deletes the remote segments."),
     Setting::topic("remote.storage.enable", Kind::Boolean, Some("false"))
-        .refused(why::TIERED)
+        .rejected(reasons::TIERED)
         .doc("Whether old segments move to remote storage."),
     Setting::topic("retention.bytes", Kind::Long, Some("-1"))
         .synonyms(&[("log.retention.bytes", 1)])

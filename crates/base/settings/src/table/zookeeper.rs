@@ -1,6 +1,6 @@
 //! Settings of ZooKeeper mode.
 
-use super::why;
+use super::reasons;
 use crate::setting::{Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
@@ -10,7 +10,7 @@ pub(super) const SETTINGS: &[Setting] = &[
             "Addresses of the ZooKeeper servers that store the cluster metadata, as host:port,host:port/path. The optional path is the chroot.",
         ),
     Setting::broker("zookeeper.session.timeout.ms", Kind::Int, Some("18000"))
-        .ours("6000")
+        .highwater_default("6000")
         .at_least(1)
         .doc("Requested ZooKeeper session timeout. The server may adjust it."),
     Setting::broker("zookeeper.connection.timeout.ms", Kind::Int, None)
@@ -34,7 +34,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("zookeeper.ssl.truststore.type", Kind::Text, None)
         .doc("Format of the trust store, which must be PEM. Not needed if the file name ends in .pem."),
     Setting::broker("zookeeper.ssl.truststore.password", Kind::Password, None)
-        .ignored(why::ZOOKEEPER_TRUST)
+        .ignored(reasons::ZOOKEEPER_TRUST)
         .doc("Password of the trust store for ZooKeeper."),
     Setting::broker("zookeeper.ssl.keystore.location", Kind::Text, None).doc(
         "PEM file with this node's certificate chain and private key, for ZooKeeper servers that require a client certificate.",
@@ -42,7 +42,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("zookeeper.ssl.keystore.type", Kind::Text, None)
         .doc("Format of the key store, which must be PEM. Not needed if the file name ends in .pem."),
     Setting::broker("zookeeper.ssl.keystore.password", Kind::Password, None)
-        .refused(why::ZOOKEEPER_KEY)
+        .rejected(reasons::ZOOKEEPER_KEY)
         .doc("Password of the key store for ZooKeeper."),
     Setting::broker(
         "zookeeper.ssl.endpoint.identification.algorithm",
@@ -55,30 +55,30 @@ pub(super) const SETTINGS: &[Setting] = &[
         .each_of(&["TLSv1.2", "TLSv1.3"])
         .doc("Enabled TLS versions for ZooKeeper. By default both are enabled."),
     Setting::broker("zookeeper.ssl.protocol", Kind::Text, Some("TLSv1.2"))
-        .ignored(why::ZOOKEEPER_VERSION)
+        .ignored(reasons::ZOOKEEPER_VERSION)
         .doc("Default TLS version for ZooKeeper."),
     Setting::broker("zookeeper.ssl.cipher.suites", Kind::List, None)
-        .refused(why::ZOOKEEPER_SUITES)
+        .rejected(reasons::ZOOKEEPER_SUITES)
         .doc("Enabled cipher suites for ZooKeeper."),
     Setting::broker("zookeeper.ssl.crl.enable", Kind::Boolean, Some("false"))
-        .refused(why::ZOOKEEPER_REVOCATION)
+        .rejected(reasons::ZOOKEEPER_REVOCATION)
         .doc("Whether certificate revocation lists (CRLs) are checked."),
     Setting::broker("zookeeper.ssl.ocsp.enable", Kind::Boolean, Some("false"))
-        .refused(why::ZOOKEEPER_REVOCATION)
+        .rejected(reasons::ZOOKEEPER_REVOCATION)
         .doc("Whether the status of each certificate is checked (OCSP)."),
     Setting::broker("zookeeper.clientCnxnSocket", Kind::Text, None)
-        .ignored(why::ZOOKEEPER_SOCKET)
+        .ignored(reasons::ZOOKEEPER_SOCKET)
         .doc("The class that connects to ZooKeeper."),
     Setting::broker(
         "zookeeper.metadata.migration.enable",
         Kind::Boolean,
         Some("false"),
     )
-    .refused(why::ZOOKEEPER_STAYS)
+    .rejected(reasons::ZOOKEEPER_MIGRATION)
     .doc("Whether the cluster is migrating from ZooKeeper to KRaft."),
     Setting::broker("zookeeper.max.in.flight.requests", Kind::Int, Some("10"))
         .at_least(1)
-        .ignored(why::ZOOKEEPER_FLIGHT)
+        .ignored(reasons::ZOOKEEPER_IN_FLIGHT)
         .doc("Maximum number of in-flight requests to ZooKeeper."),
     Setting::broker("password.encoder.secret", Kind::Password, None)
         .doc("Secret with which this broker encrypts its dynamic passwords in ZooKeeper. Without it they cannot be set."),

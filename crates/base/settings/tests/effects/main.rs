@@ -54,7 +54,7 @@ fn every_supported_setting_has_test_of_its_effect() {
 /// Returns the levels at which a setting takes effect.
 fn levels(setting: &Setting) -> &'static [Level] {
     match (setting.treatment, setting.scope, setting.update) {
-        (Treatment::Ignored(_) | Treatment::Refused(_), ..) => &[],
+        (Treatment::Ignored(_) | Treatment::Rejected(_), ..) => &[],
         (_, Scope::Topic, _) => &[Level::Topic],
         (_, _, UpdateMode::ReadOnly) => &[Level::File],
         (_, _, UpdateMode::PerBroker) => &[Level::File, Level::OneBroker],
@@ -87,14 +87,13 @@ fn problems(
         }
     }
     for proof in proofs {
-        problems.extend(wrong(proof, settings, &read));
+        problems.extend(check_proof(proof, settings, &read));
     }
     problems
 }
 
 /// Returns the problems of one entry: tests that do not exist, and keys that the tests do not set.
-// RENAME wrong check_proof
-fn wrong(
+fn check_proof(
     proof: &Proof,
     settings: &[&Setting],
     read: impl Fn(&str) -> Option<String>,
@@ -123,11 +122,11 @@ fn wrong(
         // The test of a topic setting also covers its broker synonyms.
         let comes_from = |setting: &&Setting| {
             let mut synonyms = setting.synonyms.iter();
-            synonyms.any(|(synonym, _)| synonym == key) && names(&texts, setting.name)
+            synonyms.any(|(synonym, _)| synonym == key) && mentions_key(&texts, setting.name)
         };
         if !settings.iter().any(|setting| known(&setting)) {
             problems.push(format!("{key} is not a supported setting on these levels"));
-        } else if !names(&texts, key) && !settings.iter().any(comes_from) {
+        } else if !mentions_key(&texts, key) && !settings.iter().any(comes_from) {
             problems.push(format!("{:?} do not set {key}", proof.tests));
         }
     }
@@ -145,8 +144,7 @@ fn has_test(text: &str, name: &str) -> bool {
 }
 
 /// Returns whether `text` contains `key` other than as part of a longer key.
-// RENAME names mentions_key
-fn names(text: &str, key: &str) -> bool {
+fn mentions_key(text: &str, key: &str) -> bool {
     let is_part = |character: char| character.is_ascii_alphanumeric() || character == '.';
     text.match_indices(key).any(|(at, _)| {
         let (before, after) = (&text[..at], &text[at + key.len()..]);
@@ -158,8 +156,7 @@ fn names(text: &str, key: &str) -> bool {
 
 const TEST: &str = "#[test]\nfn it_ends() {\n    run(\"group.max.size=1\");\n}\n";
 
-// RENAME found problems_for
-fn found(settings: &[&str], proof: &Proof) -> Vec<String> {
+fn problems_for(settings: &[&str], proof: &Proof) -> Vec<String> {
     let setting = |name: &&str| broker_settings().find(|setting| setting.name == *name);
     let settings: Vec<&Setting> = settings.iter().filter_map(setting).collect();
     let read = |path: &str| (path == "a.rs").then(|| TEST.to_owned());
@@ -177,7 +174,7 @@ fn proof(test: &'static [&'static str], keys: &'static [&'static str]) -> Proof 
 #[test]
 fn setting_without_test_is_reported() {
     let good = proof(&["a.rs::it_ends"], &["group.max.size"]);
-    assert_eq!(found(&["group.max.size"], &good), [""; 0]);
+    assert_eq!(problems_for(&["group.max.size"], &good), [""; 0]);
     // `planted` is a supported setting that no test mentions.
     let size = broker_settings().find(|setting| setting.name == "group.max.size");
     let planted = Setting {
@@ -191,13 +188,16 @@ fn setting_without_test_is_reported() {
     let claimed = problems(&[&planted], &[claimed], read);
     assert!(claimed[0].contains("do not set planted"), "{claimed:?}");
     // An ignored setting needs no test.
-    assert_eq!(found(&["num.io.threads", "group.max.size"], &good), [""; 0]);
+    assert_eq!(
+        problems_for(&["num.io.threads", "group.max.size"], &good),
+        [""; 0]
+    );
 }
 
 #[test]
 fn dynamic_setting_needs_test_at_every_level() {
     let file = proof(&["a.rs::it_ends"], &["group.max.size"]);
-    let problems = found(&["group.max.size", "max.connections"], &file);
+    let problems = problems_for(&["group.max.size", "max.connections"], &file);
     let levels = "[File, AllBrokers, OneBroker]";
     assert!(
         problems.len() == 1 && problems[0].contains(levels),
@@ -209,11 +209,11 @@ fn dynamic_setting_needs_test_at_every_level() {
 fn entry_with_missing_test_or_ignored_setting_is_reported() {
     let gone = proof(&["a.rs::it_ended"], &["group.max.size"]);
     assert_eq!(
-        found(&["group.max.size"], &gone),
+        problems_for(&["group.max.size"], &gone),
         ["a.rs::it_ended: there is no such test"]
     );
     let ignored = proof(&["a.rs::it_ends"], &["num.io.threads"]);
-    let problems = found(&["num.io.threads"], &ignored);
+    let problems = problems_for(&["num.io.threads"], &ignored);
     assert!(
         problems[0].contains("not a supported setting"),
         "{problems:?}"
@@ -222,8 +222,11 @@ fn entry_with_missing_test_or_ignored_setting_is_reported() {
 
 #[test]
 fn key_does_not_match_inside_longer_key() {
-    assert!(names("set(\"log.dir\", \"/a\")", "log.dir"));
-    assert!(names(r"a=1\nlog.dir=/a", "log.dir"));
-    assert!(!names("log.dirs=/a", "log.dir"));
-    assert!(!names("offsets.topic.segment.bytes=1", "segment.bytes"));
+    assert!(mentions_key("set(\"log.dir\", \"/a\")", "log.dir"));
+    assert!(mentions_key(r"a=1\nlog.dir=/a", "log.dir"));
+    assert!(!mentions_key("log.dirs=/a", "log.dir"));
+    assert!(!mentions_key(
+        "offsets.topic.segment.bytes=1",
+        "segment.bytes"
+    ));
 }

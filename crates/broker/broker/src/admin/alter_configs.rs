@@ -194,7 +194,7 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
         if kind != BROKER || !is_once(kind, &name) {
             continue;
         }
-        if let Some(why) = thread_step(shared, &name, &values).filter(|_| allowed) {
+        if let Some(why) = thread_count_error(shared, &name, &values).filter(|_| allowed) {
             refused.insert(index, Rejection::invalid(name, why));
             continue;
         }
@@ -204,7 +204,7 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
             Err(rejection) => refused.extend([(index, rejection)]),
         }
     }
-    let mut pending = Pending {
+    let mut pending = PendingAlter {
         from: request.from.clone(),
         to: request.to,
         client_id: request.client_id.clone(),
@@ -267,8 +267,7 @@ fn security_change(
 }
 
 /// A request that has not been forwarded yet.
-// RENAME Pending PendingAlter
-struct Pending<R> {
+struct PendingAlter<R> {
     from: ConnectionInfo,
     to: ReturnAddress,
     client_id: Option<Text>,
@@ -276,7 +275,7 @@ struct Pending<R> {
     refused: Rejections,
 }
 
-impl<R: AlterRequest> Pending<R> {
+impl<R: AlterRequest> PendingAlter<R> {
     fn forward(mut self, forwarding: &Forwarding, cx: &mut Context<'_>) -> Reply {
         self.body.remove_rejected(&self.refused);
         let client = self.client_id.as_ref().map(Text::as_str);
@@ -284,7 +283,7 @@ impl<R: AlterRequest> Pending<R> {
         match encoded.map(Frame::into_bytes) {
             Ok(Ok(frame)) => {
                 let (to, refused) = (self.to, self.refused);
-                let respond = Box::new(move |response| complete::<R>(to, response, &refused));
+                let respond = Box::new(move |response| merge_response::<R>(to, response, &refused));
                 forwarding.forward_with(cx, &self.from, to, frame, RequestKind::Mutating, respond)
             }
             _ => Reply::Close(format!(
@@ -297,8 +296,7 @@ impl<R: AlterRequest> Pending<R> {
 
 /// Returns an error message if the request changes a thread count by too large a step, either for
 /// this broker or as the cluster-wide default.
-// RENAME thread_step thread_count_error
-fn thread_step(shared: &Shared, name: &Text, values: &[(Text, Text)]) -> Option<String> {
+fn thread_count_error(shared: &Shared, name: &Text, values: &[(Text, Text)]) -> Option<String> {
     if !(name.is_empty() || **name == *shared.id.0.to_string()) {
         return None;
     }
@@ -306,7 +304,7 @@ fn thread_step(shared: &Shared, name: &Text, values: &[(Text, Text)]) -> Option<
     let dynamic = shared.dynamic_settings(&image);
     values.iter().find_map(|(key, value)| {
         let setting = broker_setting(key)?;
-        let current = dynamic(key).or_else(|| shared.config.set_value(key));
+        let current = dynamic(key).or_else(|| shared.config.static_value(key));
         let current = current.or(setting.default)?;
         let checked = setting.validate_thread_step(current, value);
         checked.err().map(|error| error.to_string())
@@ -314,10 +312,13 @@ fn thread_step(shared: &Shared, name: &Text, values: &[(Text, Text)]) -> Option<
 }
 
 /// Merges the locally rejected resources into the controller's response.
-// RENAME complete merge_response
-fn complete<R: AlterRequest>(to: ReturnAddress, answer: Bytes, refused: &Rejections) -> Reply {
+fn merge_response<R: AlterRequest>(
+    to: ReturnAddress,
+    answer: Bytes,
+    refused: &Rejections,
+) -> Reply {
     if refused.is_empty() {
-        return to.pass_on(Frame::from(answer));
+        return to.reply_with_frame(Frame::from(answer));
     }
     match decode_response::<R>(to.version, answer) {
         Ok((_, mut response)) => {

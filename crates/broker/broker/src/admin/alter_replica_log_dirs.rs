@@ -19,7 +19,7 @@ use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use types::PartitionIndex;
 
-use crate::api::access::{Operation, Resource, own_topic};
+use crate::api::access::{Operation, Resource, topic_without_acl_check};
 use crate::api::request::Request;
 
 pub(crate) fn alter_replica_log_dirs(
@@ -32,7 +32,7 @@ pub(crate) fn alter_replica_log_dirs(
     let allowed = request.check(Operation::Alter, Resource::CLUSTER);
     let mut changes = Vec::new();
     let mut place = |topic: &Text, index: i32, path: &str| match allowed {
-        Ok(()) => place(shared, replicas, topic, index, path, &mut changes),
+        Ok(()) => assign_directory(shared, replicas, topic, index, path, &mut changes),
         Err(error) => error,
     };
     let mut results: Vec<AlterReplicaLogDirTopicResult> = Vec::new();
@@ -63,8 +63,7 @@ pub(crate) fn alter_replica_log_dirs(
 }
 
 /// Assigns a replica to the log directory `path` and returns the error code for its partition.
-// RENAME place assign_directory
-fn place(
+fn assign_directory(
     shared: &Shared,
     replicas: &Replicas,
     topic: &Text,
@@ -82,7 +81,8 @@ fn place(
     };
     let index = PartitionIndex(index);
     let image = shared.image.load();
-    let known = own_topic(&image, topic).filter(|known| known.partition(index).is_some());
+    let known =
+        topic_without_acl_check(&image, topic).filter(|known| known.partition(index).is_some());
     let Some(known) = known else {
         return ErrorCode::UnknownTopicOrPartition;
     };

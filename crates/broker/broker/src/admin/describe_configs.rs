@@ -18,10 +18,10 @@ use replicas::Replicas;
 use replicas::monitoring::losses;
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
-use settings::{Described, Kind, Source};
+use settings::{Kind, SettingDescription, Source};
 use types::{PartitionIndex, TopicName, TopicPartition};
 
-use crate::api::access::{Access, Operation, Resource, Topics, own_topic};
+use crate::api::access::{Access, Operation, Resource, Topics, topic_without_acl_check};
 use crate::api::request::Request;
 use crate::security::listeners::ListenerSecurity;
 
@@ -32,16 +32,14 @@ const BROKER: i8 = ConfigResourceType::BROKER.0;
 const GROUP: i8 = ConfigResourceType::GROUP.0;
 /// Prefix of a diagnostic topic key. Followed by a partition index, it requests that partition's
 /// data losses.
-// RENAME LOSSES LOSSES_KEY_PREFIX
-const LOSSES: &str = "highwater.losses.";
+const LOSSES_KEY_PREFIX: &str = "highwater.losses.";
 /// Diagnostic topic key that requests the problems of this broker's replicas.
 const PROBLEMS: &str = "highwater.replica.problems";
 /// Diagnostic broker key that requests the listeners whose dynamic settings are unusable.
 const LISTENER_PROBLEMS: &str = "highwater.listener.problems";
 
 /// Error code and message for a resource that cannot be described.
-// RENAME Refusal ResourceError
-type Refusal = (ErrorCode, String);
+type ResourceError = (ErrorCode, String);
 
 pub(crate) fn describe_configs(
     shared: &Shared,
@@ -70,9 +68,9 @@ pub(crate) fn describe_configs(
             Ok(described) => DescribeConfigsResult {
                 configs: described
                     .iter()
-                    .filter(|setting| wanted(resource, &setting.name))
-                    .map(|setting| answered(setting, &body))
-                    .chain(losses_asked_for(
+                    .filter(|setting| is_key_requested(resource, &setting.name))
+                    .map(|setting| to_response_entry(setting, &body))
+                    .chain(requested_losses(
                         replicas,
                         &image,
                         resource,
@@ -94,7 +92,10 @@ pub(crate) fn describe_configs(
 
 /// Checks that the client may describe a resource's configs. Broker and client metrics configs are
 /// authorized against the cluster resource.
-fn may_describe(access: Access<'_>, resource: &DescribeConfigsResource) -> Result<(), Refusal> {
+fn may_describe(
+    access: Access<'_>,
+    resource: &DescribeConfigsResource,
+) -> Result<(), ResourceError> {
     let name = &*resource.resource_name;
     let described = match resource.resource_type {
         TOPIC => Resource::topic(name),
@@ -110,9 +111,13 @@ fn may_describe(access: Access<'_>, resource: &DescribeConfigsResource) -> Resul
     })
 }
 
-fn describe_topic(shared: &Shared, image: &Image, name: &str) -> Result<Vec<Described>, Refusal> {
+fn describe_topic(
+    shared: &Shared,
+    image: &Image,
+    name: &str,
+) -> Result<Vec<SettingDescription>, ResourceError> {
     TopicName::new(name).map_err(|error| (ErrorCode::InvalidTopicException, error.to_string()))?;
-    if own_topic(image, name).is_none() {
+    if topic_without_acl_check(image, name).is_none() {
         let why = format!("The topic '{name}' does not exist.");
         return Err((ErrorCode::UnknownTopicOrPartition, why));
     }
@@ -123,7 +128,7 @@ fn describe_resource(
     shared: &Shared,
     image: &Image,
     resource: &DescribeConfigsResource,
-) -> Result<Vec<Described>, Refusal> {
+) -> Result<Vec<SettingDescription>, ResourceError> {
     let name = &*resource.resource_name;
     match resource.resource_type {
         TOPIC => describe_topic(shared, image, name),
@@ -185,29 +190,28 @@ fn describe_resource(
 /// Returns the data losses of the local replicas whose diagnostic keys the request names. The keys
 /// are not configs, so they never appear otherwise. A broker that does not support them ignores
 /// them like any unknown key.
-// RENAME losses_asked_for requested_losses
-fn losses_asked_for(
+fn requested_losses(
     replicas: &Replicas,
     image: &Image,
     resource: &DescribeConfigsResource,
     written: &OnceCell<Vec<String>>,
 ) -> Vec<DescribeConfigsResourceResult> {
     let name = &resource.resource_name;
-    let topic = own_topic(image, name);
+    let topic = topic_without_acl_check(image, name);
     let (TOPIC, Some(topic), Some(keys)) =
         (resource.resource_type, topic, &resource.configuration_keys)
     else {
         return Vec::new();
     };
     let asked = keys.iter().filter_map(|key| {
-        let index = PartitionIndex(key.strip_prefix(LOSSES)?.parse().ok()?);
+        let index = PartitionIndex(key.strip_prefix(LOSSES_KEY_PREFIX)?.parse().ok()?);
         topic.partition(index)?;
         let partition = TopicPartition {
             topic: topic.name.clone(),
             partition: index,
         };
-        let written = written.get_or_init(|| replicas.written_losses());
-        let lines = losses::newest_of(written, topic.id, &partition);
+        let written = written.get_or_init(|| replicas.stored_losses());
+        let lines = losses::recent_losses_for_partition(written, topic.id, &partition);
         Some(diagnostic_entry(key, lines.join("\n")))
     });
     asked.collect()
@@ -222,7 +226,9 @@ fn requested_problems(
 ) -> Vec<DescribeConfigsResourceResult> {
     let mut keys = resource.configuration_keys.iter().flatten();
     let is_requested = resource.resource_type == TOPIC && keys.any(|key| key.as_str() == PROBLEMS);
-    let Some(topic) = own_topic(image, &resource.resource_name).filter(|_| is_requested) else {
+    let Some(topic) =
+        topic_without_acl_check(image, &resource.resource_name).filter(|_| is_requested)
+    else {
         return Vec::new();
     };
     let problems = replicas.problems(topic).into_iter();
@@ -248,7 +254,7 @@ fn requested_listener_problems(
 
 /// Builds a read-only entry for a key that is not a setting.
 fn diagnostic_entry(key: &str, value: String) -> DescribeConfigsResourceResult {
-    let described = Described {
+    let described = SettingDescription {
         name: key.to_owned(),
         value: Some(value),
         source: Source::Default,
@@ -258,7 +264,7 @@ fn diagnostic_entry(key: &str, value: String) -> DescribeConfigsResourceResult {
         synonyms: Vec::new(),
         documentation: "",
     };
-    answered(&described, &DescribeConfigsRequest::default())
+    to_response_entry(&described, &DescribeConfigsRequest::default())
 }
 
 /// Returns the effective configs of a topic.
@@ -266,7 +272,7 @@ pub(crate) fn describe_topic_configs(
     shared: &Shared,
     image: &Image,
     topic: &str,
-) -> Vec<Described> {
+) -> Vec<SettingDescription> {
     let own = image.topic_config(topic);
     let node = image.config(&ConfigResource::broker(shared.id));
     let all = image.config(&ConfigResource::all_brokers());
@@ -347,8 +353,7 @@ fn look_up<'a>(config: Option<&'a Config>, key: &str) -> Option<&'a str> {
         .map(|value| &**value)
 }
 
-// RENAME wanted is_key_requested
-fn wanted(resource: &DescribeConfigsResource, name: &str) -> bool {
+fn is_key_requested(resource: &DescribeConfigsResource, name: &str) -> bool {
     resource
         .configuration_keys
         .as_ref()
@@ -357,8 +362,8 @@ fn wanted(resource: &DescribeConfigsResource, name: &str) -> bool {
 
 /// Describes a stored config of a group or client metrics resource, for which there is no config
 /// definition.
-fn stored_setting(key: &str, value: &str) -> Described {
-    Described {
+fn stored_setting(key: &str, value: &str) -> SettingDescription {
+    SettingDescription {
         name: key.to_owned(),
         value: Some(value.to_owned()),
         source: Source::Topic,
@@ -370,8 +375,10 @@ fn stored_setting(key: &str, value: &str) -> Described {
     }
 }
 
-// RENAME answered to_response_entry
-fn answered(setting: &Described, body: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {
+fn to_response_entry(
+    setting: &SettingDescription,
+    body: &DescribeConfigsRequest,
+) -> DescribeConfigsResourceResult {
     let synonyms = setting
         .synonyms
         .iter()
@@ -379,16 +386,16 @@ fn answered(setting: &Described, body: &DescribeConfigsRequest) -> DescribeConfi
         .map(|synonym| DescribeConfigsSynonym {
             name: Text::from(synonym.name.as_str()),
             value: synonym.value.as_deref().map(Text::from),
-            source: source(synonym.source),
+            source: source_code(synonym.source),
         });
     DescribeConfigsResourceResult {
         name: Text::from(setting.name.as_str()),
         value: setting.value.as_deref().map(Text::from),
         read_only: setting.read_only,
-        config_source: source(setting.source),
+        config_source: source_code(setting.source),
         is_sensitive: setting.sensitive,
         synonyms: synonyms.collect(),
-        config_type: setting.kind.map_or(0, kind),
+        config_type: setting.kind.map_or(0, type_code),
         documentation: body
             .include_documentation
             .then(|| Text::from(setting.documentation)),
@@ -396,8 +403,7 @@ fn answered(setting: &Described, body: &DescribeConfigsRequest) -> DescribeConfi
 }
 
 /// Returns the code of Kafka's `DescribeConfigsResponse.ConfigSource`.
-// RENAME source source_code
-fn source(source: Source) -> i8 {
+fn source_code(source: Source) -> i8 {
     match source {
         Source::Topic => 1,
         Source::DynamicBroker => 2,
@@ -408,8 +414,7 @@ fn source(source: Source) -> i8 {
 }
 
 /// Returns the code of Kafka's `DescribeConfigsResponse.ConfigType`.
-// RENAME kind type_code
-fn kind(kind: Kind) -> i8 {
+fn type_code(kind: Kind) -> i8 {
     match kind {
         Kind::Boolean => 1,
         Kind::Text => 2,

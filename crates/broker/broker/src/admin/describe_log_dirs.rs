@@ -79,14 +79,13 @@ pub(crate) fn describe_log_dirs(
 
 fn sizes_by_directory(
     replicas: &Replicas,
-    // RENAME asked requested
-    asked: Option<&BTreeSet<(Text, i32)>>,
+    requested: Option<&BTreeSet<(Text, i32)>>,
 ) -> BTreeMap<usize, BTreeMap<String, Vec<DescribeLogDirsPartition>>> {
     let mut by_directory: BTreeMap<usize, BTreeMap<_, Vec<_>>> = BTreeMap::new();
     for hosted in replicas.partitions.all() {
         let name = Text::from(hosted.name.topic.as_str());
         let index = hosted.name.partition.0;
-        if asked.is_some_and(|asked| !asked.contains(&(name, index))) {
+        if requested.is_some_and(|asked| !asked.contains(&(name, index))) {
             continue;
         }
         let Some(state) = hosted.lock_unless_hung() else {

@@ -15,9 +15,9 @@ use environment::{CallError, ConnectionInfo, Output, Reply};
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use protocol::{ErrorCode, encode_principal};
 use replicas::locked;
-use replicas::runtime::calls::{CallNumbers, Calls, LANE_FORWARD};
+use replicas::runtime::calls::{CallIds, Calls, LANE_FORWARD};
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::return_address::ReturnAddress;
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
@@ -27,8 +27,7 @@ use crate::api::request::Request;
 use crate::cluster::metadata_log::{MetadataFetcher, metadata_end};
 
 /// Maximum time that a response is held while this broker applies the change.
-// RENAME APPLY_PATIENCE APPLY_TIMEOUT
-const APPLY_PATIENCE: Duration = Duration::from_secs(1);
+const APPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Tracks forwarded requests until their responses have been sent to the client.
 pub(crate) struct Forwarding {
@@ -53,25 +52,20 @@ type Respond = Box<dyn Fn(Bytes) -> Reply + Send>;
 
 #[derive(Default)]
 struct State {
-    // RENAME next last_request_number
-    next: u64,
-    // RENAME open pending
-    open: BTreeMap<u64, Forwarded>,
+    last_request_number: u64,
+    pending: BTreeMap<u64, ForwardedRequest>,
 }
 
-// RENAME Forwarded ForwardedRequest
-struct Forwarded {
+struct ForwardedRequest {
     to: ReturnAddress,
     kind: RequestKind,
     envelope: EnvelopeRequest,
     deadline: Instant,
     /// Whether the last attempt found no active controller and a retry is scheduled.
-    // RENAME idle needs_retry
-    idle: bool,
+    needs_retry: bool,
     /// The controller's response, and the metadata end offset that this broker must reach before
     /// sending it. The offset is `None` until it has been fetched.
-    // RENAME answer held_response
-    answer: Option<(Reply, Option<Offset>)>,
+    held_response: Option<(Reply, Option<Offset>)>,
     respond: Respond,
 }
 
@@ -79,7 +73,7 @@ impl Forwarding {
     pub(crate) fn new(
         shared: &Arc<Shared>,
         metadata_log: &Arc<MetadataFetcher>,
-        calls: &CallNumbers,
+        calls: &CallIds,
     ) -> Self {
         Self {
             shared: Arc::clone(shared),
@@ -98,7 +92,7 @@ impl Forwarding {
         kind: RequestKind,
     ) -> Reply {
         let to = request.to;
-        let respond = Box::new(move |response| to.pass_on(Frame::from(response)));
+        let respond = Box::new(move |response| to.reply_with_frame(Frame::from(response)));
         self.forward_with(cx, request.from, to, frame, kind, respond)
     }
 
@@ -124,18 +118,18 @@ impl Forwarding {
         let deadline = cx.now.instant + self.shared.config.request_timeout;
         let number = {
             let mut state = locked(&self.state);
-            state.next += 1;
-            let number = state.next;
-            let forwarded = Forwarded {
+            state.last_request_number += 1;
+            let number = state.last_request_number;
+            let forwarded = ForwardedRequest {
                 to,
                 kind,
                 envelope: envelope.clone(),
                 deadline,
-                idle: false,
-                answer: None,
+                needs_retry: false,
+                held_response: None,
                 respond,
             };
-            state.open.insert(number, forwarded);
+            state.pending.insert(number, forwarded);
             number
         };
         self.send_envelope(cx, number, &envelope, deadline);
@@ -153,7 +147,7 @@ impl Forwarding {
         let to = self.shared.controllers.target(LANE_FORWARD, left);
         let controller = to.node;
         self.calls
-            .ask(cx, to, envelope.clone(), move |this, cx, answer| {
+            .send(cx, to, envelope.clone(), move |this, cx, answer| {
                 this.on_forwarded(cx, controller, number, answer);
             });
     }
@@ -163,15 +157,14 @@ impl Forwarding {
         cx: &mut Context<'_>,
         controller: BrokerId,
         number: u64,
-        // RENAME answer call_result
-        answer: Result<EnvelopeResponse, CallError>,
+        call_result: Result<EnvelopeResponse, CallError>,
     ) {
-        let answered = match answer {
+        let answered = match call_result {
             Ok(response) if response.error_code == ErrorCode::None.code() => response.response_data,
             Ok(response) if response.error_code != ErrorCode::NotController.code() => {
                 let error = ErrorCode::from_code(response.error_code);
                 let error = error.map_or("an unknown error", ErrorCode::name);
-                let forwarded = locked(&self.state).open.remove(&number);
+                let forwarded = locked(&self.state).pending.remove(&number);
                 if let Some(forwarded) = forwarded {
                     let why = format!("the controller rejected the forwarded request: {error}");
                     cx.out
@@ -182,39 +175,38 @@ impl Forwarding {
             Ok(_) | Err(_) => None,
         };
         match answered {
-            Some(frame) => self.on_controller_answer(cx, number, frame),
+            Some(frame) => self.on_controller_response(cx, number, frame),
             None => {
-                self.shared.controllers.not_active(controller, None);
-                self.keep_for_later(cx, number);
+                self.shared.controllers.note_not_active(controller, None);
+                self.schedule_retry(cx, number);
             }
         }
     }
 
     /// Relays the response to a read-only request immediately. For a mutating request, holds the
     /// response and fetches the end offset of the metadata log.
-    // RENAME on_controller_answer on_controller_response
-    fn on_controller_answer(&self, cx: &mut Context<'_>, number: u64, frame: Bytes) {
+    fn on_controller_response(&self, cx: &mut Context<'_>, number: u64, frame: Bytes) {
         let mut state = locked(&self.state);
-        let Some(forwarded) = state.open.get_mut(&number) else {
+        let Some(forwarded) = state.pending.get_mut(&number) else {
             return;
         };
         let reply = (forwarded.respond)(frame);
         if forwarded.kind == RequestKind::ReadOnly {
             let id = forwarded.to.id;
-            state.open.remove(&number);
+            state.pending.remove(&number);
             cx.out.push(Output::Reply(id, reply));
             return;
         }
-        forwarded.answer = Some((reply, None));
-        forwarded.deadline = forwarded.deadline.min(cx.now.instant + APPLY_PATIENCE);
+        forwarded.held_response = Some((reply, None));
+        forwarded.deadline = forwarded.deadline.min(cx.now.instant + APPLY_TIMEOUT);
         let deadline = forwarded.deadline;
         drop(state);
         self.shared
             .deadlines
-            .enter(deadline, Due::Task(Task::Forward), cx.out);
+            .schedule(deadline, TimerEvent::Task(Task::Forward), cx.out);
         let request = self.metadata_log.end_offset_request();
-        let to = self.shared.controllers.short_request();
-        self.calls.ask(cx, to, request, move |this, cx, answer| {
+        let to = self.shared.controllers.short_request_target();
+        self.calls.send(cx, to, request, move |this, cx, answer| {
             this.on_metadata_end(cx, number, metadata_end(answer));
         });
     }
@@ -223,10 +215,10 @@ impl Forwarding {
     /// `number`, so it covers that request's change.
     fn on_metadata_end(&self, cx: &mut Context<'_>, number: u64, end: Option<Offset>) {
         let mut state = locked(&self.state);
-        let Some(forwarded) = state.open.get_mut(&number) else {
+        let Some(forwarded) = state.pending.get_mut(&number) else {
             return;
         };
-        if let Some((_, until)) = &mut forwarded.answer {
+        if let Some((_, until)) = &mut forwarded.held_response {
             *until = Some(end.unwrap_or(Offset::ZERO));
         }
         drop(state);
@@ -238,9 +230,9 @@ impl Forwarding {
         let applied = self.shared.image.load().position().offset.next();
         let mut state = locked(&self.state);
         let ready: Vec<u64> = state
-            .open
+            .pending
             .iter()
-            .filter(|(_, forwarded)| match &forwarded.answer {
+            .filter(|(_, forwarded)| match &forwarded.held_response {
                 Some((_, until)) => {
                     until.is_some_and(|until| until <= applied)
                         || cx.now.instant >= forwarded.deadline
@@ -250,8 +242,8 @@ impl Forwarding {
             .map(|(number, _)| *number)
             .collect();
         for number in ready {
-            if let Some(forwarded) = state.open.remove(&number)
-                && let Some((reply, _)) = forwarded.answer
+            if let Some(forwarded) = state.pending.remove(&number)
+                && let Some((reply, _)) = forwarded.held_response
             {
                 cx.out.push(Output::Reply(forwarded.to.id, reply));
             }
@@ -259,25 +251,24 @@ impl Forwarding {
     }
 
     /// Schedules a retry, or closes the client's connection if the retry would miss the deadline.
-    // RENAME keep_for_later schedule_retry
-    fn keep_for_later(&self, cx: &mut Context<'_>, number: u64) {
+    fn schedule_retry(&self, cx: &mut Context<'_>, number: u64) {
         let mut state = locked(&self.state);
-        let Some(forwarded) = state.open.get_mut(&number) else {
+        let Some(forwarded) = state.pending.get_mut(&number) else {
             return;
         };
-        let at = cx.now.instant + self.shared.controllers.pause();
+        let at = cx.now.instant + self.shared.controllers.retry_delay();
         if at >= forwarded.deadline {
             let id = forwarded.to.id;
-            state.open.remove(&number);
+            state.pending.remove(&number);
             let why = "no active controller answered the forwarded request in time: check that a majority of the controllers is running";
             cx.out.push(Output::Reply(id, Reply::Close(why.into())));
             return;
         }
-        forwarded.idle = true;
+        forwarded.needs_retry = true;
         drop(state);
         self.shared
             .deadlines
-            .enter(at, Due::Task(Task::Forward), cx.out);
+            .schedule(at, TimerEvent::Task(Task::Forward), cx.out);
     }
 
     /// Releases the responses that are due and resends the requests that found no active
@@ -287,11 +278,11 @@ impl Forwarding {
         let again: Vec<(u64, EnvelopeRequest, Instant)> = {
             let mut state = locked(&self.state);
             let idle = state
-                .open
+                .pending
                 .iter_mut()
-                .filter(|(_, forwarded)| forwarded.idle);
+                .filter(|(_, forwarded)| forwarded.needs_retry);
             idle.map(|(number, forwarded)| {
-                forwarded.idle = false;
+                forwarded.needs_retry = false;
                 (*number, forwarded.envelope.clone(), forwarded.deadline)
             })
             .collect()
@@ -304,7 +295,7 @@ impl Forwarding {
     /// Drops the pending requests of a closed connection.
     pub(crate) fn forget(&self, connection: environment::ConnectionId) {
         locked(&self.state)
-            .open
+            .pending
             .retain(|_, forwarded| forwarded.to.id.connection != connection);
     }
 }

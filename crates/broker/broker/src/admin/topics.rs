@@ -18,17 +18,16 @@ use crate::api::request::Request;
 const MIN_IN_SYNC_REPLICAS: &str = "min.insync.replicas";
 
 /// Rewrites a CreateTopics request with [`add_local_min_isr`].
-// RENAME add_own_minimum_to_request add_local_min_isr_to_request
-pub(crate) fn add_own_minimum_to_request(
+pub(crate) fn add_local_min_isr_to_request(
     shared: &Shared,
     _: &Request<'_>,
     frame: Bytes,
 ) -> Result<Bytes, Reply> {
     let changed = || {
-        own_minimum(shared)?;
+        local_min_isr(shared)?;
         let (header, reader) = decode_request_header(frame.clone()).ok()?;
         let mut body = decode_request::<CreateTopicsRequest>(&header, reader).ok()?;
-        add_own_minimum(shared, &mut body.topics);
+        add_local_min_isr(shared, &mut body.topics);
         let client = header.client_id.as_ref().map(Text::as_str);
         let (version, correlation) = (header.api_version, header.correlation_id);
         let encoded = encode_request(version, correlation, client, &body).ok()?;
@@ -38,9 +37,8 @@ pub(crate) fn add_own_minimum_to_request(
 }
 
 /// Adds `min.insync.replicas` from this broker's properties file to the topics that do not set it.
-// RENAME add_own_minimum add_local_min_isr
-pub(crate) fn add_own_minimum(shared: &Shared, topics: &mut [CreatableTopic]) {
-    let Some(minimum) = own_minimum(shared) else {
+pub(crate) fn add_local_min_isr(shared: &Shared, topics: &mut [CreatableTopic]) {
+    let Some(minimum) = local_min_isr(shared) else {
         return;
     };
     for topic in topics {
@@ -59,9 +57,8 @@ pub(crate) fn add_own_minimum(shared: &Shared, topics: &mut [CreatableTopic]) {
 ///
 /// The leader and the controller must use the same value, and a dedicated controller's file may not
 /// have it. The value is therefore stored as a topic config.
-// RENAME own_minimum local_min_isr
-fn own_minimum(shared: &Shared) -> Option<&str> {
-    let minimum = shared.config.set_value(MIN_IN_SYNC_REPLICAS)?;
+fn local_min_isr(shared: &Shared) -> Option<&str> {
+    let minimum = shared.config.static_value(MIN_IN_SYNC_REPLICAS)?;
     if shared.config.roles.controller || shared.config.zookeeper.is_some() {
         return None;
     }
@@ -80,20 +77,18 @@ fn own_minimum(shared: &Shared) -> Option<&str> {
 
 /// Rejects a DeleteTopics request if `delete.topic.enable` is false in this broker's properties
 /// file. Versions below 3 do not support TOPIC_DELETION_DISABLED and get INVALID_REQUEST.
-// RENAME refuse_deletion_if_disabled reject_deletion_if_disabled
-pub(crate) fn refuse_deletion_if_disabled(
+pub(crate) fn reject_deletion_if_disabled(
     shared: &Shared,
     request: &Request<'_>,
     frame: Bytes,
 ) -> Result<Bytes, Reply> {
     match shared.config.replica.delete_topics {
         true => Ok(frame),
-        false => Err(refuse_deletion(request, frame)),
+        false => Err(reject_deletion(request, frame)),
     }
 }
 
-// RENAME refuse_deletion reject_deletion
-fn refuse_deletion(request: &Request<'_>, frame: Bytes) -> Reply {
+fn reject_deletion(request: &Request<'_>, frame: Bytes) -> Reply {
     let body = decode_request_header(frame)
         .ok()
         .and_then(|(header, reader)| decode_request::<DeleteTopicsRequest>(&header, reader).ok());

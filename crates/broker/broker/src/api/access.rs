@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use authorizer_core::{Authorizer, Denied, Origin, Requester, ResourceType};
-use environment::{ConnectionInfo, LoginState};
+use environment::{AuthenticationState, ConnectionInfo};
 use metadata::{Image, Topic};
 use protocol::{ApiKey, ErrorCode};
 use replicas::runtime::shared::Shared;
@@ -28,7 +28,7 @@ pub(crate) fn authorizer(config: &BrokerConfig) -> Option<Authorizer<'_>> {
 
 /// Identifies the sender of a request for authorization. Requests from this process are trusted.
 pub(crate) fn requester(config: &BrokerConfig, from: &ConnectionInfo, api: ApiKey) -> Requester {
-    if authorizer(config).is_none() || from.login == LoginState::OwnProcess {
+    if authorizer(config).is_none() || from.login == AuthenticationState::OwnProcess {
         return Requester::Trusted;
     }
     Requester::client(Origin::new(&from.principal, &from.host, api.name()))
@@ -78,19 +78,18 @@ impl<'a> Access<'a> {
         resource: Resource<'_>,
     ) -> Result<(), ErrorCode> {
         let checked = self.access.check(operation, resource);
-        checked.map_err(|Denied| denied(resource.resource_type))
+        checked.map_err(|Denied| authorization_error(resource.resource_type))
     }
 
     /// Returns whether the client may perform `operation` on at least one topic.
-    // RENAME may_with_any_topic may_on_any_topic
-    pub(crate) fn may_with_any_topic(self, operation: Operation) -> bool {
+    pub(crate) fn may_on_any_topic(self, operation: Operation) -> bool {
         self.access.may_any(operation, ResourceType::Topic)
     }
 
     /// Returns the authorized operations on `resource` as a bit set, indexed by Kafka's
     /// `AclOperation` code.
     pub(crate) fn operations(self, resource: Resource<'_>) -> i32 {
-        self.access.operations(resource)
+        self.access.authorized_operations(resource)
     }
 
     /// Like [`Access::operations`] for the cluster, but empty if the client may not describe the
@@ -106,8 +105,7 @@ impl<'a> Access<'a> {
 }
 
 /// Returns Kafka's authorization error for a resource type.
-// RENAME denied authorization_error
-fn denied(resource_type: ResourceType) -> ErrorCode {
+fn authorization_error(resource_type: ResourceType) -> ErrorCode {
     match resource_type {
         ResourceType::Topic => ErrorCode::TopicAuthorizationFailed,
         ResourceType::Group => ErrorCode::GroupAuthorizationFailed,
@@ -185,7 +183,6 @@ impl<'a> Topics<'a> {
 
 /// Looks up a topic without an ACL check. Use it only for internal topics or after authorizing the
 /// client.
-// RENAME own_topic topic_without_acl_check
-pub(crate) fn own_topic<'a>(image: &'a Image, name: &str) -> Option<&'a Arc<Topic>> {
+pub(crate) fn topic_without_acl_check<'a>(image: &'a Image, name: &str) -> Option<&'a Arc<Topic>> {
     image.topic(name)
 }

@@ -5,7 +5,7 @@ use log_state::SequenceError;
 use partition_log::LogError;
 use protocol::ErrorCode;
 use records::BatchErrorKind;
-use replica_core::{AckOutcome, AppendRefusal};
+use replica_core::{AckOutcome, AppendRejection};
 use replicas::partitions::{AppendFailure, ReadFailure};
 use transaction_core::TransactionError;
 use types::TopicPartition;
@@ -16,27 +16,27 @@ pub(crate) fn append_failure(
     failure: &AppendFailure,
 ) -> (ErrorCode, String) {
     match failure {
-        AppendFailure::Refused(refusal) => append_refusal(partition, refusal),
+        AppendFailure::Rejected(refusal) => append_refusal(partition, refusal),
         AppendFailure::Batch(error) => (batch_kind(error.kind()), error.to_string()),
         AppendFailure::Sequence(error) => (sequence_error(error), error.to_string()),
         AppendFailure::Log(error) => (log_error(error), error.to_string()),
     }
 }
 
-fn append_refusal(partition: &TopicPartition, refusal: &AppendRefusal) -> (ErrorCode, String) {
+fn append_refusal(partition: &TopicPartition, refusal: &AppendRejection) -> (ErrorCode, String) {
     match refusal {
-        AppendRefusal::NotLeader => (
+        AppendRejection::NotLeader => (
             ErrorCode::NotLeaderOrFollower,
             format!("this broker does not lead {partition}"),
         ),
-        AppendRefusal::Isolated => (
+        AppendRejection::Isolated => (
             ErrorCode::NotLeaderOrFollower,
             format!(
                 "this broker has lost contact with the controller and the followers of {partition}, which may have another leader by now: \
                  use another broker, or restore the connections of this one"
             ),
         ),
-        AppendRefusal::NotEnoughInSync { in_sync, required } => (
+        AppendRejection::NotEnoughReplicas { in_sync, required } => (
             ErrorCode::NotEnoughReplicas,
             format!(
                 "{partition} has {in_sync} in-sync replicas, fewer than min.insync.replicas={required}: start the brokers of \
@@ -75,7 +75,7 @@ pub(crate) fn log_error(error: &LogError) -> ErrorCode {
         LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. } => {
             ErrorCode::KafkaStorageError
         }
-        LogError::Damaged { .. } => ErrorCode::KafkaStorageError,
+        LogError::Corrupt { .. } => ErrorCode::KafkaStorageError,
         LogError::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
         LogError::NotContiguous { .. } | LogError::InvalidBatch(_) => ErrorCode::CorruptMessage,
         LogError::Inconsistent(_) => ErrorCode::UnknownServerError,
@@ -99,7 +99,7 @@ pub(crate) fn ack_outcome(
 ) -> (ErrorCode, Option<String>) {
     match outcome {
         AckOutcome::Done => (ErrorCode::None, None),
-        AckOutcome::Waiting => (ErrorCode::RequestTimedOut, Some(timed_out(partition))),
+        AckOutcome::Waiting => (ErrorCode::RequestTimedOut, Some(timeout_message(partition))),
         AckOutcome::LeadershipEnded => {
             let why = format!(
                 "{partition} lost its leader before the record was committed: send the record again"
@@ -117,8 +117,7 @@ pub(crate) fn ack_outcome(
 }
 
 /// Returns the error message for a produce request that timed out.
-// RENAME timed_out timeout_message
-pub(crate) fn timed_out(partition: &TopicPartition) -> String {
+pub(crate) fn timeout_message(partition: &TopicPartition) -> String {
     format!(
         "the in-sync replicas of {partition} did not replicate the record within the request's timeout"
     )

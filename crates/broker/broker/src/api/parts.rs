@@ -20,10 +20,9 @@ impl<T> Parts<T> {
     }
 
     /// Completes the part at `index`. Returns all parts once the last one is complete.
-    // RENAME place index
-    pub(crate) fn complete(&self, place: usize, change: impl FnOnce(&mut T)) -> Option<Vec<T>> {
+    pub(crate) fn complete(&self, index: usize, change: impl FnOnce(&mut T)) -> Option<Vec<T>> {
         let (parts, open) = &mut *locked(&self.state);
-        parts.get_mut(place).map(change);
+        parts.get_mut(index).map(change);
         *open -= 1;
         (*open == 0).then(|| std::mem::take(parts))
     }

@@ -17,8 +17,7 @@ use settings::QuotaWindows;
 use types::{Instant, Principal};
 
 /// Maximum number of clients per quota type that appear in the metrics.
-// RENAME REPORTED_MAX REPORTED_CLIENTS_MAX
-const REPORTED_MAX: usize = 1000;
+const REPORTED_CLIENTS_MAX: usize = 1000;
 
 /// Limits and usage for one quota type. Its mutex is a leaf lock.
 #[derive(Debug)]
@@ -37,7 +36,7 @@ impl Quota {
     }
 
     fn apply(&self, quotas: &SecurityAndQuotas, quota_type: QuotaType) {
-        let limits = ClientLimits::of(quotas, quota_type);
+        let limits = ClientLimits::from_metadata(quotas, quota_type);
         let is_set = !limits.is_empty();
         locked(&self.used).set_limits(limits);
         self.is_set.store(is_set, Ordering::Relaxed);
@@ -57,8 +56,10 @@ impl Quota {
 }
 
 /// Returns the user and client ID that quotas are matched against.
-// RENAME name client_name
-pub(crate) fn name<'a>(principal: &'a Principal, client_id: Option<&'a Text>) -> ClientName<'a> {
+pub(crate) fn client_name<'a>(
+    principal: &'a Principal,
+    client_id: Option<&'a Text>,
+) -> ClientName<'a> {
     ClientName {
         user: &principal.name,
         client_id: client_id.map_or("", Text::as_str),
@@ -96,8 +97,7 @@ impl ClientQuotas {
 
     /// Returns the throttle time under the request time quota. As in Kafka, it is capped at one
     /// window.
-    // RENAME throttle_by_time request_time_throttle
-    pub(crate) fn throttle_by_time(&self, client: ClientName<'_>, now: Instant) -> Duration {
+    pub(crate) fn request_time_throttle(&self, client: ClientName<'_>, now: Instant) -> Duration {
         let time = self
             .request_time
             .with(|quota| quota.record(client, 0.0, now));
@@ -105,19 +105,21 @@ impl ClientQuotas {
     }
 
     /// Records the time spent on a request since `received_at`.
-    // RENAME note_time record_request_time
-    // RENAME came received_at
-    pub(crate) fn note_time(&self, client: ClientName<'_>, came: Instant) {
+    pub(crate) fn record_request_time(&self, client: ClientName<'_>, received_at: Instant) {
         self.request_time.with(|quota| {
             let now = self.clock.now().instant;
-            let per_cent = now.since(came).as_secs_f64() * 100.0;
+            let per_cent = now.since(received_at).as_secs_f64() * 100.0;
             quota.record(client, per_cent, now);
         });
     }
 
     /// Records produced bytes and returns the throttle time.
-    // RENAME produced record_produce
-    pub(crate) fn produced(&self, client: ClientName<'_>, bytes: usize, now: Instant) -> Duration {
+    pub(crate) fn record_produce(
+        &self,
+        client: ClientName<'_>,
+        bytes: usize,
+        now: Instant,
+    ) -> Duration {
         self.produce
             .with(|quota| quota.record(client, amount(bytes as u64), now))
     }
@@ -129,14 +131,13 @@ impl ClientQuotas {
 
     /// Records the size of a fetch response and returns the throttle time. A throttled consumer
     /// receives an empty response, so its bytes are not counted.
-    // RENAME fetched record_fetch
-    pub(crate) fn fetched(&self, client: ClientName<'_>, bytes: u64) -> Duration {
+    pub(crate) fn record_fetch(&self, client: ClientName<'_>, bytes: u64) -> Duration {
         let now = self.clock.now().instant;
-        let by_time = self.throttle_by_time(client, now);
+        let by_time = self.request_time_throttle(client, now);
         let by_bytes = self.fetch.with(|quota| {
             let time = quota.record(client, amount(bytes), now);
             if !time.max(by_time).is_zero() {
-                quota.take_back(client, amount(bytes), now);
+                quota.unrecord(client, amount(bytes), now);
             }
             time
         });
@@ -176,7 +177,7 @@ impl ClientQuotas {
         ];
         for (quota, rate, throttle_time) in types {
             quota.with(|quota| {
-                for usage in quota.usage(now).take(REPORTED_MAX) {
+                for usage in quota.usage(now).take(REPORTED_CLIENTS_MAX) {
                     let labels = [usage.shared_by.user, usage.shared_by.client_id];
                     text.labelled(rate, &labels, usage.rate);
                     let throttled = usage.throttle_time.as_secs_f64() * 1000.0;

@@ -23,8 +23,7 @@ pub(crate) struct Request<'a> {
     /// Size of the request in bytes.
     pub(crate) bytes: usize,
     /// Whether the handling time counts towards the client's request time quota.
-    // RENAME takes_time counts_toward_time_quota
-    pub(crate) takes_time: Cell<bool>,
+    pub(crate) counts_toward_time_quota: Cell<bool>,
     pub(crate) client_id: Option<Text>,
     /// The current metadata image, which holds the ACLs.
     pub(crate) metadata: &'a Swap<Image>,
@@ -67,7 +66,7 @@ impl Request<'_> {
                 ..self.to
             },
             bytes: self.bytes,
-            takes_time: self.takes_time.clone(),
+            counts_toward_time_quota: self.counts_toward_time_quota.clone(),
             client_id: self.client_id.clone(),
             metadata: self.metadata,
             authorizer: self.authorizer,
@@ -77,7 +76,7 @@ impl Request<'_> {
 
     /// Returns the user and client ID that quotas are matched against.
     pub(crate) fn client(&self) -> ClientName<'_> {
-        quotas::name(&self.from.principal, self.client_id.as_ref())
+        quotas::client_name(&self.from.principal, self.client_id.as_ref())
     }
 
     /// Returns the client and API that this request's changes are attributed to.

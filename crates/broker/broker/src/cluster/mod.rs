@@ -7,8 +7,7 @@ pub(crate) mod metadata_log;
 use settings::BrokerConfig;
 
 /// Returns the name of the setting through which this broker finds the controllers.
-// RENAME finds_controllers_by controller_address_setting
-fn finds_controllers_by(config: &BrokerConfig) -> &'static str {
+fn controller_address_setting(config: &BrokerConfig) -> &'static str {
     match config.zookeeper {
         Some(_) => "zookeeper.connect",
         None => "controller.quorum.voters",

@@ -14,12 +14,11 @@ use replicas::runtime::context::Context;
 use replicas::runtime::shared::{ImageView, Shared};
 use types::{LeaderEpoch, Offset};
 
-use super::Stored;
+use super::StoredShard;
 use crate::api::error_map;
 
 /// Delay between loading steps, which is also how often a lagging high watermark is polled.
-// RENAME PAUSE LOAD_STEP_INTERVAL
-pub(super) const PAUSE: Duration = Duration::from_millis(10);
+pub(super) const LOAD_STEP_INTERVAL: Duration = Duration::from_millis(10);
 /// Maximum decompressed size of a batch.
 const INFLATED_BYTES_MAX: u64 = 256 << 20;
 
@@ -29,8 +28,7 @@ pub(super) enum Progress {
 }
 
 /// Replays a partition into a shard.
-// RENAME Loading ShardLoader
-pub(super) struct Loading<S> {
+pub(super) struct ShardLoader<S> {
     shard: S,
     /// Next offset to read, or `None` before the first step.
     next: Option<Offset>,
@@ -38,7 +36,7 @@ pub(super) struct Loading<S> {
     end: Offset,
 }
 
-impl<S: Stored> Loading<S> {
+impl<S: StoredShard> ShardLoader<S> {
     pub(super) fn new(shard: S) -> Self {
         Self {
             shard,
@@ -96,7 +94,7 @@ impl<S: Stored> Loading<S> {
             .into_bytes()
             .map_err(|error| error.to_string())?;
         for batch in Batch::split_stored(bytes) {
-            self.take(&batch.map_err(|error| error.to_string())?)?;
+            self.replay_batch(&batch.map_err(|error| error.to_string())?)?;
         }
         Ok(self.progress())
     }
@@ -109,8 +107,7 @@ impl<S: Stored> Loading<S> {
         }
     }
 
-    // RENAME take replay_batch
-    fn take(&mut self, batch: &Batch) -> Result<(), String> {
+    fn replay_batch(&mut self, batch: &Batch) -> Result<(), String> {
         let header = *batch.header();
         batch.verify_crc().map_err(|error| error.to_string())?;
         for record in batch
@@ -122,7 +119,7 @@ impl<S: Stored> Loading<S> {
                 let kind = record.key.as_deref().and_then(ControlRecordType::from_key);
                 let is_committed = kind == Some(ControlRecordType::Commit);
                 self.shard
-                    .transaction_ended(header.producer_id, is_committed);
+                    .on_transaction_end(header.producer_id, is_committed);
             } else if let Some(record) = decode::<S>(record) {
                 let transaction = header.is_transactional().then_some(header.producer_id);
                 self.shard.replay(&record, transaction);
@@ -135,7 +132,7 @@ impl<S: Stored> Loading<S> {
 
 /// Decodes a record. Corrupt and unknown records are skipped, so that one of them cannot block the
 /// whole partition.
-fn decode<S: Stored>(record: Record) -> Option<S::Record> {
+fn decode<S: StoredShard>(record: Record) -> Option<S::Record> {
     match S::decode(record.key?, record.value) {
         Ok(Some(decoded)) => Some(decoded),
         Ok(None) => {

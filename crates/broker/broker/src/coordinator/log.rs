@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
-use coordinator_core::{Log, NotCommitted, Producer, TransactionEnd, Written};
+use coordinator_core::{AppendedBatch, Log, Producer, TransactionEnd, WriteFailure};
 use log_state::{AppendOrigin, SequenceError, Verification};
 use records::{Batch, BatchBuilder};
-use replica_core::{AckOutcome, Acks, AppendRefusal};
-use replicas::partitions::{AppendFailure, Appended, HostedPartition, Marker, NewBatch};
+use replica_core::{AckOutcome, Acks, AppendRejection};
+use replicas::partitions::{AppendFailure, AppendInfo, HostedPartition, Marker, NewBatch};
 use replicas::runtime::context::Effects;
 use replicas::runtime::shared::{ImageView, Shared};
 use replicas::waiting::Waiter;
 use types::{Now, Offset};
 
-use super::{Storage, Stored};
+use super::{StorageConfig, StoredShard};
 use crate::api::error_map;
 
 /// Write access to a coordinator's partition for the duration of one operation.
@@ -28,8 +28,8 @@ pub(super) struct PartitionWriter<'a> {
 /// A coordinator writes on behalf of a producer, so its batches have no sequence number.
 const NO_SEQUENCE: i32 = -1;
 
-impl<S: Stored> Log<S> for PartitionWriter<'_> {
-    fn append(&mut self, records: &[S::Record]) -> Result<Written, NotCommitted> {
+impl<S: StoredShard> Log<S> for PartitionWriter<'_> {
+    fn append(&mut self, records: &[S::Record]) -> Result<AppendedBatch, WriteFailure> {
         self.append_batch::<S>(records, BatchBuilder::new(Offset::ZERO))
     }
 
@@ -37,13 +37,13 @@ impl<S: Stored> Log<S> for PartitionWriter<'_> {
         &mut self,
         producer: Producer,
         records: &[S::Record],
-    ) -> Result<Written, NotCommitted> {
+    ) -> Result<AppendedBatch, WriteFailure> {
         let builder = BatchBuilder::new(Offset::ZERO);
         let builder = builder.producer(producer.id, producer.epoch, NO_SEQUENCE);
         self.append_batch::<S>(records, builder.transactional())
     }
 
-    fn append_end(&mut self, end: &TransactionEnd) -> Result<Written, NotCommitted> {
+    fn append_marker(&mut self, end: &TransactionEnd) -> Result<AppendedBatch, WriteFailure> {
         let marker = Marker {
             producer_id: end.producer.id,
             producer_epoch: end.producer.epoch,
@@ -59,19 +59,19 @@ impl<S: Stored> Log<S> for PartitionWriter<'_> {
             &ImageView(&image),
             self.effects,
         );
-        self.written::<S>(appended, 1)
+        self.write_result::<S>(appended, 1)
     }
 }
 
 impl PartitionWriter<'_> {
-    fn append_batch<S: Stored>(
+    fn append_batch<S: StoredShard>(
         &mut self,
         records: &[S::Record],
         builder: BatchBuilder,
-    ) -> Result<Written, NotCommitted> {
+    ) -> Result<AppendedBatch, WriteFailure> {
         let storage = S::storage(&self.shared.config);
-        let batch = batch::<S>(self.now, &storage, builder, records);
-        let batch = batch.ok_or(NotCommitted::Refused)?;
+        let batch = build_batch::<S>(self.now, &storage, builder, records);
+        let batch = batch.ok_or(WriteFailure::Rejected)?;
         let new = NewBatch {
             batch: &batch,
             acks: Acks::AllInSync,
@@ -86,17 +86,16 @@ impl PartitionWriter<'_> {
             &ImageView(&image),
             self.effects,
         );
-        self.written::<S>(appended, i64::from(batch.header().record_count))
+        self.write_result::<S>(appended, i64::from(batch.header().record_count))
     }
 
-    // RENAME written to_write_result
-    fn written<S: Stored>(
+    fn write_result<S: StoredShard>(
         &mut self,
-        appended: Result<Appended, AppendFailure>,
+        appended: Result<AppendInfo, AppendFailure>,
         records: i64,
-    ) -> Result<Written, NotCommitted> {
+    ) -> Result<AppendedBatch, WriteFailure> {
         match appended {
-            Ok(appended) => Ok(Written {
+            Ok(appended) => Ok(AppendedBatch {
                 end: appended.base_offset + records,
                 is_committed: is_committed(appended.outcome),
             }),
@@ -116,10 +115,9 @@ impl PartitionWriter<'_> {
 }
 
 /// Builds a batch with base offset 0. Returns `None` if a record cannot be encoded.
-// RENAME batch build_batch
-fn batch<S: Stored>(
+fn build_batch<S: StoredShard>(
     now: Now,
-    storage: &Storage,
+    storage: &StorageConfig,
     builder: BatchBuilder,
     records: &[S::Record],
 ) -> Option<Batch> {
@@ -139,27 +137,27 @@ pub(super) fn is_committed(outcome: AckOutcome) -> bool {
 }
 
 /// Maps an append failure to the coordinator's error type.
-fn not_committed(failure: &AppendFailure) -> NotCommitted {
+fn not_committed(failure: &AppendFailure) -> WriteFailure {
     match failure {
-        AppendFailure::Refused(AppendRefusal::NotLeader) => NotCommitted::NotCoordinator,
-        AppendFailure::Refused(AppendRefusal::NotEnoughInSync { .. } | AppendRefusal::Isolated) => {
-            NotCommitted::NotAvailable
-        }
+        AppendFailure::Rejected(AppendRejection::NotLeader) => WriteFailure::NotCoordinator,
+        AppendFailure::Rejected(
+            AppendRejection::NotEnoughReplicas { .. } | AppendRejection::Isolated,
+        ) => WriteFailure::NotAvailable,
         AppendFailure::Sequence(error) => match error {
-            SequenceError::InvalidProducerEpoch { .. } => NotCommitted::ProducerFenced,
+            SequenceError::InvalidProducerEpoch { .. } => WriteFailure::ProducerFenced,
             SequenceError::NotVerified { .. } | SequenceError::NotInTransaction { .. } => {
-                NotCommitted::NotInTransaction
+                WriteFailure::NotInTransaction
             }
-            SequenceError::CoordinatorFenced { .. } => NotCommitted::CoordinatorFenced,
-            SequenceError::OutOfOrderSequence { .. } => NotCommitted::Refused,
+            SequenceError::CoordinatorFenced { .. } => WriteFailure::CoordinatorFenced,
+            SequenceError::OutOfOrderSequence { .. } => WriteFailure::Rejected,
         },
-        AppendFailure::Batch(_) => NotCommitted::Refused,
+        AppendFailure::Batch(_) => WriteFailure::Rejected,
         // Another broker may have become the leader.
         AppendFailure::Log(error)
             if error_map::log_error(error) == protocol::ErrorCode::KafkaStorageError =>
         {
-            NotCommitted::NotCoordinator
+            WriteFailure::NotCoordinator
         }
-        AppendFailure::Log(_) => NotCommitted::Refused,
+        AppendFailure::Log(_) => WriteFailure::Rejected,
     }
 }

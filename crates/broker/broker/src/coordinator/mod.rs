@@ -11,10 +11,9 @@
 //! called with a partition locked. Responses are encoded under the coordinator's lock and emitted
 //! as outputs.
 
-// RENAME kind runtime
-mod kind;
 mod loading;
 mod log;
+mod runtime;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,26 +25,25 @@ use environment::Output;
 use metadata::{Delta, Image};
 use records::Compression;
 use replica_core::AckOutcome;
-use replicas::partitions::{HostedPartition, Table};
+use replicas::partitions::{HostedPartition, PartitionTable};
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::{AtomicU64, Ordering};
 use settings::BrokerConfig;
 use types::{Instant, Offset, TopicName};
 
-pub(crate) use kind::{Kind, Leadership, Unavailable, partition_of};
+pub(crate) use runtime::{CoordinatorRuntime, Leadership, Unavailable, partition_of};
 
 /// Coordinator state that is stored in an internal topic, together with its record format.
-// RENAME Stored StoredShard
-pub(crate) trait Stored: Shard {
+pub(crate) trait StoredShard: Shard {
     /// Name of the internal topic.
     const TOPIC: &'static str;
     /// Description of the topic's contents, for log messages.
     const CONTENT: &'static str;
 
     /// Returns the settings for reading and writing the topic.
-    fn storage(config: &BrokerConfig) -> Storage;
+    fn storage(config: &BrokerConfig) -> StorageConfig;
 
     /// Encodes a record as a key and a value.
     fn encode(record: &Self::Record) -> Result<(Bytes, Option<Bytes>), EncodeError>;
@@ -68,8 +66,7 @@ pub(crate) trait Stored: Shard {
 }
 
 /// Settings for reading and writing a coordinator's partitions.
-// RENAME Storage StorageConfig
-pub(crate) struct Storage {
+pub(crate) struct StorageConfig {
     pub(crate) compression: Compression,
     /// Maximum number of bytes read per loading step.
     pub(crate) read_bytes_max: usize,
@@ -79,8 +76,7 @@ pub(crate) struct Storage {
 
 /// Passes timer, commit and metadata events to all registered coordinator runtimes.
 pub(crate) struct Coordinators {
-    // RENAME kinds runtimes
-    kinds: Vec<Arc<dyn AnyKind + Send + Sync>>,
+    runtimes: Vec<Arc<dyn AnyRuntime + Send + Sync>>,
     schedule: Arc<Schedule>,
 }
 
@@ -91,22 +87,24 @@ impl Coordinators {
             next: AtomicU64::new(Instant::NEVER.0),
         });
         Self {
-            kinds: Vec::new(),
+            runtimes: Vec::new(),
             schedule,
         }
     }
 
     /// Adds a coordinator type. `new_shard` creates the state of an empty partition.
-    pub(crate) fn register<S: Stored>(
+    pub(crate) fn register<S: StoredShard>(
         &mut self,
         new_shard: impl Fn(&BrokerConfig) -> S + Send + Sync + 'static,
-    ) -> Arc<Kind<S>>
+    ) -> Arc<CoordinatorRuntime<S>>
     where
-        Kind<S>: Send + Sync + 'static,
+        CoordinatorRuntime<S>: Send + Sync + 'static,
     {
         let config = Arc::clone(&self.schedule.shared.config);
-        let kind = Arc::new(Kind::new(&self.schedule, move || new_shard(&config)));
-        self.kinds.push(kind.clone());
+        let kind = Arc::new(CoordinatorRuntime::new(&self.schedule, move || {
+            new_shard(&config)
+        }));
+        self.runtimes.push(kind.clone());
         kind
     }
 
@@ -116,17 +114,16 @@ impl Coordinators {
         cx: &mut Context<'_>,
         image: &Image,
         delta: &Delta,
-        partitions: &Table,
+        partitions: &PartitionTable,
     ) {
-        for kind in &self.kinds {
+        for kind in &self.runtimes {
             kind.apply(cx, image, delta, partitions);
         }
     }
 
     /// Handles the outcome of a coordinator's append that ends at `until`. A lost leadership needs
     /// no handling here, because the metadata change has already made the coordinator resign.
-    // RENAME settled on_append_settled
-    pub(crate) fn settled(
+    pub(crate) fn on_append_settled(
         &self,
         cx: &mut Context<'_>,
         partition: &Arc<HostedPartition>,
@@ -134,7 +131,7 @@ impl Coordinators {
         until: Offset,
     ) {
         if log::is_committed(outcome) {
-            for kind in &self.kinds {
+            for kind in &self.runtimes {
                 kind.committed(cx, partition, until);
             }
         }
@@ -143,15 +140,15 @@ impl Coordinators {
     /// Resigns the coordinator of a partition whose log went offline before the metadata reflects
     /// it, so that clients look for a new coordinator.
     pub(crate) fn resign(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>) {
-        for kind in &self.kinds {
+        for kind in &self.runtimes {
             kind.resign(cx, partition);
         }
     }
 
     /// Handles expired timeouts and continues loading.
     pub(crate) fn tick(&self, cx: &mut Context<'_>) {
-        if self.schedule.begin(cx.now.instant) {
-            for kind in &self.kinds {
+        if self.schedule.take_if_due(cx.now.instant) {
+            for kind in &self.runtimes {
                 kind.tick(cx);
             }
         }
@@ -159,9 +156,14 @@ impl Coordinators {
 }
 
 /// The part of [`CoordinatorRuntime`] that does not depend on the shard type.
-// RENAME AnyKind AnyRuntime
-trait AnyKind {
-    fn apply(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta, partitions: &Table);
+trait AnyRuntime {
+    fn apply(
+        &self,
+        cx: &mut Context<'_>,
+        image: &Image,
+        delta: &Delta,
+        partitions: &PartitionTable,
+    );
     fn committed(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>, until: Offset);
     fn resign(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>);
     fn tick(&self, cx: &mut Context<'_>);
@@ -177,15 +179,14 @@ impl Schedule {
     /// Ensures that the coordinators are ticked no later than `at`.
     fn wake_at(&self, at: Instant, out: &mut Vec<Output>) {
         if at < Instant(self.next.fetch_min(at.0, Ordering::Relaxed)) {
-            let due = Due::Task(Task::Coordinators);
-            self.shared.deadlines.enter(at, due, out);
+            let due = TimerEvent::Task(Task::Coordinators);
+            self.shared.deadlines.schedule(at, due, out);
         }
     }
 
     /// Clears the deadline and returns `true` if it has passed. Returns `false` for a timer that an
     /// earlier one has superseded.
-    // RENAME begin take_if_due
-    fn begin(&self, now: Instant) -> bool {
+    fn take_if_due(&self, now: Instant) -> bool {
         let is_due = Instant(self.next.load(Ordering::Relaxed)) <= now;
         if is_due {
             self.next.store(Instant::NEVER.0, Ordering::Relaxed);

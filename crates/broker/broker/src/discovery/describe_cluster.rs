@@ -10,7 +10,7 @@ use protocol::messages::describe_cluster::{
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 
-use super::metadata::shown_controller;
+use super::metadata::advertised_controller;
 use crate::api::access::OPERATIONS_OMITTED;
 use crate::api::request::Request;
 
@@ -58,7 +58,7 @@ pub(crate) fn describe_cluster(
     request.reply(&DescribeClusterResponse {
         endpoint_type: BROKERS,
         cluster_id: Text::from(shared.cluster_id().unwrap_or_default()),
-        controller_id: shown_controller(shared, &image).0,
+        controller_id: advertised_controller(shared, &image).0,
         brokers: brokers.collect(),
         cluster_authorized_operations: if body.include_cluster_authorized_operations {
             request.access(&image).cluster_operations()

@@ -29,7 +29,7 @@ pub(crate) fn describe_topic_partitions(
         let all = body.topics.is_empty();
         let is_there = all || body.topics.iter().any(|it| it.name == cursor.topic_name);
         if cursor.partition_index < 0 || !is_there {
-            return request.reply(&refused(&body, ErrorCode::InvalidRequest));
+            return request.reply(&error_response(&body, ErrorCode::InvalidRequest));
         }
     }
     let image = shared.image.load();
@@ -70,11 +70,12 @@ pub(crate) fn describe_topic_partitions(
         let topic = match access.topics().by_name(&name, Operation::Describe) {
             Ok(topic) => topic,
             Err(error) => {
-                response.topics.push(unknown(access, name, error));
+                response.topics.push(topic_error(access, name, error));
                 continue;
             }
         };
-        let (mut described, next) = page(&image, &request.from.listener, topic, from, left);
+        let (mut described, next) =
+            describe_page(&image, &request.from.listener, topic, from, left);
         described.topic_authorized_operations = access.operations(Resource::topic(&name));
         left -= described.partitions.len();
         response.topics.push(described);
@@ -90,8 +91,7 @@ pub(crate) fn describe_topic_partitions(
 }
 
 /// Builds a response that fails every requested topic with `error`.
-// RENAME refused error_response
-fn refused(
+fn error_response(
     body: &DescribeTopicPartitionsRequest,
     error: ErrorCode,
 ) -> DescribeTopicPartitionsResponse {
@@ -108,8 +108,7 @@ fn refused(
     }
 }
 
-// RENAME unknown topic_error
-fn unknown(
+fn topic_error(
     access: Access<'_>,
     name: Text,
     error: ErrorCode,
@@ -137,8 +136,7 @@ fn unknown(
 
 /// Describes up to `limit` partitions starting at index `from`. Also returns the first index of the
 /// next page, if there is one.
-// RENAME page describe_page
-fn page(
+fn describe_page(
     image: &Image,
     listener: &str,
     topic: &Topic,
@@ -149,7 +147,7 @@ fn page(
     let partitions: Vec<_> = rest
         .by_ref()
         .take(limit)
-        .map(|(index, registered)| described(image, listener, *index, registered))
+        .map(|(index, registered)| describe_partition(image, listener, *index, registered))
         .collect();
     let next = rest.next().map(|(index, _)| index.0);
     let described = DescribeTopicPartitionsResponseTopic {
@@ -162,8 +160,7 @@ fn page(
     (described, next)
 }
 
-// RENAME described describe_partition
-fn described(
+fn describe_partition(
     image: &Image,
     listener: &str,
     index: PartitionIndex,

@@ -20,7 +20,7 @@ use super::{Discovery, topic_creation};
 use crate::api::access::{Access, Operation, Resource, Topics};
 use crate::api::request::Request;
 use crate::coordinator::partition_of;
-use crate::transactions::availability::{self, RefusedTransactions};
+use crate::transactions::availability::{self, RejectedTransactions};
 
 /// Values of the request's `key_type` field.
 const GROUP: i8 = 0;
@@ -29,11 +29,9 @@ const TRANSACTION: i8 = 1;
 const BATCHED_VERSION: i16 = 4;
 /// Only this many keys in a response can carry an error message, so that one-byte keys cannot
 /// inflate the response a hundredfold.
-// RENAME EXPLAINED_MAX ERROR_MESSAGES_MAX
-const EXPLAINED_MAX: usize = 100;
+const ERROR_MESSAGES_MAX: usize = 100;
 
-// RENAME Place CoordinatorAddress
-struct Place {
+struct CoordinatorAddress {
     node_id: i32,
     host: Text,
     port: i32,
@@ -41,8 +39,7 @@ struct Place {
 
 pub(crate) fn find_coordinator(
     discovery: &Discovery,
-    // RENAME refused_transactions rejected_transactions
-    refused_transactions: &RefusedTransactions,
+    rejected_transactions: &RejectedTransactions,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: FindCoordinatorRequest,
@@ -57,7 +54,7 @@ pub(crate) fn find_coordinator(
     };
     let has_coordinator = |key: &Text| {
         body.key_type != TRANSACTION
-            || availability::check(&discovery.shared, refused_transactions, request, key).is_ok()
+            || availability::check(&discovery.shared, rejected_transactions, request, key).is_ok()
     };
     // Do not create the internal topic for keys that the client cannot use.
     if !keys().any(may_find) || !keys().all(has_coordinator) {
@@ -80,7 +77,7 @@ pub(crate) fn find_coordinator(
         return Reply::Later;
     }
     let request = WaitingRequest::new(request, LeaderQuery::FindCoordinator(body));
-    leader_queries::answer_or_park(discovery, cx, request)
+    leader_queries::respond_or_park(discovery, cx, request)
 }
 
 /// Returns the resource on which the client needs DESCRIBE permission.
@@ -120,7 +117,7 @@ pub(crate) fn coordinator_response(
     };
     if to.version < BATCHED_VERSION {
         return match find(&body.key) {
-            Ok(Place {
+            Ok(CoordinatorAddress {
                 node_id,
                 host,
                 port,
@@ -142,7 +139,7 @@ pub(crate) fn coordinator_response(
     }
     let keys = body.coordinator_keys.iter().enumerate();
     let coordinators = keys.map(|(at, key)| match find(key) {
-        Ok(Place {
+        Ok(CoordinatorAddress {
             node_id,
             host,
             port,
@@ -158,7 +155,7 @@ pub(crate) fn coordinator_response(
             node_id: -1,
             port: -1,
             error_code: error.code(),
-            error_message: (at < EXPLAINED_MAX).then_some(why),
+            error_message: (at < ERROR_MESSAGES_MAX).then_some(why),
             ..Coordinator::default()
         },
     });
@@ -174,20 +171,27 @@ fn find_one(
     listener: &str,
     key_type: i8,
     key: &str,
-) -> Result<Place, (ErrorCode, Text)> {
+) -> Result<CoordinatorAddress, (ErrorCode, Text)> {
     if key_type == TRANSACTION
         && let Err(without) = image.transaction_version()
     {
-        let why = availability::refusal(without);
-        return Err((availability::no_coordinator(version), Text::from(why)));
+        let why = availability::unavailable_message(without);
+        return Err((
+            availability::fatal_find_coordinator_error(version),
+            Text::from(why),
+        ));
     }
     let topic = topic_of(key_type).ok_or(ErrorCode::InvalidRequest);
-    let place = topic.and_then(|topic| place(image, listener, topic, key));
+    let place = topic.and_then(|topic| locate_coordinator(image, listener, topic, key));
     place.map_err(|error| (error, Text::from(message(error))))
 }
 
-// RENAME place locate_coordinator
-fn place(image: &Image, listener: &str, topic: &str, key: &str) -> Result<Place, ErrorCode> {
+fn locate_coordinator(
+    image: &Image,
+    listener: &str,
+    topic: &str,
+    key: &str,
+) -> Result<CoordinatorAddress, ErrorCode> {
     let topic = Topics::new(image).internal(topic);
     let partition =
         topic.and_then(|topic| topic.partition(partition_of(key, topic.partition_count())));
@@ -201,7 +205,7 @@ fn place(image: &Image, listener: &str, topic: &str, key: &str) -> Result<Place,
     let endpoint = broker
         .endpoint(listener)
         .ok_or(ErrorCode::CoordinatorNotAvailable)?;
-    Ok(Place {
+    Ok(CoordinatorAddress {
         node_id: broker.id.0,
         host: Text::from(&*endpoint.host),
         port: i32::from(endpoint.port),

@@ -38,7 +38,7 @@ pub(crate) fn metadata(
         topic.name.is_none() && !by_id || by_id && request.version() < TOPIC_ID_VERSION
     };
     if body.topics.iter().flatten().any(is_unclear) {
-        return request.reply(&refused(&body, ErrorCode::InvalidRequest));
+        return request.reply(&error_response(&body, ErrorCode::InvalidRequest));
     }
     let image = discovery.shared.image.load();
     let missing =
@@ -50,7 +50,7 @@ pub(crate) fn metadata(
     drop(image);
     if missing.is_empty() {
         let request = WaitingRequest::new(request, LeaderQuery::Metadata(body));
-        return leader_queries::answer_or_park(discovery, cx, request);
+        return leader_queries::respond_or_park(discovery, cx, request);
     }
     let (query, missing) = (LeaderQuery::Metadata(body), missing.into_iter().collect());
     topic_creation::create_and_park(discovery, cx, request, query, missing);
@@ -74,7 +74,7 @@ pub(crate) fn metadata_response(
     let fenced = &discovery.leader_queries.fenced;
     let limit = discovery.shared.config.session_timeout;
     let is_listed = |broker: &BrokerRegistration| {
-        !broker.fenced || asks_for_topics && fenced.has(broker, now.instant, limit)
+        !broker.fenced || asks_for_topics && fenced.contains(broker, now.instant, limit)
     };
     let all = image.brokers().values();
     let brokers = all.filter(|broker| is_listed(broker)).filter_map(|broker| {
@@ -100,17 +100,19 @@ pub(crate) fn metadata_response(
                 .iter()
                 .filter(|asked| once.insert((&asked.name, asked.topic_id)));
             topics
-                .map(|asked| asked_topic(discovery, access, &image, listener, asked, creates))
+                .map(|asked| {
+                    describe_requested_topic(discovery, access, &image, listener, asked, creates)
+                })
                 .collect()
         }
     };
 
     if body.include_topic_authorized_operations {
-        add_operations(access, &mut topics);
+        add_authorized_operations(access, &mut topics);
     }
     let mut brokers: Vec<_> = brokers.collect();
     let is_useless =
-        disown_isolated_partitions(&discovery.shared, &discovery.replicas, &image, &mut topics);
+        hide_isolated_leaderships(&discovery.shared, &discovery.replicas, &image, &mut topics);
     // Clients keep using a connected broker for as long as it is listed, so an isolated broker
     // omits itself.
     if is_useless && body.topics.is_some() {
@@ -119,7 +121,7 @@ pub(crate) fn metadata_response(
     MetadataResponse {
         brokers,
         cluster_id: discovery.shared.cluster_id().map(Text::from),
-        controller_id: shown_controller(&discovery.shared, &image).0,
+        controller_id: advertised_controller(&discovery.shared, &image).0,
         topics,
         cluster_authorized_operations: if body.include_cluster_authorized_operations {
             access.cluster_operations()
@@ -133,8 +135,7 @@ pub(crate) fn metadata_response(
 /// Reports no leader for the partitions whose leadership this broker may have lost without knowing
 /// it. Returns `true` if there are such partitions and this broker leads no other partition in
 /// `topics`.
-// RENAME disown_isolated_partitions hide_isolated_leaderships
-fn disown_isolated_partitions(
+fn hide_isolated_leaderships(
     shared: &Shared,
     replicas: &Replicas,
     image: &Image,
@@ -160,8 +161,7 @@ fn disown_isolated_partitions(
 
 /// Adds the authorized operations of each topic. As in Kafka, they are omitted for unknown topic
 /// IDs and unauthorized topics.
-// RENAME add_operations add_authorized_operations
-fn add_operations(access: Access<'_>, topics: &mut [MetadataResponseTopic]) {
+fn add_authorized_operations(access: Access<'_>, topics: &mut [MetadataResponseTopic]) {
     let without = [
         ErrorCode::UnknownTopicId,
         ErrorCode::TopicAuthorizationFailed,
@@ -177,8 +177,7 @@ fn add_operations(access: Access<'_>, topics: &mut [MetadataResponseTopic]) {
 /// Returns the controller ID to report to clients. In KRaft mode every broker forwards to the
 /// controller, so any active broker will do (Kafka picks one at random). In ZooKeeper mode the
 /// controller is a broker and is reported as such.
-// RENAME shown_controller advertised_controller
-pub(crate) fn shown_controller(shared: &Shared, image: &Image) -> BrokerId {
+pub(crate) fn advertised_controller(shared: &Shared, image: &Image) -> BrokerId {
     if shared.config.zookeeper.is_some() {
         return shared.controllers.active().0;
     }
@@ -193,55 +192,52 @@ fn all_topics(access: Access<'_>, image: &Image, listener: &str) -> Vec<Metadata
     access
         .topics()
         .all()
-        .map(|topic| described(image, listener, topic))
+        .map(|topic| describe_topic(image, listener, topic))
         .collect()
 }
 
-// RENAME asked_topic describe_requested_topic
-fn asked_topic(
+fn describe_requested_topic(
     discovery: &Discovery,
     access: Access<'_>,
     image: &Image,
     listener: &str,
-    // RENAME asked requested
-    asked: &MetadataRequestTopic,
+    requested: &MetadataRequestTopic,
     creates: bool,
 ) -> MetadataResponseTopic {
-    let by_id = !asked.topic_id.is_zero();
+    let by_id = !requested.topic_id.is_zero();
     let topics = access.topics();
-    let known = match &asked.name {
-        _ if by_id => topics.by_id(asked.topic_id, Operation::Describe),
+    let known = match &requested.name {
+        _ if by_id => topics.by_id(requested.topic_id, Operation::Describe),
         Some(name) => topics.by_name(name, Operation::Describe),
         None => Err(ErrorCode::InvalidRequest),
     };
     let unknown = match known {
-        Ok(topic) => return described(image, listener, topic),
+        Ok(topic) => return describe_topic(image, listener, topic),
         Err(error) => error,
     };
     if unknown == ErrorCode::TopicAuthorizationFailed {
         return MetadataResponseTopic {
             error_code: unknown.code(),
-            name: asked.name.clone().filter(|_| !by_id),
-            topic_id: asked.topic_id,
+            name: requested.name.clone().filter(|_| !by_id),
+            topic_id: requested.topic_id,
             topic_authorized_operations: OPERATIONS_OMITTED,
             ..MetadataResponseTopic::default()
         };
     }
-    let error = match &asked.name {
+    let error = match &requested.name {
         _ if by_id => ErrorCode::UnknownTopicId,
         Some(name) if creates && !is_creatable(access, name) => ErrorCode::TopicAuthorizationFailed,
         Some(name) if TopicName::new(name).is_err() => ErrorCode::InvalidTopicException,
-        Some(name) => {
-            topic_creation::error_of(discovery, name).unwrap_or(ErrorCode::UnknownTopicOrPartition)
-        }
+        Some(name) => topic_creation::creation_error(discovery, name)
+            .unwrap_or(ErrorCode::UnknownTopicOrPartition),
         None => ErrorCode::InvalidRequest,
     };
     MetadataResponseTopic {
         error_code: error.code(),
         // A topic ID takes precedence over the name.
-        name: asked.name.clone().filter(|_| !by_id),
-        topic_id: asked.topic_id,
-        is_internal: asked
+        name: requested.name.clone().filter(|_| !by_id),
+        topic_id: requested.topic_id,
+        is_internal: requested
             .name
             .as_ref()
             .is_some_and(|name| WRITTEN_BY_BROKERS.contains(&&**name)),
@@ -251,8 +247,7 @@ fn asked_topic(
 }
 
 /// Builds a response that fails every requested topic with `error`.
-// RENAME refused error_response
-fn refused(body: &MetadataRequest, error: ErrorCode) -> MetadataResponse {
+fn error_response(body: &MetadataRequest, error: ErrorCode) -> MetadataResponse {
     let topics = body.topics.iter().flatten();
     let topics = topics.map(|asked| MetadataResponseTopic {
         error_code: error.code(),
@@ -314,8 +309,7 @@ pub(crate) fn is_offline(
     broker.fenced || broker.endpoint(listener).is_none() || !is_stored
 }
 
-// RENAME described describe_topic
-fn described(image: &Image, listener: &str, topic: &Topic) -> MetadataResponseTopic {
+fn describe_topic(image: &Image, listener: &str, topic: &Topic) -> MetadataResponseTopic {
     let partitions = topic.partitions.iter().map(|(index, registered)| {
         let ids = |brokers: &[BrokerId]| brokers.iter().map(|id| id.0).collect::<Vec<i32>>();
         let online = |id: BrokerId| image.broker(id).is_some_and(|broker| !broker.fenced);

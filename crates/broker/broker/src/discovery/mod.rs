@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use environment::ConnectionId;
 use replicas::Replicas;
-use replicas::runtime::calls::{CallNumbers, Calls};
+use replicas::runtime::calls::{CallIds, Calls};
 use replicas::runtime::shared::Shared;
 
 use self::leader_queries::LeaderQueries;
@@ -27,7 +27,7 @@ pub(crate) struct Discovery {
 }
 
 impl Discovery {
-    pub(crate) fn new(shared: &Arc<Shared>, replicas: &Arc<Replicas>, calls: &CallNumbers) -> Self {
+    pub(crate) fn new(shared: &Arc<Shared>, replicas: &Arc<Replicas>, calls: &CallIds) -> Self {
         Self {
             shared: Arc::clone(shared),
             replicas: Arc::clone(replicas),

@@ -10,7 +10,7 @@ use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
 use replicas::runtime::shared::Shared;
 
-use super::versions::{advertised, served_to_nodes};
+use super::versions::{advertised, controller_apis};
 use crate::api::request::Request;
 use crate::cluster::lifecycle::controller_features;
 
@@ -23,7 +23,7 @@ pub(crate) fn api_versions(
     let version = request.version();
     let error = if !body.is_valid(version) {
         ErrorCode::InvalidRequest
-    } else if is_mistaken_for_another(shared, &body) {
+    } else if is_misrouted(shared, &body) {
         ErrorCode::RebootstrapRequired
     } else {
         return request.reply(&versions_response(shared, ErrorCode::None, version));
@@ -36,8 +36,7 @@ pub(crate) fn api_versions(
 
 /// Returns whether the client expects a different broker or cluster, which means that its metadata
 /// is stale (KIP-1242).
-// RENAME is_mistaken_for_another is_misrouted
-fn is_mistaken_for_another(shared: &Shared, body: &ApiVersionsRequest) -> bool {
+fn is_misrouted(shared: &Shared, body: &ApiVersionsRequest) -> bool {
     body.cluster_id.as_deref().is_some_and(|expected| {
         let own = shared.cluster_id();
         own.is_some_and(|own| own != expected) || shared.id.0 != body.node_id
@@ -57,7 +56,7 @@ pub(crate) fn api_versions_unsupported(shared: &Shared, to: ReturnAddress) -> Re
 fn versions_response(shared: &Shared, error: ErrorCode, version: i16) -> ApiVersionsResponse {
     let image = shared.image.load();
     let has_controller = shared.config.zookeeper.is_some();
-    let to_nodes = served_to_nodes().filter(|_| has_controller);
+    let to_nodes = controller_apis().filter(|_| has_controller);
     let api_keys = advertised().chain(to_nodes).map(|served| ApiVersion {
         api_key: served.api.code(),
         min_version: served.lowest,

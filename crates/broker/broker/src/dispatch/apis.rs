@@ -96,7 +96,7 @@ pub(crate) const APIS: &[Api] = &[
     api!(
         FindCoordinator,
         here find_coordinator::find_coordinator,
-        [discovery, refused_transactions]
+        [discovery, rejected_transactions]
     ),
     api!(JoinGroup, here join_group::join_group, [shared, group_coordinator]),
     api!(Heartbeat, here heartbeat::heartbeat, [group_coordinator]),
@@ -106,13 +106,13 @@ pub(crate) const APIS: &[Api] = &[
     api!(ListGroups, here list_groups::list_groups, [shared, group_coordinator]),
     api!(SaslHandshake, here not_supported::sasl_handshake),
     api!(ApiVersions, here api_versions::api_versions, [shared]),
-    api!(CreateTopics, controller topics::add_own_minimum_to_request, [shared]),
-    api!(DeleteTopics, controller topics::refuse_deletion_if_disabled, [shared]),
+    api!(CreateTopics, controller topics::add_local_min_isr_to_request, [shared]),
+    api!(DeleteTopics, controller topics::reject_deletion_if_disabled, [shared]),
     api!(DeleteRecords, here delete_records::delete_records, [shared, replicas]),
     api!(
         InitProducerId,
         here init_producer_id::init_producer_id,
-        [shared, producer_ids, refused_transactions]
+        [shared, producer_ids, rejected_transactions]
     ),
     api!(
         OffsetForLeaderEpoch,

@@ -9,7 +9,7 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use bytes::Bytes;
-use environment::{ConnectionInfo, LoginState, Reply, RequestId};
+use environment::{AuthenticationState, ConnectionInfo, Reply, RequestId};
 use protocol::{ApiKey, HeaderError, decode_request_header};
 use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
@@ -32,26 +32,27 @@ pub(crate) fn dispatch(
 ) -> Reply {
     let (header, reader) = match decode_request_header(frame.clone()) {
         Ok(decoded) => decoded,
-        Err(error) => return refuse_header(broker, id, &error),
+        Err(error) => return reject_header(broker, id, &error),
     };
     let Some(key) = ApiKey::from_code(header.api_key) else {
         return Reply::Close(format!("unknown API key {}", header.api_key));
     };
     let version = header.api_version;
     let Some(api) = versions::find(key, version) else {
-        return Reply::Close(versions::refusal(key, version));
+        return Reply::Close(versions::unsupported_message(key, version));
     };
-    broker.shared.counters.request(key);
+    broker.shared.counters.count_request(key);
     // Requests from this process and WriteTxnMarkers are exempt from quotas. Produce and Fetch
     // apply their own quotas.
-    let is_limited = from.login != LoginState::OwnProcess && key != ApiKey::WriteTxnMarkers;
+    let is_limited =
+        from.login != AuthenticationState::OwnProcess && key != ApiKey::WriteTxnMarkers;
     let throttle_time = match key {
         _ if !is_limited => Duration::ZERO,
         ApiKey::Produce | ApiKey::Fetch => Duration::ZERO,
         _ => {
-            let client = quotas::name(&from.principal, header.client_id.as_ref());
+            let client = quotas::client_name(&from.principal, header.client_id.as_ref());
             let now = cx.now.instant;
-            broker.quotas.throttle_by_time(client, now)
+            broker.quotas.request_time_throttle(client, now)
         }
     };
     let request = Request {
@@ -64,7 +65,7 @@ pub(crate) fn dispatch(
             throttle_time_ms: quotas::milliseconds(throttle_time),
         },
         bytes: frame.len(),
-        takes_time: Cell::new(is_limited),
+        counts_toward_time_quota: Cell::new(is_limited),
         client_id: header.client_id.clone(),
         metadata: &broker.shared.image,
         authorizer: authorizer(&broker.shared.config),
@@ -85,16 +86,17 @@ pub(crate) fn dispatch(
                 .forward(cx, &request, frame, RequestKind::ReadOnly)
         }
     };
-    if request.takes_time.get() {
-        broker.quotas.note_time(request.client(), cx.now.instant);
+    if request.counts_toward_time_quota.get() {
+        broker
+            .quotas
+            .record_request_time(request.client(), cx.now.instant);
     }
     reply
 }
 
 /// Handles an invalid or unsupported request header. An ApiVersions request receives the supported
 /// versions. Any other request closes the connection, as in Kafka.
-// RENAME refuse_header reject_header
-fn refuse_header(broker: &Broker, id: RequestId, error: &HeaderError) -> Reply {
+fn reject_header(broker: &Broker, id: RequestId, error: &HeaderError) -> Reply {
     match *error {
         HeaderError::UnsupportedVersion {
             api: ApiKey::ApiVersions,
@@ -112,7 +114,7 @@ fn refuse_header(broker: &Broker, id: RequestId, error: &HeaderError) -> Reply {
         }
         HeaderError::UnsupportedVersion {
             api, api_version, ..
-        } => Reply::Close(versions::refusal(api, api_version)),
+        } => Reply::Close(versions::unsupported_message(api, api_version)),
         _ => Reply::Close(error.to_string()),
     }
 }

@@ -6,23 +6,21 @@ use super::apis::{APIS, Api};
 
 /// The supported version range of an API.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Served ApiVersionRange
-pub(crate) struct Served {
+pub(crate) struct ApiVersionRange {
     pub(crate) api: ApiKey,
     pub(crate) lowest: i16,
     pub(crate) highest: i16,
 }
 
 /// Returns the version ranges of all supported APIs.
-pub(crate) fn served() -> impl Iterator<Item = Served> {
-    APIS.iter().map(|api| of(api.key))
+pub(crate) fn served() -> impl Iterator<Item = ApiVersionRange> {
+    APIS.iter().map(|api| stable_range(api.key))
 }
 
 /// Returns the range of stable versions of an API.
-// RENAME of stable_range
-fn of(api: ApiKey) -> Served {
+fn stable_range(api: ApiKey) -> ApiVersionRange {
     let versions = api.versions();
-    Served {
+    ApiVersionRange {
         api,
         lowest: versions.lowest,
         highest: versions.highest,
@@ -36,8 +34,7 @@ pub(crate) fn find(key: ApiKey, version: i16) -> Option<&'static Api> {
 }
 
 /// Explains why [`find`] has no entry for a request.
-// RENAME refusal unsupported_message
-pub(crate) fn refusal(api: ApiKey, version: i16) -> String {
+pub(crate) fn unsupported_message(api: ApiKey, version: i16) -> String {
     let versions = api.versions();
     if APIS.iter().any(|known| known.key == api) {
         let (lowest, highest) = (versions.lowest, versions.highest);
@@ -51,8 +48,7 @@ pub(crate) fn refusal(api: ApiKey, version: i16) -> String {
 
 /// APIs that a controller serves to other nodes. In ZooKeeper mode it does so on the broker's
 /// listeners.
-// RENAME FOR_NODES CONTROLLER_APIS
-const FOR_NODES: [ApiKey; 8] = [
+const CONTROLLER_APIS: [ApiKey; 8] = [
     ApiKey::AlterPartition,
     ApiKey::Envelope,
     ApiKey::FetchSnapshot,
@@ -64,17 +60,16 @@ const FOR_NODES: [ApiKey; 8] = [
 ];
 
 /// Returns the additional APIs of a listener that is shared with a controller.
-// RENAME served_to_nodes controller_apis
-pub(crate) fn served_to_nodes() -> impl Iterator<Item = Served> {
-    FOR_NODES.into_iter().map(of)
+pub(crate) fn controller_apis() -> impl Iterator<Item = ApiVersionRange> {
+    CONTROLLER_APIS.into_iter().map(stable_range)
 }
 
 /// Returns the version ranges for ApiVersions responses. As in Kafka, Produce is advertised from
 /// version 0, because librdkafka infers the supported compression codecs from that range. Requests
 /// with versions 0 to 2 still close the connection.
-pub(crate) fn advertised() -> impl Iterator<Item = Served> {
+pub(crate) fn advertised() -> impl Iterator<Item = ApiVersionRange> {
     served().map(|served| match served.api {
-        ApiKey::Produce => Served {
+        ApiKey::Produce => ApiVersionRange {
             lowest: 0,
             ..served
         },
@@ -103,7 +98,7 @@ mod tests {
             (ApiKey::BrokerHeartbeat, 1, "controllers"),
         ] {
             assert!(find(api, version).is_none());
-            let refusal = refusal(api, version);
+            let refusal = unsupported_message(api, version);
             assert!(refusal.contains(says), "{refusal}");
         }
     }

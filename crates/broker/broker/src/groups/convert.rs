@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use codec::Text;
 use environment::Reply;
-use group_core::{Answer, GroupError, InstanceId};
+use group_core::{GroupError, GroupResponse, InstanceId};
 use protocol::ErrorCode;
 
 use crate::api::error_map;
@@ -14,8 +14,8 @@ use crate::coordinator::Unavailable;
 /// Extracts the expected variant of a coordinator's result with `pick`, and maps failures to error
 /// codes.
 pub(crate) fn outcome_of<T>(
-    answer: Result<Answer, Unavailable>,
-    pick: impl FnOnce(Answer) -> Option<Result<T, GroupError>>,
+    answer: Result<GroupResponse, Unavailable>,
+    pick: impl FnOnce(GroupResponse) -> Option<Result<T, GroupError>>,
 ) -> Result<T, ErrorCode> {
     let answer = answer.map_err(Unavailable::error_code)?;
     // The coordinator always returns the variant that matches the request.

@@ -2,7 +2,7 @@
 
 use authorizer_core::Change;
 use environment::Reply;
-use group_core::Answer;
+use group_core::GroupResponse;
 use protocol::ErrorCode;
 use protocol::messages::delete_groups::{
     DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse,
@@ -51,7 +51,7 @@ pub(crate) fn delete_groups(
         let change = Change::of("delete_group", Resource::group(group));
         let audit = DeletionAudit::new(request);
         let started = audit.clone();
-        reply = group_coordinator.ask_part(
+        reply = group_coordinator.submit_part(
             cx,
             request.to,
             group,
@@ -61,7 +61,7 @@ pub(crate) fn delete_groups(
             },
             move |answer| {
                 let outcome = outcome_of(answer, |answer| match answer {
-                    Answer::DeleteGroup(outcome) => Some(outcome),
+                    GroupResponse::DeleteGroup(outcome) => Some(outcome),
                     _ => None,
                 });
                 let error = outcome.err().unwrap_or(ErrorCode::None);

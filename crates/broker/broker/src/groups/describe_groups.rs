@@ -58,7 +58,7 @@ fn describe_one(
     group_id: &Text,
 ) -> DescribedGroup {
     let found =
-        match group_coordinator.see(group_id, |groups| groups.describe(&(&**group_id).into())) {
+        match group_coordinator.read(group_id, |groups| groups.describe(&(&**group_id).into())) {
             Ok(Some(found)) => found,
             Ok(None) => return not_found(version, group_id),
             Err(error) => {

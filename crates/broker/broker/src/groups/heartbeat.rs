@@ -1,7 +1,7 @@
 //! Handles Heartbeat, which keeps a member's session alive and notifies it of rebalances.
 
 use environment::Reply;
-use group_core::{Answer, Generation, Heartbeat};
+use group_core::{Generation, GroupResponse, Heartbeat};
 use protocol::ErrorCode;
 use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use replicas::runtime::context::Context;
@@ -30,7 +30,7 @@ pub(crate) fn heartbeat(
         instance: instance(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id),
     };
-    group_coordinator.ask(
+    group_coordinator.submit(
         cx,
         request.to,
         &body.group_id,
@@ -39,12 +39,12 @@ pub(crate) fn heartbeat(
     )
 }
 
-fn response(answer: Result<Answer, Unavailable>) -> HeartbeatResponse {
+fn response(answer: Result<GroupResponse, Unavailable>) -> HeartbeatResponse {
     let error_code = match answer {
         // Sessions restart once loading has finished, so no member can expire before then.
         Err(Unavailable::Loading) => ErrorCode::None,
         answer => outcome_of(answer, |answer| match answer {
-            Answer::Heartbeat(outcome) => Some(outcome),
+            GroupResponse::Heartbeat(outcome) => Some(outcome),
             _ => None,
         })
         .err()

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use codec::Text;
 use environment::Reply;
-use group_core::{Answer, Join, JoinProtocol, Joined};
+use group_core::{GroupResponse, Join, JoinProtocol, JoinSuccess};
 use protocol::ErrorCode;
 use protocol::messages::join_group::{
     JoinGroupRequest, JoinGroupResponse, JoinGroupResponseMember,
@@ -67,7 +67,7 @@ pub(crate) fn join_group(
         random: shared.random_id(),
     };
     let member = body.member_id.detached();
-    release_buffer(group_coordinator.ask(
+    release_buffer(group_coordinator.submit(
         cx,
         request.to,
         &body.group_id,
@@ -76,16 +76,19 @@ pub(crate) fn join_group(
     ))
 }
 
-// RENAME asked requested
-fn response(version: i16, asked: Text, answer: Result<Answer, Unavailable>) -> JoinGroupResponse {
+fn response(
+    version: i16,
+    requested: Text,
+    answer: Result<GroupResponse, Unavailable>,
+) -> JoinGroupResponse {
     match answer {
-        Ok(Answer::Join(Ok(joined))) => joined_response(version, joined),
-        Ok(Answer::Join(Err(refused))) => {
+        Ok(GroupResponse::Join(Ok(joined))) => joined_response(version, joined),
+        Ok(GroupResponse::Join(Err(refused))) => {
             let code = error_map::group_error(refused.error);
             failed(version, Text::from(refused.member.as_str()), code)
         }
-        Ok(_) => failed(version, asked, ErrorCode::UnknownServerError),
-        Err(error) => failed(version, asked, error.error_code()),
+        Ok(_) => failed(version, requested, ErrorCode::UnknownServerError),
+        Err(error) => failed(version, requested, error.error_code()),
     }
 }
 
@@ -107,7 +110,7 @@ fn nullable_name(version: i16, name: Option<Text>) -> Option<Text> {
     }
 }
 
-fn joined_response(version: i16, joined: Joined) -> JoinGroupResponse {
+fn joined_response(version: i16, joined: JoinSuccess) -> JoinGroupResponse {
     let protocol_name = joined.protocol.as_deref().map(Text::from);
     let members = joined
         .members

@@ -3,7 +3,7 @@
 
 use codec::Text;
 use environment::Reply;
-use group_core::{Answer, Leave, LeaveOutcome, LeavingMember};
+use group_core::{GroupResponse, Leave, LeaveOutcome, LeavingMember};
 use protocol::ErrorCode;
 use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberResponse};
 use replicas::runtime::context::Context;
@@ -47,7 +47,7 @@ pub(crate) fn leave_group(
         group: (&*body.group_id).into(),
         members,
     };
-    group_coordinator.ask(
+    group_coordinator.submit(
         cx,
         request.to,
         &body.group_id,
@@ -56,9 +56,9 @@ pub(crate) fn leave_group(
     )
 }
 
-fn response(version: i16, answer: Result<Answer, Unavailable>) -> LeaveGroupResponse {
+fn response(version: i16, answer: Result<GroupResponse, Unavailable>) -> LeaveGroupResponse {
     let outcome = outcome_of(answer, |answer| match answer {
-        Answer::Leave(outcome) => Some(outcome),
+        GroupResponse::Leave(outcome) => Some(outcome),
         _ => None,
     });
     let code = |outcome: &LeaveOutcome| {

@@ -32,7 +32,7 @@ pub(crate) fn list_groups(
     let sees_all = access.may(Operation::Describe, Resource::CLUSTER);
     let sees = |group: &str| sees_all || access.may(Operation::Describe, Resource::group(group));
     let mut listed = Vec::new();
-    let seen = group_coordinator.see_all(|groups| {
+    let seen = group_coordinator.read_all(|groups| {
         let groups = groups.list();
         let wanted = groups.filter(|group| {
             passes(&body.states_filter, group.state.name())

@@ -17,7 +17,7 @@ pub(crate) mod sync_group;
 
 use group_core::Groups;
 
-use crate::coordinator::Kind;
+use crate::coordinator::CoordinatorRuntime;
 
 /// The group coordinators of all `__consumer_offsets` partitions that this broker leads.
-pub(crate) type GroupCoordinator = Kind<Groups>;
+pub(crate) type GroupCoordinator = CoordinatorRuntime<Groups>;

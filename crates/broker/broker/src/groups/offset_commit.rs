@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use environment::Reply;
-use group_core::{Answer, Commit, Generation, OffsetToCommit, PartitionOutcome};
+use group_core::{Commit, Generation, GroupResponse, OffsetToCommit, PartitionOutcome};
 use metadata::Topic;
 use protocol::ErrorCode;
 use protocol::messages::offset_commit::{
@@ -36,7 +36,7 @@ pub(crate) fn offset_commit(
     body: OffsetCommitRequest,
 ) -> Reply {
     let version = request.version();
-    let mut response = places(&body);
+    let mut response = response_template(&body);
     if let Err(error) = request.check(Operation::Read, Resource::group(&body.group_id)) {
         for place in response.topics.iter_mut().flat_map(|it| &mut it.partitions) {
             place.error_code = error.code();
@@ -48,7 +48,7 @@ pub(crate) fn offset_commit(
     let mut asked = Vec::new();
     let image = shared.image.load();
     for (at, topic) in body.topics.iter().enumerate() {
-        let known = known_topic(request.topics(&image), version, topic);
+        let known = find_topic(request.topics(&image), version, topic);
         for (partition_at, partition) in topic.partitions.iter().enumerate() {
             let index = PartitionIndex(partition.partition_index);
             let slot = Slot {
@@ -72,7 +72,7 @@ pub(crate) fn offset_commit(
                         partition.committed_metadata.as_deref(),
                     ));
                 }
-                Err(error) => put(&mut response, slot, error),
+                Err(error) => set_error(&mut response, slot, error),
             }
         }
     }
@@ -87,12 +87,12 @@ pub(crate) fn offset_commit(
         retention_ms: (body.retention_time_ms >= 0).then_some(body.retention_time_ms),
         offsets,
     };
-    group_coordinator.ask(
+    group_coordinator.submit(
         cx,
         request.to,
         &body.group_id,
         |groups, ticket, step| groups.commit(ticket, commit, step),
-        move |answer| completed(version, response, &asked, answer),
+        move |answer| complete_response(version, response, &asked, answer),
     )
 }
 
@@ -115,23 +115,20 @@ pub(crate) fn offset_to_commit(
 }
 
 /// Looks up and authorizes a topic by name or ID, depending on the version.
-// RENAME known_topic find_topic
-fn known_topic<'a>(
+fn find_topic<'a>(
     topics: Topics<'a>,
     version: i16,
-    // RENAME asked requested
-    asked: &OffsetCommitRequestTopic,
+    requested: &OffsetCommitRequestTopic,
 ) -> Result<&'a Topic, ErrorCode> {
     let known = match version {
-        TOPIC_ID_VERSION.. => topics.by_id(asked.topic_id, Operation::Read),
-        _ => topics.by_name(&asked.name, Operation::Read),
+        TOPIC_ID_VERSION.. => topics.by_id(requested.topic_id, Operation::Read),
+        _ => topics.by_name(&requested.name, Operation::Read),
     };
     known.map(|topic| &**topic)
 }
 
 /// Builds a response with an entry for every requested partition.
-// RENAME places response_template
-fn places(body: &OffsetCommitRequest) -> OffsetCommitResponse {
+fn response_template(body: &OffsetCommitRequest) -> OffsetCommitResponse {
     let topics = body.topics.iter().map(|topic| OffsetCommitResponseTopic {
         // Copy the name, because the response may outlive the request buffer.
         name: topic.name.detached(),
@@ -151,24 +148,21 @@ fn places(body: &OffsetCommitRequest) -> OffsetCommitResponse {
     }
 }
 
-// RENAME put set_error
-fn put(response: &mut OffsetCommitResponse, slot: Slot, error: ErrorCode) {
+fn set_error(response: &mut OffsetCommitResponse, slot: Slot, error: ErrorCode) {
     let topic = response.topics.get_mut(slot.topic);
     if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(slot.partition)) {
         place.error_code = error.code();
     }
 }
 
-// RENAME completed complete_response
-fn completed(
+fn complete_response(
     version: i16,
     mut response: OffsetCommitResponse,
-    // RENAME asked requested
-    asked: &[Slot],
-    answer: Result<Answer, Unavailable>,
+    requested: &[Slot],
+    answer: Result<GroupResponse, Unavailable>,
 ) -> OffsetCommitResponse {
     let outcome = outcome_of(answer, |answer| match answer {
-        Answer::Commit(outcome) => Some(outcome),
+        GroupResponse::Commit(outcome) => Some(outcome),
         _ => None,
     });
     let code = |outcome: &PartitionOutcome| {
@@ -178,8 +172,8 @@ fn completed(
     };
     match outcome {
         Ok(outcomes) => {
-            for (place, outcome) in asked.iter().zip(&outcomes) {
-                put(&mut response, *place, code(outcome));
+            for (place, outcome) in requested.iter().zip(&outcomes) {
+                set_error(&mut response, *place, code(outcome));
             }
         }
         Err(error) => {
@@ -189,8 +183,8 @@ fn completed(
             } else {
                 error
             };
-            for place in asked {
-                put(&mut response, *place, error);
+            for place in requested {
+                set_error(&mut response, *place, error);
             }
         }
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use authorizer_core::Change;
 use codec::Text;
 use environment::Reply;
-use group_core::{Answer, DeleteOffsets, PartitionOutcome};
+use group_core::{DeleteOffsets, GroupResponse, PartitionOutcome};
 use protocol::ErrorCode;
 use protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteResponse, OffsetDeleteResponsePartition,
@@ -48,8 +48,10 @@ pub(crate) fn offset_delete(
             let index = PartitionIndex(partition.partition_index);
             match known.map(|known| known.partition(index)) {
                 Ok(Some(_)) => wanted.push(index),
-                Ok(None) => unknown.push(result(index, ErrorCode::UnknownTopicOrPartition)),
-                Err(error) => unknown.push(result(index, error)),
+                Ok(None) => {
+                    unknown.push(partition_result(index, ErrorCode::UnknownTopicOrPartition))
+                }
+                Err(error) => unknown.push(partition_result(index, error)),
             }
         }
         if !unknown.is_empty() {
@@ -68,7 +70,7 @@ pub(crate) fn offset_delete(
     };
     let (requested, audit) = (delete.clone(), DeletionAudit::new(request));
     let started = audit.clone();
-    group_coordinator.ask(
+    group_coordinator.submit(
         cx,
         request.to,
         &body.group_id,
@@ -78,17 +80,16 @@ pub(crate) fn offset_delete(
         },
         move |answer| {
             let outcome = outcome_of(answer, |answer| match answer {
-                Answer::DeleteOffsets(outcome) => Some(outcome),
+                GroupResponse::DeleteOffsets(outcome) => Some(outcome),
                 _ => None,
             });
-            record(&audit, &requested, &outcome);
+            audit_deletion(&audit, &requested, &outcome);
             response(refused, outcome)
         },
     )
 }
 
-// RENAME record audit_deletion
-fn record(
+fn audit_deletion(
     audit: &DeletionAudit,
     requested: &DeleteOffsets,
     outcome: &Result<Vec<PartitionOutcome>, ErrorCode>,
@@ -115,8 +116,7 @@ fn record(
     }
 }
 
-// RENAME result partition_result
-fn result(partition: PartitionIndex, error: ErrorCode) -> OffsetDeleteResponsePartition {
+fn partition_result(partition: PartitionIndex, error: ErrorCode) -> OffsetDeleteResponsePartition {
     OffsetDeleteResponsePartition {
         partition_index: partition.0,
         error_code: error.code(),
@@ -124,8 +124,7 @@ fn result(partition: PartitionIndex, error: ErrorCode) -> OffsetDeleteResponsePa
 }
 
 fn response(
-    // RENAME refused rejected
-    refused: Vec<OffsetDeleteResponseTopic>,
+    rejected: Vec<OffsetDeleteResponseTopic>,
     outcome: Result<Vec<PartitionOutcome>, ErrorCode>,
 ) -> OffsetDeleteResponse {
     let outcomes = match outcome {
@@ -138,7 +137,7 @@ fn response(
         }
     };
     let mut topics: BTreeMap<Text, Vec<OffsetDeleteResponsePartition>> = BTreeMap::new();
-    for topic in refused {
+    for topic in rejected {
         topics
             .entry(topic.name)
             .or_default()
@@ -151,7 +150,7 @@ fn response(
         let topic = topics
             .entry(Text::from(outcome.topic.as_str()))
             .or_default();
-        topic.push(result(outcome.partition, error));
+        topic.push(partition_result(outcome.partition, error));
     }
     let topics = topics
         .into_iter()

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use codec::Text;
 use environment::Reply;
-use group_core::{Answer, FetchOffsets, FetchedOffset, FetchedTopic, TopicToFetch};
+use group_core::{FetchOffsets, FetchedOffset, FetchedTopic, GroupResponse, TopicToFetch};
 use metadata::Image;
 use protocol::ErrorCode;
 use protocol::messages::offset_fetch::{
@@ -19,7 +19,7 @@ use types::{PartitionIndex, TopicId, TopicName, Uuid};
 
 use super::GroupCoordinator;
 use super::convert::outcome_of;
-use crate::api::access::{Access, Operation, Resource, authorizer, own_topic};
+use crate::api::access::{Access, Operation, Resource, authorizer, topic_without_acl_check};
 use crate::api::parts::Parts;
 use crate::api::request::Request;
 
@@ -40,7 +40,7 @@ pub(crate) fn offset_fetch(
     let version = request.version();
     let require_stable = body.require_stable;
     let groups = if version < BATCHED_VERSION {
-        vec![only_group(body)]
+        vec![to_batched_group(body)]
     } else {
         body.groups
     };
@@ -53,7 +53,7 @@ pub(crate) fn offset_fetch(
         let parts = Arc::clone(&parts);
         let complete = move |group| {
             let groups = parts.complete(place, |part| *part = group)?;
-            Some(fetched_response(version, groups))
+            Some(build_response(version, groups))
         };
         reply = fetch_group(
             shared,
@@ -96,7 +96,7 @@ fn fetch_group(
     let topics = asked.topics.as_ref().map(|topics| {
         let known = topics.iter().filter_map(|topic| {
             let found = topic_to_fetch(access, version, topic);
-            let found = found.map_err(|error| refused.push(refused_topic(topic, error)));
+            let found = found.map_err(|error| refused.push(rejected_topic(topic, error)));
             found.ok()
         });
         known.collect()
@@ -110,7 +110,7 @@ fn fetch_group(
     };
     let respond = move |answer| {
         let outcome = outcome_of(answer, |answer| match answer {
-            Answer::Fetch(outcome) => Some(outcome),
+            GroupResponse::Fetch(outcome) => Some(outcome),
             _ => None,
         });
         let group = match outcome {
@@ -119,13 +119,13 @@ fn fetch_group(
                     let access = Access::new(authorizer(&config), &requester, &image);
                     fetched.retain(|it| may_describe(access, &it.topic));
                 }
-                found_group(&image, version, group_id, fetched, refused)
+                group_response(&image, version, group_id, fetched, refused)
             }
             Err(error) => failed_group(group_id, &requested, error),
         };
         complete(group)
     };
-    group_coordinator.ask_part(
+    group_coordinator.submit_part(
         cx,
         request.to,
         &asked.group_id,
@@ -135,8 +135,7 @@ fn fetch_group(
 }
 
 /// Converts a single-group request to the batched format.
-// RENAME only_group to_batched_group
-fn only_group(body: OffsetFetchRequest) -> OffsetFetchRequestGroup {
+fn to_batched_group(body: OffsetFetchRequest) -> OffsetFetchRequestGroup {
     let topics = body.topics.map(|topics| {
         let topics = topics.into_iter().map(|topic| OffsetFetchRequestTopics {
             name: topic.name,
@@ -160,18 +159,19 @@ fn may_describe(access: Access<'_>, topic: &TopicName) -> bool {
 fn topic_to_fetch(
     access: Access<'_>,
     version: i16,
-    // RENAME asked requested
-    asked: &OffsetFetchRequestTopics,
+    requested: &OffsetFetchRequestTopics,
 ) -> Result<TopicToFetch, ErrorCode> {
     let (topic, topic_id): (TopicName, TopicId) = if version >= TOPIC_ID_VERSION {
-        let known = access.topics().by_id(asked.topic_id, Operation::Describe)?;
+        let known = access
+            .topics()
+            .by_id(requested.topic_id, Operation::Describe)?;
         (known.name.clone(), known.id)
     } else {
-        access.check(Operation::Describe, Resource::topic(&asked.name))?;
+        access.check(Operation::Describe, Resource::topic(&requested.name))?;
         // Existence is not checked, because a group may still have offsets for a deleted topic.
-        (TopicName::trusted(&asked.name), Uuid::ZERO)
+        (TopicName::trusted(&requested.name), Uuid::ZERO)
     };
-    let partitions = asked
+    let partitions = requested
         .partition_indexes
         .iter()
         .map(|index| PartitionIndex(*index))
@@ -184,23 +184,26 @@ fn topic_to_fetch(
 }
 
 /// Builds the response for an unknown topic ID or an unauthorized topic.
-// RENAME refused_topic rejected_topic
-// RENAME asked requested
-fn refused_topic(asked: &OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchResponseTopics {
-    let partitions = asked
+fn rejected_topic(
+    requested: &OffsetFetchRequestTopics,
+    error: ErrorCode,
+) -> OffsetFetchResponseTopics {
+    let partitions = requested
         .partition_indexes
         .iter()
-        .map(|&index| nothing(index, error));
+        .map(|&index| partition_without_offset(index, error));
     OffsetFetchResponseTopics {
         // Copy the name, because the response may outlive the request buffer.
-        name: asked.name.detached(),
-        topic_id: asked.topic_id,
+        name: requested.name.detached(),
+        topic_id: requested.topic_id,
         partitions: partitions.collect(),
     }
 }
 
-// RENAME nothing partition_without_offset
-fn nothing(partition_index: i32, error: ErrorCode) -> OffsetFetchResponsePartitions {
+fn partition_without_offset(
+    partition_index: i32,
+    error: ErrorCode,
+) -> OffsetFetchResponsePartitions {
     OffsetFetchResponsePartitions {
         partition_index,
         committed_offset: -1,
@@ -210,18 +213,16 @@ fn nothing(partition_index: i32, error: ErrorCode) -> OffsetFetchResponsePartiti
     }
 }
 
-// RENAME found_group group_response
-fn found_group(
+fn group_response(
     image: &Image,
     version: i16,
     group_id: Text,
     fetched: Vec<FetchedTopic>,
-    // RENAME refused rejected
-    refused: Vec<OffsetFetchResponseTopics>,
+    rejected: Vec<OffsetFetchResponseTopics>,
 ) -> OffsetFetchResponseGroup {
-    let mut topics = refused;
+    let mut topics = rejected;
     for FetchedTopic { topic, partitions } in fetched {
-        let known = own_topic(image, topic.as_str());
+        let known = topic_without_acl_check(image, topic.as_str());
         let topic_id = known.map(|topic| topic.id).unwrap_or_default();
         if version >= TOPIC_ID_VERSION && topic_id.is_zero() {
             // A deleted topic has no ID, so this version cannot identify it.
@@ -230,7 +231,7 @@ fn found_group(
         topics.push(OffsetFetchResponseTopics {
             name: Text::from(topic.as_str()),
             topic_id,
-            partitions: partitions.into_iter().map(found_partition).collect(),
+            partitions: partitions.into_iter().map(partition_response).collect(),
         });
     }
     OffsetFetchResponseGroup {
@@ -240,8 +241,7 @@ fn found_group(
     }
 }
 
-// RENAME found_partition partition_response
-fn found_partition(
+fn partition_response(
     FetchedOffset {
         partition,
         value,
@@ -249,10 +249,10 @@ fn found_partition(
     }: FetchedOffset,
 ) -> OffsetFetchResponsePartitions {
     if is_unstable {
-        return nothing(partition.0, ErrorCode::UnstableOffsetCommit);
+        return partition_without_offset(partition.0, ErrorCode::UnstableOffsetCommit);
     }
     let Some(offset) = value else {
-        return nothing(partition.0, ErrorCode::None);
+        return partition_without_offset(partition.0, ErrorCode::None);
     };
     OffsetFetchResponsePartitions {
         partition_index: partition.0,
@@ -274,7 +274,7 @@ fn failed_group(
         partitions: topic
             .partition_indexes
             .iter()
-            .map(|&index| nothing(index, error))
+            .map(|&index| partition_without_offset(index, error))
             .collect(),
     });
     OffsetFetchResponseGroup {
@@ -284,8 +284,7 @@ fn failed_group(
     }
 }
 
-// RENAME fetched_response build_response
-fn fetched_response(version: i16, groups: Vec<OffsetFetchResponseGroup>) -> OffsetFetchResponse {
+fn build_response(version: i16, groups: Vec<OffsetFetchResponseGroup>) -> OffsetFetchResponse {
     if version >= BATCHED_VERSION {
         return OffsetFetchResponse {
             groups,
@@ -298,7 +297,11 @@ fn fetched_response(version: i16, groups: Vec<OffsetFetchResponseGroup>) -> Offs
         .into_iter()
         .map(|topic| OffsetFetchResponseTopic {
             name: topic.name,
-            partitions: topic.partitions.into_iter().map(older_partition).collect(),
+            partitions: topic
+                .partitions
+                .into_iter()
+                .map(to_unbatched_partition)
+                .collect(),
         });
     OffsetFetchResponse {
         topics: topics.collect(),
@@ -307,8 +310,9 @@ fn fetched_response(version: i16, groups: Vec<OffsetFetchResponseGroup>) -> Offs
     }
 }
 
-// RENAME older_partition to_unbatched_partition
-fn older_partition(partition: OffsetFetchResponsePartitions) -> OffsetFetchResponsePartition {
+fn to_unbatched_partition(
+    partition: OffsetFetchResponsePartitions,
+) -> OffsetFetchResponsePartition {
     OffsetFetchResponsePartition {
         partition_index: partition.partition_index,
         committed_offset: partition.committed_offset,

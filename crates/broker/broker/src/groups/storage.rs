@@ -22,7 +22,7 @@ use records::Compression;
 use settings::BrokerConfig;
 use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicName};
 
-use crate::coordinator::{Storage, Stored};
+use crate::coordinator::{StorageConfig, StoredShard};
 
 /// Version in which GroupMetadata values are written.
 const GROUP_METADATA_VERSION: i16 = 3;
@@ -47,13 +47,13 @@ pub(crate) fn new(config: &BrokerConfig) -> Groups {
     })
 }
 
-impl Stored for Groups {
+impl StoredShard for Groups {
     const TOPIC: &'static str = CONSUMER_OFFSETS;
     const CONTENT: &'static str = "consumer groups";
 
-    fn storage(config: &BrokerConfig) -> Storage {
+    fn storage(config: &BrokerConfig) -> StorageConfig {
         let codec = config.offsets.topic_compression_codec;
-        Storage {
+        StorageConfig {
             compression: Compression::from_id(codec).unwrap_or(Compression::None),
             read_bytes_max: config.offsets.load_buffer_bytes as usize,
             commit_timeout: config.offsets.commit_timeout,

@@ -2,7 +2,7 @@
 
 use codec::Text;
 use environment::Reply;
-use group_core::{Answer, Generation, Sync};
+use group_core::{Generation, GroupResponse, Sync};
 use protocol::ErrorCode;
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use replicas::runtime::context::Context;
@@ -41,7 +41,7 @@ pub(crate) fn sync_group(
         protocol: body.protocol_name.as_ref().map(shared_str),
         assignments: assignments.collect(),
     };
-    release_buffer(group_coordinator.ask(
+    release_buffer(group_coordinator.submit(
         cx,
         request.to,
         &body.group_id,
@@ -50,9 +50,9 @@ pub(crate) fn sync_group(
     ))
 }
 
-fn response(answer: Result<Answer, Unavailable>) -> SyncGroupResponse {
+fn response(answer: Result<GroupResponse, Unavailable>) -> SyncGroupResponse {
     let outcome = outcome_of(answer, |answer| match answer {
-        Answer::Sync(outcome) => Some(outcome),
+        GroupResponse::Sync(outcome) => Some(outcome),
         _ => None,
     });
     match outcome {

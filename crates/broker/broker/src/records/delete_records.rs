@@ -12,11 +12,11 @@ use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest,
     DeleteRecordsResponse, DeleteRecordsTopicResult,
 };
-use replica_core::{AckOutcome, AppendTerms, Consequences, Role};
+use replica_core::{AckCondition, AckOutcome, ReplicaEffects, Role};
 use replicas::Replicas;
 use replicas::partitions::{HostedPartition, PartitionState, ReadFailure};
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::Due;
+use replicas::runtime::deadlines::TimerEvent;
 use replicas::runtime::shared::Shared;
 use replicas::waiting::{Pending, PendingDelete, Slot, Waiter};
 use types::{Now, Offset, PartitionIndex, TopicId};
@@ -40,7 +40,7 @@ pub(crate) fn delete_records(
     let pending = Arc::new(Pending::new(
         request.to,
         &request.from.listener,
-        places(&body),
+        response_template(&body),
     ));
     let mut changes = Vec::new();
     for (topic_at, topic) in body.topics.iter().enumerate() {
@@ -57,7 +57,15 @@ pub(crate) fn delete_records(
                 Ok(_) if WRITTEN_BY_BROKERS.contains(&&*topic.name) => {
                     Err(ErrorCode::InvalidTopicException)
                 }
-                Ok(known) => delete_in(replicas, cx, known.id, asked, &pending, slot, &mut changes),
+                Ok(known) => delete_from_partition(
+                    replicas,
+                    cx,
+                    known.id,
+                    asked,
+                    &pending,
+                    slot,
+                    &mut changes,
+                ),
             };
             let (deleted, error) = match result {
                 Ok(deleted) => (deleted, ErrorCode::None),
@@ -68,39 +76,37 @@ pub(crate) fn delete_records(
                 low_watermark: deleted.response.0,
                 error_code: error.code(),
             };
-            pending.note(slot, result, deleted.is_waiting);
+            pending.record_result(slot, result, deleted.is_waiting);
         }
     }
     request.origin().record_changes(changes);
-    match pending.filled() {
+    match pending.finish_handling() {
         Some(response) => request.reply(&response),
         None => {
             let timeout = Duration::from_millis(u64::try_from(body.timeout_ms).unwrap_or(0));
-            let due = Due::Delete(Arc::downgrade(&pending));
+            let due = TimerEvent::Delete(Arc::downgrade(&pending));
             let at = cx.now.instant + timeout;
-            shared.deadlines.enter(at, due, cx.out);
+            shared.deadlines.schedule(at, due, cx.out);
             Reply::Later
         }
     }
 }
 
 /// Returns the new log start offset and whether followers must catch up. Adds to `changes` if records were deleted.
-// RENAME delete_in delete_from_partition
-fn delete_in(
+fn delete_from_partition(
     replicas: &Replicas,
     cx: &mut Context<'_>,
     topic: TopicId,
-    // RENAME asked requested
-    asked: &DeleteRecordsPartition,
+    requested: &DeleteRecordsPartition,
     pending: &Arc<PendingDelete>,
     slot: Slot,
     changes: &mut Vec<Change>,
 ) -> Result<PartitionResult<Offset>, ErrorCode> {
-    let index = PartitionIndex(asked.partition_index);
+    let index = PartitionIndex(requested.partition_index);
     let hosted = replicas
         .partitions
         .get(topic, index)
-        .ok_or_else(|| replicas.not_hosted(topic, index))?;
+        .ok_or_else(|| replicas.not_hosted_error(topic, index))?;
     let settings = hosted.lock().settings.topic.clone();
     if !settings.cleanup_policy.delete {
         // As in Kafka, records cannot be deleted from a topic whose cleanup policy is only
@@ -109,10 +115,10 @@ fn delete_in(
     }
     let started = hosted.change(cx.now, &mut cx.effects, |hosted| {
         let old_start = hosted.replica.offsets().log_start;
-        let deleted = delete_below(hosted, cx.now, asked.offset);
+        let deleted = delete_below(hosted, cx.now, requested.offset);
         let started = deleted.map(|below| {
-            let (terms, epoch) = (AppendTerms::Deleted, hosted.replica.leader_epoch());
-            let outcome = hosted.wait_unless_settled(terms, below, epoch, || {
+            let (terms, epoch) = (AckCondition::Deleted, hosted.replica.leader_epoch());
+            let outcome = hosted.complete_or_wait(terms, below, epoch, || {
                 // This must happen under the partition lock. Once that is released, a follower
                 // fetch may complete the wait.
                 pending.open(slot);
@@ -121,7 +127,7 @@ fn delete_in(
             let waits = outcome == AckOutcome::Waiting;
             (old_start, hosted.replica.offsets().log_start, waits)
         });
-        (started, Consequences::default())
+        (started, ReplicaEffects::default())
     });
     let (old_start, log_start, waits) =
         started.map_err(|failure| error_map::read_failure(&failure))?;
@@ -151,7 +157,7 @@ pub(crate) fn settle(
     out: &mut Vec<Output>,
 ) {
     let (error, _) = error_map::ack_outcome(&partition.name, outcome);
-    let answer = pending.settle(slot, |result| mark_failed(result, error));
+    let answer = pending.complete(slot, |result| mark_failed(result, error));
     if let Some(response) = answer {
         pending.to.send(&response, out);
     }
@@ -177,8 +183,7 @@ fn mark_failed(result: &mut DeleteRecordsPartitionResult, error: ErrorCode) {
 }
 
 /// Builds a response with an entry for every requested partition.
-// RENAME places response_template
-fn places(body: &DeleteRecordsRequest) -> DeleteRecordsResponse {
+fn response_template(body: &DeleteRecordsRequest) -> DeleteRecordsResponse {
     let topics = body.topics.iter().map(|topic| DeleteRecordsTopicResult {
         name: topic.name.clone(),
         partitions: vec![DeleteRecordsPartitionResult::default(); topic.partitions.len()],

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use codec::Text;
 use environment::Reply;
-use partition_log::FoundTimestamp;
+use partition_log::TimestampAndOffset;
 use protocol::ErrorCode;
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
@@ -36,8 +36,7 @@ const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 /// Returns whether `version` supports `timestamp`. Each special negative value is valid only from
 /// the version that introduced it.
-// RENAME may_ask is_timestamp_supported
-fn may_ask(version: i16, timestamp: i64) -> bool {
+fn is_timestamp_supported(version: i16, timestamp: i64) -> bool {
     let since = match timestamp {
         MAX_TIMESTAMP => 7,
         EARLIEST_LOCAL => 8,
@@ -58,8 +57,7 @@ struct Visibility {
 }
 
 /// The reason why an offset lookup failed.
-// RENAME Refusal LookupError
-enum Refusal {
+enum LookupError {
     Read(ReadFailure),
     NotAvailable,
     Unsupported,
@@ -67,8 +65,7 @@ enum Refusal {
 
 /// Returns the partitions that occur more than once in the request, which makes their timestamps
 /// ambiguous.
-// RENAME repeated duplicate_partitions
-fn repeated(body: &ListOffsetsRequest) -> BTreeSet<(&str, i32)> {
+fn duplicate_partitions(body: &ListOffsetsRequest) -> BTreeSet<(&str, i32)> {
     let mut once = BTreeSet::new();
     let all = body.topics.iter().flat_map(|topic| {
         let partitions = topic.partitions.iter();
@@ -113,7 +110,7 @@ pub(crate) fn list_offsets(
     } else {
         access.topics()
     };
-    let repeated = repeated(&body);
+    let repeated = duplicate_partitions(&body);
     let topics = body.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|asked| {
             if repeated.contains(&(&*topic.name, asked.partition_index)) {
@@ -149,14 +146,13 @@ fn list_offset(
     topics: Topics<'_>,
     version: i16,
     topic: &Text,
-    // RENAME asked requested
-    asked: &ListOffsetsPartition,
+    requested: &ListOffsetsPartition,
     visibility: Visibility,
 ) -> ListOffsetsPartitionResponse {
-    let index = PartitionIndex(asked.partition_index);
-    let failed = |error: ErrorCode| failed(asked.partition_index, error);
+    let index = PartitionIndex(requested.partition_index);
+    let failed = |error: ErrorCode| failed(requested.partition_index, error);
     let answer = failed(ErrorCode::None);
-    if !may_ask(version, asked.timestamp) {
+    if !is_timestamp_supported(version, requested.timestamp) {
         return failed(ErrorCode::UnsupportedVersion);
     }
     let known = match topics.with_partition(topic, index, Operation::Describe) {
@@ -164,15 +160,15 @@ fn list_offset(
         Err(error) => return failed(error),
     };
     let Some(hosted) = replicas.partitions.get(known.id, index) else {
-        return failed(replicas.not_hosted(known.id, index));
+        return failed(replicas.not_hosted_error(known.id, index));
     };
     let epoch = if version >= 4 {
-        LeaderEpoch(asked.current_leader_epoch)
+        LeaderEpoch(requested.current_leader_epoch)
     } else {
         LeaderEpoch::NONE
     };
     let mut hosted = hosted.lock();
-    let found = find_offset(&mut hosted, epoch, asked.timestamp, visibility);
+    let found = find_offset(&mut hosted, epoch, requested.timestamp, visibility);
     match found {
         Ok(Some(found)) => ListOffsetsPartitionResponse {
             timestamp: found.timestamp.0,
@@ -185,10 +181,10 @@ fn list_offset(
             ..answer
         },
         Ok(None) => answer,
-        Err(Refusal::Read(failure)) => failed(error_map::read_failure(&failure)),
-        Err(Refusal::NotAvailable) if version >= 5 => failed(ErrorCode::OffsetNotAvailable),
-        Err(Refusal::NotAvailable) => failed(ErrorCode::LeaderNotAvailable),
-        Err(Refusal::Unsupported) => failed(ErrorCode::UnsupportedVersion),
+        Err(LookupError::Read(failure)) => failed(error_map::read_failure(&failure)),
+        Err(LookupError::NotAvailable) if version >= 5 => failed(ErrorCode::OffsetNotAvailable),
+        Err(LookupError::NotAvailable) => failed(ErrorCode::LeaderNotAvailable),
+        Err(LookupError::Unsupported) => failed(ErrorCode::UnsupportedVersion),
     }
 }
 
@@ -197,16 +193,16 @@ fn find_offset(
     epoch: LeaderEpoch,
     timestamp: i64,
     visibility: Visibility,
-) -> Result<Option<FoundTimestamp>, Refusal> {
-    hosted.check_epoch(epoch).map_err(Refusal::Read)?;
+) -> Result<Option<TimestampAndOffset>, LookupError> {
+    hosted.check_epoch(epoch).map_err(LookupError::Read)?;
     if !visibility.any_replica && !matches!(hosted.replica.role(), Role::Leader(_)) {
-        return Err(Refusal::Read(ReadFailure::NotLeader));
+        return Err(LookupError::Read(ReadFailure::NotLeader));
     }
-    let log_failed = |error| Refusal::Read(ReadFailure::Log(error));
+    let log_failed = |error| LookupError::Read(ReadFailure::Log(error));
     let isolation = visibility.isolation;
     let first_unstable = hosted.first_unstable();
     let end = hosted.replica.readable_end(isolation, first_unstable);
-    let at = |offset: Offset, leader_epoch: LeaderEpoch| FoundTimestamp {
+    let at = |offset: Offset, leader_epoch: LeaderEpoch| TimestampAndOffset {
         timestamp: Timestamp::NONE,
         offset,
         leader_epoch,
@@ -221,37 +217,36 @@ fn find_offset(
         LATEST_TIERED => Ok(None),
         LATEST => {
             if isolation != Isolation::Replica && !hosted.replica.may_report_end() {
-                return Err(Refusal::NotAvailable);
+                return Err(LookupError::NotAvailable);
             }
             Ok(Some(at(end, hosted.replica.leader_epoch())))
         }
         MAX_TIMESTAMP => {
             let found = hosted.log.offset_of_max_timestamp().map_err(log_failed)?;
-            committed(hosted, found, end, isolation)
+            filter_visible(hosted, found, end, isolation)
         }
         time if time >= 0 => {
             let found = hosted
                 .log
                 .offset_for_timestamp(Timestamp(time))
                 .map_err(log_failed)?;
-            committed(hosted, found, end, isolation)
+            filter_visible(hosted, found, end, isolation)
         }
-        _ => Err(Refusal::Unsupported),
+        _ => Err(LookupError::Unsupported),
     }
 }
 
 /// Returns `found` if it is visible to the reader. Fails with a retriable error if a new leader
 /// cannot tell yet whether the previous leader had already exposed the record.
-// RENAME committed filter_visible
-fn committed(
+fn filter_visible(
     hosted: &PartitionState,
-    found: Option<FoundTimestamp>,
+    found: Option<TimestampAndOffset>,
     end: Offset,
     isolation: Isolation,
-) -> Result<Option<FoundTimestamp>, Refusal> {
+) -> Result<Option<TimestampAndOffset>, LookupError> {
     let hidden = found.is_some_and(|found| found.offset >= end);
     if hidden && isolation != Isolation::Replica && !hosted.replica.may_report_end() {
-        return Err(Refusal::NotAvailable);
+        return Err(LookupError::NotAvailable);
     }
     Ok(found.filter(|_| !hidden))
 }
@@ -268,10 +263,14 @@ mod tests {
             (LATEST_TIERED, 9),
             (EARLIEST_PENDING_UPLOAD, 11),
         ] {
-            assert!(!may_ask(since - 1, timestamp), "{timestamp}");
-            assert!(may_ask(since, timestamp), "{timestamp}");
+            assert!(!is_timestamp_supported(since - 1, timestamp), "{timestamp}");
+            assert!(is_timestamp_supported(since, timestamp), "{timestamp}");
         }
-        assert!(!may_ask(11, EARLIEST_PENDING_UPLOAD - 1));
-        assert!(may_ask(1, LATEST) && may_ask(1, EARLIEST) && may_ask(1, 0));
+        assert!(!is_timestamp_supported(11, EARLIEST_PENDING_UPLOAD - 1));
+        assert!(
+            is_timestamp_supported(1, LATEST)
+                && is_timestamp_supported(1, EARLIEST)
+                && is_timestamp_supported(1, 0)
+        );
     }
 }

@@ -13,7 +13,7 @@ use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use types::{LeaderEpoch, PartitionIndex, TopicId};
 
-use crate::api::access::{Operation, Resource, own_topic};
+use crate::api::access::{Operation, Resource, topic_without_acl_check};
 use crate::api::error_map;
 use crate::api::request::Request;
 
@@ -31,7 +31,7 @@ pub(crate) fn offset_for_leader_epoch(
         let partitions = topic.partitions.iter().map(|asked| {
             let index = PartitionIndex(asked.partition);
             let known = match asks_as_broker {
-                true => own_topic(&image, &topic.topic)
+                true => topic_without_acl_check(&image, &topic.topic)
                     .filter(|known| known.partition(index).is_some())
                     .ok_or(ErrorCode::UnknownTopicOrPartition),
                 false => {
@@ -41,7 +41,7 @@ pub(crate) fn offset_for_leader_epoch(
             };
             match known {
                 Ok(known) => end_of_epoch(replicas, known.id, asked),
-                Err(error) => unknown(asked, error),
+                Err(error) => undefined_end_offset(asked, error),
             }
         });
         OffsetForLeaderTopicResult {
@@ -59,38 +59,35 @@ pub(crate) fn offset_for_leader_epoch(
 fn end_of_epoch(
     replicas: &Replicas,
     topic: TopicId,
-    // RENAME asked requested
-    asked: &OffsetForLeaderPartition,
+    requested: &OffsetForLeaderPartition,
 ) -> EpochEndOffset {
-    let index = PartitionIndex(asked.partition);
+    let index = PartitionIndex(requested.partition);
     let Some(hosted) = replicas.partitions.get(topic, index) else {
-        return unknown(asked, replicas.not_hosted(topic, index));
+        return undefined_end_offset(requested, replicas.not_hosted_error(topic, index));
     };
     let mut hosted = hosted.lock();
-    if let Err(failure) = hosted.check_epoch(LeaderEpoch(asked.current_leader_epoch)) {
-        return unknown(asked, error_map::read_failure(&failure));
+    if let Err(failure) = hosted.check_epoch(LeaderEpoch(requested.current_leader_epoch)) {
+        return undefined_end_offset(requested, error_map::read_failure(&failure));
     }
     if !matches!(hosted.replica.role(), Role::Leader(_)) {
-        return unknown(asked, ErrorCode::NotLeaderOrFollower);
+        return undefined_end_offset(requested, ErrorCode::NotLeaderOrFollower);
     }
-    match hosted.log.end_of_epoch(LeaderEpoch(asked.leader_epoch)) {
+    match hosted.log.end_of_epoch(LeaderEpoch(requested.leader_epoch)) {
         Ok(Some(found)) => EpochEndOffset {
-            partition: asked.partition,
+            partition: requested.partition,
             leader_epoch: found.epoch.0,
             end_offset: found.end_offset.0,
             ..EpochEndOffset::default()
         },
-        Ok(None) => unknown(asked, ErrorCode::None),
-        Err(error) => unknown(asked, error_map::log_error(&error)),
+        Ok(None) => undefined_end_offset(requested, ErrorCode::None),
+        Err(error) => undefined_end_offset(requested, error_map::log_error(&error)),
     }
 }
 
-// RENAME unknown undefined_end_offset
-// RENAME asked requested
-fn unknown(asked: &OffsetForLeaderPartition, error: ErrorCode) -> EpochEndOffset {
+fn undefined_end_offset(requested: &OffsetForLeaderPartition, error: ErrorCode) -> EpochEndOffset {
     EpochEndOffset {
         error_code: error.code(),
-        partition: asked.partition,
+        partition: requested.partition,
         leader_epoch: -1,
         end_offset: -1,
     }

@@ -4,20 +4,20 @@ use environment::Output;
 use replicas::runtime::context::Context;
 use types::{Instant, Now, Timestamp};
 
-use super::in_one_order;
 use super::partition::with_records;
+use super::run_single_threaded;
 
 /// A replica that kept fetching would rejoin the ISR after each heartbeat that removes it, and the
 /// controller would never let the broker shut down.
 #[test]
 fn failure_of_last_log_directory_closes_its_replicas() {
-    in_one_order(|| {
-        let stage = with_records(&[], b"ab");
+    run_single_threaded(|| {
+        let fixture = with_records(&[], b"ab");
         let now = Now {
             instant: Instant(1_000_000_000),
             wall: Timestamp(1_700_000_000_000),
         };
-        let (replicas, mut out) = (&stage.broker.replicas, Vec::new());
+        let (replicas, mut out) = (&fixture.broker.replicas, Vec::new());
         replicas.fail_directory(&mut Context::new(now, &mut out), 0, "a flush failed");
         assert!(out.iter().any(|output| matches!(output, Output::Exit(_))));
         assert!(replicas.partitions.all().is_empty());

@@ -6,13 +6,12 @@
 //! metadata.
 
 mod failed_directory;
+mod fixture;
 mod maintenance;
 mod ownership;
 mod partition;
 mod requests;
 mod slow_disk;
-// RENAME stage fixture
-mod stage;
 
 use std::sync::Arc;
 
@@ -20,39 +19,34 @@ use protocol::ErrorCode;
 use shuttle::scheduler::{PctScheduler, RandomScheduler, Scheduler};
 use shuttle::{Config, FailurePersistence, MaxSteps, Runner, thread};
 
-use requests::Ask;
-use stage::{FOLLOWER, LEADER, LEADER_EPOCH, Stage};
+use fixture::{FOLLOWER, Fixture, LEADER, LEADER_EPOCH};
+use requests::TestRequest;
 
 /// Number of interleavings per scenario for each scheduler (random and PCT).
-// RENAME ORDERS INTERLEAVINGS
-const ORDERS: usize = 400;
+const INTERLEAVINGS: usize = 400;
 /// Bug depth of the PCT scheduler, which bounds the number of forced preemptions.
-// RENAME OVERTAKEN PCT_DEPTH
-const OVERTAKEN: usize = 3;
+const PCT_DEPTH: usize = 3;
 /// Stack size of a test thread, which must be large enough to handle requests.
 const STACK_BYTES: usize = 1 << 20;
 
 /// Runs a scenario under many interleavings. The seed is fixed, and a failing schedule is printed.
-// RENAME in_many_orders explore_interleavings
-// RENAME scene scenario
-fn in_many_orders(name: &str, scene: fn()) {
+fn explore_interleavings(name: &str, scenario: fn()) {
     let factor = std::env::var("HIGHWATER_ORDERS").ok();
     let factor = factor.and_then(|text| text.parse().ok()).unwrap_or(1_usize);
-    let orders = ORDERS * factor;
+    let orders = INTERLEAVINGS * factor;
     let schedulers: [Box<dyn Scheduler + Send>; 2] = [
         Box::new(RandomScheduler::new_from_seed(17, orders)),
-        Box::new(PctScheduler::new_from_seed(17, OVERTAKEN, orders)),
+        Box::new(PctScheduler::new_from_seed(17, PCT_DEPTH, orders)),
     ];
     let mut tried = 0;
     for scheduler in schedulers {
-        tried += Runner::new(scheduler, config()).run(scene);
+        tried += Runner::new(scheduler, config()).run(scenario);
     }
     println!("{tried} orders: {name}");
 }
 
 /// Runs a single-threaded test. The broker's locks work only under a scheduler.
-// RENAME in_one_order run_single_threaded
-fn in_one_order(test: fn()) {
+fn run_single_threaded(test: fn()) {
     Runner::new(RandomScheduler::new_from_seed(17, 1), config()).run(test);
 }
 
@@ -66,59 +60,71 @@ fn config() -> Config {
 }
 
 /// Starts a thread that sends `requests` in order on its own connection.
-// RENAME asks spawn_client
-fn asks<const N: usize>(
-    stage: &Arc<Stage>,
+fn spawn_client<const N: usize>(
+    fixture: &Arc<Fixture>,
     connection: u64,
-    requests: [Ask; N],
+    requests: [TestRequest; N],
 ) -> thread::JoinHandle<()> {
-    let stage = Arc::clone(stage);
+    let fixture = Arc::clone(fixture);
     thread::spawn(move || {
         for (sequence, request) in (0..).zip(requests) {
-            stage.ask(connection, sequence, &request);
+            fixture.send_request(connection, sequence, &request);
         }
     })
 }
 
 /// Starts a thread that advances the clock past all request deadlines.
-// RENAME time_passes spawn_deadline_expiry
-fn time_passes(stage: &Arc<Stage>) -> thread::JoinHandle<()> {
-    let stage = Arc::clone(stage);
-    thread::spawn(move || stage.pass_deadlines())
+fn spawn_deadline_expiry(fixture: &Arc<Fixture>) -> thread::JoinHandle<()> {
+    let fixture = Arc::clone(fixture);
+    thread::spawn(move || fixture.expire_deadlines())
 }
 
 /// Starts a thread that moves the leadership to the follower.
-// RENAME leadership_moves spawn_leader_change
-fn leadership_moves(stage: &Arc<Stage>) -> thread::JoinHandle<()> {
-    let stage = Arc::clone(stage);
-    thread::spawn(move || stage.lead(FOLLOWER))
+fn spawn_leader_change(fixture: &Arc<Fixture>) -> thread::JoinHandle<()> {
+    let fixture = Arc::clone(fixture);
+    thread::spawn(move || fixture.elect_leader(FOLLOWER))
 }
 
-// RENAME ended join_all
-fn ended(threads: Vec<thread::JoinHandle<()>>) {
+fn join_all(threads: Vec<thread::JoinHandle<()>>) {
     for thread in threads {
         thread.join().expect("the thread must not panic");
     }
 }
 
 /// Makes the follower fetch and acknowledge all records.
-fn replicate(stage: &Stage) {
+fn replicate(fixture: &Fixture) {
     for offset in [0, 1, 2] {
-        stage.ask(99, offset, &Ask::follow(offset.cast_signed()));
+        fixture.send_request(
+            99,
+            offset,
+            &TestRequest::follower_fetch(offset.cast_signed()),
+        );
     }
 }
 
 fn produces_are_settled_once() {
-    let stage = Stage::new();
-    ended(vec![
-        asks(&stage, 1, [Ask::produce(), Ask::produce()]),
-        asks(&stage, 2, [Ask::follow(0), Ask::follow(1), Ask::follow(2)]),
-        time_passes(&stage),
+    let fixture = Fixture::new();
+    join_all(vec![
+        spawn_client(
+            &fixture,
+            1,
+            [TestRequest::produce(), TestRequest::produce()],
+        ),
+        spawn_client(
+            &fixture,
+            2,
+            [
+                TestRequest::follower_fetch(0),
+                TestRequest::follower_fetch(1),
+                TestRequest::follower_fetch(2),
+            ],
+        ),
+        spawn_deadline_expiry(&fixture),
     ]);
-    replicate(&stage);
-    stage.pass_deadlines();
+    replicate(&fixture);
+    fixture.expire_deadlines();
     for sequence in [0, 1] {
-        let error = stage.only(1, sequence).error();
+        let error = fixture.only_response(1, sequence).error();
         let right = [ErrorCode::None, ErrorCode::RequestTimedOut];
         assert!(right.contains(&error), "{error:?}");
     }
@@ -126,74 +132,91 @@ fn produces_are_settled_once() {
 
 #[test]
 fn produce_racing_with_replication_and_timeout_gets_one_response() {
-    in_many_orders(
+    explore_interleavings(
         "produces, a follower that is faster than the handler, a deadline",
         produces_are_settled_once,
     );
 }
 
 fn readers_are_woken() {
-    let stage = Stage::new();
-    ended(vec![
-        asks(&stage, 1, [Ask::read(0)]),
-        asks(&stage, 2, [Ask::produce()]),
-        asks(&stage, 3, [Ask::follow(0), Ask::follow(1)]),
+    let fixture = Fixture::new();
+    join_all(vec![
+        spawn_client(&fixture, 1, [TestRequest::consumer_fetch(0)]),
+        spawn_client(&fixture, 2, [TestRequest::produce()]),
+        spawn_client(
+            &fixture,
+            3,
+            [
+                TestRequest::follower_fetch(0),
+                TestRequest::follower_fetch(1),
+            ],
+        ),
     ]);
-    replicate(&stage);
+    replicate(&fixture);
     // No deadline has passed, so only the new record can have completed the fetch.
-    assert!(stage.only(1, 0).records() > 0);
-    assert_eq!(stage.only(2, 0).error(), ErrorCode::None);
+    assert!(fixture.only_response(1, 0).record_bytes() > 0);
+    assert_eq!(fixture.only_response(2, 0).error(), ErrorCode::None);
 }
 
 #[test]
 fn fetch_that_is_about_to_park_is_woken_by_new_record() {
-    in_many_orders(
+    explore_interleavings(
         "a reader is about to wait while its record comes",
         readers_are_woken,
     );
 }
 
-// RENAME sessions_go_on session_fetches_overlap
-fn sessions_go_on() {
-    let stage = Stage::new();
-    let session = stage.open_session();
-    ended(vec![
-        asks(
-            &stage,
+fn session_fetches_overlap() {
+    let fixture = Fixture::new();
+    let session = fixture.open_session();
+    join_all(vec![
+        spawn_client(
+            &fixture,
             1,
             [
-                Ask::wait_in(session, 1, &[0]),
-                Ask::wait_in(session, 2, &[]),
-                Ask::wait_in(session, 3, &[0]),
+                TestRequest::session_fetch(session, 1, &[0]),
+                TestRequest::session_fetch(session, 2, &[]),
+                TestRequest::session_fetch(session, 3, &[0]),
             ],
         ),
-        asks(&stage, 2, [Ask::produce()]),
-        asks(&stage, 3, [Ask::produce()]),
+        spawn_client(&fixture, 2, [TestRequest::produce()]),
+        spawn_client(&fixture, 3, [TestRequest::produce()]),
     ]);
-    stage.pass_deadlines();
+    fixture.expire_deadlines();
     for sequence in 0..3 {
-        assert_eq!(stage.only(1, sequence).error(), ErrorCode::None);
+        assert_eq!(fixture.only_response(1, sequence).error(), ErrorCode::None);
     }
 }
 
 #[test]
 fn fetch_superseded_within_its_session_gets_response() {
-    in_many_orders(
+    explore_interleavings(
         "fetches of one session overtake each other while records come",
-        sessions_go_on,
+        session_fetches_overlap,
     );
 }
 
 fn leaders_change() {
-    let stage = Stage::new();
-    ended(vec![
-        asks(&stage, 1, [Ask::produce(), Ask::produce()]),
-        asks(&stage, 2, [Ask::read(0), Ask::read(0)]),
-        leadership_moves(&stage),
+    let fixture = Fixture::new();
+    join_all(vec![
+        spawn_client(
+            &fixture,
+            1,
+            [TestRequest::produce(), TestRequest::produce()],
+        ),
+        spawn_client(
+            &fixture,
+            2,
+            [
+                TestRequest::consumer_fetch(0),
+                TestRequest::consumer_fetch(0),
+            ],
+        ),
+        spawn_leader_change(&fixture),
     ]);
-    stage.pass_deadlines();
+    fixture.expire_deadlines();
     for (connection, sequence) in [(1, 0), (1, 1), (2, 0), (2, 1)] {
-        let reported = stage.only(connection, sequence);
+        let reported = fixture.only_response(connection, sequence);
         if reported.error() == ErrorCode::NotLeaderOrFollower {
             // The response must name the new leader, not this broker.
             assert_eq!(
@@ -205,77 +228,90 @@ fn leaders_change() {
             assert_eq!(reported.error(), ErrorCode::None);
         }
     }
-    let last = stage.now_asked(3, &Ask::produce());
+    let last = fixture.send_and_receive(3, &TestRequest::produce());
     assert_eq!(last.error(), ErrorCode::NotLeaderOrFollower);
 }
 
 #[test]
 fn request_racing_with_leader_change_reports_new_leader() {
-    in_many_orders(
+    explore_interleavings(
         "the image is swapped under produces and readers",
         leaders_change,
     );
 }
 
-// RENAME readers_are_sent_on readers_are_redirected
-fn readers_are_sent_on() {
-    let stage = Stage::new();
-    ended(vec![
-        asks(&stage, 1, [Ask::read_under(LEADER_EPOCH, 0)]),
-        leadership_moves(&stage),
+fn readers_are_redirected() {
+    let fixture = Fixture::new();
+    join_all(vec![
+        spawn_client(
+            &fixture,
+            1,
+            [TestRequest::consumer_fetch_in_epoch(LEADER_EPOCH, 0)],
+        ),
+        spawn_leader_change(&fixture),
     ]);
     // No deadline has passed. The fetch completes whether it arrived before or after the change.
-    let reported = stage.only(1, 0);
+    let reported = fixture.only_response(1, 0);
     assert_eq!(reported.error(), ErrorCode::FencedLeaderEpoch);
     assert_eq!(reported.leader(), FOLLOWER);
 }
 
 #[test]
 fn parked_fetch_is_redirected_to_new_leader() {
-    in_many_orders(
+    explore_interleavings(
         "the image is swapped while a reader looks and waits",
-        readers_are_sent_on,
+        readers_are_redirected,
     );
 }
 
 fn topics_appear() {
-    let stage = Stage::new();
-    let maker = Arc::clone(&stage);
-    ended(vec![
-        asks(&stage, 1, [Ask::metadata("late")]),
-        asks(&stage, 2, [Ask::metadata("late")]),
-        thread::spawn(move || maker.make("late")),
+    let fixture = Fixture::new();
+    let maker = Arc::clone(&fixture);
+    join_all(vec![
+        spawn_client(&fixture, 1, [TestRequest::metadata("late")]),
+        spawn_client(&fixture, 2, [TestRequest::metadata("late")]),
+        thread::spawn(move || maker.create_topic("late")),
     ]);
     // No deadline has passed.
     for connection in [1, 2] {
-        assert_eq!(stage.only(connection, 0).leader(), LEADER);
+        assert_eq!(fixture.only_response(connection, 0).leader(), LEADER);
     }
 }
 
 #[test]
 fn metadata_request_completes_when_awaited_topic_appears() {
-    in_many_orders("a topic appears while it is asked for", topics_appear);
+    explore_interleavings("a topic appears while it is asked for", topics_appear);
 }
 
-// RENAME topics_go topic_is_deleted
-fn topics_go() {
-    let stage = Stage::new();
-    let remover = Arc::clone(&stage);
-    ended(vec![
-        asks(&stage, 1, [Ask::produce(), Ask::produce()]),
-        asks(&stage, 2, [Ask::read(0)]),
-        asks(&stage, 3, [Ask::follow(0), Ask::follow(1)]),
-        thread::spawn(move || remover.remove()),
+fn topic_is_deleted() {
+    let fixture = Fixture::new();
+    let remover = Arc::clone(&fixture);
+    join_all(vec![
+        spawn_client(
+            &fixture,
+            1,
+            [TestRequest::produce(), TestRequest::produce()],
+        ),
+        spawn_client(&fixture, 2, [TestRequest::consumer_fetch(0)]),
+        spawn_client(
+            &fixture,
+            3,
+            [
+                TestRequest::follower_fetch(0),
+                TestRequest::follower_fetch(1),
+            ],
+        ),
+        thread::spawn(move || remover.delete_topic()),
     ]);
     // No deadline has passed, so the deletion must have completed the waiting requests.
     for (connection, sequence) in [(1, 0), (1, 1), (2, 0)] {
-        stage.only(connection, sequence);
+        fixture.only_response(connection, sequence);
     }
-    stage.pass_deadlines();
-    stage.only(1, 0);
+    fixture.expire_deadlines();
+    fixture.only_response(1, 0);
 }
 
 #[test]
 fn topic_deletion_completes_waiting_requests() {
-    in_many_orders("a topic goes under produces and readers", topics_go);
+    explore_interleavings("a topic goes under produces and readers", topic_is_deleted);
 }

@@ -10,8 +10,8 @@ use protocol::ErrorCode;
 use shuttle::thread::{self, JoinHandle};
 use types::Uuid;
 
-use super::requests::{Ask, Reported};
-use super::stage::{LEADER, Stage, TOPIC_ID, topic};
+use super::fixture::{Fixture, LEADER, TOPIC_ID, topic};
+use super::requests::{ResponseSummary, TestRequest};
 
 /// Settings of a topic that is compacted as soon as any closed segment is dirty.
 pub(super) const COMPACTED: [(&str, &str); 2] = [
@@ -21,26 +21,26 @@ pub(super) const COMPACTED: [(&str, &str); 2] = [
 
 /// Returns a broker whose partition has one record per segment and only the leader in its ISR.
 /// The log contains one flushed record for each of `keys`.
-pub(super) fn with_records(settings: &[(&str, &str)], keys: &[u8]) -> Arc<Stage> {
-    let stage = Stage::new();
-    configure_and_fill(&stage, ("topic", TOPIC_ID), settings, keys);
-    stage
+pub(super) fn with_records(settings: &[(&str, &str)], keys: &[u8]) -> Arc<Fixture> {
+    let fixture = Fixture::new();
+    configure_and_fill(&fixture, ("topic", TOPIC_ID), settings, keys);
+    fixture
 }
 
 /// Creates another topic like that of [`with_records`].
 pub(super) fn add_topic(
-    stage: &Stage,
+    fixture: &Fixture,
     name: &str,
     id: Uuid,
     settings: &[(&str, &str)],
     keys: &[u8],
 ) {
-    stage.commit(&topic(name, id));
-    configure_and_fill(stage, (name, id), settings, keys);
+    fixture.commit(&topic(name, id));
+    configure_and_fill(fixture, (name, id), settings, keys);
 }
 
 fn configure_and_fill(
-    stage: &Stage,
+    fixture: &Fixture,
     (topic, id): (&str, Uuid),
     settings: &[(&str, &str)],
     keys: &[u8],
@@ -54,9 +54,9 @@ fn configure_and_fill(
         .map(|(name, value)| setting(topic, name, value))
         .collect();
     records.push(shrink_isr(id));
-    stage.commit(&records);
-    produce_to(stage, id, keys);
-    stage.run_flushes();
+    fixture.commit(&records);
+    produce_to(fixture, id, keys);
+    fixture.run_flushes();
 }
 
 /// Builds the metadata record that sets a topic config.
@@ -82,46 +82,46 @@ fn shrink_isr(topic_id: Uuid) -> Record {
 }
 
 /// Sends a request on a new connection, and returns that connection.
-pub(super) fn send(stage: &Stage, request: &Ask) -> u64 {
+pub(super) fn send(fixture: &Fixture, request: &TestRequest) -> u64 {
     static NEXT_CONNECTION: AtomicU64 = AtomicU64::new(1000);
     let connection = NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed);
-    stage.ask(connection, 0, request);
+    fixture.send_request(connection, 0, request);
     connection
 }
 
 /// Sends a request that must complete without waiting.
-pub(super) fn request(stage: &Stage, request: &Ask) -> Reported {
-    stage.only(send(stage, request), 0)
+pub(super) fn request(fixture: &Fixture, request: &TestRequest) -> ResponseSummary {
+    fixture.only_response(send(fixture, request), 0)
 }
 
 /// Produces one record for each key. All must be acknowledged.
-pub(super) fn produce(stage: &Stage, keys: &[u8]) {
-    produce_to(stage, TOPIC_ID, keys);
+pub(super) fn produce(fixture: &Fixture, keys: &[u8]) {
+    produce_to(fixture, TOPIC_ID, keys);
 }
 
-fn produce_to(stage: &Stage, topic_id: Uuid, keys: &[u8]) {
+fn produce_to(fixture: &Fixture, topic_id: Uuid, keys: &[u8]) {
     for key in keys {
         assert_eq!(
-            request(stage, &Ask::produce_key(topic_id, *key)).error(),
+            request(fixture, &TestRequest::produce_key(topic_id, *key)).error(),
             ErrorCode::None
         );
     }
 }
 
 /// Fetches from `offset` as a consumer, without waiting for new records.
-pub(super) fn fetch(stage: &Stage, offset: i64) -> Reported {
-    let Ask::Fetch(mut fetch) = Ask::read(offset) else {
+pub(super) fn fetch(fixture: &Fixture, offset: i64) -> ResponseSummary {
+    let TestRequest::Fetch(mut fetch) = TestRequest::consumer_fetch(offset) else {
         unreachable!("a fetch");
     };
     fetch.max_wait_ms = 0;
-    request(stage, &Ask::Fetch(fetch))
+    request(fixture, &TestRequest::Fetch(fetch))
 }
 
 /// Returns the offset and key of every record from `offset` to the high watermark.
-pub(super) fn consume(stage: &Stage, mut offset: i64) -> Vec<(i64, u8)> {
+pub(super) fn consume(fixture: &Fixture, mut offset: i64) -> Vec<(i64, u8)> {
     let mut all = Vec::new();
     loop {
-        let response = fetch(stage, offset);
+        let response = fetch(fixture, offset);
         assert_eq!(response.error(), ErrorCode::None, "fetch at {offset}");
         let batches = records::Batch::split_stored(response.batches());
         let Some(last) = batches.last() else {
@@ -138,8 +138,8 @@ pub(super) fn numbered(keys: &[u8]) -> Vec<(i64, u8)> {
 }
 
 /// The paths of the partition's segment files, including those that await deletion.
-pub(super) fn segment_files(stage: &Stage) -> Vec<String> {
-    let mut files = stage.disk.files_below(Path::new("/data"));
+pub(super) fn segment_files(fixture: &Fixture) -> Vec<String> {
+    let mut files = fixture.disk.files_below(Path::new("/data"));
     files.retain(|path| path.starts_with("/data/topic-0") && path.contains(".log"));
     files.sort();
     files
@@ -147,9 +147,9 @@ pub(super) fn segment_files(stage: &Stage) -> Vec<String> {
 
 /// Runs `body` on a new thread.
 pub(super) fn spawn(
-    stage: &Arc<Stage>,
-    body: impl FnOnce(&Stage) + Send + 'static,
+    fixture: &Arc<Fixture>,
+    body: impl FnOnce(&Fixture) + Send + 'static,
 ) -> JoinHandle<()> {
-    let stage = Arc::clone(stage);
-    thread::spawn(move || body(&stage))
+    let fixture = Arc::clone(fixture);
+    thread::spawn(move || body(&fixture))
 }

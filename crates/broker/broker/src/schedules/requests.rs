@@ -13,7 +13,7 @@ use protocol::{ErrorCode, Request, decode_response, encode_request};
 use records::{Batch, BatchBuilder};
 use types::{Offset, Timestamp, Uuid};
 
-use super::stage::{FOLLOWER, FOLLOWER_EPOCH, TOPIC_ID};
+use super::fixture::{FOLLOWER, FOLLOWER_EPOCH, TOPIC_ID};
 
 const PRODUCE_VERSION: i16 = 13;
 const FETCH_VERSION: i16 = 17;
@@ -26,8 +26,7 @@ const WAIT_MS: i32 = 1_000;
 const FETCHED_BYTES_MAX: i32 = 1 << 20;
 
 #[derive(Clone, Debug)]
-// RENAME Ask TestRequest
-pub(super) enum Ask {
+pub(super) enum TestRequest {
     Produce(ProduceRequest),
     Fetch(FetchRequest),
     Metadata(MetadataRequest),
@@ -35,7 +34,7 @@ pub(super) enum Ask {
     OffsetFetch(OffsetFetchRequest),
 }
 
-impl Ask {
+impl TestRequest {
     /// Produces one record with `acks=all`.
     pub(super) fn produce() -> Self {
         Self::produce_key(TOPIC_ID, b'k')
@@ -62,14 +61,12 @@ impl Ask {
     }
 
     /// A sessionless consumer fetch that waits for records at `offset`.
-    // RENAME read consumer_fetch
-    pub(super) fn read(offset: i64) -> Self {
+    pub(super) fn consumer_fetch(offset: i64) -> Self {
         Self::Fetch(fetch(0, -1, &[offset], WAIT_MS))
     }
 
     /// Like [`Self::consumer_fetch`], with a current leader epoch.
-    // RENAME read_under consumer_fetch_in_epoch
-    pub(super) fn read_under(leader_epoch: i32, offset: i64) -> Self {
+    pub(super) fn consumer_fetch_in_epoch(leader_epoch: i32, offset: i64) -> Self {
         let mut request = fetch(0, -1, &[offset], WAIT_MS);
         for partition in request.topics.iter_mut().flat_map(|it| &mut it.partitions) {
             partition.current_leader_epoch = leader_epoch;
@@ -78,8 +75,7 @@ impl Ask {
     }
 
     /// A sessionless follower fetch that does not wait. It acknowledges all records below `offset`.
-    // RENAME follow follower_fetch
-    pub(super) fn follow(offset: i64) -> Self {
+    pub(super) fn follower_fetch(offset: i64) -> Self {
         let replica_state = ReplicaState {
             replica_id: FOLLOWER,
             replica_epoch: FOLLOWER_EPOCH,
@@ -92,8 +88,7 @@ impl Ask {
 
     /// A follower fetch in a session, with optional new offsets. Its `min_bytes` is never reached,
     /// so it is parked again after every wake-up.
-    // RENAME wait_in session_fetch
-    pub(super) fn wait_in(session_id: i32, session_epoch: i32, offsets: &[i64]) -> Self {
+    pub(super) fn session_fetch(session_id: i32, session_epoch: i32, offsets: &[i64]) -> Self {
         let replica_state = ReplicaState {
             replica_id: FOLLOWER,
             replica_epoch: FOLLOWER_EPOCH,
@@ -144,8 +139,7 @@ impl Ask {
     }
 
     /// Encodes the request.
-    // RENAME bytes to_bytes
-    pub(super) fn bytes(&self) -> Bytes {
+    pub(super) fn to_bytes(&self) -> Bytes {
         let encoded = match self {
             Self::Produce(request) => encode(PRODUCE_VERSION, request),
             Self::Fetch(request) => encode(FETCH_VERSION, request),
@@ -157,25 +151,24 @@ impl Ask {
     }
 
     /// Decodes a response to this request.
-    // RENAME reported parse_response
-    pub(super) fn reported(&self, answer: Bytes) -> Reported {
+    pub(super) fn parse_response(&self, answer: Bytes) -> ResponseSummary {
         match self {
             Self::Produce(_) => {
                 let response = decode::<ProduceRequest>(PRODUCE_VERSION, answer);
                 let topic = response.responses.first().expect("a topic");
                 let partition = topic.partition_responses.first().expect("a partition");
-                Reported {
+                ResponseSummary {
                     error: partition.error_code,
                     leader: partition.current_leader.leader_id,
                     offset: partition.base_offset,
-                    ..Reported::default()
+                    ..ResponseSummary::default()
                 }
             }
             Self::Fetch(_) => {
                 let response = decode::<FetchRequest>(FETCH_VERSION, answer);
                 let partitions = response.responses.iter().flat_map(|it| &it.partitions);
                 let partition = partitions.last().cloned().unwrap_or_default();
-                Reported {
+                ResponseSummary {
                     error: response.error_code.max(partition.error_code),
                     leader: partition.current_leader.leader_id,
                     batches: partition
@@ -189,28 +182,28 @@ impl Ask {
             Self::OffsetCommit(_) => {
                 let response = decode::<OffsetCommitRequest>(OFFSETS_VERSION, answer);
                 let mut partitions = response.topics.iter().flat_map(|it| &it.partitions);
-                Reported {
+                ResponseSummary {
                     error: partitions.next().expect("a partition").error_code,
-                    ..Reported::default()
+                    ..ResponseSummary::default()
                 }
             }
             Self::OffsetFetch(_) => {
                 let response = decode::<OffsetFetchRequest>(OFFSETS_VERSION, answer);
                 let mut partitions = response.topics.iter().flat_map(|it| &it.partitions);
-                Reported {
+                ResponseSummary {
                     error: response.error_code,
                     offset: partitions.next().map_or(-1, |it| it.committed_offset),
-                    ..Reported::default()
+                    ..ResponseSummary::default()
                 }
             }
             Self::Metadata(_) => {
                 let response = decode::<MetadataRequest>(METADATA_VERSION, answer);
                 let topic = response.topics.first().expect("a topic");
                 let leader = topic.partitions.first().map_or(-1, |it| it.leader_id);
-                Reported {
+                ResponseSummary {
                     error: topic.error_code,
                     leader,
-                    ..Reported::default()
+                    ..ResponseSummary::default()
                 }
             }
         }
@@ -255,8 +248,7 @@ fn decode<R: Request>(version: i16, answer: Bytes) -> R::Response {
 
 /// The fields of a response that the tests check, for a single partition.
 #[derive(Clone, Debug, Default)]
-// RENAME Reported ResponseSummary
-pub(super) struct Reported {
+pub(super) struct ResponseSummary {
     error: i16,
     leader: i32,
     batches: Bytes,
@@ -264,7 +256,7 @@ pub(super) struct Reported {
     session: i32,
 }
 
-impl Reported {
+impl ResponseSummary {
     pub(super) fn error(&self) -> ErrorCode {
         ErrorCode::from_code(self.error).expect("an error that Kafka knows")
     }
@@ -275,8 +267,7 @@ impl Reported {
     }
 
     /// Size of the fetched records in bytes.
-    // RENAME records record_bytes
-    pub(super) fn records(&self) -> usize {
+    pub(super) fn record_bytes(&self) -> usize {
         self.batches.len()
     }
 

@@ -34,7 +34,7 @@ const REQUESTER_VERSION: i16 = 3;
 macro_rules! forward_if_allowed {
     ($name:ident, $response:ident) => {
         pub(crate) fn $name(request: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {
-            if request.from.may_ask_for_tokens() {
+            if request.from.may_request_tokens() {
                 return Ok(frame);
             }
             Err(request.reply(&$response {
@@ -49,14 +49,14 @@ macro_rules! forward_if_allowed {
 /// Checks that the connection may create tokens. As in Kafka, the error response includes the
 /// requester and the owner.
 pub(crate) fn create(request: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {
-    if request.from.may_ask_for_tokens() {
+    if request.from.may_request_tokens() {
         return Ok(frame);
     }
     let (header, reader) =
         decode_request_header(frame).map_err(|error| Reply::Close(error.to_string()))?;
     let body: CreateDelegationTokenRequest =
         decode_request(&header, reader).map_err(|error| Reply::Close(error.to_string()))?;
-    let requester = parts(&request.from.principal.to_string().into());
+    let requester = split_principal(&request.from.principal.to_string().into());
     let (principal_type, principal_name) = match body.owner_principal_name {
         Some(name) if !name.is_empty() => (body.owner_principal_type.unwrap_or_default(), name),
         _ => requester.clone(),
@@ -92,25 +92,23 @@ fn belongs_to(token: &DelegationTokenRecord, user: &str) -> bool {
 }
 
 /// Splits a `type:name` principal into its type and name.
-// RENAME parts split_principal
-fn parts(user: &Text) -> (Text, Text) {
+fn split_principal(user: &Text) -> (Text, Text) {
     let (kind, name) = user.as_str().split_once(':').unwrap_or_default();
     (kind.into(), name.into())
 }
 
-// RENAME described describe_token
-fn described(
+fn describe_token(
     token: &DelegationTokenRecord,
     key: &DelegationTokenKey,
     version: i16,
 ) -> DescribedDelegationToken {
-    let (principal_type, principal_name) = parts(&token.owner);
+    let (principal_type, principal_name) = split_principal(&token.owner);
     let requester = match version {
-        REQUESTER_VERSION.. => parts(&token.requester),
+        REQUESTER_VERSION.. => split_principal(&token.requester),
         _ => Default::default(),
     };
     let renewers = token.renewers.iter().map(|renewer| {
-        let (principal_type, principal_name) = parts(renewer);
+        let (principal_type, principal_name) = split_principal(renewer);
         DescribedDelegationTokenRenewer {
             principal_type,
             principal_name,
@@ -135,8 +133,7 @@ pub(crate) fn describe(
     shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
-    // RENAME asked requested
-    asked: DescribeDelegationTokenRequest,
+    requested: DescribeDelegationTokenRequest,
 ) -> Reply {
     let refuse = |error: ErrorCode| {
         request.reply(&DescribeDelegationTokenResponse {
@@ -144,13 +141,13 @@ pub(crate) fn describe(
             ..DescribeDelegationTokenResponse::default()
         })
     };
-    if !request.from.may_ask_for_tokens() {
+    if !request.from.may_request_tokens() {
         return refuse(ErrorCode::DelegationTokenRequestNotAllowed);
     }
     let Some(config) = &shared.config.delegation_tokens else {
         return refuse(ErrorCode::DelegationTokenAuthDisabled);
     };
-    let owners = asked.owners.map(|owners| {
+    let owners = requested.owners.map(|owners| {
         let name = |owner: &DescribeDelegationTokenOwner| {
             format!("{}:{}", owner.principal_type, owner.principal_name)
         };
@@ -176,7 +173,7 @@ pub(crate) fn describe(
     let tokens = tokens.filter(|token| is_wanted(token) && sees(token));
     request.reply(&DescribeDelegationTokenResponse {
         tokens: tokens
-            .map(|token| described(token, &key, request.version()))
+            .map(|token| describe_token(token, &key, request.version()))
             .collect(),
         ..DescribeDelegationTokenResponse::default()
     })

@@ -16,8 +16,7 @@ pub(crate) fn describe_acls(
     shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
-    // RENAME asked requested
-    asked: DescribeAclsRequest,
+    requested: DescribeAclsRequest,
 ) -> Reply {
     let refuse = |error: ErrorCode, why: String| {
         request.reply(&DescribeAclsResponse {
@@ -35,20 +34,24 @@ pub(crate) fn describe_acls(
     if let Err(error) = request.check(Operation::Describe, Resource::CLUSTER) {
         return refuse(error, "DESCRIBE on the cluster is not allowed.".to_owned());
     }
-    let pattern = (asked.resource_type_filter, asked.pattern_type_filter);
-    let filter = match AclFilter::from_numbers(pattern, (asked.operation, asked.permission_type)) {
-        Ok(filter) => filter,
-        Err(error) => return refuse(ErrorCode::InvalidRequest, error.to_string()),
-    };
+    let pattern = (
+        requested.resource_type_filter,
+        requested.pattern_type_filter,
+    );
+    let filter =
+        match AclFilter::from_numbers(pattern, (requested.operation, requested.permission_type)) {
+            Ok(filter) => filter,
+            Err(error) => return refuse(ErrorCode::InvalidRequest, error.to_string()),
+        };
     let filter = AclFilter {
-        name: asked.resource_name_filter.as_deref(),
-        principal: asked.principal_filter.as_deref(),
-        host: asked.host_filter.as_deref(),
+        name: requested.resource_name_filter.as_deref(),
+        principal: requested.principal_filter.as_deref(),
+        host: requested.host_filter.as_deref(),
         ..filter
     };
     let image = shared.image.load();
     let known = &image.security_and_quotas().access_control_entries;
-    let patterns = filter.patterns(known.values().map(|entry| &**entry));
+    let patterns = filter.group_by_pattern(known.values().map(|entry| &**entry));
     let resources = patterns
         .into_iter()
         .map(

@@ -75,7 +75,7 @@ fn filter(body: &DescribeClientQuotasRequest) -> Result<QuotaFilter, QuotaFilter
 
 fn error_code(error: &QuotaFilterError) -> ErrorCode {
     match error {
-        QuotaFilterError::UnknownKind(_) => ErrorCode::UnsupportedVersion,
+        QuotaFilterError::UnknownEntityType(_) => ErrorCode::UnsupportedVersion,
         _ => ErrorCode::InvalidRequest,
     }
 }

@@ -10,7 +10,9 @@ use transaction_core::{AddPartitions, TransactionVersion};
 use types::{TopicName, TopicPartition};
 
 use super::TransactionCoordinator;
-use super::convert::{Answer, known_to, may_commit_offsets, outcome_of, producer};
+use super::convert::{
+    CoordinatorResult, error_code_for_version, may_commit_offsets, outcome_of, producer,
+};
 use crate::api::request::Request;
 use crate::coordinator::partition_of;
 
@@ -51,7 +53,7 @@ pub(crate) fn add_offsets_to_txn(
         // partition.
         version: TransactionVersion::FIRST,
     };
-    txn_coordinator.ask(
+    txn_coordinator.submit(
         cx,
         request.to,
         &body.transactional_id,
@@ -60,13 +62,13 @@ pub(crate) fn add_offsets_to_txn(
     )
 }
 
-fn response(version: i16, answer: Answer) -> AddOffsetsToTxnResponse {
+fn response(version: i16, answer: CoordinatorResult) -> AddOffsetsToTxnResponse {
     failed(version, outcome_of(answer).err().unwrap_or(ErrorCode::None))
 }
 
 fn failed(version: i16, error: ErrorCode) -> AddOffsetsToTxnResponse {
     AddOffsetsToTxnResponse {
-        error_code: known_to(version, FENCED_VERSION, error),
+        error_code: error_code_for_version(version, FENCED_VERSION, error),
         ..AddOffsetsToTxnResponse::default()
     }
 }

@@ -17,7 +17,7 @@ use transaction_core::{AddPartitions, TransactionVersion, VerifyPartitions};
 use types::{PartitionIndex, TopicName, TopicPartition};
 
 use super::TransactionCoordinator;
-use super::convert::{Answer, known_to, outcome_of, partition, producer};
+use super::convert::{CoordinatorResult, error_code_for_version, outcome_of, partition, producer};
 use crate::api::access::{Operation, Resource, Topics};
 use crate::api::parts::Parts;
 use crate::api::request::Request;
@@ -45,7 +45,7 @@ pub(crate) fn add_partitions_to_txn(
     }
     let transactions = match version {
         BATCHED_VERSION.. => body.transactions,
-        _ => vec![only_transaction(body)],
+        _ => vec![to_batched_transaction(body)],
     };
     if transactions.is_empty() {
         return request.reply(&AddPartitionsToTxnResponse::default());
@@ -61,37 +61,36 @@ pub(crate) fn add_partitions_to_txn(
     let mut reply = Reply::Later;
     for (place, transaction) in transactions.iter().enumerate() {
         let results = results.clone();
-        let asked = asked_partitions(transaction);
+        let asked = requested_partitions(transaction);
         let respond = move |topic_results| {
             let results = results.complete(place, |result| result.topic_results = topic_results)?;
             Some(response(version, results))
         };
-        let refused = refused(request, &image, transaction, &asked);
+        let refused = validation_errors(request, &image, transaction, &asked);
         if let Some(refused) = refused {
             if let Some(response) = respond(results_by_topic(&asked, &refused)) {
                 reply = request.reply(&response);
             }
             continue;
         }
-        reply = ask(txn_coordinator, cx, request, transaction, move |answer| {
+        reply = submit_to_coordinator(txn_coordinator, cx, request, transaction, move |answer| {
             respond(results_of(version, &asked, answer))
         });
     }
     reply
 }
 
-// RENAME ask submit_to_coordinator
-fn ask(
+fn submit_to_coordinator(
     txn_coordinator: &TransactionCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     transaction: &AddPartitionsToTxnTransaction,
-    respond: impl FnOnce(Answer) -> Option<AddPartitionsToTxnResponse> + Send + 'static,
+    respond: impl FnOnce(CoordinatorResult) -> Option<AddPartitionsToTxnResponse> + Send + 'static,
 ) -> Reply {
     let key = &transaction.transactional_id;
     let id = (&**key).into();
     let producer = producer(transaction.producer_id, transaction.producer_epoch);
-    let partitions = asked_partitions(transaction);
+    let partitions = requested_partitions(transaction);
 
     if transaction.verify_only {
         let verify = VerifyPartitions {
@@ -99,7 +98,7 @@ fn ask(
             producer,
             partitions,
         };
-        return txn_coordinator.ask_part(
+        return txn_coordinator.submit_part(
             cx,
             request.to,
             key,
@@ -112,11 +111,11 @@ fn ask(
         producer,
         partitions,
         version: match request.version() {
-            BATCHED_VERSION.. => TransactionVersion::RISING_EPOCH,
+            BATCHED_VERSION.. => TransactionVersion::EPOCH_BUMP,
             _ => TransactionVersion::FIRST,
         },
     };
-    txn_coordinator.ask_part(
+    txn_coordinator.submit_part(
         cx,
         request.to,
         key,
@@ -126,8 +125,7 @@ fn ask(
 }
 
 /// Converts a single-transaction request to the batched format.
-// RENAME only_transaction to_batched_transaction
-fn only_transaction(body: AddPartitionsToTxnRequest) -> AddPartitionsToTxnTransaction {
+fn to_batched_transaction(body: AddPartitionsToTxnRequest) -> AddPartitionsToTxnTransaction {
     AddPartitionsToTxnTransaction {
         transactional_id: body.v3_and_below_transactional_id,
         producer_id: body.v3_and_below_producer_id,
@@ -137,8 +135,7 @@ fn only_transaction(body: AddPartitionsToTxnRequest) -> AddPartitionsToTxnTransa
     }
 }
 
-// RENAME asked_partitions requested_partitions
-fn asked_partitions(transaction: &AddPartitionsToTxnTransaction) -> Vec<TopicPartition> {
+fn requested_partitions(transaction: &AddPartitionsToTxnTransaction) -> Vec<TopicPartition> {
     let topics = transaction.topics.iter();
     let all = topics.flat_map(|AddPartitionsToTxnTopic { name, partitions }| {
         let topic = TopicName::trusted(name);
@@ -150,15 +147,13 @@ fn asked_partitions(transaction: &AddPartitionsToTxnTransaction) -> Vec<TopicPar
 
 /// Returns an error code for each partition if the transactional ID is empty or unauthorized, or if
 /// any partition is unknown or unauthorized. In that case no partition is added.
-// RENAME refused validation_errors
-fn refused(
+fn validation_errors(
     request: &Request<'_>,
     image: &Image,
     transaction: &AddPartitionsToTxnTransaction,
-    // RENAME asked requested
-    asked: &[TopicPartition],
+    requested: &[TopicPartition],
 ) -> Option<Vec<ErrorCode>> {
-    let all = |error| Some(vec![error; asked.len()]);
+    let all = |error| Some(vec![error; requested.len()]);
     let id = &*transaction.transactional_id;
     let topics = match request.version() {
         // The sending broker has already authorized its client.
@@ -177,7 +172,7 @@ fn refused(
     let find = |asked: &TopicPartition| {
         topics.with_partition(asked.topic.as_str(), asked.partition, Operation::Write)
     };
-    let found: Vec<_> = asked.iter().map(find).collect();
+    let found: Vec<_> = requested.iter().map(find).collect();
     if found.iter().all(Result::is_ok) {
         return None;
     }
@@ -191,9 +186,8 @@ fn refused(
 
 fn results_of(
     version: i16,
-    // RENAME asked requested
-    asked: &[TopicPartition],
-    answer: Answer,
+    requested: &[TopicPartition],
+    answer: CoordinatorResult,
 ) -> Vec<AddPartitionsToTxnTopicResult> {
     let codes = match outcome_of(answer) {
         Ok(granted) => {
@@ -201,26 +195,24 @@ fn results_of(
                 true => ErrorCode::TransactionAbortable.code(),
                 false => ErrorCode::None.code(),
             };
-            asked.iter().map(code).collect()
+            requested.iter().map(code).collect()
         }
-        Err(error) => vec![known_to(version, FENCED_VERSION, error); asked.len()],
+        Err(error) => vec![error_code_for_version(version, FENCED_VERSION, error); requested.len()],
     };
-    by_topic(asked, codes)
+    by_topic(requested, codes)
 }
 
 fn results_by_topic(
-    // RENAME asked requested
-    asked: &[TopicPartition],
+    requested: &[TopicPartition],
     codes: &[ErrorCode],
 ) -> Vec<AddPartitionsToTxnTopicResult> {
-    by_topic(asked, codes.iter().map(|code| code.code()).collect())
+    by_topic(requested, codes.iter().map(|code| code.code()).collect())
 }
 
 /// Groups the results by topic. The partitions of a topic are adjacent, as in the request.
-// RENAME asked requested
-fn by_topic(asked: &[TopicPartition], codes: Vec<i16>) -> Vec<AddPartitionsToTxnTopicResult> {
+fn by_topic(requested: &[TopicPartition], codes: Vec<i16>) -> Vec<AddPartitionsToTxnTopicResult> {
     let mut topics: Vec<AddPartitionsToTxnTopicResult> = Vec::new();
-    for (asked, partition_error_code) in asked.iter().zip(codes) {
+    for (asked, partition_error_code) in requested.iter().zip(codes) {
         let PartitionIndex(partition_index) = asked.partition;
         let result = AddPartitionsToTxnPartitionResult {
             partition_index,

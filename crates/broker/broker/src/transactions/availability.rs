@@ -13,8 +13,7 @@ use crate::api::request::Request;
 
 /// Returns the explanation for clients and the log. `without` is a broker that lacks transaction
 /// support.
-// RENAME refusal unavailable_message
-pub(crate) fn refusal(without: BrokerId) -> String {
+pub(crate) fn unavailable_message(without: BrokerId) -> String {
     format!(
         "transactions are off while broker {without} runs a release without them: upgrade it, or unregister it if it is gone"
     )
@@ -24,14 +23,13 @@ pub(crate) fn refusal(without: BrokerId) -> String {
 /// fatal.
 pub(crate) fn check(
     shared: &Shared,
-    // RENAME refused_transactions rejected_transactions
-    refused_transactions: &RefusedTransactions,
+    rejected_transactions: &RejectedTransactions,
     request: &Request<'_>,
     id: &str,
 ) -> Result<(), ErrorCode> {
     let image = shared.image.load();
     image.transaction_version().map(drop).map_err(|without| {
-        log_refused(refused_transactions, request, id, without);
+        log_rejection(rejected_transactions, request, id, without);
         ErrorCode::TransactionalIdAuthorizationFailed
     })
 }
@@ -45,8 +43,7 @@ const ID_CHARS_MAX: usize = 100;
 const SHOWS_MESSAGES_VERSION: i16 = 3;
 
 /// Returns a FindCoordinator error code that makes a client of this version fail immediately.
-// RENAME no_coordinator fatal_find_coordinator_error
-pub(crate) fn no_coordinator(version: i16) -> ErrorCode {
+pub(crate) fn fatal_find_coordinator_error(version: i16) -> ErrorCode {
     if version >= SHOWS_MESSAGES_VERSION {
         ErrorCode::UnsupportedVersion
     } else {
@@ -56,15 +53,13 @@ pub(crate) fn no_coordinator(version: i16) -> ErrorCode {
 
 /// The rejected transactional IDs that have been logged. Its mutex is a leaf lock.
 #[derive(Debug, Default)]
-// RENAME RefusedTransactions RejectedTransactions
-pub(crate) struct RefusedTransactions {
+pub(crate) struct RejectedTransactions {
     logged: Mutex<BTreeSet<String>>,
 }
 
 /// The log entry to write for a rejected ID.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME News LogEntry
-enum News {
+enum LogEntry {
     /// An ID that has not been logged before.
     Id(String),
     /// A new ID that reaches the limit, so no further IDs are logged.
@@ -72,34 +67,30 @@ enum News {
     None,
 }
 
-impl RefusedTransactions {
-    // RENAME note record
-    fn note(&self, id: &str) -> News {
+impl RejectedTransactions {
+    fn record(&self, id: &str) -> LogEntry {
         let id: String = id.chars().take(ID_CHARS_MAX).collect();
         let mut logged = locked(&self.logged);
         if logged.len() >= LOGGED_MAX || !logged.insert(id.clone()) {
-            News::None
+            LogEntry::None
         } else if logged.len() == LOGGED_MAX {
-            News::LastId(id)
+            LogEntry::LastId(id)
         } else {
-            News::Id(id)
+            LogEntry::Id(id)
         }
     }
 }
 
 /// Logs the first rejection of each transactional ID.
-// RENAME log_refused log_rejection
-fn log_refused(
-    // RENAME refused_transactions rejected_transactions
-    refused_transactions: &RefusedTransactions,
+fn log_rejection(
+    rejected_transactions: &RejectedTransactions,
     request: &Request<'_>,
     id: &str,
-    // RENAME without old_broker
-    without: BrokerId,
+    old_broker: BrokerId,
 ) {
-    let news = refused_transactions.note(id);
-    let is_last = matches!(news, News::LastId(_));
-    if let News::Id(id) | News::LastId(id) = news {
+    let news = rejected_transactions.record(id);
+    let is_last = matches!(news, LogEntry::LastId(_));
+    if let LogEntry::Id(id) | LogEntry::LastId(id) = news {
         let client = request.client_id.as_deref().unwrap_or_default();
         let host = &*request.from.host;
         tracing::warn!(
@@ -108,7 +99,7 @@ fn log_refused(
             host,
             api = request.to.api.name(),
             "rejected a transactional id: {}",
-            refusal(without)
+            unavailable_message(old_broker)
         );
     }
     if is_last {
@@ -122,16 +113,16 @@ mod tests {
 
     #[test]
     fn each_transactional_id_is_logged_once_up_to_limit() {
-        let refused = RefusedTransactions::default();
-        assert_eq!(refused.note("orders"), News::Id("orders".into()));
-        assert_eq!(refused.note("orders"), News::None);
+        let refused = RejectedTransactions::default();
+        assert_eq!(refused.record("orders"), LogEntry::Id("orders".into()));
+        assert_eq!(refused.record("orders"), LogEntry::None);
         let long = "x".repeat(30_000);
         let cut = "x".repeat(ID_CHARS_MAX);
-        assert_eq!(refused.note(&long), News::Id(cut));
+        assert_eq!(refused.record(&long), LogEntry::Id(cut));
         for n in 2..LOGGED_MAX - 1 {
-            assert_eq!(refused.note(&n.to_string()), News::Id(n.to_string()));
+            assert_eq!(refused.record(&n.to_string()), LogEntry::Id(n.to_string()));
         }
-        assert_eq!(refused.note("last"), News::LastId("last".into()));
-        assert_eq!(refused.note("one more"), News::None);
+        assert_eq!(refused.record("last"), LogEntry::LastId("last".into()));
+        assert_eq!(refused.record("one more"), LogEntry::None);
     }
 }

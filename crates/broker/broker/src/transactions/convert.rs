@@ -1,7 +1,7 @@
 //! Conversions and checks shared by the transaction API handlers.
 
 use protocol::ErrorCode;
-use transaction_core::{Granted, Producer, TransactionError};
+use transaction_core::{Producer, TransactionError, TransactionSuccess};
 use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName, TopicPartition};
 
 use crate::api::access::{Operation, Resource};
@@ -10,8 +10,8 @@ use crate::api::request::Request;
 use crate::coordinator::Unavailable;
 
 /// The result of a request to the transaction coordinator.
-// RENAME Answer CoordinatorResult
-pub(super) type Answer = Result<Result<Granted, TransactionError>, Unavailable>;
+pub(super) type CoordinatorResult =
+    Result<Result<TransactionSuccess, TransactionError>, Unavailable>;
 
 pub(super) fn producer(id: i64, epoch: i16) -> Producer {
     Producer {
@@ -39,15 +39,14 @@ pub(super) fn may_commit_offsets(
 }
 
 /// Flattens a coordinator's result and maps failures to error codes.
-pub(super) fn outcome_of(answer: Answer) -> Result<Granted, ErrorCode> {
+pub(super) fn outcome_of(answer: CoordinatorResult) -> Result<TransactionSuccess, ErrorCode> {
     let answer = answer.map_err(Unavailable::error_code)?;
     answer.map_err(error_map::transaction_error)
 }
 
 /// Returns the code for `error`, replacing PRODUCER_FENCED with INVALID_PRODUCER_EPOCH in versions
 /// below `since`.
-// RENAME known_to error_code_for_version
-pub(super) fn known_to(version: i16, since: i16, error: ErrorCode) -> i16 {
+pub(super) fn error_code_for_version(version: i16, since: i16, error: ErrorCode) -> i16 {
     match error {
         ErrorCode::ProducerFenced if version < since => ErrorCode::InvalidProducerEpoch.code(),
         error => error.code(),

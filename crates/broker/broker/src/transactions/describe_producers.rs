@@ -62,7 +62,7 @@ fn producers_of(
     let hosted = replicas
         .partitions
         .get(topic, index)
-        .ok_or_else(|| replicas.not_hosted(topic, index))?;
+        .ok_or_else(|| replicas.not_hosted_error(topic, index))?;
     // As in Kafka, followers respond too, so that tools can compare replicas.
     let mut hosted = hosted.lock();
     let producers = hosted

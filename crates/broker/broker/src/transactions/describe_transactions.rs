@@ -34,7 +34,7 @@ pub(crate) fn describe_transactions(
                 transaction_state: Text::from(UNFILTERED),
                 ..TransactionState::default()
             }),
-            false => see(txn_coordinator, filter, id),
+            false => describe_by_id(txn_coordinator, filter, id),
         };
         TransactionState {
             transactional_id: id.clone(),
@@ -51,8 +51,7 @@ pub(crate) fn describe_transactions(
 }
 
 /// Describes one transactional ID. `filter` is `None` for an unfiltered request.
-// RENAME see describe_by_id
-fn see(
+fn describe_by_id(
     txn_coordinator: &TransactionCoordinator,
     filter: Option<Access<'_>>,
     id: &str,
@@ -63,7 +62,7 @@ fn see(
     if id.is_empty() {
         return Err(ErrorCode::InvalidRequest);
     }
-    let seen = txn_coordinator.see(id, |transactions| {
+    let seen = txn_coordinator.read(id, |transactions| {
         let found = transactions.get(id);
         found.map(|transaction| describe(filter, transaction))
     });

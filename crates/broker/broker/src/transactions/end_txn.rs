@@ -8,15 +8,14 @@ use replicas::runtime::context::Context;
 use transaction_core::{EndTransaction, TransactionVersion};
 
 use super::TransactionCoordinator;
-use super::convert::{Answer, known_to, outcome_of, producer};
+use super::convert::{CoordinatorResult, error_code_for_version, outcome_of, producer};
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
 /// First version that supports PRODUCER_FENCED.
 const FENCED_VERSION: i16 = 2;
 /// First version that bumps the producer epoch after each transaction.
-// RENAME RISING_EPOCH_VERSION EPOCH_BUMP_VERSION
-const RISING_EPOCH_VERSION: i16 = 5;
+const EPOCH_BUMP_VERSION: i16 = 5;
 
 pub(crate) fn end_txn(
     txn_coordinator: &TransactionCoordinator,
@@ -42,11 +41,11 @@ pub(crate) fn end_txn(
         producer: producer(body.producer_id, body.producer_epoch),
         is_commit: body.committed,
         version: match version {
-            RISING_EPOCH_VERSION.. => TransactionVersion::RISING_EPOCH,
+            EPOCH_BUMP_VERSION.. => TransactionVersion::EPOCH_BUMP,
             _ => TransactionVersion::FIRST,
         },
     };
-    txn_coordinator.ask(
+    txn_coordinator.submit(
         cx,
         request.to,
         &body.transactional_id,
@@ -55,7 +54,7 @@ pub(crate) fn end_txn(
     )
 }
 
-fn response(version: i16, answer: Answer) -> EndTxnResponse {
+fn response(version: i16, answer: CoordinatorResult) -> EndTxnResponse {
     match outcome_of(answer) {
         Ok(granted) => EndTxnResponse {
             producer_id: granted.producer.id.0,
@@ -63,7 +62,7 @@ fn response(version: i16, answer: Answer) -> EndTxnResponse {
             ..EndTxnResponse::default()
         },
         Err(error) => EndTxnResponse {
-            error_code: known_to(version, FENCED_VERSION, error),
+            error_code: error_code_for_version(version, FENCED_VERSION, error),
             ..EndTxnResponse::default()
         },
     }

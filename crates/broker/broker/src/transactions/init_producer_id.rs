@@ -8,7 +8,7 @@ use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use transaction_core::{InitProducer, Producer};
 
-use super::availability::{self, RefusedTransactions};
+use super::availability::{self, RejectedTransactions};
 use super::convert::producer;
 use super::producer_ids::{InitProducerId, ProducerIdAllocator, failed};
 use crate::api::access::{Operation, Resource};
@@ -17,13 +17,12 @@ use crate::api::request::Request;
 pub(crate) fn init_producer_id(
     shared: &Shared,
     producer_ids: &ProducerIdAllocator,
-    // RENAME refused_transactions rejected_transactions
-    refused_transactions: &RefusedTransactions,
+    rejected_transactions: &RejectedTransactions,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: InitProducerIdRequest,
 ) -> Reply {
-    if let Err(error) = check(shared, request, &body) {
+    if let Err(error) = authorize(shared, request, &body) {
         return request.reply(&failed(error.code()));
     }
     let expected = producer(body.producer_id, body.producer_epoch);
@@ -33,7 +32,7 @@ pub(crate) fn init_producer_id(
         return request.reply(&failed(ErrorCode::InvalidRequest.code()));
     }
     if let Some(id) = id
-        && let Err(error) = availability::check(shared, refused_transactions, request, id)
+        && let Err(error) = availability::check(shared, rejected_transactions, request, id)
     {
         return request.reply(&failed(error.code()));
     }
@@ -51,8 +50,7 @@ pub(crate) fn init_producer_id(
 
 /// Authorizes the request against its transactional ID. Without one, the client needs WRITE on any
 /// topic or IDEMPOTENT_WRITE on the cluster.
-// RENAME check authorize
-fn check(
+fn authorize(
     shared: &Shared,
     request: &Request<'_>,
     body: &InitProducerIdRequest,
@@ -67,7 +65,7 @@ fn check(
     }
     let image = shared.image.load();
     let access = request.access(&image);
-    if access.may_with_any_topic(Operation::Write) {
+    if access.may_on_any_topic(Operation::Write) {
         return Ok(());
     }
     access.check(Operation::IdempotentWrite, Resource::CLUSTER)

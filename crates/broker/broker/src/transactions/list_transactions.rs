@@ -36,7 +36,7 @@ pub(crate) fn list_transactions(
         },
     };
     let passes = |id: &TransactionalId, transaction: &Transaction| {
-        passes(&body, transaction, cx.now.wall)
+        matches_filters(&body, transaction, cx.now.wall)
             && pattern
                 .as_ref()
                 .is_none_or(|pattern| pattern.is_match(id.as_str()))
@@ -50,7 +50,7 @@ pub(crate) fn list_transactions(
     };
     let mut transaction_states = Vec::new();
     let mut coverage = Vec::new();
-    let seen = txn_coordinator.see_each(|leadership, transactions| {
+    let seen = txn_coordinator.read_all_with_leadership(|leadership, transactions| {
         coverage.extend(is_unfiltered.then(|| unfiltered::coverage(leadership)));
         let wanted = transactions.iter();
         let wanted = wanted.filter(|(id, it)| passes(id, it) && may_see(id));
@@ -83,8 +83,11 @@ fn compile(pattern: &str) -> Option<Regex> {
     build(&format!("^(?:{pattern})$"))
 }
 
-// RENAME passes matches_filters
-fn passes(filter: &ListTransactionsRequest, transaction: &Transaction, now: Timestamp) -> bool {
+fn matches_filters(
+    filter: &ListTransactionsRequest,
+    transaction: &Transaction,
+    now: Timestamp,
+) -> bool {
     let states = &filter.state_filters;
     let producers = &filter.producer_id_filters;
     let mut names = states.iter();

@@ -11,7 +11,7 @@ use protocol::ErrorCode;
 use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
-use replicas::runtime::calls::{CallNumbers, Calls, LANE_MARKERS};
+use replicas::runtime::calls::{CallIds, Calls, LANE_MARKERS};
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use transaction_core::{Marker, MarkerOutcome, MarkerResult};
@@ -21,8 +21,7 @@ use super::TransactionCoordinator;
 use crate::coordinator::Leadership;
 
 /// A marker and the coordinator that is waiting for its result.
-// RENAME Sent PendingMarker
-type Sent = (Leadership, Marker);
+type PendingMarker = (Leadership, Marker);
 
 /// Sends WriteTxnMarkers requests for the transaction coordinators on this broker.
 pub(crate) struct MarkerSender {
@@ -35,7 +34,7 @@ impl MarkerSender {
     pub(crate) fn new(
         shared: &Arc<Shared>,
         txn_coordinator: &Arc<TransactionCoordinator>,
-        calls: &CallNumbers,
+        calls: &CallIds,
     ) -> Self {
         Self {
             shared: Arc::clone(shared),
@@ -46,13 +45,14 @@ impl MarkerSender {
 
     /// Sends the markers that the coordinators have queued.
     pub(crate) fn send(&self, cx: &mut Context<'_>) {
-        let mut markers: Vec<Sent> = Vec::new();
-        self.txn_coordinator.work(cx, |leadership, transactions| {
-            let ready = transactions.take_markers().into_iter();
-            markers.extend(ready.map(|marker| (leadership, marker)));
-        });
+        let mut markers: Vec<PendingMarker> = Vec::new();
+        self.txn_coordinator
+            .for_each_with_work(cx, |leadership, transactions| {
+                let ready = transactions.take_markers().into_iter();
+                markers.extend(ready.map(|marker| (leadership, marker)));
+            });
         let image = self.shared.image.load_full();
-        let mut by_leader: BTreeMap<BrokerId, Vec<Sent>> = BTreeMap::new();
+        let mut by_leader: BTreeMap<BrokerId, Vec<PendingMarker>> = BTreeMap::new();
         let mut known: Vec<(Leadership, MarkerResult)> = Vec::new();
         for (leadership, marker) in markers {
             let mut partitions: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
@@ -80,45 +80,42 @@ impl MarkerSender {
                     .push((leadership, marker));
             }
         }
-        self.tell(cx, known);
+        self.report_results(cx, known);
         for (leader, markers) in by_leader {
-            self.ask_leader(cx, &image, leader, markers);
+            self.send_to_leader(cx, &image, leader, markers);
         }
     }
 
-    // RENAME ask_leader send_to_leader
-    fn ask_leader(
+    fn send_to_leader(
         &self,
         cx: &mut Context<'_>,
         image: &Image,
         leader: BrokerId,
-        markers: Vec<Sent>,
+        markers: Vec<PendingMarker>,
     ) {
         let patience = self.shared.config.request_timeout;
         let target = self
             .shared
             .broker_target(image, leader, LANE_MARKERS, patience);
         let Some(target) = target else {
-            return self.on_answer(cx, markers, Err(CallError::Refused));
+            return self.on_response(cx, markers, Err(CallError::Refused));
         };
         let request = WriteTxnMarkersRequest {
             markers: markers.iter().map(wire_marker).collect(),
         };
         self.calls
-            .ask(cx, target, request, move |this, cx, answer| {
-                this.on_answer(cx, markers, answer);
+            .send(cx, target, request, move |this, cx, answer| {
+                this.on_response(cx, markers, answer);
             });
     }
 
-    // RENAME on_answer on_response
-    fn on_answer(
+    fn on_response(
         &self,
         cx: &mut Context<'_>,
-        markers: Vec<Sent>,
-        // RENAME answer call_result
-        answer: Result<WriteTxnMarkersResponse, CallError>,
+        markers: Vec<PendingMarker>,
+        call_result: Result<WriteTxnMarkersResponse, CallError>,
     ) {
-        let errors = answer.map(errors).unwrap_or_default();
+        let errors = call_result.map(errors).unwrap_or_default();
         let results = markers.into_iter().map(|(leadership, marker)| {
             let partitions = marker.partitions.iter();
             let outcomes = partitions.map(|partition| {
@@ -128,26 +125,25 @@ impl MarkerSender {
                 });
                 let outcome = match error {
                     Some(error) => outcome(&marker, partition, error.code),
-                    None => MarkerOutcome::Repeat,
+                    None => MarkerOutcome::Retry,
                 };
                 (partition.clone(), outcome)
             });
             let outcomes = outcomes.collect();
             (leadership, result(&marker, outcomes))
         });
-        self.tell(cx, results.collect());
+        self.report_results(cx, results.collect());
     }
 
     /// Reports marker results to their coordinators.
-    // RENAME tell report_results
-    fn tell(&self, cx: &mut Context<'_>, results: Vec<(Leadership, MarkerResult)>) {
+    fn report_results(&self, cx: &mut Context<'_>, results: Vec<(Leadership, MarkerResult)>) {
         let mut by_leadership: BTreeMap<Leadership, Vec<MarkerResult>> = BTreeMap::new();
         for (leadership, result) in results {
             by_leadership.entry(leadership).or_default().push(result);
         }
         for (leadership, results) in by_leadership {
             self.txn_coordinator
-                .act_under(cx, leadership, |transactions, step| {
+                .write_in_epoch(cx, leadership, |transactions, step| {
                     transactions.markers_written(&results, step);
                 });
         }
@@ -162,11 +158,11 @@ fn leader(image: &Image, partition: &TopicPartition) -> Result<BrokerId, MarkerO
     let found = found.ok_or(MarkerOutcome::Written)?;
     match found.has_leader() {
         true => Ok(found.leader),
-        false => Err(MarkerOutcome::Repeat),
+        false => Err(MarkerOutcome::Retry),
     }
 }
 
-fn wire_marker((leadership, marker): &Sent) -> WritableTxnMarker {
+fn wire_marker((leadership, marker): &PendingMarker) -> WritableTxnMarker {
     let mut topics: Vec<WritableTxnMarkerTopic> = Vec::new();
     for partition in &marker.partitions {
         match topics.last_mut() {
@@ -226,7 +222,7 @@ fn outcome(marker: &Marker, partition: &TopicPartition, error: i16) -> MarkerOut
             );
             MarkerOutcome::Written
         }
-        _ => MarkerOutcome::Repeat,
+        _ => MarkerOutcome::Retry,
     }
 }
 

@@ -21,7 +21,7 @@ pub(crate) mod write_txn_markers;
 
 use transaction_core::Transactions;
 
-use crate::coordinator::Kind;
+use crate::coordinator::CoordinatorRuntime;
 
 /// The transaction coordinators of all `__transaction_state` partitions that this broker leads.
-pub(crate) type TransactionCoordinator = Kind<Transactions>;
+pub(crate) type TransactionCoordinator = CoordinatorRuntime<Transactions>;

@@ -12,7 +12,7 @@ use protocol::messages::allocate_producer_ids::{
 };
 use protocol::messages::init_producer_id::InitProducerIdResponse;
 use replicas::locked;
-use replicas::runtime::calls::{CallNumbers, Calls};
+use replicas::runtime::calls::{CallIds, Calls};
 use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
 use replicas::runtime::shared::Shared;
@@ -21,7 +21,7 @@ use transaction_core::{InitProducer, Producer};
 use types::{BrokerEpoch, BrokerId, ProducerEpoch, ProducerId};
 
 use super::TransactionCoordinator;
-use super::convert::{known_to, outcome_of};
+use super::convert::{error_code_for_version, outcome_of};
 
 /// First version that supports PRODUCER_FENCED.
 const FENCED_VERSION: i16 = 4;
@@ -35,11 +35,9 @@ pub(crate) struct ProducerIds {
 #[derive(Debug, Default)]
 struct State {
     block: Range<i64>,
-    // RENAME asking request_in_flight
-    asking: bool,
+    request_in_flight: bool,
     /// Whether a coordinator found the block empty. Coordinators do not queue in `waiting`.
-    // RENAME missed needs_refill
-    missed: bool,
+    needs_refill: bool,
     waiting: VecDeque<InitProducerId>,
 }
 
@@ -54,20 +52,19 @@ impl ProducerIds {
     }
 
     /// Returns a handle from which a coordinator draws IDs.
-    pub(crate) fn source(self: Arc<Self>) -> Source {
-        Source(self)
+    pub(crate) fn source(self: Arc<Self>) -> ProducerIdSource {
+        ProducerIdSource(self)
     }
 }
 
 #[derive(Debug)]
-// RENAME Source ProducerIdSource
-pub(crate) struct Source(Arc<ProducerIds>);
+pub(crate) struct ProducerIdSource(Arc<ProducerIds>);
 
-impl transaction_core::ProducerIds for Source {
+impl transaction_core::ProducerIds for ProducerIdSource {
     fn next(&mut self) -> Option<ProducerId> {
         let next = self.0.next();
         if next.is_none() {
-            locked(&self.0.state).missed = true;
+            locked(&self.0.state).needs_refill = true;
         }
         next
     }
@@ -102,7 +99,7 @@ impl ProducerIdAllocator {
         shared: &Arc<Shared>,
         ids: &Arc<ProducerIds>,
         txn_coordinator: &Arc<TransactionCoordinator>,
-        calls: &CallNumbers,
+        calls: &CallIds,
     ) -> Self {
         Self {
             shared: Arc::clone(shared),
@@ -135,19 +132,19 @@ impl ProducerIdAllocator {
         let Some(init) = transactional else {
             let epoch = ProducerEpoch(0);
             return match self.ids.next() {
-                Some(id) => to.reply(&given(Producer { id, epoch })),
+                Some(id) => to.reply(&success_response(Producer { id, epoch })),
                 None => self.wait(cx, InitProducerId { to, transactional }),
             };
         };
         let key = init.id.clone();
-        self.txn_coordinator.ask(
+        self.txn_coordinator.submit(
             cx,
             to,
             key.as_str(),
             |transactions, ticket, step| transactions.init_producer(ticket, init, step),
             move |answer| match outcome_of(answer) {
-                Ok(granted) => given(granted.producer),
-                Err(error) => failed(known_to(to.version, FENCED_VERSION, error)),
+                Ok(granted) => success_response(granted.producer),
+                Err(error) => failed(error_code_for_version(to.version, FENCED_VERSION, error)),
             },
         )
     }
@@ -155,21 +152,20 @@ impl ProducerIdAllocator {
     /// Queues a request until the next block arrives.
     fn wait(&self, cx: &mut Context<'_>, request: InitProducerId) -> Reply {
         locked(&self.ids.state).waiting.push_back(request);
-        self.ask_for_block(cx);
+        self.request_block(cx);
         Reply::Later
     }
 
     /// Requests a new block if a coordinator has run out of IDs.
     pub(crate) fn refill(&self, cx: &mut Context<'_>) {
-        let missed = std::mem::take(&mut locked(&self.ids.state).missed);
+        let missed = std::mem::take(&mut locked(&self.ids.state).needs_refill);
         if missed && !self.ids.has_next() {
-            self.ask_for_block(cx);
+            self.request_block(cx);
         }
     }
 
-    // RENAME ask_for_block request_block
-    fn ask_for_block(&self, cx: &mut Context<'_>) {
-        if std::mem::replace(&mut locked(&self.ids.state).asking, true) {
+    fn request_block(&self, cx: &mut Context<'_>) {
+        if std::mem::replace(&mut locked(&self.ids.state).request_in_flight, true) {
             return;
         }
         let broker_epoch = self
@@ -182,9 +178,9 @@ impl ProducerIdAllocator {
             broker_id: self.shared.id.0,
             broker_epoch,
         };
-        let to = self.shared.controllers.update_request();
+        let to = self.shared.controllers.update_request_target();
         let controller = to.node;
-        self.calls.ask(cx, to, request, move |this, cx, answer| {
+        self.calls.send(cx, to, request, move |this, cx, answer| {
             this.on_block(cx, controller, answer);
         });
     }
@@ -193,16 +189,15 @@ impl ProducerIdAllocator {
         &self,
         cx: &mut Context<'_>,
         controller: BrokerId,
-        // RENAME answer call_result
-        answer: Result<AllocateProducerIdsResponse, CallError>,
+        call_result: Result<AllocateProducerIdsResponse, CallError>,
     ) {
-        let block = match answer {
+        let block = match call_result {
             Ok(response) if response.error_code == 0 => {
                 let len = i64::from(response.producer_id_len);
                 response.producer_id_start..response.producer_id_start.saturating_add(len)
             }
             _ => {
-                self.shared.controllers.not_active(controller, None);
+                self.shared.controllers.note_not_active(controller, None);
                 0..0
             }
         };
@@ -211,7 +206,7 @@ impl ProducerIdAllocator {
         let is_failed = block.is_empty();
         let waiting = {
             let mut state = locked(&self.ids.state);
-            state.asking = false;
+            state.request_in_flight = false;
             state.block = block;
             std::mem::take(&mut state.waiting)
         };
@@ -228,8 +223,7 @@ impl ProducerIdAllocator {
     }
 }
 
-// RENAME given success_response
-fn given(producer: Producer) -> InitProducerIdResponse {
+fn success_response(producer: Producer) -> InitProducerIdResponse {
     InitProducerIdResponse {
         producer_id: producer.id.0,
         producer_epoch: producer.epoch.0,

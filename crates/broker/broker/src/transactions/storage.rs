@@ -20,7 +20,7 @@ use transaction_core::{
 };
 use types::{PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName, TopicPartition};
 
-use crate::coordinator::{Storage, Stored};
+use crate::coordinator::{StorageConfig, StoredShard};
 
 /// Maximum time that a response waits for its record to be committed.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -37,12 +37,12 @@ pub(crate) fn new(config: &BrokerConfig, ids: Box<dyn ProducerIds>) -> Transacti
     Transactions::new(settings, ids)
 }
 
-impl Stored for Transactions {
+impl StoredShard for Transactions {
     const TOPIC: &'static str = TRANSACTION_STATE;
     const CONTENT: &'static str = "transactions";
 
-    fn storage(config: &BrokerConfig) -> Storage {
-        Storage {
+    fn storage(config: &BrokerConfig) -> StorageConfig {
+        StorageConfig {
             compression: Compression::None,
             read_bytes_max: config.transactions.load_buffer_bytes as usize,
             commit_timeout: COMMIT_TIMEOUT,
@@ -171,7 +171,7 @@ mod tests {
             partitions: [partition("a", 0), partition("a", 2), partition("b", 1)].into(),
             started: Timestamp(100),
             updated: Timestamp(200),
-            client_version: TransactionVersion::RISING_EPOCH,
+            client_version: TransactionVersion::EPOCH_BUMP,
         }
     }
 
@@ -181,7 +181,7 @@ mod tests {
             let record = TransactionRecord {
                 id: "t".into(),
                 value: value.map(Arc::new),
-                version: TransactionVersion::RISING_EPOCH,
+                version: TransactionVersion::EPOCH_BUMP,
             };
             let (key, value) = Transactions::encode(&record).expect("encodes");
             let read = Transactions::decode(key, value).expect("decodes");

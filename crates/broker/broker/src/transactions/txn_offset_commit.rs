@@ -5,7 +5,7 @@ use std::sync::Arc;
 use codec::Text;
 use coordinator_core::Producer;
 use environment::Reply;
-use group_core::{Answer, Commit, Generation, OffsetToCommit};
+use group_core::{Commit, Generation, GroupResponse, OffsetToCommit};
 use log_state::{FirstBatch, Verification};
 use metadata::Topic;
 use metadata::internal_topics::CONSUMER_OFFSETS;
@@ -21,7 +21,7 @@ use replicas::waiting::Slot;
 use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 
 use super::convert::may_commit_offsets;
-use super::verification::{ClientSupport, Question, Turn, Verifications};
+use super::verification::{ClientSupport, JobOutcome, VerificationRequest, Verifications};
 use crate::api::access::{Operation, Topics};
 use crate::api::error_map;
 use crate::api::request::Request;
@@ -50,10 +50,10 @@ pub(crate) fn txn_offset_commit(
     body: TxnOffsetCommitRequest,
 ) -> Reply {
     let version = request.version();
-    let mut response = places(&body);
+    let mut response = response_template(&body);
 
     if let Err(error) = may_commit_offsets(request, &body.transactional_id, &body.group_id) {
-        return request.reply(&all_refused(response, error));
+        return request.reply(&fail_all_partitions(response, error));
     }
     let image = shared.image.load();
     let (offsets, asked) = offsets_to_commit(request.topics(&image), version, &body, &mut response);
@@ -68,7 +68,7 @@ pub(crate) fn txn_offset_commit(
         retention_ms: None,
         offsets,
     };
-    let committing = Committing {
+    let committing = UnverifiedCommit {
         group_coordinator: Arc::clone(group_coordinator),
         to: request.to,
         transactional_id: body.transactional_id.clone(),
@@ -79,13 +79,13 @@ pub(crate) fn txn_offset_commit(
         },
         commit,
         response,
-        asked,
+        slots: asked,
     };
     if body.group_id.is_empty() {
-        return request.reply(&committing.refused(ErrorCode::InvalidGroupId));
+        return request.reply(&committing.error_response(ErrorCode::InvalidGroupId));
     }
     let (id, request) = (&body.transactional_id, request.to.id);
-    verifications.take_turn(cx, id, request, move |verifications, cx| {
+    verifications.run_or_queue(cx, id, request, move |verifications, cx| {
         committing.verify(verifications, cx)
     })
 }
@@ -101,7 +101,7 @@ fn offsets_to_commit(
     let mut offsets = Vec::new();
     let mut asked = Vec::new();
     for (at, topic) in body.topics.iter().enumerate() {
-        let known = known_topic(topics, version, topic);
+        let known = find_topic(topics, version, topic);
         for (partition_at, partition) in topic.partitions.iter().enumerate() {
             let index = PartitionIndex(partition.partition_index);
             let slot = Slot {
@@ -121,7 +121,7 @@ fn offsets_to_commit(
                         partition.committed_metadata.as_deref(),
                     ));
                 }
-                Err(error) => put(response, slot, error),
+                Err(error) => set_error(response, slot, error),
             }
         }
     }
@@ -129,8 +129,7 @@ fn offsets_to_commit(
 }
 
 /// A request that may have to wait for verification by the transaction coordinator.
-// RENAME Committing UnverifiedCommit
-struct Committing {
+struct UnverifiedCommit {
     group_coordinator: Arc<GroupCoordinator>,
     to: ReturnAddress,
     transactional_id: Text,
@@ -138,14 +137,13 @@ struct Committing {
     producer: Producer,
     commit: Commit,
     response: TxnOffsetCommitResponse,
-    // RENAME asked slots
-    asked: Vec<Slot>,
+    slots: Vec<Slot>,
 }
 
-impl Committing {
+impl UnverifiedCommit {
     /// Verifies that the group's offsets partition is in the transaction, as for any other
     /// transactional write, and then commits.
-    fn verify(self, verifications: &Verifications, cx: &mut Context<'_>) -> Turn {
+    fn verify(self, verifications: &Verifications, cx: &mut Context<'_>) -> JobOutcome {
         let support = match self.to.version {
             LEADER_ADDS_VERSION.. => ClientSupport::LeaderAdds,
             KNOWS_ABORTABLE_VERSION => ClientSupport::KnowsAbortable,
@@ -154,7 +152,7 @@ impl Committing {
         let has_epoch_for_each = support == ClientSupport::LeaderAdds;
         let image = verifications.shared.image.load();
         if !has_epoch_for_each && !verifications.is_enabled(&image) {
-            return Turn::Done(self.commit(cx, Verification::Off));
+            return JobOutcome::Done(self.commit(cx, Verification::Off));
         }
         let batch = FirstBatch {
             producer_id: self.producer.id,
@@ -167,17 +165,23 @@ impl Committing {
             verifications.replicas.partitions.get(topic.id, index)
         });
         let Some(hosted) = hosted else {
-            return Turn::Done(self.to.reply(&self.refused(ErrorCode::NotCoordinator)));
+            return JobOutcome::Done(
+                self.to
+                    .reply(&self.error_response(ErrorCode::NotCoordinator)),
+            );
         };
         let guard = match hosted.begin_verification(cx.now, &batch, has_epoch_for_each) {
             Ok(Some(guard)) => guard,
-            Ok(None) => return Turn::Done(self.commit(cx, Verification::NotAsked)),
+            Ok(None) => return JobOutcome::Done(self.commit(cx, Verification::NotRequested)),
             Err(_) => {
-                return Turn::Done(self.to.reply(&self.refused(ErrorCode::NotCoordinator)));
+                return JobOutcome::Done(
+                    self.to
+                        .reply(&self.error_response(ErrorCode::NotCoordinator)),
+                );
             }
         };
         let partition = (TopicName::trusted(CONSUMER_OFFSETS), hosted.name.partition);
-        let question = Question {
+        let question = VerificationRequest {
             transactional_id: self.transactional_id.clone(),
             producer_id: self.producer.id,
             producer_epoch: self.producer.epoch,
@@ -185,9 +189,9 @@ impl Committing {
             support,
         };
         let request = self.to.id;
-        verifications.ask(cx, question, request, move |_, cx, refused| {
+        verifications.verify(cx, question, request, move |_, cx, refused| {
             match refused.into_values().next() {
-                Some(error) => self.to.reply(&self.refused(for_producer(error))),
+                Some(error) => self.to.reply(&self.error_response(for_producer(error))),
                 None => self.commit(cx, Verification::Verified(guard)),
             }
         })
@@ -201,10 +205,10 @@ impl Committing {
             producer,
             commit,
             mut response,
-            asked,
+            slots: asked,
             ..
         } = self;
-        group_coordinator.ask_in_transaction(
+        group_coordinator.submit_transactional(
             cx,
             to,
             &group_id,
@@ -218,11 +222,10 @@ impl Committing {
     }
 
     /// Builds a response that fails all remaining partitions with `error`.
-    // RENAME refused error_response
-    fn refused(&self, error: ErrorCode) -> TxnOffsetCommitResponse {
+    fn error_response(&self, error: ErrorCode) -> TxnOffsetCommitResponse {
         let mut response = self.response.clone();
-        for place in &self.asked {
-            put(&mut response, *place, for_version(error, self.to.version));
+        for place in &self.slots {
+            set_error(&mut response, *place, for_version(error, self.to.version));
         }
         response
     }
@@ -247,23 +250,20 @@ fn for_version(error: ErrorCode, version: i16) -> ErrorCode {
 }
 
 /// Looks up and authorizes a topic by name or ID, depending on the version.
-// RENAME known_topic find_topic
-fn known_topic<'a>(
+fn find_topic<'a>(
     topics: Topics<'a>,
     version: i16,
-    // RENAME asked requested
-    asked: &TxnOffsetCommitRequestTopic,
+    requested: &TxnOffsetCommitRequestTopic,
 ) -> Result<&'a Topic, ErrorCode> {
     let known = match version {
-        TOPIC_ID_VERSION.. => topics.by_id(asked.topic_id, Operation::Read),
-        _ => topics.by_name(&asked.name, Operation::Read),
+        TOPIC_ID_VERSION.. => topics.by_id(requested.topic_id, Operation::Read),
+        _ => topics.by_name(&requested.name, Operation::Read),
     };
     known.map(|topic| &**topic)
 }
 
 /// Builds a response with an entry for every requested partition.
-// RENAME places response_template
-fn places(body: &TxnOffsetCommitRequest) -> TxnOffsetCommitResponse {
+fn response_template(body: &TxnOffsetCommitRequest) -> TxnOffsetCommitResponse {
     let topics = body.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter();
         let partitions = partitions.map(|partition| TxnOffsetCommitResponsePartition {
@@ -283,8 +283,10 @@ fn places(body: &TxnOffsetCommitRequest) -> TxnOffsetCommitResponse {
     }
 }
 
-// RENAME all_refused fail_all_partitions
-fn all_refused(mut response: TxnOffsetCommitResponse, error: ErrorCode) -> TxnOffsetCommitResponse {
+fn fail_all_partitions(
+    mut response: TxnOffsetCommitResponse,
+    error: ErrorCode,
+) -> TxnOffsetCommitResponse {
     let topics = response.topics.iter_mut();
     for place in topics.flat_map(|topic| &mut topic.partitions) {
         place.error_code = error.code();
@@ -292,8 +294,7 @@ fn all_refused(mut response: TxnOffsetCommitResponse, error: ErrorCode) -> TxnOf
     response
 }
 
-// RENAME put set_error
-fn put(response: &mut TxnOffsetCommitResponse, slot: Slot, error: ErrorCode) {
+fn set_error(response: &mut TxnOffsetCommitResponse, slot: Slot, error: ErrorCode) {
     let topic = response.topics.get_mut(slot.topic);
     if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(slot.partition)) {
         place.error_code = error.code();
@@ -303,26 +304,25 @@ fn put(response: &mut TxnOffsetCommitResponse, slot: Slot, error: ErrorCode) {
 fn complete(
     version: i16,
     response: &mut TxnOffsetCommitResponse,
-    // RENAME asked requested
-    asked: &[Slot],
-    answer: Result<Answer, Unavailable>,
+    requested: &[Slot],
+    answer: Result<GroupResponse, Unavailable>,
 ) {
     let outcome = outcome_of(answer, |answer| match answer {
-        Answer::Commit(outcome) => Some(outcome),
+        GroupResponse::Commit(outcome) => Some(outcome),
         _ => None,
     });
     match outcome {
         Ok(outcomes) => {
-            for (place, outcome) in asked.iter().zip(&outcomes) {
+            for (place, outcome) in requested.iter().zip(&outcomes) {
                 let error = outcome
                     .error
                     .map_or(ErrorCode::None, error_map::group_error);
-                put(response, *place, error);
+                set_error(response, *place, error);
             }
         }
         Err(error) => {
-            for place in asked {
-                put(response, *place, for_version(error, version));
+            for place in requested {
+                set_error(response, *place, for_version(error, version));
             }
         }
     }

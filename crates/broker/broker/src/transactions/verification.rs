@@ -17,9 +17,9 @@ use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnTopic,
     AddPartitionsToTxnTransaction,
 };
-use replicas::runtime::calls::{CallNumbers, Calls, LANE_TRANSACTIONS, Target};
+use replicas::runtime::calls::{CallIds, Calls, LANE_TRANSACTIONS, Target};
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::Due;
+use replicas::runtime::deadlines::TimerEvent;
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
 use replicas::{Replicas, locked};
@@ -29,8 +29,7 @@ use crate::api::access::Topics;
 use crate::coordinator::partition_of;
 
 /// The setting that enables verification for producers that add partitions themselves.
-// RENAME IS_ENABLED VERIFICATION_ENABLE_KEY
-const IS_ENABLED: &str = "transaction.partition.verification.enable";
+const VERIFICATION_ENABLE_KEY: &str = "transaction.partition.verification.enable";
 
 /// The transaction protocol that a client supports, derived from its request version.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -46,8 +45,7 @@ pub(crate) enum ClientSupport {
 
 /// A request to the transaction coordinator to verify or add partitions.
 #[derive(Clone, Debug)]
-// RENAME Question VerificationRequest
-pub(crate) struct Question {
+pub(crate) struct VerificationRequest {
     pub(crate) transactional_id: Text,
     pub(crate) producer_id: ProducerId,
     pub(crate) producer_epoch: ProducerEpoch,
@@ -57,23 +55,20 @@ pub(crate) struct Question {
 }
 
 /// The result of running a queued request.
-// RENAME Turn JobOutcome
-pub(crate) enum Turn {
+pub(crate) enum JobOutcome {
     /// The request needs no further verification and has this reply.
     Done(Reply),
     /// A verification is in flight, and its callback will produce the reply.
-    // RENAME Asking Verifying
-    Asking,
+    Verifying,
 }
 
 /// The partitions that failed verification, with their errors.
-// RENAME Refused RejectedPartitions
-pub(crate) type Refused = BTreeMap<(TopicName, PartitionIndex), ErrorCode>;
+pub(crate) type RejectedPartitions = BTreeMap<(TopicName, PartitionIndex), ErrorCode>;
 
 /// A request that runs when no verification is in flight for its transactional ID.
-type Job = Box<dyn FnOnce(&Verifications, &mut Context<'_>) -> Turn + Send>;
-// RENAME Then VerificationCallback
-type Then = Box<dyn FnOnce(&Verifications, &mut Context<'_>, Refused) -> Reply + Send>;
+type Job = Box<dyn FnOnce(&Verifications, &mut Context<'_>) -> JobOutcome + Send>;
+type VerificationCallback =
+    Box<dyn FnOnce(&Verifications, &mut Context<'_>, RejectedPartitions) -> Reply + Send>;
 
 /// Verifications in flight, and the requests that wait for them. A waiting request resumes with a
 /// reference to this struct, through which it reaches the replicas.
@@ -82,36 +77,29 @@ pub(crate) struct Verifications {
     pub(crate) replicas: Arc<Replicas>,
     pub(crate) calls: Calls<Self>,
     /// A leaf lock.
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<Queues>,
 }
 
 #[derive(Default)]
-// RENAME Waiting Queues
-struct Waiting {
+struct Queues {
     /// Queued requests in arrival order, for each transactional ID with a verification in flight.
-    // RENAME turns by_transactional_id
-    turns: BTreeMap<Text, VecDeque<(RequestId, Job)>>,
+    by_transactional_id: BTreeMap<Text, VecDeque<(RequestId, Job)>>,
     /// Verifications that are waiting for their retry backoff.
-    // RENAME again retries
-    again: BTreeMap<u64, Asked>,
+    retries: BTreeMap<u64, PendingVerification>,
     last_number: u64,
 }
 
 /// A verification in flight, with its callback.
-// RENAME Asked PendingVerification
-struct Asked {
-    // RENAME question verification
-    question: Question,
+struct PendingVerification {
+    verification: VerificationRequest,
     request: RequestId,
     /// Deadline for retrying while the previous transaction is still completing.
-    // RENAME until retry_deadline
-    until: Instant,
-    // RENAME then callback
-    then: Then,
+    retry_deadline: Instant,
+    callback: VerificationCallback,
 }
 
 impl Verifications {
-    pub(crate) fn new(shared: &Arc<Shared>, replicas: &Arc<Replicas>, calls: &CallNumbers) -> Self {
+    pub(crate) fn new(shared: &Arc<Shared>, replicas: &Arc<Replicas>, calls: &CallIds) -> Self {
         Self {
             shared: Arc::clone(shared),
             replicas: Arc::clone(replicas),
@@ -121,97 +109,99 @@ impl Verifications {
     }
 
     /// Runs `job` now, or queues it if a verification is in flight for the transactional ID.
-    // RENAME take_turn run_or_queue
-    pub(crate) fn take_turn(
+    pub(crate) fn run_or_queue(
         &self,
         cx: &mut Context<'_>,
         transactional_id: &Text,
         request: RequestId,
-        job: impl FnOnce(&Verifications, &mut Context<'_>) -> Turn + Send + 'static,
+        job: impl FnOnce(&Verifications, &mut Context<'_>) -> JobOutcome + Send + 'static,
     ) -> Reply {
-        if let Some(waiting) = locked(&self.waiting).turns.get_mut(transactional_id) {
+        if let Some(waiting) = locked(&self.waiting)
+            .by_transactional_id
+            .get_mut(transactional_id)
+        {
             waiting.push_back((request, Box::new(job)));
             return Reply::Later;
         }
         match job(self, cx) {
-            Turn::Done(reply) => reply,
-            Turn::Asking => Reply::Later,
+            JobOutcome::Done(reply) => reply,
+            JobOutcome::Verifying => Reply::Later,
         }
     }
 
     /// Starts a verification. `then` builds the reply to `request` from its result.
-    // RENAME ask verify
-    pub(crate) fn ask(
+    pub(crate) fn verify(
         &self,
         cx: &mut Context<'_>,
-        // RENAME question verification
-        question: Question,
+        verification: VerificationRequest,
         request: RequestId,
-        then: impl FnOnce(&Verifications, &mut Context<'_>, Refused) -> Reply + Send + 'static,
-    ) -> Turn {
-        let Some(coordinator) = coordinator_of(&self.shared, &question.transactional_id) else {
-            let refused = all(&question, ErrorCode::CoordinatorNotAvailable);
-            return Turn::Done(then(self, cx, refused));
+        then: impl FnOnce(&Verifications, &mut Context<'_>, RejectedPartitions) -> Reply
+        + Send
+        + 'static,
+    ) -> JobOutcome {
+        let Some(coordinator) = coordinator_of(&self.shared, &verification.transactional_id) else {
+            let refused = reject_all(&verification, ErrorCode::CoordinatorNotAvailable);
+            return JobOutcome::Done(then(self, cx, refused));
         };
-        let id = question.transactional_id.detached();
-        locked(&self.waiting).turns.entry(id).or_default();
+        let id = verification.transactional_id.detached();
+        locked(&self.waiting)
+            .by_transactional_id
+            .entry(id)
+            .or_default();
         let config = &self.shared.config;
         let longest = config.transactions.add_partitions_retry_backoff_max;
         let patience = longest.min(config.request_timeout);
-        let asked = Asked {
-            question,
+        let asked = PendingVerification {
+            verification,
             request,
-            until: cx.now.instant + patience,
-            then: Box::new(then),
+            retry_deadline: cx.now.instant + patience,
+            callback: Box::new(then),
         };
         self.send(cx, coordinator, asked);
-        Turn::Asking
+        JobOutcome::Verifying
     }
 
-    // RENAME asked requested
-    fn send(&self, cx: &mut Context<'_>, coordinator: Target, asked: Asked) {
-        let body = request(&asked.question);
+    fn send(&self, cx: &mut Context<'_>, coordinator: Target, requested: PendingVerification) {
+        let body = build_request(&requested.verification);
         self.calls
-            .ask(cx, coordinator, body, move |this, cx, answer| {
-                let refused = refused(&asked.question, answer);
+            .send(cx, coordinator, body, move |this, cx, answer| {
+                let refused = rejected_partitions(&requested.verification, answer);
                 let is_ending = refused
                     .values()
                     .any(|error| *error == ErrorCode::ConcurrentTransactions);
-                let may_wait = asked.question.support == ClientSupport::LeaderAdds;
-                if is_ending && may_wait && cx.now.instant < asked.until {
-                    this.ask_later(cx, asked);
+                let may_wait = requested.verification.support == ClientSupport::LeaderAdds;
+                if is_ending && may_wait && cx.now.instant < requested.retry_deadline {
+                    this.schedule_retry(cx, requested);
                 } else {
-                    this.finish(cx, asked, refused);
+                    this.finish(cx, requested, refused);
                 }
             });
     }
 
-    // RENAME ask_later schedule_retry
-    // RENAME asked requested
-    fn ask_later(&self, cx: &mut Context<'_>, asked: Asked) {
+    fn schedule_retry(&self, cx: &mut Context<'_>, requested: PendingVerification) {
         let number = {
             let mut waiting = locked(&self.waiting);
             waiting.last_number += 1;
             let number = waiting.last_number;
-            waiting.again.insert(number, asked);
+            waiting.retries.insert(number, requested);
             number
         };
-        let due = Due::Verification(number);
+        let due = TimerEvent::Verification(number);
         let transactions = &self.shared.config.transactions;
         let at = cx.now.instant + transactions.add_partitions_retry_backoff;
-        self.shared.deadlines.enter(at, due, cx.out);
+        self.shared.deadlines.schedule(at, due, cx.out);
     }
 
     /// Retries a verification after its backoff.
     pub(crate) fn resume(&self, cx: &mut Context<'_>, number: u64) {
-        let asked = locked(&self.waiting).again.remove(&number);
+        let asked = locked(&self.waiting).retries.remove(&number);
         let Some(asked) = asked else {
             return;
         };
-        match coordinator_of(&self.shared, &asked.question.transactional_id) {
+        match coordinator_of(&self.shared, &asked.verification.transactional_id) {
             Some(coordinator) => self.send(cx, coordinator, asked),
             None => {
-                let refused = all(&asked.question, ErrorCode::CoordinatorNotAvailable);
+                let refused = reject_all(&asked.verification, ErrorCode::CoordinatorNotAvailable);
                 self.finish(cx, asked, refused);
             }
         }
@@ -219,26 +209,28 @@ impl Verifications {
 
     /// Completes the verified request, and then runs the queued ones until one starts another
     /// verification.
-    // RENAME refused rejected
-    // RENAME asked requested
-    fn finish(&self, cx: &mut Context<'_>, asked: Asked, refused: Refused) {
-        let id = asked.question.transactional_id.clone();
-        let reply = (asked.then)(self, cx, refused);
-        answer(cx, asked.request, reply);
-        while let Some((request, job)) = self.next_turn(&id) {
+    fn finish(
+        &self,
+        cx: &mut Context<'_>,
+        requested: PendingVerification,
+        rejected: RejectedPartitions,
+    ) {
+        let id = requested.verification.transactional_id.clone();
+        let reply = (requested.callback)(self, cx, rejected);
+        send_reply(cx, requested.request, reply);
+        while let Some((request, job)) = self.next_job(&id) {
             match job(self, cx) {
-                Turn::Done(reply) => answer(cx, request, reply),
-                Turn::Asking => return,
+                JobOutcome::Done(reply) => send_reply(cx, request, reply),
+                JobOutcome::Verifying => return,
             }
         }
     }
 
-    // RENAME next_turn next_job
-    fn next_turn(&self, id: &Text) -> Option<(RequestId, Job)> {
+    fn next_job(&self, id: &Text) -> Option<(RequestId, Job)> {
         let mut waiting = locked(&self.waiting);
-        let next = waiting.turns.get_mut(id)?.pop_front();
+        let next = waiting.by_transactional_id.get_mut(id)?.pop_front();
         if next.is_none() {
-            waiting.turns.remove(id);
+            waiting.by_transactional_id.remove(id);
         }
         next
     }
@@ -246,7 +238,7 @@ impl Verifications {
     /// Returns whether producers that add partitions themselves are verified.
     pub(crate) fn is_enabled(&self, image: &Image) -> bool {
         let shared = &self.shared;
-        match shared.dynamic_settings(image)(IS_ENABLED) {
+        match shared.dynamic_settings(image)(VERIFICATION_ENABLE_KEY) {
             Some(value) => value.eq_ignore_ascii_case("true"),
             None => shared.config.transactions.partition_verification_enable,
         }
@@ -281,18 +273,15 @@ pub(crate) fn disconnect_former_coordinators(delta: &Delta, out: &mut Vec<Output
     }
 }
 
-// RENAME answer send_reply
-fn answer(cx: &mut Context<'_>, request: RequestId, reply: Reply) {
+fn send_reply(cx: &mut Context<'_>, request: RequestId, reply: Reply) {
     if !matches!(reply, Reply::Later) {
         cx.out.push(Output::Reply(request, reply));
     }
 }
 
-// RENAME request build_request
-// RENAME question verification
-fn request(question: &Question) -> AddPartitionsToTxnRequest {
+fn build_request(verification: &VerificationRequest) -> AddPartitionsToTxnRequest {
     let mut topics: BTreeMap<&TopicName, Vec<i32>> = BTreeMap::new();
-    for (topic, partition) in &question.partitions {
+    for (topic, partition) in &verification.partitions {
         topics.entry(topic).or_default().push(partition.0);
     }
     let topics = topics.into_iter();
@@ -302,55 +291,52 @@ fn request(question: &Question) -> AddPartitionsToTxnRequest {
     });
     AddPartitionsToTxnRequest {
         transactions: vec![AddPartitionsToTxnTransaction {
-            transactional_id: question.transactional_id.clone(),
-            producer_id: question.producer_id.0,
-            producer_epoch: question.producer_epoch.0,
-            verify_only: question.support != ClientSupport::LeaderAdds,
+            transactional_id: verification.transactional_id.clone(),
+            producer_id: verification.producer_id.0,
+            producer_epoch: verification.producer_epoch.0,
+            verify_only: verification.support != ClientSupport::LeaderAdds,
             topics: topics.collect(),
         }],
         ..AddPartitionsToTxnRequest::default()
     }
 }
 
-// RENAME all reject_all
-// RENAME question verification
-fn all(question: &Question, error: ErrorCode) -> Refused {
-    let partitions = question.partitions.iter().cloned();
+fn reject_all(verification: &VerificationRequest, error: ErrorCode) -> RejectedPartitions {
+    let partitions = verification.partitions.iter().cloned();
     partitions.map(|partition| (partition, error)).collect()
 }
 
 /// Extracts the rejected partitions from the coordinator's response, with errors that producers
 /// understand.
-// RENAME refused rejected_partitions
-// RENAME question verification
-// RENAME answer call_result
-fn refused(question: &Question, answer: Result<AddPartitionsToTxnResponse, CallError>) -> Refused {
-    let response = match answer {
+fn rejected_partitions(
+    verification: &VerificationRequest,
+    call_result: Result<AddPartitionsToTxnResponse, CallError>,
+) -> RejectedPartitions {
+    let response = match call_result {
         Ok(response) if response.error_code == 0 => response,
         Ok(response) if response.error_code == ErrorCode::ClusterAuthorizationFailed.code() => {
-            return all(question, ErrorCode::InvalidTxnState);
+            return reject_all(verification, ErrorCode::InvalidTxnState);
         }
-        Ok(response) => return all(question, known(response.error_code)),
-        Err(_) => return all(question, ErrorCode::NetworkException),
+        Ok(response) => return reject_all(verification, parse_error_code(response.error_code)),
+        Err(_) => return reject_all(verification, ErrorCode::NetworkException),
     };
     // A partition that is missing from the response counts as unverified.
-    let mut refused = all(question, ErrorCode::NetworkException);
+    let mut refused = reject_all(verification, ErrorCode::NetworkException);
     let results = response.results_by_transaction.iter();
     for topic in results.flat_map(|result| &result.topic_results) {
         let name = TopicName::trusted(&topic.name);
         for partition in &topic.results_by_partition {
             let key = (name.clone(), PartitionIndex(partition.partition_index));
-            match known(partition.partition_error_code) {
+            match parse_error_code(partition.partition_error_code) {
                 ErrorCode::None => refused.remove(&key),
-                error => refused.insert(key, for_producer(error, question.support)),
+                error => refused.insert(key, for_producer(error, verification.support)),
             };
         }
     }
     refused
 }
 
-// RENAME known parse_error_code
-fn known(code: i16) -> ErrorCode {
+fn parse_error_code(code: i16) -> ErrorCode {
     ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError)
 }
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 
 use coordinator_core::{Producer, TransactionEnd};
 use environment::{Output, Reply};
-use group_core::Answer;
+use group_core::GroupResponse;
 use metadata::Image;
 use metadata::internal_topics::CONSUMER_OFFSETS;
 use protocol::ErrorCode;
@@ -14,12 +14,12 @@ use replica_core::AckOutcome;
 use replicas::Replicas;
 use replicas::partitions::{HostedPartition, Marker};
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::Due;
+use replicas::runtime::deadlines::TimerEvent;
 use replicas::runtime::shared::{ImageView, Shared};
-use replicas::waiting::{Markers, PendingMarkers, Slot, Waiter};
+use replicas::waiting::{MarkerResults, PendingMarkers, Slot, Waiter};
 use types::{PartitionIndex, ProducerEpoch, ProducerId};
 
-use crate::api::access::{Operation, Resource, own_topic};
+use crate::api::access::{Operation, Resource, topic_without_acl_check};
 use crate::api::error_map;
 use crate::api::parts::PartitionResult;
 use crate::api::request::Request;
@@ -44,12 +44,12 @@ pub(crate) fn write_txn_markers(
     if !access.may(Operation::Alter, Resource::CLUSTER)
         && let Err(error) = access.check(Operation::ClusterAction, Resource::CLUSTER)
     {
-        return request.reply(&Markers::refused(body, error).into_response());
+        return request.reply(&MarkerResults::rejected(body, error).into_response());
     }
-    let markers = Markers::new(body.clone());
+    let markers = MarkerResults::new(body.clone());
     let pending = PendingMarkers::new(request.to, &request.from.listener, markers);
     let pending = Arc::new(pending);
-    let writing = Writing {
+    let writing = MarkerWriter {
         replicas,
         group_coordinator,
         request,
@@ -67,35 +67,33 @@ pub(crate) fn write_txn_markers(
                 };
                 partition += 1;
                 let result = writing.write(cx, &marker, &topic.name, PartitionIndex(index), slot);
-                pending.note(slot, result.response, result.is_waiting);
+                pending.record_result(slot, result.response, result.is_waiting);
             }
         }
     }
-    match pending.filled() {
+    match pending.finish_handling() {
         Some(markers) => request.reply(&markers.into_response()),
         None => {
-            let due = Due::Markers(Arc::downgrade(&pending));
+            let due = TimerEvent::Markers(Arc::downgrade(&pending));
             let at = cx.now.instant + shared.config.request_timeout;
-            shared.deadlines.enter(at, due, cx.out);
+            shared.deadlines.schedule(at, due, cx.out);
             Reply::Later
         }
     }
 }
 
-// RENAME asked requested
-fn marker(asked: &WritableTxnMarker) -> Marker {
+fn marker(requested: &WritableTxnMarker) -> Marker {
     Marker {
-        producer_id: ProducerId(asked.producer_id),
-        producer_epoch: ProducerEpoch(asked.producer_epoch),
-        new_epoch: asked.transaction_version >= NEW_EPOCH_VERSION,
-        coordinator_epoch: asked.coordinator_epoch,
-        committed: asked.transaction_result,
+        producer_id: ProducerId(requested.producer_id),
+        producer_epoch: ProducerEpoch(requested.producer_epoch),
+        new_epoch: requested.transaction_version >= NEW_EPOCH_VERSION,
+        coordinator_epoch: requested.coordinator_epoch,
+        committed: requested.transaction_result,
     }
 }
 
 /// The state shared by all markers of a request.
-// RENAME Writing MarkerWriter
-struct Writing<'a> {
+struct MarkerWriter<'a> {
     replicas: &'a Replicas,
     group_coordinator: &'a GroupCoordinator,
     request: &'a Request<'a>,
@@ -103,7 +101,7 @@ struct Writing<'a> {
     pending: &'a Arc<PendingMarkers>,
 }
 
-impl Writing<'_> {
+impl MarkerWriter<'_> {
     /// Writes one marker. The result is provisional if the marker still has to be committed.
     fn write(
         &self,
@@ -116,13 +114,13 @@ impl Writing<'_> {
         if marker.producer_id < ProducerId(0) || marker.producer_epoch < ProducerEpoch(0) {
             return PartitionResult::complete(ErrorCode::InvalidRequest);
         }
-        let known = own_topic(self.image, topic);
+        let known = topic_without_acl_check(self.image, topic);
         let hosted = known.and_then(|known| self.replicas.partitions.get(known.id, index));
         let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition);
         match hosted {
             Err(error) => PartitionResult::complete(error),
             Ok(_) if topic == CONSUMER_OFFSETS => {
-                self.end_for_groups(cx, marker, index, slot);
+                self.write_via_group_coordinator(cx, marker, index, slot);
                 PartitionResult::waiting(ErrorCode::None)
             }
             Ok(hosted) => self.append(cx, marker, &hosted, slot),
@@ -164,8 +162,7 @@ impl Writing<'_> {
 
     /// Writes a marker to `__consumer_offsets` through the group coordinator, which must apply or
     /// discard the transaction's pending offsets.
-    // RENAME end_for_groups write_via_group_coordinator
-    fn end_for_groups(
+    fn write_via_group_coordinator(
         &self,
         cx: &mut Context<'_>,
         marker: &Marker,
@@ -184,19 +181,19 @@ impl Writing<'_> {
         self.pending.open(slot);
         let pending = Arc::clone(self.pending);
         let to = self.request.to;
-        let reply = self.group_coordinator.ask_partition(
+        let reply = self.group_coordinator.submit_to_partition(
             cx,
             to,
             index,
             |groups, ticket, step| groups.end_transaction(ticket, end, step),
             move |answer| {
                 let outcome = outcome_of(answer, |answer| match answer {
-                    Answer::EndTransaction(outcome) => Some(outcome),
+                    GroupResponse::EndTransaction(outcome) => Some(outcome),
                     _ => None,
                 });
                 let error = outcome.err().map_or(ErrorCode::None, for_coordinator);
-                let markers = pending.settle(slot, |place| *place = error);
-                markers.map(Markers::into_response)
+                let markers = pending.complete(slot, |place| *place = error);
+                markers.map(MarkerResults::into_response)
             },
         );
         debug_assert!(
@@ -226,7 +223,7 @@ pub(crate) fn settle(
     out: &mut Vec<Output>,
 ) {
     let (error, _) = error_map::ack_outcome(&partition.name, outcome);
-    let answer = pending.settle(slot, |place| *place = error);
+    let answer = pending.complete(slot, |place| *place = error);
     if let Some(markers) = answer {
         pending.to.send(&markers.into_response(), out);
     }

@@ -89,8 +89,7 @@ pub(crate) struct Group {
     pub(crate) pending_syncs: BTreeSet<MemberId>,
     /// Subscribed topics, or `None` if this is not a consumer group or a subscription cannot be
     /// parsed.
-    // RENAME subscribed subscribed_topics
-    pub(crate) subscribed: Option<BTreeSet<TopicName>>,
+    pub(crate) subscribed_topics: Option<BTreeSet<TopicName>>,
     /// Whether a member joined during the current slice of the initial rebalance delay.
     pub(crate) new_member_added: bool,
     pub(crate) join_wait: Option<JoinWait>,
@@ -99,8 +98,7 @@ pub(crate) struct Group {
     pub(crate) is_durable: bool,
     awaiting_join_count: usize,
     /// Number of members that support each protocol.
-    // RENAME supported protocol_counts
-    supported: BTreeMap<Arc<str>, usize>,
+    protocol_counts: BTreeMap<Arc<str>, usize>,
 }
 
 impl Group {
@@ -118,13 +116,13 @@ impl Group {
             static_members: BTreeMap::new(),
             pending_joins: BTreeMap::new(),
             pending_syncs: BTreeSet::new(),
-            subscribed: None,
+            subscribed_topics: None,
             new_member_added: false,
             join_wait: None,
             sync_deadline: None,
             is_durable: false,
             awaiting_join_count: 0,
-            supported: BTreeMap::new(),
+            protocol_counts: BTreeMap::new(),
         }
     }
 
@@ -175,13 +173,12 @@ impl Group {
             .leader
             .filter(|leader| group.members.contains_key(leader));
         group.leader = leader.or_else(|| group.members.keys().next().cloned());
-        group.subscribed = group.read_subscriptions();
+        group.subscribed_topics = group.read_subscriptions();
         group.is_durable = true;
         group
     }
 
-    // RENAME enter transition_to
-    pub(crate) fn enter(&mut self, state: GroupState, now: Timestamp) {
+    pub(crate) fn transition_to(&mut self, state: GroupState, now: Timestamp) {
         let allowed = match state {
             GroupState::Empty | GroupState::CompletingRebalance => {
                 self.state == GroupState::PreparingRebalance
@@ -311,16 +308,19 @@ impl Group {
 
     fn add_protocols(&mut self, protocols: &[JoinProtocol]) {
         for protocol in protocols {
-            *self.supported.entry(protocol.name.clone()).or_default() += 1;
+            *self
+                .protocol_counts
+                .entry(protocol.name.clone())
+                .or_default() += 1;
         }
     }
 
     fn remove_protocols(&mut self, protocols: &[JoinProtocol]) {
         for protocol in protocols {
-            if let Some(count) = self.supported.get_mut(&protocol.name) {
+            if let Some(count) = self.protocol_counts.get_mut(&protocol.name) {
                 *count -= 1;
                 if *count == 0 {
-                    self.supported.remove(&protocol.name);
+                    self.protocol_counts.remove(&protocol.name);
                 }
             }
         }
@@ -336,7 +336,7 @@ impl Group {
             return !protocol_type.is_empty() && !protocols.is_empty();
         }
         let all = |protocol: &JoinProtocol| {
-            self.supported
+            self.protocol_counts
                 .get(&protocol.name)
                 .copied()
                 .unwrap_or_default()
@@ -365,7 +365,7 @@ impl Group {
     /// Selects the protocol with the most votes among those that all members support.
     pub(crate) fn select_protocol(&self) -> Option<Arc<str>> {
         let common = self
-            .supported
+            .protocol_counts
             .iter()
             .filter(|(_, count)| **count == self.members.len());
         let candidates: BTreeSet<&Arc<str>> = common.map(|(name, _)| name).collect();
@@ -411,7 +411,7 @@ impl Group {
         self.pending_syncs.clear();
         if self.members.is_empty() {
             self.protocol = None;
-            self.enter(GroupState::Empty, now);
+            self.transition_to(GroupState::Empty, now);
         } else {
             self.protocol = self.select_protocol();
             assert!(
@@ -419,13 +419,13 @@ impl Group {
                 "group {}: members have no common protocol",
                 self.id
             );
-            self.enter(GroupState::CompletingRebalance, now);
+            self.transition_to(GroupState::CompletingRebalance, now);
         }
-        self.subscribed = self.read_subscriptions();
+        self.subscribed_topics = self.read_subscriptions();
     }
 
     fn read_subscriptions(&self) -> Option<BTreeSet<TopicName>> {
-        if !self.is_of_consumers() {
+        if !self.is_consumer_group() {
             return None;
         }
         let mut topics = BTreeSet::new();
@@ -438,17 +438,16 @@ impl Group {
         Some(topics)
     }
 
-    // RENAME is_of_consumers is_consumer_group
-    pub(crate) fn is_of_consumers(&self) -> bool {
+    pub(crate) fn is_consumer_group(&self) -> bool {
         self.protocol_type.as_deref() == Some(CONSUMER_PROTOCOL_TYPE)
     }
 
     /// Returns whether a member may be consuming the topic. If a consumer's subscription cannot be
     /// parsed, every topic counts as subscribed.
     pub(crate) fn is_subscribed(&self, topic: &TopicName) -> bool {
-        self.subscribed
+        self.subscribed_topics
             .as_ref()
-            .map_or_else(|| self.is_of_consumers(), |topics| topics.contains(topic))
+            .map_or_else(|| self.is_consumer_group(), |topics| topics.contains(topic))
     }
 
     /// Checks that the member exists and that its instance ID has not been fenced.

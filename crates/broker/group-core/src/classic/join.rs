@@ -7,7 +7,7 @@ use super::GroupStep;
 use super::member::{Member, Replacement, Session, distinct_protocols};
 use super::timers::Timer;
 use crate::settings::milliseconds;
-use crate::{Answer, GroupError, GroupState, InstanceId, Join, Joined, MemberId};
+use crate::{GroupError, GroupResponse, GroupState, InstanceId, Join, JoinSuccess, MemberId};
 
 impl GroupStep<'_, '_> {
     pub(crate) fn join(&mut self, ticket: Ticket, mut request: Join) {
@@ -33,21 +33,21 @@ impl GroupStep<'_, '_> {
             None
         };
         if let Some(error) = refusal {
-            self.refuse_join(ticket, request.member, error);
+            self.reject_join(ticket, request.member, error);
             if matches!(error, GroupError::GroupFull { .. }) {
                 self.complete_join_phase_if_all_joined();
             }
         } else if unknown {
             self.join_without_id(ticket, request);
         } else if self.group.pending_joins.contains_key(&request.member) {
-            self.join_promised(ticket, request);
+            self.join_pending_member(ticket, request);
         } else {
             match self
                 .group
                 .check_member(&request.member, request.instance.as_ref())
             {
-                Ok(()) => self.join_again(ticket, request),
-                Err(error) => self.refuse_join(ticket, request.member, error),
+                Ok(()) => self.rejoin(ticket, request),
+                Err(error) => self.reject_join(ticket, request.member, error),
             }
         }
     }
@@ -71,7 +71,7 @@ impl GroupStep<'_, '_> {
                 deadline,
                 Timer::Session(self.group.id.clone(), member.clone()),
             );
-            self.refuse_join(ticket, member, GroupError::MemberIdRequired);
+            self.reject_join(ticket, member, GroupError::MemberIdRequired);
         } else {
             self.add_member(ticket, request, member);
         }
@@ -79,10 +79,9 @@ impl GroupStep<'_, '_> {
 
     /// Adds a member that returns with the ID it was given (KIP-394). Only dynamic members get an
     /// ID this way, so a request with an instance ID is rejected.
-    // RENAME join_promised join_pending_member
-    fn join_promised(&mut self, ticket: Ticket, request: Join) {
+    fn join_pending_member(&mut self, ticket: Ticket, request: Join) {
         if request.instance.is_some() {
-            self.refuse_join(ticket, request.member, GroupError::UnknownMember);
+            self.reject_join(ticket, request.member, GroupError::UnknownMember);
         } else {
             let member = request.member.clone();
             self.add_member(ticket, request, member);
@@ -120,8 +119,7 @@ impl GroupStep<'_, '_> {
         self.rebalance_or_complete_join();
     }
 
-    // RENAME join_again rejoin
-    fn join_again(&mut self, ticket: Ticket, request: Join) {
+    fn rejoin(&mut self, ticket: Ticket, request: Join) {
         let Some(member) = self.group.members.get(&request.member) else {
             return;
         };
@@ -131,18 +129,18 @@ impl GroupStep<'_, '_> {
             GroupState::PreparingRebalance => self.update_member(ticket, request),
             // The previous JoinGroup response may have been lost, so send it again.
             GroupState::CompletingRebalance if unchanged => {
-                self.answer_joined(ticket, &request.member)
+                self.send_join_response(ticket, &request.member)
             }
             // Only followers skip the rebalance: a leader rejoins to reassign topics that have
             // changed.
             GroupState::Stable if unchanged && !is_leader => {
-                self.answer_joined(ticket, &request.member)
+                self.send_join_response(ticket, &request.member)
             }
             GroupState::CompletingRebalance | GroupState::Stable => {
                 self.update_member(ticket, request)
             }
             GroupState::Empty | GroupState::Dead => {
-                self.refuse_join(ticket, request.member, GroupError::UnknownMember);
+                self.reject_join(ticket, request.member, GroupError::UnknownMember);
             }
         }
     }
@@ -162,14 +160,13 @@ impl GroupStep<'_, '_> {
     fn park_join(&mut self, member: &MemberId, ticket: Ticket) {
         if let Some(displaced) = self.group.set_awaiting_join(member, Some(ticket)) {
             // The client has retried and no longer waits for the earlier response.
-            self.refuse_join(displaced, member.clone(), GroupError::RebalanceInProgress);
+            self.reject_join(displaced, member.clone(), GroupError::RebalanceInProgress);
         }
     }
 
     /// Sends a JoinGroup response for the current generation. Only the leader's lists the members.
-    // RENAME answer_joined send_join_response
-    pub(crate) fn answer_joined(&mut self, ticket: Ticket, member: &MemberId) {
-        let joined = Joined {
+    pub(crate) fn send_join_response(&mut self, ticket: Ticket, member: &MemberId) {
+        let joined = JoinSuccess {
             generation: self.group.generation,
             protocol_type: self.group.protocol_type.clone(),
             protocol: self.group.protocol.clone(),
@@ -182,7 +179,8 @@ impl GroupStep<'_, '_> {
                 Vec::new()
             },
         };
-        self.step.answer_now(ticket, Answer::Join(Ok(joined)));
+        self.step
+            .respond_now(ticket, GroupResponse::Join(Ok(joined)));
     }
 
     /// Replaces a restarted static member's ID. This causes no rebalance if the group is stable and
@@ -239,8 +237,7 @@ impl GroupStep<'_, '_> {
     }
 
     /// Completes the JoinGroup request of a static member whose new ID is committed.
-    // RENAME replaced complete_replacement
-    pub(super) fn replaced(&mut self, id: &MemberId) {
+    pub(super) fn complete_replacement(&mut self, id: &MemberId) {
         let replacement = self.take_replacement(id);
         let Some(replacement) = replacement.filter(|_| self.group.state == GroupState::Stable)
         else {
@@ -256,7 +253,7 @@ impl GroupStep<'_, '_> {
         } else {
             replacement.leader
         };
-        let joined = Joined {
+        let joined = JoinSuccess {
             generation: self.group.generation,
             protocol_type: self.group.protocol_type.clone(),
             protocol: self.group.protocol.clone(),
@@ -270,17 +267,16 @@ impl GroupStep<'_, '_> {
             },
         };
         self.step
-            .answer_now(replacement.ticket, Answer::Join(Ok(joined)));
+            .respond_now(replacement.ticket, GroupResponse::Join(Ok(joined)));
     }
 
     /// Restores a static member's old ID after the new one could not be committed.
-    // RENAME not_replaced revert_replacement
-    pub(super) fn not_replaced(&mut self, id: &MemberId, error: GroupError) {
+    pub(super) fn revert_replacement(&mut self, id: &MemberId, error: GroupError) {
         let Some(replacement) = self.take_replacement(id) else {
             return;
         };
         self.group.set_awaiting_join(id, None);
-        self.refuse_join(replacement.ticket, MemberId::default(), error);
+        self.reject_join(replacement.ticket, MemberId::default(), error);
         let member = self.group.members.get(id);
         if let Some(instance) = member.and_then(|member| member.instance.clone()) {
             self.group.rename_static(&instance, id, &replacement.old);

@@ -76,8 +76,7 @@ impl Member {
 
     /// Returns whether a pending request keeps the session alive in place of heartbeats. This does
     /// not apply to new members, which could otherwise wait forever for a dead client.
-    // RENAME is_alive_by_waiting is_kept_alive_by_request
-    pub(crate) fn is_alive_by_waiting(&self) -> bool {
+    pub(crate) fn is_kept_alive_by_request(&self) -> bool {
         !self.is_new && (self.awaiting_join.is_some() || self.awaiting_sync.is_some())
     }
 

@@ -11,11 +11,13 @@ mod timers;
 
 use coordinator_core::{Step, Ticket};
 
-use crate::{Answer, GroupError, GroupMetadata, GroupSettings, Groups, JoinRefused, MemberId};
+use crate::{
+    GroupError, GroupMetadata, GroupResponse, GroupSettings, Groups, JoinFailure, MemberId,
+};
 
 pub(crate) use group::Group;
 pub use group::GroupState;
-pub(crate) use sync::nobody_left;
+pub(crate) use sync::unknown_group_outcomes;
 pub(crate) use timers::{Timer, Timers};
 
 /// Mutable access to one group and the shared state that an operation on it needs.
@@ -28,35 +30,34 @@ pub(crate) struct GroupStep<'a, 'b> {
 
 impl GroupStep<'_, '_> {
     /// Handles a committed group record, which holds new assignments or a static member's new ID.
-    // RENAME committed on_committed
-    pub(crate) fn committed(&mut self, generation: &GroupMetadata) {
-        self.assigned(generation);
+    pub(crate) fn on_committed(&mut self, generation: &GroupMetadata) {
+        self.on_assignment_committed(generation);
         for member in &generation.members {
-            self.replaced(&member.member);
+            self.complete_replacement(&member.member);
         }
     }
 
     /// Handles a group record that could not be committed.
-    // RENAME not_committed on_write_failed
-    pub(crate) fn not_committed(&mut self, generation: &GroupMetadata, error: GroupError) {
-        self.not_assigned(generation.generation, error);
+    pub(crate) fn on_write_failed(&mut self, generation: &GroupMetadata, error: GroupError) {
+        self.on_assignment_failed(generation.generation, error);
         for member in &generation.members {
-            self.not_replaced(&member.member, error);
+            self.revert_replacement(&member.member, error);
         }
     }
 
-    // RENAME refuse_join reject_join
-    fn refuse_join(&mut self, ticket: Ticket, member: MemberId, error: GroupError) {
-        refuse_join(self.step, ticket, member, error);
+    fn reject_join(&mut self, ticket: Ticket, member: MemberId, error: GroupError) {
+        reject_join(self.step, ticket, member, error);
     }
 }
 
-// RENAME refuse_join reject_join
-pub(crate) fn refuse_join(
+pub(crate) fn reject_join(
     step: &mut Step<'_, Groups>,
     ticket: Ticket,
     member: MemberId,
     error: GroupError,
 ) {
-    step.answer_now(ticket, Answer::Join(Err(JoinRefused { member, error })));
+    step.respond_now(
+        ticket,
+        GroupResponse::Join(Err(JoinFailure { member, error })),
+    );
 }

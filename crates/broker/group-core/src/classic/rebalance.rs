@@ -10,7 +10,7 @@ use types::Instant;
 use super::GroupStep;
 use super::group::{InitialWait, JoinWait};
 use super::timers::Timer;
-use crate::{Answer, GroupError, GroupState, MemberId};
+use crate::{GroupError, GroupResponse, GroupState, MemberId};
 
 impl GroupStep<'_, '_> {
     /// Starts a rebalance after a membership change, or completes the current join phase if
@@ -33,7 +33,7 @@ impl GroupStep<'_, '_> {
         let is_initial = self.group.state == GroupState::Empty;
         self.group.is_initial_rebalance = is_initial;
         self.group
-            .enter(GroupState::PreparingRebalance, self.step.now.wall);
+            .transition_to(GroupState::PreparingRebalance, self.step.now.wall);
         if is_initial {
             let slice = self.settings.initial_rebalance_delay;
             let remaining = self.group.rebalance_timeout().saturating_sub(slice);
@@ -106,7 +106,7 @@ impl GroupStep<'_, '_> {
         let members: Vec<MemberId> = self.group.members.keys().cloned().collect();
         for member in &members {
             if let Some(ticket) = self.group.set_awaiting_join(member, None) {
-                self.answer_joined(ticket, member);
+                self.send_join_response(ticket, member);
             }
             if let Some(member) = self.group.members.get_mut(member) {
                 member.is_new = false;
@@ -122,19 +122,18 @@ impl GroupStep<'_, '_> {
             Timer::Session(_, member) => self.on_session_timer(at, &member),
             Timer::Join(_) => {
                 if self.group.join_wait.is_some_and(|wait| wait.until == at) {
-                    self.on_join_wait_over();
+                    self.on_join_timeout();
                 }
             }
             Timer::Sync(_) => {
                 if self.group.sync_deadline == Some(at) {
-                    self.on_sync_wait_over();
+                    self.on_sync_timeout();
                 }
             }
         }
     }
 
-    // RENAME on_join_wait_over on_join_timeout
-    fn on_join_wait_over(&mut self) {
+    fn on_join_timeout(&mut self) {
         let initial = self.group.join_wait.take().and_then(|wait| wait.initial);
         let Some(InitialWait { slice, remaining }) = initial else {
             return self.complete_join();
@@ -156,8 +155,7 @@ impl GroupStep<'_, '_> {
     }
 
     /// Removes members that have not sent SyncGroup in time and starts a rebalance.
-    // RENAME on_sync_wait_over on_sync_timeout
-    fn on_sync_wait_over(&mut self) {
+    fn on_sync_timeout(&mut self) {
         self.group.sync_deadline = None;
         let completing = matches!(
             self.group.state,
@@ -189,7 +187,7 @@ impl GroupStep<'_, '_> {
             member.session.queued = deadline;
             self.timers
                 .add(deadline, Timer::Session(self.group.id.clone(), id.clone()));
-        } else if member.is_alive_by_waiting() {
+        } else if member.is_kept_alive_by_request() {
             // No timer is needed: completing the pending request restarts the session.
             member.session.queued = Instant::NEVER;
         } else {
@@ -241,7 +239,7 @@ impl GroupStep<'_, '_> {
             } else {
                 id.clone()
             };
-            self.refuse_join(ticket, member, error);
+            self.reject_join(ticket, member, error);
         }
         if let Some(ticket) = self
             .group
@@ -249,7 +247,8 @@ impl GroupStep<'_, '_> {
             .get_mut(id)
             .and_then(|member| member.awaiting_sync.take())
         {
-            self.step.answer_now(ticket, Answer::Sync(Err(error)));
+            self.step
+                .respond_now(ticket, GroupResponse::Sync(Err(error)));
         }
     }
 
@@ -260,8 +259,7 @@ impl GroupStep<'_, '_> {
     }
 
     /// Fails the pending requests of all members.
-    // RENAME fail_everybody fail_all_members
-    pub(crate) fn fail_everybody(&mut self, error: GroupError) {
+    pub(crate) fn fail_all_members(&mut self, error: GroupError) {
         let members: Vec<MemberId> = self.group.members.keys().cloned().collect();
         for member in &members {
             self.fail_member(member, error);

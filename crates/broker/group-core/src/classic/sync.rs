@@ -7,25 +7,27 @@ use coordinator_core::Ticket;
 
 use super::GroupStep;
 use crate::{
-    Answer, Generation, GroupError, GroupMetadata, GroupState, Heartbeat, Leave, LeaveOutcome,
-    LeavingMember, MemberId, Sync, SyncedMember,
+    Generation, GroupError, GroupMetadata, GroupResponse, GroupState, Heartbeat, Leave,
+    LeaveOutcome, LeavingMember, MemberId, Sync, SyncedMember,
 };
 
 impl GroupStep<'_, '_> {
     pub(crate) fn sync(&mut self, ticket: Ticket, request: Sync) {
         if let Err(error) = self.check_sync(&request) {
-            return self.step.answer_now(ticket, Answer::Sync(Err(error)));
+            return self
+                .step
+                .respond_now(ticket, GroupResponse::Sync(Err(error)));
         }
         match self.group.state {
             GroupState::CompletingRebalance => {
-                self.note_sync(&request.member);
+                self.remove_pending_sync(&request.member);
                 let member = self.group.members.get_mut(&request.member);
                 if let Some(displaced) =
                     member.and_then(|member| member.awaiting_sync.replace(ticket))
                 {
-                    self.step.answer_now(
+                    self.step.respond_now(
                         displaced,
-                        Answer::Sync(Err(GroupError::RebalanceInProgress)),
+                        GroupResponse::Sync(Err(GroupError::RebalanceInProgress)),
                     );
                 }
                 if self.group.is_leader(&request.member) {
@@ -33,12 +35,14 @@ impl GroupStep<'_, '_> {
                 }
             }
             GroupState::Stable => {
-                self.note_sync(&request.member);
-                self.answer_synced(ticket, &request.member);
+                self.remove_pending_sync(&request.member);
+                self.send_sync_response(ticket, &request.member);
             }
             GroupState::PreparingRebalance | GroupState::Empty | GroupState::Dead => {
-                self.step
-                    .answer_now(ticket, Answer::Sync(Err(GroupError::RebalanceInProgress)));
+                self.step.respond_now(
+                    ticket,
+                    GroupResponse::Sync(Err(GroupError::RebalanceInProgress)),
+                );
             }
         }
     }
@@ -59,8 +63,7 @@ impl GroupStep<'_, '_> {
         Ok(())
     }
 
-    // RENAME note_sync remove_pending_sync
-    fn note_sync(&mut self, member: &MemberId) {
+    fn remove_pending_sync(&mut self, member: &MemberId) {
         self.group.pending_syncs.remove(member);
         if self.group.pending_syncs.is_empty() {
             self.cancel_sync_wait();
@@ -78,12 +81,12 @@ impl GroupStep<'_, '_> {
     }
 
     /// Distributes a committed assignment, unless another rebalance has started since.
-    // RENAME assigned on_assignment_committed
-    pub(super) fn assigned(&mut self, committed: &GroupMetadata) {
+    pub(super) fn on_assignment_committed(&mut self, committed: &GroupMetadata) {
         if !self.awaits_assignment(committed.generation) {
             return;
         }
-        self.group.enter(GroupState::Stable, self.step.now.wall);
+        self.group
+            .transition_to(GroupState::Stable, self.step.now.wall);
         for assigned in &committed.members {
             if let Some(member) = self.group.members.get_mut(&assigned.member) {
                 member.assignment = assigned.assignment.clone();
@@ -97,15 +100,14 @@ impl GroupStep<'_, '_> {
                 .get_mut(member)
                 .and_then(|member| member.awaiting_sync.take());
             if let Some(ticket) = waiting {
-                self.answer_synced(ticket, member);
+                self.send_sync_response(ticket, member);
                 self.restart_session(member);
             }
         }
     }
 
     /// Starts a new rebalance after the assignment could not be committed.
-    // RENAME not_assigned on_assignment_failed
-    pub(super) fn not_assigned(&mut self, generation: Generation, error: GroupError) {
+    pub(super) fn on_assignment_failed(&mut self, generation: Generation, error: GroupError) {
         if self.awaits_assignment(generation) {
             self.fail_assignments(error);
             self.prepare_rebalance();
@@ -130,14 +132,14 @@ impl GroupStep<'_, '_> {
             };
             member.assignment = Bytes::new();
             if let Some(ticket) = member.awaiting_sync.take() {
-                self.step.answer_now(ticket, Answer::Sync(Err(error)));
+                self.step
+                    .respond_now(ticket, GroupResponse::Sync(Err(error)));
                 self.restart_session(id);
             }
         }
     }
 
-    // RENAME answer_synced send_sync_response
-    fn answer_synced(&mut self, ticket: Ticket, member: &MemberId) {
+    fn send_sync_response(&mut self, ticket: Ticket, member: &MemberId) {
         let assignment = self
             .group
             .members
@@ -149,7 +151,8 @@ impl GroupStep<'_, '_> {
             protocol: self.group.protocol.clone(),
             assignment,
         };
-        self.step.answer_now(ticket, Answer::Sync(Ok(synced)));
+        self.step
+            .respond_now(ticket, GroupResponse::Sync(Ok(synced)));
     }
 
     pub(crate) fn heartbeat(&mut self, request: &Heartbeat) -> Result<(), GroupError> {
@@ -197,8 +200,7 @@ impl GroupStep<'_, '_> {
 }
 
 /// Returns the LeaveGroup results for a group that does not exist.
-// RENAME nobody_left unknown_group_outcomes
-pub(crate) fn nobody_left(request: &Leave) -> Vec<LeaveOutcome> {
+pub(crate) fn unknown_group_outcomes(request: &Leave) -> Vec<LeaveOutcome> {
     let outcomes = request.members.iter().map(|leaving| LeaveOutcome {
         member: leaving.member.clone(),
         instance: leaving.instance.clone(),

@@ -12,7 +12,7 @@
 use coordinator_core::Step;
 use types::Timestamp;
 
-use super::{Offsets, Slot, tombstone};
+use super::{OffsetEntry, Offsets, tombstone};
 use crate::classic::Group;
 use crate::records::append_in_batches;
 use crate::{CommittedOffset, GroupId, GroupRecord, GroupSettings, GroupState, Groups};
@@ -23,7 +23,8 @@ impl Groups {
         let mut records = Vec::new();
         let mut emptied: Vec<GroupId> = Vec::new();
         for group in self.groups.values() {
-            let all = expired(group, &self.offsets, &self.settings, now, &mut records);
+            let all =
+                collect_expired_offsets(group, &self.offsets, &self.settings, now, &mut records);
             let is_gone = all
                 && group.state == GroupState::Empty
                 && group.is_durable
@@ -36,7 +37,7 @@ impl Groups {
         let mut ends = Vec::with_capacity(emptied.len());
         for group in emptied {
             if let Some(found) = self.groups.get_mut(&group) {
-                found.enter(GroupState::Dead, now);
+                found.transition_to(GroupState::Dead, now);
             }
             ends.push(GroupRecord::Group { group, value: None });
         }
@@ -45,15 +46,14 @@ impl Groups {
 }
 
 /// Adds tombstones for a group's expired offsets to `records`. Returns `true` if no offsets remain.
-// RENAME expired collect_expired_offsets
-fn expired(
+fn collect_expired_offsets(
     group: &Group,
     offsets: &Offsets,
     settings: &GroupSettings,
     now: Timestamp,
     records: &mut Vec<GroupRecord>,
 ) -> bool {
-    let Some(topics) = offsets.of(&group.id) else {
+    let Some(topics) = offsets.of_group(&group.id) else {
         return true;
     };
     let had_members = group.protocol_type.is_some();
@@ -62,7 +62,7 @@ fn expired(
         .filter(|_| had_members && group.state == GroupState::Empty);
     let may_expire = match group.state {
         GroupState::Empty => true,
-        GroupState::Stable => group.subscribed.is_some(),
+        GroupState::Stable => group.subscribed_topics.is_some(),
         GroupState::PreparingRebalance | GroupState::CompletingRebalance | GroupState::Dead => {
             false
         }
@@ -82,7 +82,7 @@ fn expired(
     for (topic, slots) in topics {
         let subscribed = group.is_subscribed(topic);
         for (partition, slot) in slots {
-            let Slot {
+            let OffsetEntry {
                 committed: Some(offset),
                 writes_pending: 0,
                 transactions: 0,

@@ -15,13 +15,11 @@ use transactions::Transactions;
 /// Offset state of one group and partition. It exists while there is a committed offset, an open
 /// transaction or a pending write.
 #[derive(Default, Debug)]
-// RENAME Slot OffsetEntry
-pub(crate) struct Slot {
+pub(crate) struct OffsetEntry {
     /// The offset that readers see.
     pub(crate) committed: Option<CommittedOffset>,
     /// Sequence number of the record that set `committed`, counted from the start of replay.
-    // RENAME place sequence
-    place: u64,
+    sequence: u64,
     /// Number of writes that are appended but not yet committed.
     pub(crate) writes_pending: u32,
     /// Number of open transactions with an offset for this partition.
@@ -37,7 +35,7 @@ pub(crate) enum RecordOrigin {
     PendingWrite,
 }
 
-pub(crate) type GroupOffsets = BTreeMap<TopicName, BTreeMap<PartitionIndex, Slot>>;
+pub(crate) type GroupOffsets = BTreeMap<TopicName, BTreeMap<PartitionIndex, OffsetEntry>>;
 
 /// The offset store. Only committed records change offsets; pending writes are merely counted.
 #[derive(Default, Debug)]
@@ -45,13 +43,11 @@ pub(crate) struct Offsets {
     groups: BTreeMap<GroupId, GroupOffsets>,
     transactions: Transactions,
     /// Sequence number of the last replayed record.
-    // RENAME last_place last_sequence
-    last_place: u64,
+    last_sequence: u64,
 }
 
 impl Offsets {
-    // RENAME of of_group
-    pub(crate) fn of(&self, group: &GroupId) -> Option<&GroupOffsets> {
+    pub(crate) fn of_group(&self, group: &GroupId) -> Option<&GroupOffsets> {
         self.groups.get(group)
     }
 
@@ -60,21 +56,19 @@ impl Offsets {
     }
 
     /// Returns whether the partition has an offset or a pending write.
-    // RENAME has contains
-    pub(crate) fn has(
+    pub(crate) fn contains(
         &self,
         group: &GroupId,
         topic: &TopicName,
         partition: PartitionIndex,
     ) -> bool {
-        self.of(group)
+        self.of_group(group)
             .and_then(|topics| topics.get(topic))
             .is_some_and(|slots| slots.contains_key(&partition))
     }
 
     /// Counts newly appended records as pending writes.
-    // RENAME begin mark_pending
-    pub(crate) fn begin(&mut self, records: &[GroupRecord]) {
+    pub(crate) fn mark_pending(&mut self, records: &[GroupRecord]) {
         for record in records {
             let GroupRecord::Offset {
                 group,
@@ -89,20 +83,24 @@ impl Offsets {
         }
     }
 
-    fn slot(&mut self, group: &GroupId, topic: &TopicName, partition: PartitionIndex) -> &mut Slot {
+    fn slot(
+        &mut self,
+        group: &GroupId,
+        topic: &TopicName,
+        partition: PartitionIndex,
+    ) -> &mut OffsetEntry {
         let topics = self.groups.entry(group.clone()).or_default();
         let slots = topics.entry(topic.clone()).or_default();
         slots.entry(partition).or_default()
     }
 
     /// Removes the entry, and then its topic and group, if they are empty.
-    // RENAME tidy remove_if_empty
-    fn tidy(&mut self, group: &GroupId, topic: &TopicName, partition: PartitionIndex) {
+    fn remove_if_empty(&mut self, group: &GroupId, topic: &TopicName, partition: PartitionIndex) {
         let Some(topics) = self.groups.get_mut(group) else {
             return;
         };
         if let Some(slots) = topics.get_mut(topic) {
-            if slots.get(&partition).is_some_and(Slot::is_empty) {
+            if slots.get(&partition).is_some_and(OffsetEntry::is_empty) {
                 slots.remove(&partition);
             }
             if slots.is_empty() {
@@ -125,19 +123,19 @@ impl Offsets {
         else {
             return;
         };
-        if value.is_none() && !self.has(group, topic, *partition) {
+        if value.is_none() && !self.contains(group, topic, *partition) {
             return;
         }
         if value.is_none() {
-            self.cancel(group, topic, *partition);
+            self.discard_transactional(group, topic, *partition);
         }
-        self.last_place += 1;
-        let place = self.last_place;
+        self.last_sequence += 1;
+        let place = self.last_sequence;
         let slot = self.slot(group, topic, *partition);
         slot.committed.clone_from(value);
-        slot.place = place;
+        slot.sequence = place;
         slot.writes_pending -= u32::from(origin == RecordOrigin::PendingWrite);
-        self.tidy(group, topic, *partition);
+        self.remove_if_empty(group, topic, *partition);
     }
 
     /// Returns a group's committed offsets. With `require_stable`, offsets that an open transaction
@@ -148,8 +146,8 @@ impl Offsets {
         topics: Option<&[TopicToFetch]>,
         require_stable: bool,
     ) -> Vec<FetchedTopic> {
-        let known = self.of(group);
-        let is_unstable = |slot: &Slot| require_stable && slot.transactions > 0;
+        let known = self.of_group(group);
+        let is_unstable = |slot: &OffsetEntry| require_stable && slot.transactions > 0;
         let Some(topics) = topics else {
             let all = known
                 .into_iter()
@@ -194,7 +192,7 @@ impl Offsets {
     }
 }
 
-impl Slot {
+impl OffsetEntry {
     fn is_empty(&self) -> bool {
         self.committed.is_none() && self.writes_pending == 0 && self.transactions == 0
     }

@@ -7,11 +7,11 @@ use types::{Timestamp, TopicName};
 
 use super::tombstone;
 use crate::classic::Group;
-use crate::groups::answer_after_records;
+use crate::groups::respond_after_own_writes;
 use crate::records::append_in_batches;
 use crate::{
-    Answer, Commit, CommittedOffset, DeleteOffsets, FetchOffsets, Generation, GroupError,
-    GroupRecord, GroupState, Groups, OffsetToCommit, PartitionOutcome,
+    Commit, CommittedOffset, DeleteOffsets, FetchOffsets, Generation, GroupError, GroupRecord,
+    GroupResponse, GroupState, Groups, OffsetToCommit, PartitionOutcome,
 };
 
 impl Groups {
@@ -24,7 +24,7 @@ impl Groups {
             None => Err(GroupError::GroupNotFound),
         };
         if let Err(error) = check {
-            return step.answer_now(ticket, Answer::Commit(Err(error)));
+            return step.respond_now(ticket, GroupResponse::Commit(Err(error)));
         }
         let now = step.now.wall;
         if let Some(mut group) = self.group(&request.group, step)
@@ -35,9 +35,9 @@ impl Groups {
         {
             group.restart_session(&request.member);
         }
-        let (outcomes, records) = self.decide_offsets(request, now);
+        let (outcomes, records) = self.build_offset_records(request, now);
         step.append(records);
-        answer_after_records(ticket, Answer::Commit(Ok(outcomes)), step);
+        respond_after_own_writes(ticket, GroupResponse::Commit(Ok(outcomes)), step);
     }
 
     /// Handles a TxnOffsetCommit request (KIP-447). The offsets take effect when the transaction
@@ -56,16 +56,15 @@ impl Groups {
             None => Err(GroupError::IllegalGeneration),
         };
         if let Err(error) = check {
-            return step.answer_now(ticket, Answer::Commit(Err(error)));
+            return step.respond_now(ticket, GroupResponse::Commit(Err(error)));
         }
-        let (outcomes, records) = self.decide_offsets(request, step.now.wall);
+        let (outcomes, records) = self.build_offset_records(request, step.now.wall);
         step.append_in_transaction(producer, records);
-        answer_after_records(ticket, Answer::Commit(Ok(outcomes)), step);
+        respond_after_own_writes(ticket, GroupResponse::Commit(Ok(outcomes)), step);
     }
 
     /// Returns the per-partition results and the records of an offset commit.
-    // RENAME decide_offsets build_offset_records
-    fn decide_offsets(
+    fn build_offset_records(
         &self,
         request: Commit,
         now: Timestamp,
@@ -77,7 +76,7 @@ impl Groups {
         let mut records = Vec::with_capacity(request.offsets.len());
         for offset in request.offsets {
             let metadata_max = self.settings.offset_metadata_max;
-            let too_large = is_longer(&offset.metadata, metadata_max);
+            let too_large = exceeds_utf16_length(&offset.metadata, metadata_max);
             outcomes.push(PartitionOutcome {
                 topic: offset.topic.clone(),
                 partition: offset.partition,
@@ -103,7 +102,7 @@ impl Groups {
         step: &mut Step<'_, Self>,
     ) {
         step.end_transaction(end);
-        step.answer(ticket, Answer::EndTransaction(Ok(())));
+        step.respond(ticket, GroupResponse::EndTransaction(Ok(())));
     }
 
     /// Handles an OffsetFetch request.
@@ -117,12 +116,12 @@ impl Groups {
         let read = move |groups: &Self| {
             let topics = request.topics.as_deref();
             let stable = request.require_stable;
-            Answer::Fetch(Ok(groups.offsets.fetch(&request.group, topics, stable)))
+            GroupResponse::Fetch(Ok(groups.offsets.fetch(&request.group, topics, stable)))
         };
         if require_stable {
-            step.answer_with(ticket, read);
+            step.respond_with(ticket, read);
         } else {
-            step.answer_now(ticket, read(self));
+            step.respond_now(ticket, read(self));
         }
     }
 
@@ -135,7 +134,9 @@ impl Groups {
     ) {
         let group = match self.check_delete_offsets(request) {
             Ok(group) => group,
-            Err(error) => return step.answer_now(ticket, Answer::DeleteOffsets(Err(error))),
+            Err(error) => {
+                return step.respond_now(ticket, GroupResponse::DeleteOffsets(Err(error)));
+            }
         };
         let mut outcomes = Vec::new();
         let mut records = Vec::new();
@@ -149,13 +150,13 @@ impl Groups {
                     partition,
                     error,
                 });
-                if error.is_none() && self.offsets.has(&request.group, topic, partition) {
+                if error.is_none() && self.offsets.contains(&request.group, topic, partition) {
                     records.push(tombstone(&request.group, topic, partition));
                 }
             }
         }
         append_in_batches(records, step);
-        answer_after_records(ticket, Answer::DeleteOffsets(Ok(outcomes)), step);
+        respond_after_own_writes(ticket, GroupResponse::DeleteOffsets(Ok(outcomes)), step);
     }
 
     fn check_delete_offsets(&self, request: &DeleteOffsets) -> Result<&Group, GroupError> {
@@ -168,7 +169,7 @@ impl Groups {
             .filter(|group| group.state != GroupState::Dead);
         let group = group.ok_or(GroupError::GroupNotFound)?;
         // Subscriptions are known only for consumer groups.
-        if group.state != GroupState::Empty && !group.is_of_consumers() {
+        if group.state != GroupState::Empty && !group.is_consumer_group() {
             return Err(GroupError::NonEmptyGroup);
         }
         Ok(group)
@@ -240,7 +241,6 @@ fn committed_offset(
 }
 
 /// Returns whether `text` exceeds `limit` in UTF-16 code units, which is how Kafka counts.
-// RENAME is_longer exceeds_utf16_length
-fn is_longer(text: &Arc<str>, limit: usize) -> bool {
+fn exceeds_utf16_length(text: &Arc<str>, limit: usize) -> bool {
     text.len() > limit && text.encode_utf16().count() > limit
 }

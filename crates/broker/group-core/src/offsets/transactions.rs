@@ -14,8 +14,7 @@ pub(super) type Transactions = BTreeMap<ProducerId, BTreeMap<Key, (u64, Committe
 
 impl Offsets {
     /// Holds a replicated record back until its producer's transaction ends.
-    // RENAME hold add_transactional
-    pub(crate) fn hold(
+    pub(crate) fn add_transactional(
         &mut self,
         producer: ProducerId,
         record: &GroupRecord,
@@ -30,10 +29,10 @@ impl Offsets {
         else {
             return;
         };
-        self.last_place += 1;
+        self.last_sequence += 1;
         let key = (group.clone(), topic.clone(), *partition);
         let held = self.transactions.entry(producer).or_default();
-        let earlier = held.insert(key, (self.last_place, value.clone()));
+        let earlier = held.insert(key, (self.last_sequence, value.clone()));
         let slot = self.slot(group, topic, *partition);
         slot.writes_pending -= u32::from(origin == RecordOrigin::PendingWrite);
         slot.transactions += u32::from(earlier.is_none());
@@ -41,23 +40,26 @@ impl Offsets {
 
     /// Ends a transaction. On commit its offsets take effect, unless a later record has superseded
     /// them.
-    // RENAME release complete_transaction
-    pub(crate) fn release(&mut self, producer: ProducerId, is_committed: bool) {
+    pub(crate) fn complete_transaction(&mut self, producer: ProducerId, is_committed: bool) {
         let held = self.transactions.remove(&producer).unwrap_or_default();
         for ((group, topic, partition), (place, value)) in held {
             let slot = self.slot(&group, &topic, partition);
             slot.transactions -= 1;
-            if is_committed && place > slot.place {
-                slot.place = place;
+            if is_committed && place > slot.sequence {
+                slot.sequence = place;
                 slot.committed = Some(value);
             }
-            self.tidy(&group, &topic, partition);
+            self.remove_if_empty(&group, &topic, partition);
         }
     }
 
     /// Drops a partition's offsets from all open transactions after its offset was deleted.
-    // RENAME cancel discard_transactional
-    pub(super) fn cancel(&mut self, group: &GroupId, topic: &TopicName, partition: PartitionIndex) {
+    pub(super) fn discard_transactional(
+        &mut self,
+        group: &GroupId,
+        topic: &TopicName,
+        partition: PartitionIndex,
+    ) {
         let key = (group.clone(), topic.clone(), partition);
         for held in self.transactions.values_mut() {
             held.remove(&key);

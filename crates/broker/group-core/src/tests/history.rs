@@ -9,7 +9,7 @@
 
 use std::collections::BTreeMap;
 
-use coordinator_core::{NotCommitted, Ticket};
+use coordinator_core::{Ticket, WriteFailure};
 use types::Uuid;
 
 use super::simulation::*;
@@ -37,21 +37,18 @@ impl Random {
 }
 
 #[derive(Clone, Debug)]
-// RENAME Doing ClientState
-enum Doing {
-    // RENAME Nothing Idle
-    Nothing,
+enum ClientState {
+    Idle,
     Joining(Ticket),
-    Syncing(Ticket, Joined),
-    Owning(Joined, Vec<i32>),
+    Syncing(Ticket, JoinSuccess),
+    Owning(JoinSuccess, Vec<i32>),
 }
 
 /// A simulated consumer that acts at random.
 struct Client {
     member: MemberId,
     instance: Option<InstanceId>,
-    // RENAME doing state
-    doing: Doing,
+    state: ClientState,
 }
 
 const PARTITIONS: i32 = 4;
@@ -65,8 +62,7 @@ struct History {
     last_generation: Generation,
     /// The next offset to commit. It increases across all partitions.
     next_offset: i64,
-    // RENAME seen fetched_offsets
-    seen: BTreeMap<i32, i64>,
+    fetched_offsets: BTreeMap<i32, i64>,
 }
 
 impl History {
@@ -81,7 +77,7 @@ impl History {
             instance: random
                 .one_in(3)
                 .then(|| InstanceId::new(&format!("static{number}"))),
-            doing: Doing::Nothing,
+            state: ClientState::Idle,
         });
         let clients = clients.collect();
         Self {
@@ -91,20 +87,21 @@ impl History {
             owners: BTreeMap::new(),
             last_generation: Generation(0),
             next_offset: 1,
-            seen: BTreeMap::new(),
+            fetched_offsets: BTreeMap::new(),
         }
     }
 
     fn step(&mut self) {
-        self.simulation.commits_at_once = !self.random.one_in(3);
-        self.simulation.log.refuses = self.random.one_in(20).then_some(NotCommitted::NotAvailable);
+        self.simulation.auto_commit = !self.random.one_in(3);
+        self.simulation.log.append_error =
+            self.random.one_in(20).then_some(WriteFailure::NotAvailable);
         match self.random.below(60) {
             0 => self.lose_leadership(),
-            1 => self.simulation.seconds(20),
+            1 => self.simulation.advance_seconds(20),
             2..7 => {
                 let milliseconds = self.random.below(4_000);
                 self.simulation
-                    .pass(std::time::Duration::from_millis(milliseconds));
+                    .advance(std::time::Duration::from_millis(milliseconds));
             }
             7..15 => {
                 let end = self.simulation.log.records.len();
@@ -147,19 +144,19 @@ impl History {
     }
 
     fn act(&mut self, number: usize) {
-        let doing = self.clients[number].doing.clone();
+        let doing = self.clients[number].state.clone();
         match doing {
-            Doing::Nothing => self.start_join(number),
-            Doing::Joining(ticket) => self.on_join(number, ticket),
-            Doing::Syncing(ticket, joined) => self.on_sync(number, ticket, joined),
-            Doing::Owning(joined, partitions) => match self.random.below(8) {
-                0 => self.die(number),
+            ClientState::Idle => self.start_join(number),
+            ClientState::Joining(ticket) => self.on_join(number, ticket),
+            ClientState::Syncing(ticket, joined) => self.on_sync(number, ticket, joined),
+            ClientState::Owning(joined, partitions) => match self.random.below(8) {
+                0 => self.crash_client(number),
                 1 => {
                     let id = joined.member.as_str().to_owned();
-                    self.simulation.log.refuses = None;
-                    self.simulation.commits_at_once = true;
+                    self.simulation.log.append_error = None;
+                    self.simulation.auto_commit = true;
                     self.simulation.leave(&[(&id, None)]);
-                    self.die(number);
+                    self.crash_client(number);
                 }
                 2 => self.start_join(number),
                 3..6 => self.commit(&joined, &partitions),
@@ -176,10 +173,9 @@ impl History {
         }
     }
 
-    // RENAME die crash_client
-    fn die(&mut self, number: usize) {
+    fn crash_client(&mut self, number: usize) {
         self.clients[number].member = MemberId::default();
-        self.clients[number].doing = Doing::Nothing;
+        self.clients[number].state = ClientState::Idle;
     }
 
     fn start_join(&mut self, number: usize) {
@@ -191,25 +187,25 @@ impl History {
             request.protocols[0].metadata = subscription(&["t", "u"]);
         }
         let ticket = self.simulation.join(request);
-        self.clients[number].doing = Doing::Joining(ticket);
+        self.clients[number].state = ClientState::Joining(ticket);
     }
 
     fn on_join(&mut self, number: usize, ticket: Ticket) {
-        match self.simulation.answers.get(&ticket).cloned() {
+        match self.simulation.responses.get(&ticket).cloned() {
             None => {
                 if self.random.one_in(10) {
                     self.start_join(number);
                 }
             }
-            Some(Answer::Join(Err(refused))) => {
+            Some(GroupResponse::Join(Err(refused))) => {
                 self.clients[number].member = match refused.error {
                     GroupError::MemberIdRequired => refused.member,
                     GroupError::UnknownMember | GroupError::FencedInstance => MemberId::default(),
                     _ => self.clients[number].member.clone(),
                 };
-                self.clients[number].doing = Doing::Nothing;
+                self.clients[number].state = ClientState::Idle;
             }
-            Some(Answer::Join(Ok(joined))) => {
+            Some(GroupResponse::Join(Ok(joined))) => {
                 self.clients[number].member = joined.member.clone();
                 let mut given: BTreeMap<&MemberId, String> = BTreeMap::new();
                 if !joined.skip_assignment && !joined.members.is_empty() {
@@ -229,29 +225,29 @@ impl History {
                     .map(|(id, text)| (*id, text.as_str()))
                     .collect();
                 let sync = self.simulation.sync(&joined, &given);
-                self.clients[number].doing = Doing::Syncing(sync, joined);
+                self.clients[number].state = ClientState::Syncing(sync, joined);
             }
             Some(other) => panic!("unexpected JoinGroup response: {other:?}"),
         }
     }
 
-    fn on_sync(&mut self, number: usize, ticket: Ticket, joined: Joined) {
-        match self.simulation.answers.get(&ticket).cloned() {
+    fn on_sync(&mut self, number: usize, ticket: Ticket, joined: JoinSuccess) {
+        match self.simulation.responses.get(&ticket).cloned() {
             None => {
                 if self.random.one_in(10) {
                     self.start_join(number);
                 }
             }
-            Some(Answer::Sync(Err(error))) => {
+            Some(GroupResponse::Sync(Err(error))) => {
                 if matches!(
                     error,
                     GroupError::UnknownMember | GroupError::FencedInstance
                 ) {
                     self.clients[number].member = MemberId::default();
                 }
-                self.clients[number].doing = Doing::Nothing;
+                self.clients[number].state = ClientState::Idle;
             }
-            Some(Answer::Sync(Ok(synced))) => {
+            Some(GroupResponse::Sync(Ok(synced))) => {
                 let text = String::from_utf8_lossy(&synced.assignment).into_owned();
                 let partitions: Vec<i32> = text
                     .split_whitespace()
@@ -273,13 +269,13 @@ impl History {
                         joined.member
                     );
                 }
-                self.clients[number].doing = Doing::Owning(joined, partitions);
+                self.clients[number].state = ClientState::Owning(joined, partitions);
             }
             Some(other) => panic!("unexpected SyncGroup response: {other:?}"),
         }
     }
 
-    fn commit(&mut self, joined: &Joined, partitions: &[i32]) {
+    fn commit(&mut self, joined: &JoinSuccess, partitions: &[i32]) {
         let Some(partition) = partitions.first() else {
             return;
         };
@@ -296,7 +292,7 @@ impl History {
     fn check_offsets(&mut self) {
         for partition in 0..PARTITIONS {
             let now = self.simulation.fetch("t", partition).unwrap_or(0);
-            let before = self.seen.insert(partition, now).unwrap_or(0);
+            let before = self.fetched_offsets.insert(partition, now).unwrap_or(0);
             assert!(
                 now >= before,
                 "partition {partition} went back from {before} to {now}"
@@ -306,14 +302,14 @@ impl History {
 
     /// Lets all sessions expire and checks that the group ends up empty with no pending requests.
     fn finish(&mut self) {
-        self.simulation.log.refuses = None;
-        self.simulation.commits_at_once = true;
+        self.simulation.log.append_error = None;
+        self.simulation.auto_commit = true;
         self.simulation.commit_all();
-        self.simulation.seconds(900);
+        self.simulation.advance_seconds(900);
         for client in &self.clients {
-            if let Doing::Joining(ticket) | Doing::Syncing(ticket, _) = &client.doing {
+            if let ClientState::Joining(ticket) | ClientState::Syncing(ticket, _) = &client.state {
                 assert!(
-                    !self.simulation.waits(*ticket),
+                    !self.simulation.is_pending(*ticket),
                     "{ticket:?} never got a response"
                 );
             }
@@ -339,7 +335,11 @@ fn random_histories_preserve_invariants() {
             history.finish();
             (
                 history.owners.len(),
-                history.seen.values().filter(|offset| **offset > 0).count(),
+                history
+                    .fetched_offsets
+                    .values()
+                    .filter(|offset| **offset > 0)
+                    .count(),
             )
         });
         match outcome {

@@ -1,6 +1,6 @@
 //! Group membership and rebalances.
 
-use coordinator_core::NotCommitted;
+use coordinator_core::WriteFailure;
 
 use super::simulation::*;
 use crate::*;
@@ -14,16 +14,16 @@ fn join_static(instance: &str, member: &str, random: u128) -> Join {
 }
 
 /// Forms a stable group of two static members and one dynamic member.
-fn with_static_members(simulation: &mut Simulation) -> Vec<Joined> {
+fn with_static_members(simulation: &mut Simulation) -> Vec<JoinSuccess> {
     let tickets = [
         simulation.join(join_static("a", "", 1)),
         simulation.join(join_static("b", "", 2)),
-        simulation.come("dynamic").1,
+        simulation.join_new_member("dynamic").1,
     ];
-    simulation.seconds(7);
-    let members: Vec<Joined> = tickets
+    simulation.advance_seconds(7);
+    let members: Vec<JoinSuccess> = tickets
         .iter()
-        .map(|ticket| simulation.joined(*ticket))
+        .map(|ticket| simulation.expect_joined(*ticket))
         .collect();
     simulation.assign(&members);
     members
@@ -32,7 +32,7 @@ fn with_static_members(simulation: &mut Simulation) -> Vec<Joined> {
 #[test]
 fn new_member_triggers_rebalance_of_stable_group() {
     let mut simulation = Simulation::new();
-    let members = simulation.stable(&["a", "b", "c"]);
+    let members = simulation.form_stable_group(&["a", "b", "c"]);
     assert!(
         members
             .iter()
@@ -45,8 +45,8 @@ fn new_member_triggers_rebalance_of_stable_group() {
     assert_eq!(leaders.len(), 1, "only the leader receives the member list");
     assert_eq!(leaders[0].members.len(), 3);
 
-    let (_, fourth) = simulation.come("d");
-    assert!(simulation.waits(fourth));
+    let (_, fourth) = simulation.join_new_member("d");
+    assert!(simulation.is_pending(fourth));
     assert_eq!(
         simulation.heartbeat(&members[0].member, Generation(1)),
         Err(GroupError::RebalanceInProgress)
@@ -56,9 +56,9 @@ fn new_member_triggers_rebalance_of_stable_group() {
         .map(|member| simulation.join(join("any", member.member.as_str())))
         .chain([fourth])
         .collect();
-    let members: Vec<Joined> = tickets
+    let members: Vec<JoinSuccess> = tickets
         .iter()
-        .map(|ticket| simulation.joined(*ticket))
+        .map(|ticket| simulation.expect_joined(*ticket))
         .collect();
     assert!(
         members
@@ -79,36 +79,36 @@ fn new_member_triggers_rebalance_of_stable_group() {
 #[test]
 fn initial_rebalance_delay_extends_while_members_arrive() {
     let mut simulation = Simulation::new();
-    let (_, first) = simulation.come("a");
-    simulation.seconds(2);
-    let (_, second) = simulation.come("b");
-    simulation.seconds(2);
+    let (_, first) = simulation.join_new_member("a");
+    simulation.advance_seconds(2);
+    let (_, second) = simulation.join_new_member("b");
+    simulation.advance_seconds(2);
     assert!(
-        simulation.waits(first),
+        simulation.is_pending(first),
         "the second member has extended the wait"
     );
-    simulation.seconds(2);
-    assert_eq!(simulation.joined(first).generation, Generation(1));
-    assert_eq!(simulation.joined(second).generation, Generation(1));
+    simulation.advance_seconds(2);
+    assert_eq!(simulation.expect_joined(first).generation, Generation(1));
+    assert_eq!(simulation.expect_joined(second).generation, Generation(1));
 }
 
 #[test]
 fn pending_member_blocks_rebalance_until_session_timeout() {
     let mut simulation = Simulation::new();
-    let members = simulation.stable(&["a"]);
+    let members = simulation.form_stable_group(&["a"]);
     simulation.join(join("late", ""));
     let ticket = simulation.join(join("a", members[0].member.as_str()));
-    assert!(simulation.waits(ticket));
-    simulation.seconds(10);
-    assert_eq!(simulation.joined(ticket).generation, Generation(2));
+    assert!(simulation.is_pending(ticket));
+    simulation.advance_seconds(10);
+    assert_eq!(simulation.expect_joined(ticket).generation, Generation(2));
 }
 
 #[test]
 fn member_without_heartbeats_is_removed_and_others_rejoin() {
     let mut simulation = Simulation::new();
-    let members = simulation.stable(&["a", "b", "c"]);
+    let members = simulation.form_stable_group(&["a", "b", "c"]);
     for _ in 0..5 {
-        simulation.seconds(4);
+        simulation.advance_seconds(4);
         for member in &members[..2] {
             let _ = simulation.heartbeat(&member.member, Generation(1));
         }
@@ -125,21 +125,21 @@ fn member_without_heartbeats_is_removed_and_others_rejoin() {
     assert!(
         tickets
             .iter()
-            .all(|ticket| simulation.joined(*ticket).generation == Generation(2))
+            .all(|ticket| simulation.expect_joined(*ticket).generation == Generation(2))
     );
 }
 
 #[test]
 fn session_expiry_during_rebalance_completes_join_phase() {
     let mut simulation = Simulation::new();
-    let members = simulation.stable(&["a", "b"]);
+    let members = simulation.form_stable_group(&["a", "b"]);
     let ticket = simulation.join(join("a", members[0].leader.as_str()));
     assert!(
-        simulation.waits(ticket),
+        simulation.is_pending(ticket),
         "the leader joins again, the other is silent"
     );
-    simulation.seconds(11);
-    let joined = simulation.joined(ticket);
+    simulation.advance_seconds(11);
+    let joined = simulation.expect_joined(ticket);
     assert_eq!(
         (joined.generation, joined.members.len()),
         (Generation(2), 1)
@@ -149,15 +149,15 @@ fn session_expiry_during_rebalance_completes_join_phase() {
 #[test]
 fn member_that_does_not_rejoin_is_removed_at_rebalance_timeout() {
     let mut simulation = Simulation::new();
-    let members = simulation.stable(&["a", "b"]);
-    let (_, third) = simulation.come("c");
+    let members = simulation.form_stable_group(&["a", "b"]);
+    let (_, third) = simulation.join_new_member("c");
     for _ in 0..8 {
-        simulation.seconds(4);
+        simulation.advance_seconds(4);
         for member in &members {
             let _ = simulation.heartbeat(&member.member, Generation(1));
         }
     }
-    assert_eq!(simulation.joined(third).members.len(), 1);
+    assert_eq!(simulation.expect_joined(third).members.len(), 1);
     assert_eq!(
         simulation.heartbeat(&members[0].member, Generation(1)),
         Err(GroupError::UnknownMember)
@@ -167,7 +167,7 @@ fn member_that_does_not_rejoin_is_removed_at_rebalance_timeout() {
 #[test]
 fn new_leader_is_elected_when_leader_leaves() {
     let mut simulation = Simulation::new();
-    let members = simulation.stable(&["a", "b"]);
+    let members = simulation.form_stable_group(&["a", "b"]);
     let leader = members[0].leader.clone();
     let other = members
         .iter()
@@ -178,7 +178,7 @@ fn new_leader_is_elected_when_leader_leaves() {
         [None, Some(GroupError::UnknownMember)]
     );
     let ticket = simulation.join(join("x", other.member.as_str()));
-    let joined = simulation.joined(ticket);
+    let joined = simulation.expect_joined(ticket);
     assert_eq!(
         (joined.leader, joined.members.len()),
         (other.member.clone(), 1)
@@ -188,32 +188,32 @@ fn new_leader_is_elected_when_leader_leaves() {
 #[test]
 fn empty_group_keeps_its_generation_counter() {
     let mut simulation = Simulation::new();
-    let members = simulation.stable(&["a", "b"]);
+    let members = simulation.form_stable_group(&["a", "b"]);
     let ids: Vec<_> = members
         .iter()
         .map(|member| (member.member.as_str(), None))
         .collect();
     assert_eq!(simulation.leave(&ids), [None, None]);
     assert_eq!(simulation.state(), Some(GroupState::Empty));
-    let again = simulation.stable(&["c"]);
+    let again = simulation.form_stable_group(&["c"]);
     assert_eq!(again[0].generation, Generation(3));
 }
 
 #[test]
 fn member_that_never_syncs_is_removed() {
     let mut simulation = Simulation::new();
-    let (_, a) = simulation.come("a");
-    let (_, b) = simulation.come("b");
-    simulation.seconds(6);
-    let (a, b) = (simulation.joined(a), simulation.joined(b));
+    let (_, a) = simulation.join_new_member("a");
+    let (_, b) = simulation.join_new_member("b");
+    simulation.advance_seconds(6);
+    let (a, b) = (simulation.expect_joined(a), simulation.expect_joined(b));
     let (leader, other) = if a.leader == a.member { (a, b) } else { (b, a) };
     let ticket = simulation.sync(&other, &[]);
     for _ in 0..8 {
-        simulation.seconds(4);
+        simulation.advance_seconds(4);
         let _ = simulation.heartbeat(&leader.member, leader.generation);
     }
     assert_eq!(
-        simulation.synced(ticket),
+        simulation.sync_result(ticket),
         Err(GroupError::RebalanceInProgress)
     );
     assert_eq!(
@@ -221,56 +221,56 @@ fn member_that_never_syncs_is_removed() {
         Err(GroupError::UnknownMember)
     );
     let ticket = simulation.join(join("x", other.member.as_str()));
-    assert_eq!(simulation.joined(ticket).leader, other.member);
+    assert_eq!(simulation.expect_joined(ticket).leader, other.member);
 }
 
 #[test]
 fn assignment_is_distributed_only_after_commit() {
     let mut simulation = Simulation::new();
-    let (_, ticket) = simulation.come("a");
-    simulation.seconds(6);
-    let joined = simulation.joined(ticket);
-    simulation.commits_at_once = false;
+    let (_, ticket) = simulation.join_new_member("a");
+    simulation.advance_seconds(6);
+    let joined = simulation.expect_joined(ticket);
+    simulation.auto_commit = false;
     let sync = simulation.sync(&joined, &[(&joined.member, "all")]);
-    assert!(simulation.waits(sync));
+    assert!(simulation.is_pending(sync));
     assert_eq!(simulation.state(), Some(GroupState::CompletingRebalance));
     simulation.commit_all();
-    assert_eq!(simulation.synced(sync), Ok("all".into()));
+    assert_eq!(simulation.sync_result(sync), Ok("all".into()));
     assert_eq!(simulation.state(), Some(GroupState::Stable));
 }
 
 #[test]
 fn assignment_of_superseded_generation_is_ignored() {
     let mut simulation = Simulation::new();
-    let (member, ticket) = simulation.come("a");
-    simulation.seconds(6);
-    let joined = simulation.joined(ticket);
-    simulation.commits_at_once = false;
+    let (member, ticket) = simulation.join_new_member("a");
+    simulation.advance_seconds(6);
+    let joined = simulation.expect_joined(ticket);
+    simulation.auto_commit = false;
     let sync = simulation.sync(&joined, &[(&joined.member, "all")]);
-    let (_, second) = simulation.come("b");
+    let (_, second) = simulation.join_new_member("b");
     assert_eq!(
-        simulation.synced(sync),
+        simulation.sync_result(sync),
         Err(GroupError::RebalanceInProgress)
     );
     simulation.commit_all();
     assert_eq!(simulation.state(), Some(GroupState::PreparingRebalance));
     let first = simulation.join(join("a", member.as_str()));
-    assert_eq!(simulation.joined(first).generation, Generation(2));
-    assert_eq!(simulation.joined(second).generation, Generation(2));
+    assert_eq!(simulation.expect_joined(first).generation, Generation(2));
+    assert_eq!(simulation.expect_joined(second).generation, Generation(2));
 }
 
 #[test]
 fn failed_assignment_write_triggers_rebalance() {
     let mut simulation = Simulation::new();
-    let (member, ticket) = simulation.come("a");
-    simulation.seconds(6);
-    let joined = simulation.joined(ticket);
-    simulation.log.refuses = Some(NotCommitted::NotAvailable);
+    let (member, ticket) = simulation.join_new_member("a");
+    simulation.advance_seconds(6);
+    let joined = simulation.expect_joined(ticket);
+    simulation.log.append_error = Some(WriteFailure::NotAvailable);
     let sync = simulation.sync(&joined, &[(&joined.member, "all")]);
-    assert_eq!(simulation.synced(sync), Err(GroupError::NotAvailable));
-    simulation.log.refuses = None;
+    assert_eq!(simulation.sync_result(sync), Err(GroupError::NotAvailable));
+    simulation.log.append_error = None;
     let again = simulation.join(join("a", member.as_str()));
-    assert_eq!(simulation.joined(again).generation, Generation(2));
+    assert_eq!(simulation.expect_joined(again).generation, Generation(2));
 }
 
 #[test]
@@ -279,13 +279,13 @@ fn restarted_static_member_rejoins_without_rebalance() {
     let members = with_static_members(&mut simulation);
     let old = &members[0].member;
     let ticket = simulation.join(join_static("a", "", 3));
-    let joined = simulation.joined(ticket);
+    let joined = simulation.expect_joined(ticket);
     assert_eq!(joined.generation, members[0].generation);
     assert_ne!(&joined.member, old);
     assert_eq!(joined.skip_assignment, joined.leader == joined.member);
     let sync = simulation.sync(&joined, &[]);
     assert_eq!(
-        simulation.synced(sync),
+        simulation.sync_result(sync),
         Ok(old.as_str().into()),
         "it keeps what it was assigned"
     );
@@ -300,7 +300,10 @@ fn restarted_static_member_rejoins_without_rebalance() {
         Err(GroupError::UnknownMember)
     );
     let fenced = simulation.join(join_static("a", old.as_str(), 4));
-    assert_eq!(simulation.refused(fenced).error, GroupError::FencedInstance);
+    assert_eq!(
+        simulation.expect_join_failure(fenced).error,
+        GroupError::FencedInstance
+    );
     simulation.restart();
     assert_eq!(
         simulation.heartbeat(&joined.member, Generation(1)),
@@ -313,9 +316,12 @@ fn restarted_static_member_rejoins_without_rebalance() {
 fn static_member_keeps_old_id_if_write_fails() {
     let mut simulation = Simulation::new();
     let members = with_static_members(&mut simulation);
-    simulation.log.refuses = Some(NotCommitted::NotAvailable);
+    simulation.log.append_error = Some(WriteFailure::NotAvailable);
     let ticket = simulation.join(join_static("a", "", 3));
-    assert_eq!(simulation.refused(ticket).error, GroupError::NotAvailable);
+    assert_eq!(
+        simulation.expect_join_failure(ticket).error,
+        GroupError::NotAvailable
+    );
     assert_eq!(
         simulation.heartbeat(&members[0].member, Generation(1)),
         Ok(())
@@ -326,29 +332,35 @@ fn static_member_keeps_old_id_if_write_fails() {
 fn duplicate_instance_id_fences_pending_join() {
     let mut simulation = Simulation::new();
     let first = simulation.join(join_static("a", "", 1));
-    assert!(simulation.waits(first));
+    assert!(simulation.is_pending(first));
     let second = simulation.join(join_static("a", "", 2));
-    assert_eq!(simulation.refused(first).error, GroupError::FencedInstance);
-    simulation.seconds(6);
-    assert_eq!(simulation.joined(second).members.len(), 1);
+    assert_eq!(
+        simulation.expect_join_failure(first).error,
+        GroupError::FencedInstance
+    );
+    simulation.advance_seconds(6);
+    assert_eq!(simulation.expect_joined(second).members.len(), 1);
 }
 
 #[test]
 fn replaced_static_member_survives_long_rebalance() {
     let mut simulation = Simulation::new();
-    let slow = simulation.stable(&["slow"]).remove(0).member;
+    let slow = simulation.form_stable_group(&["slow"]).remove(0).member;
     let first = simulation.join(join_static("a", "", 1));
     let second = simulation.join(join_static("a", "", 2));
-    assert_eq!(simulation.refused(first).error, GroupError::FencedInstance);
+    assert_eq!(
+        simulation.expect_join_failure(first).error,
+        GroupError::FencedInstance
+    );
     for _ in 0..7 {
-        simulation.seconds(4);
+        simulation.advance_seconds(4);
         let answer = simulation.heartbeat(&slow, Generation(1));
         assert_eq!(answer, Err(GroupError::RebalanceInProgress));
-        assert!(simulation.waits(second));
+        assert!(simulation.is_pending(second));
     }
     let slow = simulation.join(join("slow", slow.as_str()));
-    assert_eq!(simulation.joined(slow).generation, Generation(2));
-    assert_eq!(simulation.joined(second).generation, Generation(2));
+    assert_eq!(simulation.expect_joined(slow).generation, Generation(2));
+    assert_eq!(simulation.expect_joined(second).generation, Generation(2));
 }
 
 #[test]
@@ -360,15 +372,15 @@ fn absent_static_member_stays_in_group_after_rebalance() {
     let ticket = simulation.join(request);
     let mut dynamic = None;
     for _ in 0..9 {
-        simulation.seconds(4);
+        simulation.advance_seconds(4);
         let _ = simulation.heartbeat(&members[0].member, Generation(1));
         dynamic =
             dynamic.or_else(|| Some(simulation.join(join("dynamic", members[2].member.as_str()))));
     }
-    let joined = simulation.joined(ticket);
+    let joined = simulation.expect_joined(ticket);
     assert_eq!(joined.generation, Generation(2));
     let leader = if joined.members.is_empty() {
-        simulation.joined(dynamic.expect("joined"))
+        simulation.expect_joined(dynamic.expect("joined"))
     } else {
         joined
     };
@@ -396,10 +408,10 @@ fn full_group_rejects_new_member() {
         members_max: 2,
         ..GroupSettings::default()
     });
-    simulation.stable(&["a", "b"]);
+    simulation.form_stable_group(&["a", "b"]);
     let ticket = simulation.join(join("c", ""));
     assert_eq!(
-        simulation.refused(ticket).error,
+        simulation.expect_join_failure(ticket).error,
         GroupError::GroupFull { members_max: 2 }
     );
 }
@@ -411,7 +423,7 @@ fn invalid_join_requests_are_rejected() {
     request.session_timeout_ms = 5_999;
     let ticket = simulation.join(request);
     assert!(matches!(
-        simulation.refused(ticket).error,
+        simulation.expect_join_failure(ticket).error,
         GroupError::InvalidSessionTimeout {
             requested_ms: 5_999,
             ..
@@ -420,35 +432,41 @@ fn invalid_join_requests_are_rejected() {
     let mut request = join("a", "");
     request.group = "".into();
     let ticket = simulation.join(request);
-    assert_eq!(simulation.refused(ticket).error, GroupError::InvalidGroupId);
+    assert_eq!(
+        simulation.expect_join_failure(ticket).error,
+        GroupError::InvalidGroupId
+    );
     let mut request = join("a", "");
     request.protocols.clear();
     let ticket = simulation.join(request);
     assert_eq!(
-        simulation.refused(ticket).error,
+        simulation.expect_join_failure(ticket).error,
         GroupError::InconsistentProtocol
     );
     let ticket = simulation.join(join("a", "unheard-of"));
-    assert_eq!(simulation.refused(ticket).error, GroupError::UnknownMember);
+    assert_eq!(
+        simulation.expect_join_failure(ticket).error,
+        GroupError::UnknownMember
+    );
     assert_eq!(
         simulation.groups().list().count(),
         0,
         "rejected requests must not create a group"
     );
 
-    simulation.stable(&["a"]);
+    simulation.form_stable_group(&["a"]);
     let mut request = join("b", "");
     request.protocol_type = "connect".into();
     let ticket = simulation.join(request);
     assert_eq!(
-        simulation.refused(ticket).error,
+        simulation.expect_join_failure(ticket).error,
         GroupError::InconsistentProtocol
     );
     let mut request = join("b", "");
     request.protocols = protocols(&["sticky"]);
     let ticket = simulation.join(request);
     assert_eq!(
-        simulation.refused(ticket).error,
+        simulation.expect_join_failure(ticket).error,
         GroupError::InconsistentProtocol
     );
 }
@@ -465,17 +483,20 @@ fn common_protocol_with_most_votes_is_selected() {
         let mut request = join(client, "");
         request.protocols = protocols(&names);
         let promised = simulation.join(request.clone());
-        request.member = simulation.refused(promised).member;
+        request.member = simulation.expect_join_failure(promised).member;
         tickets.push(simulation.join(request));
     }
-    simulation.seconds(7);
-    assert_eq!(simulation.joined(tickets[0]).protocol.as_deref(), Some("y"));
+    simulation.advance_seconds(7);
+    assert_eq!(
+        simulation.expect_joined(tickets[0]).protocol.as_deref(),
+        Some("y")
+    );
 }
 
 #[test]
 fn unchanged_rejoin_triggers_rebalance_only_for_leader() {
     let mut simulation = Simulation::new();
-    let members = simulation.stable(&["a", "b"]);
+    let members = simulation.form_stable_group(&["a", "b"]);
     let leader = members[0].leader.clone();
     let follower = members
         .iter()
@@ -484,21 +505,21 @@ fn unchanged_rejoin_triggers_rebalance_only_for_leader() {
         .member
         .clone();
     let ticket = simulation.join(join("x", follower.as_str()));
-    assert_eq!(simulation.joined(ticket).generation, Generation(1));
+    assert_eq!(simulation.expect_joined(ticket).generation, Generation(1));
     assert_eq!(simulation.state(), Some(GroupState::Stable));
     let ticket = simulation.join(join("x", leader.as_str()));
-    assert!(simulation.waits(ticket));
+    assert!(simulation.is_pending(ticket));
     assert_eq!(simulation.state(), Some(GroupState::PreparingRebalance));
 }
 
 #[test]
 fn new_coordinator_restores_members_and_restarts_sessions() {
     let mut simulation = Simulation::new();
-    let members = simulation.stable(&["a", "b"]);
-    simulation.seconds(9);
+    let members = simulation.form_stable_group(&["a", "b"]);
+    simulation.advance_seconds(9);
     simulation.restart();
     assert_eq!(simulation.state(), Some(GroupState::Stable));
-    simulation.seconds(9);
+    simulation.advance_seconds(9);
     let follower = members
         .iter()
         .find(|member| member.member != member.leader)
@@ -508,29 +529,35 @@ fn new_coordinator_restores_members_and_restarts_sessions() {
         Ok(())
     );
     let sync = simulation.sync(follower, &[]);
-    assert_eq!(simulation.synced(sync), Ok(follower.member.as_str().into()));
-    simulation.seconds(2);
+    assert_eq!(
+        simulation.sync_result(sync),
+        Ok(follower.member.as_str().into())
+    );
+    simulation.advance_seconds(2);
     assert_eq!(
         simulation.state(),
         Some(GroupState::PreparingRebalance),
         "the leader has been silent"
     );
-    simulation.seconds(40);
+    simulation.advance_seconds(40);
     assert_eq!(simulation.state(), Some(GroupState::Empty));
 }
 
 #[test]
 fn pending_requests_fail_when_leadership_is_lost() {
     let mut simulation = Simulation::new();
-    let (_, a) = simulation.come("a");
-    simulation.commits_at_once = false;
+    let (_, a) = simulation.join_new_member("a");
+    simulation.auto_commit = false;
     let commit = simulation.commit("", -1, &[("t", 0, 1)]);
     let reported = simulation.resign();
     // A non-member's commit to a non-empty group is rejected immediately.
     assert_eq!(
-        simulation.committed(commit),
+        simulation.commit_result(commit),
         Some(Err(GroupError::UnknownMember))
     );
     assert_eq!(reported, [a]);
-    assert_eq!(simulation.refused(a).error, GroupError::NotCoordinator);
+    assert_eq!(
+        simulation.expect_join_failure(a).error,
+        GroupError::NotCoordinator
+    );
 }

@@ -1,6 +1,6 @@
 //! Visibility, validation, deletion and expiry of committed offsets.
 
-use coordinator_core::{NotCommitted, Ticket};
+use coordinator_core::{Ticket, WriteFailure};
 use types::TopicName;
 
 use super::simulation::*;
@@ -11,33 +11,36 @@ const WEEK_SECONDS: u64 = 7 * 24 * 60 * 60;
 #[test]
 fn commit_is_visible_and_acked_once_below_high_watermark() {
     let mut simulation = Simulation::new();
-    simulation.commits_at_once = false;
+    simulation.auto_commit = false;
     let first = simulation.commit("", -1, &[("t", 0, 10)]);
     let second = simulation.commit("", -1, &[("t", 0, 20)]);
-    let stable = simulation.fetch_later("t", 0, true);
+    let stable = simulation.send_fetch("t", 0, true);
     assert_eq!(
-        (simulation.committed(first), simulation.fetch("t", 0)),
+        (simulation.commit_result(first), simulation.fetch("t", 0)),
         (None, None)
     );
     simulation.commit_to(1);
     assert_eq!(
-        (simulation.committed(first), simulation.committed(second)),
+        (
+            simulation.commit_result(first),
+            simulation.commit_result(second)
+        ),
         (Some(Ok(())), None)
     );
     assert_eq!(simulation.fetch("t", 0), Some(10));
-    assert!(simulation.waits(stable), "a commit is still in flight");
+    assert!(simulation.is_pending(stable), "a commit is still in flight");
     simulation.commit_to(2);
-    assert_eq!(simulation.fetched(stable), Some(Some(20)));
+    assert_eq!(simulation.fetch_result(stable), Some(Some(20)));
 }
 
 #[test]
 fn timed_out_commit_fails_but_can_still_take_effect() {
     let mut simulation = Simulation::new();
-    simulation.commits_at_once = false;
+    simulation.auto_commit = false;
     let ticket = simulation.commit("", -1, &[("t", 0, 10)]);
-    simulation.seconds(5);
+    simulation.advance_seconds(5);
     assert_eq!(
-        simulation.committed(ticket),
+        simulation.commit_result(ticket),
         Some(Err(GroupError::NotAvailable))
     );
     simulation.commit_all();
@@ -47,10 +50,10 @@ fn timed_out_commit_fails_but_can_still_take_effect() {
 #[test]
 fn failed_append_leaves_offsets_unchanged() {
     let mut simulation = Simulation::new();
-    simulation.log.refuses = Some(NotCommitted::NotAvailable);
+    simulation.log.append_error = Some(WriteFailure::NotAvailable);
     let ticket = simulation.commit("", -1, &[("t", 0, 10)]);
     assert_eq!(
-        simulation.committed(ticket),
+        simulation.commit_result(ticket),
         Some(Err(GroupError::NotAvailable))
     );
     assert_eq!(
@@ -64,10 +67,10 @@ fn only_members_of_current_generation_can_commit() {
     let mut simulation = Simulation::new();
     let unknown = simulation.commit("a", 1, &[("t", 0, 1)]);
     assert_eq!(
-        simulation.committed(unknown),
+        simulation.commit_result(unknown),
         Some(Err(GroupError::GroupNotFound))
     );
-    let members = simulation.stable(&["a", "b"]);
+    let members = simulation.form_stable_group(&["a", "b"]);
     let (a, b) = (members[0].member.as_str(), members[1].member.as_str());
     for (member, generation, outcome) in [
         (a, 1, Ok(())),
@@ -78,16 +81,16 @@ fn only_members_of_current_generation_can_commit() {
     ] {
         let ticket = simulation.commit(member, generation, &[("t", 0, 5)]);
         assert_eq!(
-            simulation.committed(ticket),
+            simulation.commit_result(ticket),
             Some(outcome),
             "{member} {generation}"
         );
     }
 
-    let (_, third) = simulation.come("c");
+    let (_, third) = simulation.join_new_member("c");
     let ticket = simulation.commit(a, 1, &[("t", 0, 6)]);
     assert_eq!(
-        simulation.committed(ticket),
+        simulation.commit_result(ticket),
         Some(Ok(())),
         "a member may commit before it rejoins"
     );
@@ -96,28 +99,28 @@ fn only_members_of_current_generation_can_commit() {
     }
     let ticket = simulation.commit(a, 1, &[("t", 0, 7)]);
     assert_eq!(
-        simulation.committed(ticket),
+        simulation.commit_result(ticket),
         Some(Err(GroupError::IllegalGeneration)),
         "the next generation has started"
     );
     let ticket = simulation.commit(a, 2, &[("t", 0, 7)]);
     assert_eq!(
-        simulation.committed(ticket),
+        simulation.commit_result(ticket),
         Some(Err(GroupError::RebalanceInProgress)),
         "it has no assignment yet"
     );
-    assert_eq!(simulation.joined(third).generation, Generation(2));
+    assert_eq!(simulation.expect_joined(third).generation, Generation(2));
     assert_eq!(simulation.fetch("t", 0), Some(6));
 }
 
 #[test]
 fn offset_commit_extends_session() {
     let mut simulation = Simulation::new();
-    let members = simulation.stable(&["a"]);
+    let members = simulation.form_stable_group(&["a"]);
     for offset in 0..5 {
-        simulation.seconds(6);
+        simulation.advance_seconds(6);
         let ticket = simulation.commit(members[0].member.as_str(), 1, &[("t", 0, offset)]);
-        assert_eq!(simulation.committed(ticket), Some(Ok(())));
+        assert_eq!(simulation.commit_result(ticket), Some(Ok(())));
     }
 }
 
@@ -140,7 +143,7 @@ fn oversized_metadata_fails_only_its_partition() {
         offsets: vec![long, wide],
     };
     simulation.run(|groups, step| groups.commit(Ticket(99), request, step));
-    let Some(Answer::Commit(Ok(outcomes))) = simulation.answers.get(&Ticket(99)) else {
+    let Some(GroupResponse::Commit(Ok(outcomes))) = simulation.responses.get(&Ticket(99)) else {
         panic!("expected an OffsetCommit response")
     };
     let errors: Vec<_> = outcomes.iter().map(|outcome| outcome.error).collect();
@@ -161,7 +164,7 @@ fn oversized_metadata_fails_only_its_partition() {
 fn only_replicated_offsets_survive_failover() {
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1), ("u", 3, 7)]);
-    simulation.commits_at_once = false;
+    simulation.auto_commit = false;
     simulation.commit("", -1, &[("t", 0, 2)]);
     simulation.restart();
     assert_eq!(
@@ -178,7 +181,7 @@ fn offsets_of_subscribed_topic_cannot_be_deleted() {
         simulation.delete_offset("t", 0),
         Err(GroupError::GroupNotFound)
     );
-    let members = simulation.stable(&["a"]);
+    let members = simulation.form_stable_group(&["a"]);
     simulation.commit(
         members[0].member.as_str(),
         1,
@@ -200,21 +203,21 @@ fn offsets_of_subscribed_topic_cannot_be_deleted() {
 fn group_deletion_also_removes_in_flight_commits() {
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("u", 0, 1)]);
-    simulation.commits_at_once = false;
+    simulation.auto_commit = false;
     simulation.commit("", -1, &[("t", 0, 1)]);
     let delete = simulation.delete_group();
     assert_eq!(
-        (simulation.deleted(delete), simulation.fetch("u", 0)),
+        (simulation.delete_result(delete), simulation.fetch("u", 0)),
         (None, Some(1))
     );
     let ticket = simulation.commit("", -1, &[("t", 0, 2)]);
     assert_eq!(
-        simulation.committed(ticket),
+        simulation.commit_result(ticket),
         Some(Err(GroupError::NotAvailable)),
         "the group is being deleted"
     );
     simulation.commit_all();
-    assert_eq!(simulation.deleted(delete), Some(Ok(())));
+    assert_eq!(simulation.delete_result(delete), Some(Ok(())));
     assert_eq!(
         (
             simulation.fetch("t", 0),
@@ -236,18 +239,18 @@ fn non_empty_group_cannot_be_deleted() {
     let mut simulation = Simulation::new();
     let none = simulation.delete_group();
     assert_eq!(
-        simulation.deleted(none),
+        simulation.delete_result(none),
         Some(Err(GroupError::GroupNotFound))
     );
-    simulation.stable(&["a"]);
+    simulation.form_stable_group(&["a"]);
     let ticket = simulation.delete_group();
     assert_eq!(
-        simulation.deleted(ticket),
+        simulation.delete_result(ticket),
         Some(Err(GroupError::NonEmptyGroup))
     );
-    simulation.seconds(60);
+    simulation.advance_seconds(60);
     let ticket = simulation.delete_group();
-    assert_eq!(simulation.deleted(ticket), Some(Ok(())));
+    assert_eq!(simulation.delete_result(ticket), Some(Ok(())));
     assert_eq!(simulation.groups().list().count(), 0);
 }
 
@@ -270,14 +273,14 @@ fn topic_deletion_removes_its_offsets() {
 fn standalone_offsets_expire_relative_to_commit_time() {
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1)]);
-    simulation.seconds(WEEK_SECONDS / 2);
+    simulation.advance_seconds(WEEK_SECONDS / 2);
     simulation.commit("", -1, &[("u", 0, 1)]);
-    simulation.seconds(WEEK_SECONDS / 2 + 600);
+    simulation.advance_seconds(WEEK_SECONDS / 2 + 600);
     assert_eq!(
         (simulation.fetch("t", 0), simulation.fetch("u", 0)),
         (None, Some(1))
     );
-    simulation.seconds(WEEK_SECONDS / 2);
+    simulation.advance_seconds(WEEK_SECONDS / 2);
     assert_eq!(
         (simulation.fetch("u", 0), simulation.state()),
         (None, None),
@@ -295,12 +298,12 @@ fn standalone_offsets_expire_relative_to_commit_time() {
 #[test]
 fn group_offsets_expire_relative_to_time_group_became_empty() {
     let mut simulation = Simulation::new();
-    let members = simulation.stable(&["a"]);
+    let members = simulation.form_stable_group(&["a"]);
     let member = members[0].member.as_str();
     simulation.commit(member, 1, &[("t", 0, 1)]);
     let mut lived = 0;
     while lived < WEEK_SECONDS + 1200 {
-        simulation.seconds(9);
+        simulation.advance_seconds(9);
         lived += 9;
         assert_eq!(
             simulation.heartbeat(&members[0].member, Generation(1)),
@@ -313,19 +316,19 @@ fn group_offsets_expire_relative_to_time_group_became_empty() {
         "the topic is still subscribed"
     );
     simulation.leave(&[(member, None)]);
-    simulation.seconds(WEEK_SECONDS - 600);
+    simulation.advance_seconds(WEEK_SECONDS - 600);
     assert_eq!(simulation.fetch("t", 0), Some(1));
-    simulation.seconds(1200);
+    simulation.advance_seconds(1200);
     assert_eq!((simulation.fetch("t", 0), simulation.state()), (None, None));
 }
 
 #[test]
 fn offsets_of_unsubscribed_topics_expire_in_stable_group() {
     let mut simulation = Simulation::new();
-    let members = simulation.stable(&["a"]);
+    let members = simulation.form_stable_group(&["a"]);
     simulation.commit(members[0].member.as_str(), 1, &[("t", 0, 1), ("old", 0, 1)]);
     for _ in 0..=(WEEK_SECONDS + 600) / 9 {
-        simulation.seconds(9);
+        simulation.advance_seconds(9);
         assert_eq!(
             simulation.heartbeat(&members[0].member, Generation(1)),
             Ok(())
@@ -349,6 +352,6 @@ fn client_retention_overrides_broker_retention() {
         offsets: vec![to_commit("t", 0, 1)],
     };
     simulation.run(|groups, step| groups.commit(Ticket(99), request, step));
-    simulation.seconds(601);
+    simulation.advance_seconds(601);
     assert_eq!(simulation.fetch("t", 0), None);
 }

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use coordinator_core::{
-    Answers, Coordinator, Log, NotCommitted, Producer, Shard, Step, Ticket, TransactionEnd, Written,
+    AppendedBatch, Coordinator, Log, Producer, Responses, Shard, Step, Ticket, TransactionEnd,
+    WriteFailure,
 };
 use types::{
     Instant, LeaderEpoch, Now, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp,
@@ -20,8 +21,7 @@ pub(super) const GROUP: &str = "readers";
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy)]
-// RENAME InTransaction TransactionalEntry
-enum InTransaction {
+enum TransactionalEntry {
     Record(ProducerId),
     End(ProducerId, bool),
 }
@@ -32,15 +32,14 @@ pub(super) struct MemoryLog {
     /// All appended records. A transaction marker is stored as a placeholder record.
     pub(super) records: Vec<GroupRecord>,
     /// Transactional records and markers, by index in `records`.
-    transactions: BTreeMap<usize, InTransaction>,
+    transactions: BTreeMap<usize, TransactionalEntry>,
     /// If set, every append fails with this error.
-    // RENAME refuses append_error
-    pub(super) refuses: Option<NotCommitted>,
+    pub(super) append_error: Option<WriteFailure>,
 }
 
 impl Log<Groups> for MemoryLog {
-    fn append(&mut self, records: &[GroupRecord]) -> Result<Written, NotCommitted> {
-        if let Some(why) = self.refuses {
+    fn append(&mut self, records: &[GroupRecord]) -> Result<AppendedBatch, WriteFailure> {
+        if let Some(why) = self.append_error {
             return Err(why);
         }
         self.records.extend_from_slice(records);
@@ -51,31 +50,31 @@ impl Log<Groups> for MemoryLog {
         &mut self,
         producer: Producer,
         records: &[GroupRecord],
-    ) -> Result<Written, NotCommitted> {
+    ) -> Result<AppendedBatch, WriteFailure> {
         let first = self.records.len();
         let written = self.append(records)?;
         let places = first..self.records.len();
-        let noted = places.map(|place| (place, InTransaction::Record(producer.id)));
+        let noted = places.map(|place| (place, TransactionalEntry::Record(producer.id)));
         self.transactions.extend(noted);
         Ok(written)
     }
 
-    fn append_end(&mut self, end: &TransactionEnd) -> Result<Written, NotCommitted> {
+    fn append_marker(&mut self, end: &TransactionEnd) -> Result<AppendedBatch, WriteFailure> {
         let place = self.records.len();
         let nothing = GroupRecord::Group {
             group: "".into(),
             value: None,
         };
         let written = self.append(&[nothing])?;
-        let end = InTransaction::End(end.producer.id, end.committed);
+        let end = TransactionalEntry::End(end.producer.id, end.committed);
         self.transactions.insert(place, end);
         Ok(written)
     }
 }
 
 impl MemoryLog {
-    fn written(&self) -> Written {
-        Written {
+    fn written(&self) -> AppendedBatch {
+        AppendedBatch {
             end: offset(self.records.len()),
             is_committed: false,
         }
@@ -95,10 +94,8 @@ pub(super) struct Simulation {
     /// Number of committed records.
     pub(super) high_watermark: usize,
     /// Whether records are committed as soon as they are appended.
-    // RENAME commits_at_once auto_commit
-    pub(super) commits_at_once: bool,
-    // RENAME answers responses
-    pub(super) answers: BTreeMap<Ticket, Answer>,
+    pub(super) auto_commit: bool,
+    pub(super) responses: BTreeMap<Ticket, GroupResponse>,
     /// The generations in all successful JoinGroup responses, in order.
     pub(super) generations: Vec<Generation>,
     next_ticket: u64,
@@ -119,12 +116,12 @@ impl Simulation {
             },
             log: MemoryLog::default(),
             high_watermark: 0,
-            commits_at_once: true,
-            answers: BTreeMap::new(),
+            auto_commit: true,
+            responses: BTreeMap::new(),
             generations: Vec::new(),
             next_ticket: 0,
         };
-        simulation.run(Groups::loaded);
+        simulation.run(Groups::on_loaded);
         simulation
     }
 
@@ -134,20 +131,19 @@ impl Simulation {
 
     /// Runs an operation on the shard.
     pub(super) fn run(&mut self, act: impl FnOnce(&mut Groups, &mut Step<'_, Groups>)) {
-        let answers = self.coordinator.act(self.now, &mut self.log, act);
-        self.take(answers);
-        if self.commits_at_once {
+        let answers = self.coordinator.execute(self.now, &mut self.log, act);
+        self.collect_responses(answers);
+        if self.auto_commit {
             self.commit_all();
         }
     }
 
-    // RENAME take collect_responses
-    pub(super) fn take(&mut self, answers: Answers<Groups>) {
+    pub(super) fn collect_responses(&mut self, answers: Responses<Groups>) {
         for (ticket, answer) in answers {
-            if let Answer::Join(Ok(joined)) = &answer {
+            if let GroupResponse::Join(Ok(joined)) = &answer {
                 self.generations.push(joined.generation);
             }
-            let previous = self.answers.insert(ticket, answer);
+            let previous = self.responses.insert(ticket, answer);
             assert!(previous.is_none(), "{ticket:?} got two responses");
         }
     }
@@ -160,16 +156,15 @@ impl Simulation {
         self.high_watermark = end;
         let answers = self
             .coordinator
-            .committed(self.now, offset(end), &mut self.log);
-        self.take(answers);
-        if self.commits_at_once && self.high_watermark < self.log.records.len() {
+            .on_high_watermark(self.now, offset(end), &mut self.log);
+        self.collect_responses(answers);
+        if self.auto_commit && self.high_watermark < self.log.records.len() {
             self.commit_all();
         }
     }
 
     /// Advances time, firing every timer along the way.
-    // RENAME pass advance
-    pub(super) fn pass(&mut self, time: Duration) {
+    pub(super) fn advance(&mut self, time: Duration) {
         let end = self.now.instant + time;
         loop {
             let next = self
@@ -184,16 +179,15 @@ impl Simulation {
                 break;
             }
             let answers = self.coordinator.tick(self.now, &mut self.log);
-            self.take(answers);
-            if self.commits_at_once {
+            self.collect_responses(answers);
+            if self.auto_commit {
                 self.commit_all();
             }
         }
     }
 
-    // RENAME seconds advance_seconds
-    pub(super) fn seconds(&mut self, seconds: u64) {
-        self.pass(Duration::from_secs(seconds));
+    pub(super) fn advance_seconds(&mut self, seconds: u64) {
+        self.advance(Duration::from_secs(seconds));
     }
 
     fn ticket(&mut self) -> Ticket {
@@ -206,7 +200,7 @@ impl Simulation {
         let next = Coordinator::new(Groups::new(self.settings.clone()), COMMIT_TIMEOUT);
         let answers = std::mem::replace(&mut self.coordinator, next).resign(self.now);
         let answered = answers.iter().map(|(ticket, _)| *ticket).collect();
-        self.take(answers);
+        self.collect_responses(answers);
         answered
     }
 
@@ -217,14 +211,16 @@ impl Simulation {
         for (place, record) in self.log.records.iter().enumerate() {
             match self.log.transactions.get(&place) {
                 None => groups.replay(record, None),
-                Some(InTransaction::Record(producer)) => groups.replay(record, Some(*producer)),
-                Some(InTransaction::End(producer, committed)) => {
-                    groups.transaction_ended(*producer, *committed);
+                Some(TransactionalEntry::Record(producer)) => {
+                    groups.replay(record, Some(*producer))
+                }
+                Some(TransactionalEntry::End(producer, committed)) => {
+                    groups.on_transaction_end(*producer, *committed);
                 }
             }
         }
         self.coordinator = Coordinator::new(groups, COMMIT_TIMEOUT);
-        self.run(Groups::loaded);
+        self.run(Groups::on_loaded);
     }
 
     pub(super) fn join(&mut self, join: Join) -> Ticket {
@@ -233,7 +229,11 @@ impl Simulation {
         ticket
     }
 
-    pub(super) fn sync(&mut self, member: &Joined, assignments: &[(&MemberId, &str)]) -> Ticket {
+    pub(super) fn sync(
+        &mut self,
+        member: &JoinSuccess,
+        assignments: &[(&MemberId, &str)],
+    ) -> Ticket {
         let ticket = self.ticket();
         let assignments = assignments
             .iter()
@@ -265,8 +265,8 @@ impl Simulation {
             generation,
         };
         self.run(|groups, step| groups.heartbeat(ticket, &request, step));
-        match self.answers.get(&ticket) {
-            Some(Answer::Heartbeat(outcome)) => *outcome,
+        match self.responses.get(&ticket) {
+            Some(GroupResponse::Heartbeat(outcome)) => *outcome,
             other => panic!("expected an immediate Heartbeat response, got {other:?}"),
         }
     }
@@ -282,8 +282,8 @@ impl Simulation {
             members: members.iter().map(one).collect(),
         };
         self.run(|groups, step| groups.leave(ticket, &request, step));
-        match self.answers.get(&ticket) {
-            Some(Answer::Leave(Ok(outcomes))) => {
+        match self.responses.get(&ticket) {
+            Some(GroupResponse::Leave(Ok(outcomes))) => {
                 outcomes.iter().map(|outcome| outcome.error).collect()
             }
             other => panic!("expected a LeaveGroup response, got {other:?}"),
@@ -328,7 +328,7 @@ impl Simulation {
             retention_ms: None,
             offsets: vec![to_commit(offset.0, offset.1, offset.2)],
         };
-        let producer = of(producer);
+        let producer = producer_with_id(producer);
         self.run(|groups, step| groups.commit_in_transaction(ticket, producer, request, step));
         ticket
     }
@@ -337,7 +337,7 @@ impl Simulation {
     pub(super) fn end_transaction(&mut self, producer: i64, committed: bool) -> Ticket {
         let ticket = self.ticket();
         let end = TransactionEnd {
-            producer: of(producer),
+            producer: producer_with_id(producer),
             new_epoch: true,
             coordinator_epoch: 1,
             committed,
@@ -348,31 +348,31 @@ impl Simulation {
 
     /// Fetches an offset with `require_stable`. Returns `Err` if the offset is unstable.
     pub(super) fn fetch_stable(&mut self, topic: &str, partition: i32) -> Result<Option<i64>, ()> {
-        let ticket = self.fetch_later(topic, partition, true);
-        match self.answers.get(&ticket) {
-            Some(Answer::Fetch(Ok(topics))) if topics[0].partitions[0].is_unstable => Err(()),
-            _ => Ok(self.fetched(ticket).expect("no write is in flight")),
+        let ticket = self.send_fetch(topic, partition, true);
+        match self.responses.get(&ticket) {
+            Some(GroupResponse::Fetch(Ok(topics))) if topics[0].partitions[0].is_unstable => {
+                Err(())
+            }
+            _ => Ok(self.fetch_result(ticket).expect("no write is in flight")),
         }
     }
 
     /// Returns the result of a single-partition commit, or `None` while it is pending.
-    // RENAME committed commit_result
-    pub(super) fn committed(&self, ticket: Ticket) -> Option<Result<(), GroupError>> {
-        match self.answers.get(&ticket)? {
-            Answer::Commit(Ok(outcomes)) => Some(outcomes[0].error.map_or(Ok(()), Err)),
-            Answer::Commit(Err(error)) => Some(Err(*error)),
+    pub(super) fn commit_result(&self, ticket: Ticket) -> Option<Result<(), GroupError>> {
+        match self.responses.get(&ticket)? {
+            GroupResponse::Commit(Ok(outcomes)) => Some(outcomes[0].error.map_or(Ok(()), Err)),
+            GroupResponse::Commit(Err(error)) => Some(Err(*error)),
             other => panic!("expected an OffsetCommit response, got {other:?}"),
         }
     }
 
     pub(super) fn fetch(&mut self, topic: &str, partition: i32) -> Option<i64> {
-        let ticket = self.fetch_later(topic, partition, false);
-        self.fetched(ticket)
+        let ticket = self.send_fetch(topic, partition, false);
+        self.fetch_result(ticket)
             .expect("immediate OffsetFetch response")
     }
 
-    // RENAME fetch_later send_fetch
-    pub(super) fn fetch_later(
+    pub(super) fn send_fetch(
         &mut self,
         topic: &str,
         partition: i32,
@@ -393,10 +393,9 @@ impl Simulation {
         ticket
     }
 
-    // RENAME fetched fetch_result
-    pub(super) fn fetched(&self, ticket: Ticket) -> Option<Option<i64>> {
-        match self.answers.get(&ticket)? {
-            Answer::Fetch(Ok(topics)) => Some(
+    pub(super) fn fetch_result(&self, ticket: Ticket) -> Option<Option<i64>> {
+        match self.responses.get(&ticket)? {
+            GroupResponse::Fetch(Ok(topics)) => Some(
                 topics[0].partitions[0]
                     .value
                     .as_ref()
@@ -418,9 +417,9 @@ impl Simulation {
             topics,
         };
         self.run(|groups, step| groups.delete_offsets(ticket, &request, step));
-        match self.answers.get(&ticket) {
-            Some(Answer::DeleteOffsets(Ok(outcomes))) => Ok(outcomes[0].error),
-            Some(Answer::DeleteOffsets(Err(error))) => Err(*error),
+        match self.responses.get(&ticket) {
+            Some(GroupResponse::DeleteOffsets(Ok(outcomes))) => Ok(outcomes[0].error),
+            Some(GroupResponse::DeleteOffsets(Err(error))) => Err(*error),
             other => panic!("expected a deletion response, got {other:?}"),
         }
     }
@@ -431,10 +430,9 @@ impl Simulation {
         ticket
     }
 
-    // RENAME deleted delete_result
-    pub(super) fn deleted(&self, ticket: Ticket) -> Option<Result<(), GroupError>> {
-        match self.answers.get(&ticket)? {
-            Answer::DeleteGroup(outcome) => Some(*outcome),
+    pub(super) fn delete_result(&self, ticket: Ticket) -> Option<Result<(), GroupError>> {
+        match self.responses.get(&ticket)? {
+            GroupResponse::DeleteGroup(outcome) => Some(*outcome),
             other => panic!("expected a deletion response, got {other:?}"),
         }
     }
@@ -445,64 +443,64 @@ impl Simulation {
             .map(|group| group.state)
     }
 
-    // RENAME waits is_pending
-    pub(super) fn waits(&self, ticket: Ticket) -> bool {
-        !self.answers.contains_key(&ticket)
+    pub(super) fn is_pending(&self, ticket: Ticket) -> bool {
+        !self.responses.contains_key(&ticket)
     }
 
     #[track_caller]
-    // RENAME joined expect_joined
-    pub(super) fn joined(&self, ticket: Ticket) -> Joined {
-        match self.answers.get(&ticket) {
-            Some(Answer::Join(Ok(joined))) => joined.clone(),
+    pub(super) fn expect_joined(&self, ticket: Ticket) -> JoinSuccess {
+        match self.responses.get(&ticket) {
+            Some(GroupResponse::Join(Ok(joined))) => joined.clone(),
             other => panic!("{ticket:?} has not joined: {other:?}"),
         }
     }
 
     #[track_caller]
-    // RENAME refused expect_join_failure
-    pub(super) fn refused(&self, ticket: Ticket) -> JoinRefused {
-        match self.answers.get(&ticket) {
-            Some(Answer::Join(Err(refused))) => refused.clone(),
+    pub(super) fn expect_join_failure(&self, ticket: Ticket) -> JoinFailure {
+        match self.responses.get(&ticket) {
+            Some(GroupResponse::Join(Err(refused))) => refused.clone(),
             other => panic!("{ticket:?} was not rejected: {other:?}"),
         }
     }
 
     #[track_caller]
-    // RENAME synced sync_result
-    pub(super) fn synced(&self, ticket: Ticket) -> Result<String, GroupError> {
-        match self.answers.get(&ticket) {
-            Some(Answer::Sync(Ok(synced))) => {
+    pub(super) fn sync_result(&self, ticket: Ticket) -> Result<String, GroupError> {
+        match self.responses.get(&ticket) {
+            Some(GroupResponse::Sync(Ok(synced))) => {
                 Ok(String::from_utf8_lossy(&synced.assignment).into_owned())
             }
-            Some(Answer::Sync(Err(error))) => Err(*error),
+            Some(GroupResponse::Sync(Err(error))) => Err(*error),
             other => panic!("{ticket:?} is not synced: {other:?}"),
         }
     }
 
     /// Obtains a member ID for a dynamic member and joins with it, leaving the request pending.
-    // RENAME come join_new_member
-    pub(super) fn come(&mut self, client: &str) -> (MemberId, Ticket) {
+    pub(super) fn join_new_member(&mut self, client: &str) -> (MemberId, Ticket) {
         let first = self.join(join(client, ""));
-        let refused = self.refused(first);
+        let refused = self.expect_join_failure(first);
         assert_eq!(refused.error, GroupError::MemberIdRequired);
         let second = self.join(join(client, refused.member.as_str()));
         (refused.member, second)
     }
 
     /// Forms a stable group of these clients. Each member's assignment is its own ID.
-    // RENAME stable form_stable_group
-    pub(super) fn stable(&mut self, clients: &[&str]) -> Vec<Joined> {
-        let tickets: Vec<_> = clients.iter().map(|client| self.come(client).1).collect();
-        self.seconds(7);
-        let members: Vec<Joined> = tickets.iter().map(|ticket| self.joined(*ticket)).collect();
+    pub(super) fn form_stable_group(&mut self, clients: &[&str]) -> Vec<JoinSuccess> {
+        let tickets: Vec<_> = clients
+            .iter()
+            .map(|client| self.join_new_member(client).1)
+            .collect();
+        self.advance_seconds(7);
+        let members: Vec<JoinSuccess> = tickets
+            .iter()
+            .map(|ticket| self.expect_joined(*ticket))
+            .collect();
         self.assign(&members);
         assert_eq!(self.state(), Some(GroupState::Stable));
         members
     }
 
     /// Syncs all members, the leader last. Each member's assignment is its own ID.
-    pub(super) fn assign(&mut self, members: &[Joined]) {
+    pub(super) fn assign(&mut self, members: &[JoinSuccess]) {
         let (leader, others): (Vec<_>, Vec<_>) = members
             .iter()
             .partition(|member| member.member == member.leader);
@@ -516,13 +514,15 @@ impl Simulation {
             .collect();
         let last = self.sync(leader[0], &assignments);
         for (ticket, member) in waiting.into_iter().chain([(last, leader[0])]) {
-            assert_eq!(self.synced(ticket), Ok(member.member.as_str().to_owned()));
+            assert_eq!(
+                self.sync_result(ticket),
+                Ok(member.member.as_str().to_owned())
+            );
         }
     }
 }
 
-// RENAME of producer_with_id
-fn of(producer: i64) -> Producer {
+fn producer_with_id(producer: i64) -> Producer {
     Producer {
         id: ProducerId(producer),
         epoch: ProducerEpoch(0),

@@ -3,15 +3,14 @@
 use super::simulation::*;
 use crate::*;
 
-// RENAME NOBODY NO_MEMBER
-const NOBODY: (&str, i32) = ("", -1);
+const NO_MEMBER: (&str, i32) = ("", -1);
 
 #[test]
 fn transactional_offset_takes_effect_only_on_commit() {
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1)]);
-    let ticket = simulation.commit_in_transaction(7, NOBODY, ("t", 0, 5));
-    assert_eq!(simulation.committed(ticket), Some(Ok(())));
+    let ticket = simulation.commit_in_transaction(7, NO_MEMBER, ("t", 0, 5));
+    assert_eq!(simulation.commit_result(ticket), Some(Ok(())));
     assert_eq!(
         (simulation.fetch("t", 0), simulation.fetch_stable("t", 0)),
         (Some(1), Err(()))
@@ -24,7 +23,7 @@ fn transactional_offset_takes_effect_only_on_commit() {
     simulation.end_transaction(7, true);
     assert_eq!(simulation.fetch_stable("t", 0), Ok(Some(5)));
 
-    simulation.commit_in_transaction(7, NOBODY, ("t", 0, 9));
+    simulation.commit_in_transaction(7, NO_MEMBER, ("t", 0, 9));
     simulation.end_transaction(8, true);
     assert_eq!(
         simulation.fetch_stable("t", 0),
@@ -38,17 +37,17 @@ fn transactional_offset_takes_effect_only_on_commit() {
 #[test]
 fn transaction_ends_once_its_marker_is_replicated() {
     let mut simulation = Simulation::new();
-    simulation.commit_in_transaction(7, NOBODY, ("t", 0, 5));
-    simulation.commits_at_once = false;
+    simulation.commit_in_transaction(7, NO_MEMBER, ("t", 0, 5));
+    simulation.auto_commit = false;
     let end = simulation.end_transaction(7, true);
     assert_eq!(
-        (simulation.waits(end), simulation.fetch("t", 0)),
+        (simulation.is_pending(end), simulation.fetch("t", 0)),
         (true, None)
     );
     simulation.commit_all();
     assert!(matches!(
-        simulation.answers.get(&end),
-        Some(Answer::EndTransaction(Ok(())))
+        simulation.responses.get(&end),
+        Some(GroupResponse::EndTransaction(Ok(())))
     ));
     assert_eq!(simulation.fetch("t", 0), Some(5));
 }
@@ -56,8 +55,8 @@ fn transaction_ends_once_its_marker_is_replicated() {
 #[test]
 fn new_coordinator_restores_open_transactions() {
     let mut simulation = Simulation::new();
-    simulation.commit_in_transaction(7, NOBODY, ("t", 0, 5));
-    simulation.commit_in_transaction(8, NOBODY, ("t", 1, 6));
+    simulation.commit_in_transaction(7, NO_MEMBER, ("t", 0, 5));
+    simulation.commit_in_transaction(8, NO_MEMBER, ("t", 1, 6));
     simulation.end_transaction(8, true);
     simulation.restart();
     assert_eq!(
@@ -74,8 +73,8 @@ fn new_coordinator_restores_open_transactions() {
 #[test]
 fn later_write_wins_regardless_of_commit_order() {
     let mut simulation = Simulation::new();
-    simulation.commit_in_transaction(7, NOBODY, ("t", 0, 5));
-    simulation.commit_in_transaction(8, NOBODY, ("t", 0, 6));
+    simulation.commit_in_transaction(7, NO_MEMBER, ("t", 0, 5));
+    simulation.commit_in_transaction(8, NO_MEMBER, ("t", 0, 6));
     simulation.end_transaction(8, true);
     assert_eq!(
         (simulation.fetch("t", 0), simulation.fetch_stable("t", 0)),
@@ -84,7 +83,7 @@ fn later_write_wins_regardless_of_commit_order() {
     simulation.end_transaction(7, true);
     assert_eq!(simulation.fetch_stable("t", 0), Ok(Some(6)));
 
-    simulation.commit_in_transaction(7, NOBODY, ("t", 0, 7));
+    simulation.commit_in_transaction(7, NO_MEMBER, ("t", 0, 7));
     simulation.commit("", -1, &[("t", 0, 8)]);
     simulation.end_transaction(7, true);
     assert_eq!(simulation.fetch_stable("t", 0), Ok(Some(8)));
@@ -93,8 +92,8 @@ fn later_write_wins_regardless_of_commit_order() {
 #[test]
 fn offset_deletion_discards_pending_transactional_offsets() {
     let mut simulation = Simulation::new();
-    simulation.commit_in_transaction(7, NOBODY, ("t", 0, 5));
-    simulation.commit_in_transaction(7, NOBODY, ("t", 1, 5));
+    simulation.commit_in_transaction(7, NO_MEMBER, ("t", 0, 5));
+    simulation.commit_in_transaction(7, NO_MEMBER, ("t", 1, 5));
     assert_eq!(simulation.delete_offset("t", 0), Ok(None));
     assert_eq!(simulation.fetch_stable("t", 0), Ok(None));
     simulation.end_transaction(7, true);
@@ -109,14 +108,14 @@ fn open_transaction_prevents_offset_and_group_expiry() {
     const WEEKS_SECONDS: u64 = 2 * 7 * 24 * 60 * 60;
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1)]);
-    simulation.commit_in_transaction(7, NOBODY, ("t", 0, 5));
-    simulation.seconds(WEEKS_SECONDS);
+    simulation.commit_in_transaction(7, NO_MEMBER, ("t", 0, 5));
+    simulation.advance_seconds(WEEKS_SECONDS);
     assert_eq!(
         (simulation.fetch("t", 0), simulation.state()),
         (Some(1), Some(GroupState::Empty))
     );
     simulation.end_transaction(7, false);
-    simulation.seconds(WEEKS_SECONDS);
+    simulation.advance_seconds(WEEKS_SECONDS);
     assert_eq!((simulation.fetch("t", 0), simulation.state()), (None, None));
 }
 
@@ -125,10 +124,10 @@ fn transactional_commit_from_stale_generation_is_rejected() {
     let mut simulation = Simulation::new();
     let unknown = simulation.commit_in_transaction(7, ("a", 1), ("t", 0, 1));
     assert_eq!(
-        simulation.committed(unknown),
+        simulation.commit_result(unknown),
         Some(Err(GroupError::IllegalGeneration))
     );
-    let members = simulation.stable(&["a"]);
+    let members = simulation.form_stable_group(&["a"]);
     let member = members[0].member.as_str();
     for (who, outcome) in [
         ((member, 1), Ok(())),
@@ -138,6 +137,6 @@ fn transactional_commit_from_stale_generation_is_rejected() {
         (("", -1), Ok(())),
     ] {
         let ticket = simulation.commit_in_transaction(7, who, ("t", 0, 5));
-        assert_eq!(simulation.committed(ticket), Some(outcome), "{who:?}");
+        assert_eq!(simulation.commit_result(ticket), Some(outcome), "{who:?}");
     }
 }

@@ -8,8 +8,7 @@ use crate::{EpochCheck, Replica, Role};
 
 /// The reason why the leader rejected a fetch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME FetchRefusal FetchRejection
-pub enum FetchRefusal {
+pub enum FetchRejection {
     /// The follower's leader epoch is older than the leader's.
     FencedLeaderEpoch,
     /// The fetch offset is outside the leader's log.
@@ -24,8 +23,7 @@ pub enum FetchRefusal {
 
 /// The action that a follower takes after a fetch response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME NextStep FollowerAction
-pub enum NextStep {
+pub enum FollowerAction {
     /// Discard the response, which belongs to an earlier fetch offset or leader epoch.
     Ignore,
     /// Truncate to this offset, then fetch again.
@@ -49,90 +47,82 @@ impl Replica {
     /// its old log start offset and expose them. It is kept only if an earlier fetch has confirmed
     /// that it matches the leader's.
     #[must_use]
-    // RENAME decide_fetched decide_on_fetch_response
-    pub fn decide_fetched(
+    pub fn decide_on_fetch_response(
         &self,
-        // RENAME fetched_under fetch_epoch
-        fetched_under: LeaderEpoch,
-        // RENAME fetched_at fetch_offset
-        fetched_at: Offset,
+        fetch_epoch: LeaderEpoch,
+        fetch_offset: Offset,
         diverging: Option<DivergingEpoch>,
         first_offset: Option<Offset>,
         leader_log_start: Offset,
         own_epochs: &LeaderEpochs,
-    ) -> NextStep {
-        let current = self.check_epoch(fetched_under) == EpochCheck::Current;
+    ) -> FollowerAction {
+        let current = self.check_epoch(fetch_epoch) == EpochCheck::Current;
         let Role::Follower(follower) = &self.role else {
-            return NextStep::Ignore;
+            return FollowerAction::Ignore;
         };
-        if !current || fetched_at != self.offsets.log_end {
-            return NextStep::Ignore;
+        if !current || fetch_offset != self.offsets.log_end {
+            return FollowerAction::Ignore;
         }
-        // RENAME is_beyond_me leader_starts_later
-        let is_beyond_me = self.offsets.log_start < leader_log_start;
+        let leader_starts_later = self.offsets.log_start < leader_log_start;
         if let Some(diverging) = diverging {
             let offset = diverging.truncation_offset(own_epochs, self.offsets.log_end);
-            if is_beyond_me && offset <= leader_log_start {
-                return NextStep::Restart(leader_log_start);
+            if leader_starts_later && offset <= leader_log_start {
+                return FollowerAction::Restart(leader_log_start);
             }
-            return NextStep::Truncate(offset);
+            return FollowerAction::Truncate(offset);
         }
-        // RENAME keeps_nothing must_discard_log
-        let keeps_nothing = is_beyond_me && fetched_at <= leader_log_start && !follower.agrees;
+        let must_discard_log =
+            leader_starts_later && fetch_offset <= leader_log_start && !follower.log_matches_leader;
         match first_offset {
             // The leader's log start offset can be inside a batch, which then begins below the
             // fetch offset.
             Some(first)
-                if first < fetched_at
-                    && (keeps_nothing || self.offsets.log_end == self.offsets.log_start) =>
+                if first < fetch_offset
+                    && (must_discard_log || self.offsets.log_end == self.offsets.log_start) =>
             {
-                NextStep::Restart(first)
+                FollowerAction::Restart(first)
             }
             // A batch must not overlap the log. A gap before it is fine, since compaction leaves
             // gaps.
-            Some(first) if first < fetched_at => NextStep::Retry,
-            _ if keeps_nothing => NextStep::Restart(fetched_at),
-            Some(_) | None => NextStep::Append,
+            Some(first) if first < fetch_offset => FollowerAction::Retry,
+            _ if must_discard_log => FollowerAction::Restart(fetch_offset),
+            Some(_) | None => FollowerAction::Append,
         }
     }
 
     /// Decides how to handle the rejection of a fetch at `fetch_offset` in `fetch_epoch`.
-    // RENAME decide_refused decide_on_fetch_rejection
-    pub fn decide_refused(
+    pub fn decide_on_fetch_rejection(
         &mut self,
-        // RENAME fetched_under fetch_epoch
-        fetched_under: LeaderEpoch,
-        // RENAME fetched_at fetch_offset
-        fetched_at: Offset,
-        // RENAME refusal rejection
-        refusal: FetchRefusal,
-    ) -> NextStep {
-        let current = self.check_epoch(fetched_under) == EpochCheck::Current
-            && fetched_at == self.offsets.log_end;
+        fetch_epoch: LeaderEpoch,
+        fetch_offset: Offset,
+        rejection: FetchRejection,
+    ) -> FollowerAction {
+        let current = self.check_epoch(fetch_epoch) == EpochCheck::Current
+            && fetch_offset == self.offsets.log_end;
         let Role::Follower(follower) = &mut self.role else {
-            return NextStep::Ignore;
+            return FollowerAction::Ignore;
         };
         if !current {
-            return NextStep::Ignore;
+            return FollowerAction::Ignore;
         }
-        match refusal {
-            FetchRefusal::FencedLeaderEpoch => {
+        match rejection {
+            FetchRejection::FencedLeaderEpoch => {
                 follower.parked = true;
-                NextStep::Park
+                FollowerAction::Park
             }
-            FetchRefusal::OffsetOutOfRange {
+            FetchRejection::OffsetOutOfRange {
                 leader_log_start,
                 leader_log_end,
             } => {
                 if leader_log_end < self.offsets.log_end {
-                    NextStep::Truncate(leader_log_end)
+                    FollowerAction::Truncate(leader_log_end)
                 } else if leader_log_start > self.offsets.log_end {
-                    NextStep::Restart(leader_log_start)
+                    FollowerAction::Restart(leader_log_start)
                 } else {
-                    NextStep::Retry
+                    FollowerAction::Retry
                 }
             }
-            FetchRefusal::Transient => NextStep::Retry,
+            FetchRejection::Transient => FollowerAction::Retry,
         }
     }
 
@@ -147,7 +137,7 @@ impl Replica {
         let Role::Follower(follower) = &mut self.role else {
             return None;
         };
-        follower.agrees = true;
+        follower.log_matches_leader = true;
         follower.lag = (high_watermark - self.offsets.log_end).max(0);
         self.on_log_start(log_start);
         let before = self.offsets.high_watermark;

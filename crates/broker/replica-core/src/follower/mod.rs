@@ -5,7 +5,7 @@ mod truncate;
 
 use types::BrokerId;
 
-pub use fetch::{FetchRefusal, NextStep};
+pub use fetch::{FetchRejection, FollowerAction};
 pub use truncate::DivergingEpoch;
 
 /// The state of a follower during one leader epoch.
@@ -15,8 +15,7 @@ pub struct Follower {
     parked: bool,
     /// Whether a fetch in this leader epoch has confirmed that the leader had this log's last
     /// record, and therefore all earlier ones.
-    // RENAME agrees log_matches_leader
-    agrees: bool,
+    log_matches_leader: bool,
     lag: i64,
 }
 
@@ -25,7 +24,7 @@ impl Follower {
         Self {
             leader,
             parked: false,
-            agrees: false,
+            log_matches_leader: false,
             lag: 0,
         }
     }

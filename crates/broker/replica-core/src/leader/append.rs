@@ -17,15 +17,13 @@ pub enum Acks {
 
 /// The reason why an append was rejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME AppendRefusal AppendRejection
-pub enum AppendRefusal {
+pub enum AppendRejection {
     NotLeader,
     /// This broker has lost contact with the controllers and its followers, so the partition may
     /// have a new leader.
     Isolated,
     /// The ISR is smaller than `min.insync.replicas`.
-    // RENAME NotEnoughInSync NotEnoughReplicas
-    NotEnoughInSync {
+    NotEnoughReplicas {
         in_sync: usize,
         required: usize,
     },
@@ -33,8 +31,7 @@ pub enum AppendRefusal {
 
 /// The condition for acknowledging an accepted append or record deletion.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME AppendTerms AckCondition
-pub enum AppendTerms {
+pub enum AckCondition {
     /// The records are in the leader's log.
     Written,
     /// The leader has flushed the records.
@@ -66,25 +63,25 @@ impl Replica {
     ///
     /// Fails if this replica is not the leader, is isolated, or has too small an ISR for
     /// [`Acks::AllInSync`].
-    pub fn decide_append(&self, acks: Acks) -> Result<AppendTerms, AppendRefusal> {
+    pub fn decide_append(&self, acks: Acks) -> Result<AckCondition, AppendRejection> {
         let Role::Leader(leader) = &self.role else {
-            return Err(AppendRefusal::NotLeader);
+            return Err(AppendRejection::NotLeader);
         };
-        if self.is_cut_off {
-            return Err(AppendRefusal::Isolated);
+        if self.has_lost_contact {
+            return Err(AppendRejection::Isolated);
         }
         let flushed = self.settings.durability == crate::Durability::Flushed;
         match acks {
-            Acks::None => Ok(AppendTerms::Written),
-            Acks::Leader if flushed => Ok(AppendTerms::Flushed),
-            Acks::Leader => Ok(AppendTerms::Written),
+            Acks::None => Ok(AckCondition::Written),
+            Acks::Leader if flushed => Ok(AckCondition::Flushed),
+            Acks::Leader => Ok(AckCondition::Written),
             Acks::AllInSync => {
                 let in_sync = leader.in_sync.committed().members().len();
                 let required = leader.effective_min_in_sync(self.settings.min_in_sync);
                 if in_sync < required {
-                    return Err(AppendRefusal::NotEnoughInSync { in_sync, required });
+                    return Err(AppendRejection::NotEnoughReplicas { in_sync, required });
                 }
-                Ok(AppendTerms::Committed)
+                Ok(AckCondition::Committed)
             }
         }
     }
@@ -97,22 +94,21 @@ impl Replica {
     #[must_use]
     pub fn ack_outcome(
         &self,
-        // RENAME terms condition
-        terms: AppendTerms,
+        condition: AckCondition,
         until: Offset,
         written_under: types::LeaderEpoch,
     ) -> AckOutcome {
         let leader = match &self.role {
-            Role::Leader(leader) if written_under >= leader.since => leader,
+            Role::Leader(leader) if written_under >= leader.first_epoch => leader,
             Role::Leader(_) | Role::Leaderless | Role::Follower(_) => {
                 return AckOutcome::LeadershipEnded;
             }
         };
-        let reached = match terms {
-            AppendTerms::Written => true,
-            AppendTerms::Flushed => self.offsets.flushed_end >= until,
-            AppendTerms::Committed => self.offsets.high_watermark >= until,
-            AppendTerms::Deleted => leader.low_watermark(self.offsets.log_start) >= until,
+        let reached = match condition {
+            AckCondition::Written => true,
+            AckCondition::Flushed => self.offsets.flushed_end >= until,
+            AckCondition::Committed => self.offsets.high_watermark >= until,
+            AckCondition::Deleted => leader.low_watermark(self.offsets.log_start) >= until,
         };
         if !reached {
             return AckOutcome::Waiting;
@@ -121,7 +117,7 @@ impl Replica {
             leader.in_sync.maximal_len(),
             leader.effective_min_in_sync(self.settings.min_in_sync),
         );
-        if terms == AppendTerms::Committed && in_sync < required {
+        if condition == AckCondition::Committed && in_sync < required {
             return AckOutcome::DoneBelowMinimum { in_sync, required };
         }
         AckOutcome::Done

@@ -36,7 +36,7 @@ impl Leader {
             let joining = || {
                 progress.is_caught_up(now, own_end, settings.commit_delay_max)
                     && self.may_join(id, brokers)
-                    && !self.keeps_out(id, own_end, settings.min_in_sync)
+                    && !self.is_excluded_from_isr(id, own_end, settings.min_in_sync)
             };
             if member || (progress.log_end().is_some() && joining()) {
                 lowest = lowest.min(progress.log_end()?);

@@ -12,8 +12,8 @@ use types::{BrokerEpoch, BrokerId, Instant, Offset, PartitionEpoch};
 
 use super::Leader;
 use crate::{
-    BrokerView, CommittedIsr, Consequences, FollowerProgress, InSync, IsrProposal, LeaderRecovery,
-    ProposalAnswer, Replica, ReplicaOffsets, Role,
+    BrokerView, CommittedIsr, FollowerProgress, IsrProposal, IsrState, LeaderRecovery,
+    ProposalOutcome, Replica, ReplicaEffects, ReplicaOffsets, Role,
 };
 
 impl Leader {
@@ -21,7 +21,8 @@ impl Leader {
     /// registration. A follower that the controller has removed must fetch again first, because it
     /// may be unable to reach this leader.
     pub(crate) fn may_join(&self, broker: BrokerId, brokers: &dyn BrokerView) -> bool {
-        let (Some(progress), Some(epoch)) = (self.followers.get(&broker), brokers.eligible(broker))
+        let (Some(progress), Some(epoch)) =
+            (self.followers.get(&broker), brokers.eligible_epoch(broker))
         else {
             return false;
         };
@@ -32,8 +33,12 @@ impl Leader {
     /// Returns whether `broker` is kept out of the ISR because its disk would delay writes again.
     /// It may still join if the partition has had no writes in this epoch, or has too few copies
     /// without it.
-    // RENAME keeps_out is_excluded_from_isr
-    pub(crate) fn keeps_out(&self, broker: BrokerId, own_end: Offset, min_in_sync: usize) -> bool {
+    pub(crate) fn is_excluded_from_isr(
+        &self,
+        broker: BrokerId,
+        own_end: Offset,
+        min_in_sync: usize,
+    ) -> bool {
         self.withdrawn.contains(&broker)
             && own_end > self.epoch_start
             && self.in_sync.committed().members().len() >= min_in_sync.max(2)
@@ -52,11 +57,11 @@ impl Leader {
         partition_epoch: PartitionEpoch,
         brokers: &dyn BrokerView,
     ) -> Option<IsrProposal> {
-        if self.keeps_out(broker, offsets.log_end, min_in_sync) {
+        if self.is_excluded_from_isr(broker, offsets.log_end, min_in_sync) {
             return None;
         }
         let high_watermark = offsets.high_watermark;
-        let InSync::Committed(committed) = &self.in_sync else {
+        let IsrState::Committed(committed) = &self.in_sync else {
             return None;
         };
         let progress = self.followers.get(&broker)?;
@@ -73,7 +78,7 @@ impl Leader {
         let committed = committed.clone();
         let members = committed.members().iter().copied().chain([broker]);
         let proposal = self.propose(members, partition_epoch);
-        self.in_sync = InSync::PendingExpand(committed, broker, proposal.clone());
+        self.in_sync = IsrState::PendingExpand(committed, broker, proposal.clone());
         Some(proposal)
     }
 
@@ -83,12 +88,11 @@ impl Leader {
     /// `min.insync.replicas` that made the controller keep the removed followers in the ELR. A
     /// shrink therefore affects the high watermark only once the metadata, including such settings,
     /// has caught up.
-    // RENAME take_answer apply_committed_isr
-    fn take_answer(&mut self, in_sync: CommittedIsr) {
+    fn apply_committed_isr(&mut self, in_sync: CommittedIsr) {
         let before = self.in_sync.committed().members().iter().copied();
         self.leaving
             .extend(before.filter(|&id| !in_sync.contains(id)));
-        self.in_sync = InSync::Committed(in_sync);
+        self.in_sync = IsrState::Committed(in_sync);
     }
 
     fn propose(
@@ -114,8 +118,7 @@ impl Leader {
 
     /// Returns the ISR members that have lagged for longer than `lag_max`. A follower at the
     /// leader's end offset never lags.
-    // RENAME laggards lagging_members
-    fn laggards(
+    fn lagging_members(
         &self,
         now: Instant,
         own_end: Offset,
@@ -137,9 +140,8 @@ impl Replica {
     /// Returns whether any follower is behind or outside the ISR. If none is, the periodic ISR
     /// check can skip this partition.
     #[must_use]
-    // RENAME has_laggards has_lagging_followers
-    pub fn has_laggards(&self) -> bool {
-        let end = self.counted_end();
+    pub fn has_lagging_followers(&self) -> bool {
+        let end = self.effective_end();
         self.leader().is_some_and(|leader| {
             let in_sync = leader.in_sync.committed();
             let lags = |(id, progress): (&BrokerId, &FollowerProgress)| {
@@ -152,12 +154,12 @@ impl Replica {
     /// Proposes adding a caught-up follower that could not join at its last fetch, because it was
     /// ineligible or another change was pending. Call this when either may have changed, and
     /// periodically to retry rejected proposals.
-    pub fn decide_join(&mut self, now: Instant, brokers: &dyn BrokerView) -> Consequences {
-        let (own_end, lag_max) = (self.counted_end(), self.settings.lag_max);
+    pub fn decide_join(&mut self, now: Instant, brokers: &dyn BrokerView) -> ReplicaEffects {
+        let (own_end, lag_max) = (self.effective_end(), self.settings.lag_max);
         let (offsets, min_in_sync) = (self.offsets, self.settings.min_in_sync);
         let epoch = self.partition_epoch;
         let Role::Leader(leader) = &mut self.role else {
-            return Consequences::default();
+            return ReplicaEffects::default();
         };
         let near = |(id, progress): (&BrokerId, &FollowerProgress)| {
             progress.is_caught_up(now, own_end, lag_max).then_some(*id)
@@ -167,7 +169,7 @@ impl Replica {
             .into_iter()
             .find_map(|broker| leader.decide_expand(broker, offsets, min_in_sync, epoch, brokers));
         // A follower that was about to join may no longer limit the high watermark.
-        Consequences {
+        ReplicaEffects {
             proposal,
             ..self.advance_high_watermark(now, brokers)
         }
@@ -175,22 +177,22 @@ impl Replica {
 
     /// Proposes removing lagging followers from the ISR. Call this periodically while any follower
     /// is behind.
-    pub fn decide_shrink(&mut self, now: Instant) -> Consequences {
-        let (own_end, settings) = (self.counted_end(), self.settings);
+    pub fn decide_shrink(&mut self, now: Instant) -> ReplicaEffects {
+        let (own_end, settings) = (self.effective_end(), self.settings);
         let Role::Leader(leader) = &mut self.role else {
-            return Consequences::default();
+            return ReplicaEffects::default();
         };
-        let InSync::Committed(committed) = &leader.in_sync else {
-            return Consequences::default();
+        let IsrState::Committed(committed) = &leader.in_sync else {
+            return ReplicaEffects::default();
         };
-        let mut leaving = leader.laggards(now, own_end, settings.commit_delay_max);
+        let mut leaving = leader.lagging_members(now, own_end, settings.commit_delay_max);
         if committed.members().len() - leaving.len()
             < leader.effective_min_in_sync(settings.min_in_sync)
         {
-            leaving = leader.laggards(now, own_end, settings.lag_max);
+            leaving = leader.lagging_members(now, own_end, settings.lag_max);
         }
         if leaving.is_empty() {
-            return Consequences::default();
+            return ReplicaEffects::default();
         }
         let committed = committed.clone();
         let staying = committed
@@ -199,8 +201,8 @@ impl Replica {
             .copied()
             .filter(|id| !leaving.contains(id));
         let proposal = leader.propose(staying, self.partition_epoch);
-        leader.in_sync = InSync::PendingShrink(committed, leaving, proposal.clone());
-        Consequences {
+        leader.in_sync = IsrState::PendingShrink(committed, leaving, proposal.clone());
+        ReplicaEffects {
             high_watermark: None,
             proposal: Some(proposal),
         }
@@ -208,46 +210,44 @@ impl Replica {
 
     /// Applies the outcome of `proposal`, unless it is no longer pending. If the outcome is
     /// unknown, the proposal is returned to be sent again.
-    // RENAME on_proposal_answer on_proposal_outcome
-    pub fn on_proposal_answer(
+    pub fn on_proposal_outcome(
         &mut self,
         now: Instant,
         proposal: &IsrProposal,
-        // RENAME answer outcome
-        answer: ProposalAnswer,
+        outcome: ProposalOutcome,
         brokers: &dyn BrokerView,
-    ) -> Consequences {
+    ) -> ReplicaEffects {
         let Role::Leader(leader) = &mut self.role else {
-            return Consequences::default();
+            return ReplicaEffects::default();
         };
         if leader.in_sync.proposal() != Some(proposal) {
-            return Consequences::default();
+            return ReplicaEffects::default();
         }
-        match answer {
-            ProposalAnswer::Committed {
+        match outcome {
+            ProposalOutcome::Committed {
                 in_sync,
                 leader_epoch,
                 partition_epoch,
             } => {
                 // Ignore a response for another leader epoch or an older partition epoch.
                 if leader_epoch != self.leader_epoch || partition_epoch < self.partition_epoch {
-                    return Consequences::default();
+                    return ReplicaEffects::default();
                 }
                 self.partition_epoch = partition_epoch;
                 leader.recovery = LeaderRecovery::Recovered;
-                leader.take_answer(CommittedIsr::new(in_sync));
+                leader.apply_committed_isr(CommittedIsr::new(in_sync));
                 let moved = self.advance_high_watermark(now, brokers);
-                Consequences {
+                ReplicaEffects {
                     proposal: self.decide_join(now, brokers).proposal,
                     ..moved
                 }
             }
-            ProposalAnswer::Refused => {
-                leader.in_sync = InSync::Committed(leader.in_sync.committed().clone());
-                Consequences::default()
+            ProposalOutcome::Rejected => {
+                leader.in_sync = IsrState::Committed(leader.in_sync.committed().clone());
+                ReplicaEffects::default()
             }
-            ProposalAnswer::AwaitMetadata => Consequences::default(),
-            ProposalAnswer::Unknown => Consequences {
+            ProposalOutcome::AwaitMetadata => ReplicaEffects::default(),
+            ProposalOutcome::Unknown => ReplicaEffects {
                 high_watermark: None,
                 proposal: Some(proposal.clone()),
             },
@@ -256,20 +256,20 @@ impl Replica {
 
     /// Proposes the unchanged ISR to report that an uncleanly elected leader has recovered
     /// (KIP-704).
-    pub fn decide_recovered(&mut self) -> Consequences {
+    pub fn decide_recovered(&mut self) -> ReplicaEffects {
         let Role::Leader(leader) = &mut self.role else {
-            return Consequences::default();
+            return ReplicaEffects::default();
         };
-        let InSync::Committed(committed) = &leader.in_sync else {
-            return Consequences::default();
+        let IsrState::Committed(committed) = &leader.in_sync else {
+            return ReplicaEffects::default();
         };
         if leader.recovery == LeaderRecovery::Recovered {
-            return Consequences::default();
+            return ReplicaEffects::default();
         }
         let committed = committed.clone();
         let proposal = leader.propose(committed.members().iter().copied(), self.partition_epoch);
-        leader.in_sync = InSync::PendingShrink(committed, Vec::new(), proposal.clone());
-        Consequences {
+        leader.in_sync = IsrState::PendingShrink(committed, Vec::new(), proposal.clone());
+        ReplicaEffects {
             high_watermark: None,
             proposal: Some(proposal),
         }

@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 
 use types::{BrokerId, Instant, LeaderEpoch, Offset};
 
-pub use append::{AckOutcome, Acks, AppendRefusal, AppendTerms};
+pub use append::{AckCondition, AckOutcome, Acks, AppendRejection};
 pub use progress::{FollowerFetch, FollowerProgress};
 pub use readers::ReplicaSelector;
 
-use crate::{Assignment, CommittedIsr, InSync, LeaderRecovery};
+use crate::{Assignment, CommittedIsr, IsrState, LeaderRecovery};
 
 /// The state of a leader. It is kept across consecutive epochs in which this broker leads.
 #[derive(Clone, Debug)]
@@ -22,13 +22,12 @@ pub struct Leader {
     local: BrokerId,
     leader_epoch: LeaderEpoch,
     /// First epoch of this uninterrupted leadership.
-    // RENAME since first_epoch
-    since: LeaderEpoch,
+    first_epoch: LeaderEpoch,
     epoch_start: Offset,
     replicas: Vec<BrokerId>,
     withdrawn: Vec<BrokerId>,
     followers: BTreeMap<BrokerId, FollowerProgress>,
-    in_sync: InSync,
+    in_sync: IsrState,
     /// Followers that an AlterPartition response has removed from the ISR. They limit the high
     /// watermark until the metadata confirms the removal.
     leaving: Vec<BrokerId>,
@@ -45,16 +44,16 @@ impl Leader {
         let mut leader = Self {
             local,
             leader_epoch: assignment.leader_epoch,
-            since: assignment.leader_epoch,
+            first_epoch: assignment.leader_epoch,
             epoch_start: log_end,
             replicas: Vec::new(),
             withdrawn: Vec::new(),
             followers: BTreeMap::new(),
-            in_sync: InSync::Committed(CommittedIsr::default()),
+            in_sync: IsrState::Committed(CommittedIsr::default()),
             leaving: Vec::new(),
             recovery: assignment.recovery,
         };
-        leader.take(local, assignment);
+        leader.load_assignment(local, assignment);
         leader.reset_followers(now);
         leader
     }
@@ -71,23 +70,21 @@ impl Leader {
         now: Instant,
         local: BrokerId,
         assignment: &Assignment,
-        // RENAME new_leadership is_new_epoch
-        new_leadership: bool,
+        is_new_epoch: bool,
         is_known: bool,
     ) {
         let open = is_known.then(|| self.in_sync.clone());
-        self.take(local, assignment);
+        self.load_assignment(local, assignment);
         if let Some(open) = open {
             self.in_sync = open;
         }
         self.leader_epoch = assignment.leader_epoch;
-        if new_leadership {
+        if is_new_epoch {
             self.reset_followers(now);
         }
     }
 
-    // RENAME take load_assignment
-    fn take(&mut self, local: BrokerId, assignment: &Assignment) {
+    fn load_assignment(&mut self, local: BrokerId, assignment: &Assignment) {
         self.replicas.clone_from(&assignment.replicas);
         self.withdrawn.clone_from(&assignment.withdrawn);
         self.recovery = assignment.recovery;
@@ -96,7 +93,7 @@ impl Leader {
                 progress.forget_caught_up();
             }
         }
-        self.in_sync = InSync::Committed(CommittedIsr::new(assignment.in_sync.clone()));
+        self.in_sync = IsrState::Committed(CommittedIsr::new(assignment.in_sync.clone()));
         self.leaving.clear();
         self.followers
             .retain(|id, _| assignment.replicas.contains(id));
@@ -122,7 +119,7 @@ impl Leader {
     }
 
     #[must_use]
-    pub fn in_sync(&self) -> &InSync {
+    pub fn in_sync(&self) -> &IsrState {
         &self.in_sync
     }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use types::{BrokerEpoch, BrokerId, Instant, Offset};
 
 use super::Leader;
-use crate::{BrokerView, Consequences, Replica, Role};
+use crate::{BrokerView, Replica, ReplicaEffects, Role};
 
 /// The leader's record of one follower's progress.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -137,13 +137,15 @@ impl Replica {
         now: Instant,
         fetch: &FollowerFetch,
         brokers: &dyn BrokerView,
-    ) -> Option<Consequences> {
-        let leader_end = self.counted_end();
+    ) -> Option<ReplicaEffects> {
+        let leader_end = self.effective_end();
         let Role::Leader(leader) = &mut self.role else {
             return None;
         };
         let progress = leader.followers.get_mut(&fetch.broker)?;
-        let known = brokers.eligible(fetch.broker).unwrap_or(BrokerEpoch::NONE);
+        let known = brokers
+            .eligible_epoch(fetch.broker)
+            .unwrap_or(BrokerEpoch::NONE);
         if fetch.broker_epoch != BrokerEpoch::NONE && fetch.broker_epoch < known {
             return None;
         }
@@ -152,7 +154,7 @@ impl Replica {
         let proposal =
             leader.decide_expand(fetch.broker, self.offsets, min_in_sync, epoch, brokers);
         let consequences = self.advance_high_watermark(now, brokers);
-        Some(Consequences {
+        Some(ReplicaEffects {
             proposal,
             ..consequences
         })

@@ -21,8 +21,11 @@ impl Replica {
     ///
     /// Returns `None` if this broker is not the leader, is itself nearby, or no follower qualifies.
     #[must_use]
-    // RENAME preferred_reader preferred_read_replica
-    pub fn preferred_reader(&self, offset: Offset, near: &dyn ReplicaSelector) -> Option<BrokerId> {
+    pub fn preferred_read_replica(
+        &self,
+        offset: Offset,
+        near: &dyn ReplicaSelector,
+    ) -> Option<BrokerId> {
         let leader = self.leader()?;
         if near.contains(self.local) {
             return None;

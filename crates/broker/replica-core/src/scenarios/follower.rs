@@ -5,7 +5,7 @@ use log_state::LeaderEpochs;
 use super::*;
 
 fn following(log_end: i64) -> Fixture {
-    let mut fixture = Fixture::led(&[1, 2], log_end, 1);
+    let mut fixture = Fixture::leader(&[1, 2], log_end, 1);
     fixture.assign(&[1, 2], 2, 6, 30);
     fixture
 }
@@ -18,7 +18,7 @@ fn epochs(entries: &[(i32, i64)]) -> LeaderEpochs {
     epochs
 }
 
-fn decide(fixture: &Fixture, diverging: Option<(i32, i64)>, own: &[(i32, i64)]) -> NextStep {
+fn decide(fixture: &Fixture, diverging: Option<(i32, i64)>, own: &[(i32, i64)]) -> FollowerAction {
     decide_from(fixture, diverging, None, 0, own)
 }
 
@@ -29,13 +29,13 @@ fn decide_from(
     first: Option<i64>,
     log_start: i64,
     own: &[(i32, i64)],
-) -> NextStep {
+) -> FollowerAction {
     let diverging = diverging.map(|(e, o)| DivergingEpoch {
         epoch: LeaderEpoch(e),
         end_offset: Offset(o),
     });
     let end = fixture.replica.offsets().log_end;
-    fixture.replica.decide_fetched(
+    fixture.replica.decide_on_fetch_response(
         LeaderEpoch(6),
         end,
         diverging,
@@ -49,7 +49,7 @@ fn decide_from(
 fn log_entirely_below_leader_log_start_is_restarted() {
     let fixture = following(20);
     let own = [(3, 0), (5, 12)];
-    let restart = |at| NextStep::Restart(Offset(at));
+    let restart = |at| FollowerAction::Restart(Offset(at));
     let diverging = Some((5, 16));
     assert_eq!(
         decide_from(&fixture, diverging, None, 16, &own),
@@ -58,21 +58,21 @@ fn log_entirely_below_leader_log_start_is_restarted() {
     );
     assert_eq!(
         decide_from(&fixture, diverging, None, 15, &own),
-        NextStep::Truncate(Offset(16))
+        FollowerAction::Truncate(Offset(16))
     );
     assert_eq!(decide_from(&fixture, None, None, 20, &own), restart(20));
     assert_eq!(decide_from(&fixture, None, Some(20), 20, &own), restart(20));
     assert_eq!(decide_from(&fixture, None, Some(18), 20, &own), restart(18));
     assert_eq!(
         decide_from(&fixture, None, Some(20), 19, &own),
-        NextStep::Append
+        FollowerAction::Append
     );
     // The log was validated against the leader's before the leader deleted those records.
     let mut fixture = fixture;
     let _ = fixture.replica.on_leader_watermark(Offset(20), Offset(19));
     assert_eq!(
         decide_from(&fixture, None, None, 20, &own),
-        NextStep::Append
+        FollowerAction::Append
     );
 }
 
@@ -81,7 +81,7 @@ fn diverging_epoch_truncates_to_leader_end_offset() {
     let fixture = following(20);
     assert_eq!(
         decide(&fixture, Some((5, 15)), &[(5, 0)]),
-        NextStep::Truncate(Offset(15))
+        FollowerAction::Truncate(Offset(15))
     );
 }
 
@@ -91,7 +91,7 @@ fn unknown_diverging_epoch_truncates_to_end_of_previous_epoch() {
     let own = [(3, 0), (5, 12)];
     assert_eq!(
         decide(&fixture, Some((4, 18)), &own),
-        NextStep::Truncate(Offset(12)),
+        FollowerAction::Truncate(Offset(12)),
         "KIP-279"
     );
 }
@@ -101,7 +101,7 @@ fn response_for_stale_epoch_or_offset_is_ignored() {
     let fixture = following(20);
     let none = LeaderEpochs::default();
     let at = |epoch, offset| {
-        fixture.replica.decide_fetched(
+        fixture.replica.decide_on_fetch_response(
             LeaderEpoch(epoch),
             Offset(offset),
             None,
@@ -110,19 +110,20 @@ fn response_for_stale_epoch_or_offset_is_ignored() {
             &none,
         )
     };
-    assert_eq!(at(5, 20), NextStep::Ignore);
-    assert_eq!(at(6, 19), NextStep::Ignore);
-    assert_eq!(at(6, 20), NextStep::Append);
+    assert_eq!(at(5, 20), FollowerAction::Ignore);
+    assert_eq!(at(6, 19), FollowerAction::Ignore);
+    assert_eq!(at(6, 20), FollowerAction::Append);
 }
 
 #[test]
 fn fenced_follower_waits_for_new_metadata() {
     let mut fixture = following(20);
-    let step =
-        fixture
-            .replica
-            .decide_refused(LeaderEpoch(6), Offset(20), FetchRefusal::FencedLeaderEpoch);
-    assert_eq!(step, NextStep::Park);
+    let step = fixture.replica.decide_on_fetch_rejection(
+        LeaderEpoch(6),
+        Offset(20),
+        FetchRejection::FencedLeaderEpoch,
+    );
+    assert_eq!(step, FollowerAction::Park);
     assert!(fixture.replica.follower().unwrap().is_parked());
     fixture.assign(&[1, 2], 2, 7, 31);
     assert!(!fixture.replica.follower().unwrap().is_parked());
@@ -133,17 +134,17 @@ fn offset_out_of_range_restarts_or_truncates_log() {
     let mut fixture = following(20);
     let mut action = |start, end| {
         let (leader_log_start, leader_log_end) = (Offset(start), Offset(end));
-        let refusal = FetchRefusal::OffsetOutOfRange {
+        let refusal = FetchRejection::OffsetOutOfRange {
             leader_log_start,
             leader_log_end,
         };
         fixture
             .replica
-            .decide_refused(LeaderEpoch(6), Offset(20), refusal)
+            .decide_on_fetch_rejection(LeaderEpoch(6), Offset(20), refusal)
     };
-    assert_eq!(action(30, 40), NextStep::Restart(Offset(30)));
-    assert_eq!(action(0, 15), NextStep::Truncate(Offset(15)));
-    assert_eq!(action(0, 40), NextStep::Retry);
+    assert_eq!(action(30, 40), FollowerAction::Restart(Offset(30)));
+    assert_eq!(action(0, 15), FollowerAction::Truncate(Offset(15)));
+    assert_eq!(action(0, 40), FollowerAction::Retry);
 }
 
 #[test]

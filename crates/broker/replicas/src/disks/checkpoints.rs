@@ -12,7 +12,7 @@ use crate::Replicas;
 use crate::disks::jobs::DiskJob;
 use crate::partitions::PartitionState;
 use crate::runtime::context::{Context, Effects};
-use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::deadlines::{Task, TimerEvent};
 
 impl Replicas {
     /// Starts a checkpoint in each log directory that has none in flight.
@@ -44,16 +44,15 @@ impl Replicas {
         }
         let config = &self.shared.config.replica;
         let at = cx.now.instant + config.high_watermark_checkpoint_interval;
-        let due = Due::Task(Task::Checkpoint);
-        self.shared.deadlines.enter(at, due, cx.out);
+        let due = TimerEvent::Task(Task::Checkpoint);
+        self.shared.deadlines.schedule(at, due, cx.out);
     }
 }
 
 /// Takes the log directory at `index` offline if the error is a disk failure.
-// RENAME place index
-pub(crate) fn on_checkpoint_error(effects: &mut Effects, place: usize, error: &LogError) {
+pub(crate) fn on_checkpoint_error(effects: &mut Effects, index: usize, error: &LogError) {
     if error.is_disk_failure() {
-        effects.failed_directories.push((place, error.to_string()));
+        effects.failed_directories.push((index, error.to_string()));
     } else {
         // The previous checkpoints are outdated, but still correct.
         tracing::warn!(%error, "cannot write the checkpoint files of a log directory: trying again");
@@ -64,6 +63,6 @@ impl PartitionState {
     /// Records the high watermark for the next checkpoint.
     pub(crate) fn note_high_watermark(&self) {
         let high_watermark = self.replica.offsets().high_watermark;
-        self.log.note_high_watermark(high_watermark);
+        self.log.record_high_watermark(high_watermark);
     }
 }

@@ -11,8 +11,10 @@ use std::time::Duration;
 
 use environment::Output;
 use metrics::{Exposition, metric};
-use partition_log::{Cleanable, Cleaned, Cleaning, CleaningProgress, CleaningTerms, LogError};
-use replica_core::Consequences;
+use partition_log::{
+    Cleanable, Cleaning, CleaningOptions, CleaningProgress, CleaningStats, LogError,
+};
+use replica_core::ReplicaEffects;
 use settings::CleanerConfig;
 use types::{Instant, Now};
 
@@ -22,7 +24,7 @@ use crate::locked;
 use crate::partitions::{HostedPartition, PartitionState};
 use crate::reports::directory_assignments::INCOMPLETE_DIRECTORY;
 use crate::runtime::context::Context;
-use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
 
 /// Maximum number of bytes that a step reads and writes.
@@ -38,70 +40,62 @@ const STALLED_PAUSE: Duration = Duration::from_millis(100);
 /// idle metadata fetches.
 const METADATA_AGE_MIN: Duration = Duration::from_millis(1500);
 
-// RENAME Run CleaningRun
-type Run = (Arc<HostedPartition>, Arc<Cleaning>);
+type CleaningRun = (Arc<HostedPartition>, Arc<Cleaning>);
 
 /// The state of the log cleaner. A leaf lock.
 #[derive(Debug, Default)]
-// RENAME Compacting LogCleaner
-pub(crate) struct Compacting {
+pub(crate) struct LogCleaner {
     state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
 struct State {
     /// Start time of each running cleaning, by partition serial number.
-    // RENAME under_way running
-    under_way: BTreeMap<u64, Instant>,
+    running: BTreeMap<u64, Instant>,
     /// Cleanings that are waiting to run their next step.
-    paused: Vec<Run>,
+    paused: Vec<CleaningRun>,
     /// Earliest start time of the next step.
     next_step: Instant,
     /// End of the backoff for each log whose cleaning failed, by partition serial number.
-    // RENAME skipped backoff_until
-    skipped: BTreeMap<u64, Instant>,
+    backoff_until: BTreeMap<u64, Instant>,
     has_announced: bool,
     /// The image has all changes that were committed before this time.
     metadata_current_at: Instant,
     /// Highest dirty ratio found by the last scan.
     dirty_ratio_max: f64,
-    // RENAME last last_cleaning
-    last: Last,
+    last_cleaning: LastCleaning,
 }
 
 /// Statistics of the last completed cleaning.
 #[derive(Clone, Copy, Debug, Default)]
-// RENAME Last CleaningStats
-struct Last {
-    // RENAME took duration
-    took: Duration,
+struct LastCleaning {
+    duration: Duration,
     /// Ratio of retained bytes to original bytes.
     recopied: f64,
 }
 
 impl State {
     fn may_clean(&self, now: Instant, hosted: &HostedPartition) -> bool {
-        let skipped = self.skipped.get(&hosted.serial);
-        !self.under_way.contains_key(&hosted.serial) && skipped.is_none_or(|until| *until <= now)
+        let skipped = self.backoff_until.get(&hosted.serial);
+        !self.running.contains_key(&hosted.serial) && skipped.is_none_or(|until| *until <= now)
     }
 
     /// Reserves a cleaner for a log. Returns false if none is free, or the log is already being
     /// cleaned or is in backoff.
     fn reserve(&mut self, now: Instant, hosted: &HostedPartition, cleanings_max: usize) -> bool {
-        let is_free = self.under_way.len() < cleanings_max && self.may_clean(now, hosted);
+        let is_free = self.running.len() < cleanings_max && self.may_clean(now, hosted);
         if is_free {
-            self.under_way.insert(hosted.serial, now);
+            self.running.insert(hosted.serial, now);
         }
         is_free
     }
 
     /// Records a completed cleaning.
-    // RENAME note record_completion
-    fn note(&mut self, serial: u64, cleaned: &Cleaned, now: Instant) {
-        self.skipped.remove(&serial);
-        let began = self.under_way.get(&serial).copied().unwrap_or(now);
-        self.last = Last {
-            took: now.since(began),
+    fn record_completion(&mut self, serial: u64, cleaned: &CleaningStats, now: Instant) {
+        self.backoff_until.remove(&serial);
+        let began = self.running.get(&serial).copied().unwrap_or(now);
+        self.last_cleaning = LastCleaning {
+            duration: now.since(began),
             recopied: cleaned.bytes_after as f64 / cleaned.bytes_before.max(1) as f64,
         };
     }
@@ -110,27 +104,25 @@ impl State {
 impl Replicas {
     /// Schedules the first scan for dirty logs. As in Kafka, it starts sooner than the other
     /// periodic tasks, because a log could grow to many times its size in the meantime.
-    // RENAME begin_compacting start_log_cleaner
-    pub(crate) fn begin_compacting(&self, cx: &mut Context<'_>) {
+    pub(crate) fn start_log_cleaner(&self, cx: &mut Context<'_>) {
         let config = &self.shared.config;
         if config.cleaner.is_enabled {
             let delay = config.log.initial_task_delay.min(config.cleaner.backoff);
             let at = cx.now.instant + delay;
-            let due = Due::Task(Task::Compact);
-            self.shared.deadlines.enter(at, due, cx.out);
+            let due = TimerEvent::Task(Task::Compact);
+            self.shared.deadlines.schedule(at, due, cx.out);
         }
     }
 
     /// Scans for dirty logs and starts cleaning them. Runs every `log.cleaner.backoff.ms`.
-    // RENAME compact_due on_compaction_timer
-    pub fn compact_due(&self, cx: &mut Context<'_>) {
+    pub fn on_compaction_timer(&self, cx: &mut Context<'_>) {
         let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
         self.announce_first_cleanings();
         self.roll_overdue_segments(cx);
         self.begin_cleanings(cx, &settings);
         let at = cx.now.instant + settings.backoff.max(Duration::from_millis(1));
-        let due = Due::Task(Task::Compact);
-        self.shared.deadlines.enter(at, due, cx.out);
+        let due = TimerEvent::Task(Task::Compact);
+        self.shared.deadlines.schedule(at, due, cx.out);
     }
 
     /// Enforces `max.compaction.lag.ms` for active segments.
@@ -143,17 +135,17 @@ impl Replicas {
                 continue;
             }
             let rolled = hosted.change_unless_stalled(cx.now, &mut cx.effects, |state| {
-                (state.log.roll_if_overdue(cx.now), Consequences::default())
+                (state.log.roll_if_overdue(cx.now), ReplicaEffects::default())
             });
             if let Some(Err(error)) = rolled {
-                self.give_up_cleaning(cx, &hosted, &error);
+                self.on_cleaning_error(cx, &hosted, &error);
             }
         }
     }
 
     /// Records that the image has all changes that were committed before `at`.
     pub fn note_metadata_current(&self, at: Instant) {
-        locked(&self.compacting.state).metadata_current_at = at;
+        locked(&self.log_cleaner.state).metadata_current_at = at;
     }
 
     /// Returns whether every replica has the expired tombstones and transaction markers. They are
@@ -165,7 +157,7 @@ impl Replicas {
     fn is_fully_replicated(&self, now: Now, hosted: &HostedPartition) -> bool {
         let age = now
             .instant
-            .since(locked(&self.compacting.state).metadata_current_at);
+            .since(locked(&self.log_cleaner.state).metadata_current_at);
         let is_current = |state: &PartitionState| {
             age <= state.log.config().delete_retention_ms.max(METADATA_AGE_MIN)
         };
@@ -185,7 +177,7 @@ impl Replicas {
 
     /// Warns once about topics that have never been compacted. Earlier releases did not compact.
     fn announce_first_cleanings(&self) {
-        if std::mem::replace(&mut locked(&self.compacting.state).has_announced, true) {
+        if std::mem::replace(&mut locked(&self.log_cleaner.state).has_announced, true) {
             return;
         }
         let mut topics = BTreeSet::new();
@@ -212,16 +204,16 @@ impl Replicas {
     /// Starts cleanings until all cleaners are busy or no log needs cleaning.
     fn begin_cleanings(&self, cx: &mut Context<'_>, settings: &CleanerConfig) {
         let cleanings_max = settings.cleanings_max.max(1) as usize;
-        while locked(&self.compacting.state).under_way.len() < cleanings_max {
-            let Some(hosted) = self.dirtiest(cx) else {
+        while locked(&self.log_cleaner.state).running.len() < cleanings_max {
+            let Some(hosted) = self.find_dirtiest_log(cx) else {
                 return;
             };
-            if !locked(&self.compacting.state).reserve(cx.now.instant, &hosted, cleanings_max) {
+            if !locked(&self.log_cleaner.state).reserve(cx.now.instant, &hosted, cleanings_max) {
                 return;
             }
             let mut hash_key = [0; 16];
             self.shared.entropy.fill(&mut hash_key);
-            let terms = CleaningTerms {
+            let terms = CleaningOptions {
                 keys_bytes_max: settings.keys_bytes_max / cleanings_max as u64,
                 load_factor: settings.load_factor,
                 hash_key,
@@ -237,7 +229,7 @@ impl Replicas {
                     self.run_step(cx, (hosted, Arc::new(cleaning)));
                 }
                 Err(error) => {
-                    self.give_up_cleaning(cx, &hosted, &error);
+                    self.on_cleaning_error(cx, &hosted, &error);
                     self.end_cleaning(&hosted);
                 }
             }
@@ -245,12 +237,11 @@ impl Replicas {
     }
 
     /// Returns the log with the highest dirty ratio among those that are due for cleaning.
-    // RENAME dirtiest find_dirtiest_log
-    fn dirtiest(&self, cx: &mut Context<'_>) -> Option<Arc<HostedPartition>> {
+    fn find_dirtiest_log(&self, cx: &mut Context<'_>) -> Option<Arc<HostedPartition>> {
         let mut dirtiest: Option<(Arc<HostedPartition>, Cleanable)> = None;
         let mut dirty_ratio_max = 0.0_f64;
         for hosted in self.partitions.all() {
-            let may_clean = locked(&self.compacting.state).may_clean(cx.now.instant, &hosted);
+            let may_clean = locked(&self.log_cleaner.state).may_clean(cx.now.instant, &hosted);
             if !may_clean {
                 continue;
             }
@@ -279,17 +270,17 @@ impl Replicas {
                     }
                 }
                 Ok(_) => {}
-                Err(error) => self.give_up_cleaning(cx, &hosted, &error),
+                Err(error) => self.on_cleaning_error(cx, &hosted, &error),
             }
         }
-        locked(&self.compacting.state).dirty_ratio_max = dirty_ratio_max;
+        locked(&self.log_cleaner.state).dirty_ratio_max = dirty_ratio_max;
         dirtiest.map(|(hosted, _)| hosted)
     }
 
     /// Starts the next step, or queues it until the throttle allows it.
-    fn run_step(&self, cx: &mut Context<'_>, (hosted, cleaning): Run) {
+    fn run_step(&self, cx: &mut Context<'_>, (hosted, cleaning): CleaningRun) {
         let at = {
-            let mut state = locked(&self.compacting.state);
+            let mut state = locked(&self.log_cleaner.state);
             let at = state.next_step;
             if at > cx.now.instant {
                 state.paused.push((hosted, cleaning));
@@ -303,42 +294,43 @@ impl Replicas {
             }
         };
         if let Some(at) = at {
-            let due = Due::Task(Task::CompactStep);
-            self.shared.deadlines.enter(at, due, cx.out);
+            let due = TimerEvent::Task(Task::CompactStep);
+            self.shared.deadlines.schedule(at, due, cx.out);
         }
     }
 
     /// Resumes the paused cleanings.
-    // RENAME compact_step_due on_compaction_step_timer
-    pub fn compact_step_due(&self, cx: &mut Context<'_>) {
-        let paused = std::mem::take(&mut locked(&self.compacting.state).paused);
+    pub fn on_compaction_step_timer(&self, cx: &mut Context<'_>) {
+        let paused = std::mem::take(&mut locked(&self.log_cleaner.state).paused);
         for run in paused {
             self.run_step(cx, run);
         }
     }
 
     /// Handles the completion of a cleaning step.
-    // RENAME on_cleaned on_cleaning_step_done
-    pub(crate) fn on_cleaned(&self, cx: &mut Context<'_>, run: Run) {
+    pub(crate) fn on_cleaning_step_done(&self, cx: &mut Context<'_>, run: CleaningRun) {
         let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
         let (hosted, cleaning) = run;
         let progress = hosted.change_unless_stalled(cx.now, &mut cx.effects, |state| {
             let progress = state.continue_cleaning(&cleaning, cx.now);
-            (progress, Consequences::default())
+            (progress, ReplicaEffects::default())
         });
         let Some(progress) = progress else {
             // The job does nothing until its result has been taken, so it can simply run again.
-            locked(&self.compacting.state)
+            locked(&self.log_cleaner.state)
                 .paused
                 .push((hosted, cleaning));
-            let (at, due) = (cx.now.instant + STALLED_PAUSE, Due::Task(Task::CompactStep));
-            return self.shared.deadlines.enter(at, due, cx.out);
+            let (at, due) = (
+                cx.now.instant + STALLED_PAUSE,
+                TimerEvent::Task(Task::CompactStep),
+            );
+            return self.shared.deadlines.schedule(at, due, cx.out);
         };
         match progress {
             Ok(CleaningProgress::Continue(bytes)) => {
                 let pause = bytes as f64 / settings.bytes_per_second_max.max(1.0);
                 {
-                    let mut state = locked(&self.compacting.state);
+                    let mut state = locked(&self.log_cleaner.state);
                     let from = state.next_step.max(cx.now.instant);
                     state.next_step = from + Duration::from_secs_f64(pause);
                 }
@@ -346,13 +338,17 @@ impl Replicas {
                 return self.run_step(cx, (hosted, cleaning));
             }
             Ok(CleaningProgress::Done(cleaned)) => {
-                locked(&self.compacting.state).note(hosted.serial, &cleaned, cx.now.instant);
+                locked(&self.log_cleaner.state).record_completion(
+                    hosted.serial,
+                    &cleaned,
+                    cx.now.instant,
+                );
                 log_cleaned(&hosted, &cleaned);
             }
             Ok(CleaningProgress::Abandoned(why)) => {
                 tracing::debug!(partition = %hosted.name, why, "a partition is not compacted now");
             }
-            Err(error) => self.give_up_cleaning(cx, &hosted, &error),
+            Err(error) => self.on_cleaning_error(cx, &hosted, &error),
         }
         self.end_cleaning(&hosted);
         self.begin_cleanings(cx, &settings);
@@ -360,30 +356,31 @@ impl Replicas {
 
     /// Releases the cleaner that was reserved for a log.
     pub(crate) fn end_cleaning(&self, hosted: &HostedPartition) {
-        locked(&self.compacting.state)
-            .under_way
+        locked(&self.log_cleaner.state)
+            .running
             .remove(&hosted.serial);
     }
 
     /// Handles a failed cleaning, and skips the log for [`RETRY_AFTER`].
-    // RENAME give_up_cleaning on_cleaning_error
-    fn give_up_cleaning(
+    fn on_cleaning_error(
         &self,
         cx: &mut Context<'_>,
         hosted: &Arc<HostedPartition>,
         error: &LogError,
     ) {
         {
-            let mut state = locked(&self.compacting.state);
-            state.skipped.retain(|_, until| *until > cx.now.instant);
+            let mut state = locked(&self.log_cleaner.state);
+            state
+                .backoff_until
+                .retain(|_, until| *until > cx.now.instant);
             let until = cx.now.instant + RETRY_AFTER;
-            state.skipped.insert(hosted.serial, until);
+            state.backoff_until.insert(hosted.serial, until);
         }
         if cx.effects.note_disk_failure(hosted, error) {
             return;
         }
-        if matches!(error, LogError::Damaged { .. }) {
-            cx.effects.damaged.push(Arc::clone(hosted));
+        if matches!(error, LogError::Corrupt { .. }) {
+            cx.effects.corrupt_replicas.push(Arc::clone(hosted));
         }
         tracing::warn!(
             name: "a partition cannot be compacted", partition = %hosted.name, %error,
@@ -400,12 +397,12 @@ impl Replicas {
         partitions: &[Arc<HostedPartition>],
     ) {
         let (dirty, last, skipped) = {
-            let state = locked(&self.compacting.state);
-            let skipped: BTreeSet<u64> = state.skipped.keys().copied().collect();
-            (state.dirty_ratio_max, state.last, skipped)
+            let state = locked(&self.log_cleaner.state);
+            let skipped: BTreeSet<u64> = state.backoff_until.keys().copied().collect();
+            (state.dirty_ratio_max, state.last_cleaning, skipped)
         };
         text.value(&metric::MAX_DIRTY, dirty * 100.0);
-        text.value(&metric::MAX_CLEAN_TIME, last.took.as_secs_f64());
+        text.value(&metric::MAX_CLEAN_TIME, last.duration.as_secs_f64());
         text.value(&metric::RECOPIED, last.recopied * 100.0);
         for (place, directory) in self.online_directories() {
             let path = directory.path().display().to_string();
@@ -422,7 +419,7 @@ impl PartitionState {
     /// Selects the segments again, because the log may have changed since it was chosen.
     fn begin_cleaning(
         &mut self,
-        terms: &CleaningTerms,
+        terms: &CleaningOptions,
         now: Now,
     ) -> Result<Option<Cleaning>, LogError> {
         let stable_end = self.last_stable_offset();
@@ -452,7 +449,7 @@ fn step_bytes(settings: &CleanerConfig) -> u64 {
     share.clamp(1, STEP_BYTES)
 }
 
-fn log_cleaned(hosted: &HostedPartition, cleaned: &Cleaned) {
+fn log_cleaned(hosted: &HostedPartition, cleaned: &CleaningStats) {
     tracing::info!(
         name: "a partition is compacted", partition = %hosted.name, from = %cleaned.from, below = %cleaned.below,
         bytes_before = cleaned.bytes_before, bytes_after = cleaned.bytes_after,

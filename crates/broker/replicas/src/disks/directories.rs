@@ -25,8 +25,7 @@ use crate::runtime::sync::{Mutex, MutexGuard};
 
 /// The reason why a replica cannot be hosted.
 #[derive(Debug)]
-// RENAME NotHosted HostingError
-pub(crate) enum NotHosted {
+pub(crate) enum HostingError {
     /// The replica is, or may be, in an offline directory.
     Offline,
     /// The log cannot be opened in the directory with this index.
@@ -35,8 +34,7 @@ pub(crate) enum NotHosted {
 
 /// The offline log directories and their replicas. A leaf lock.
 #[derive(Debug)]
-// RENAME Offline OfflineDirectories
-pub struct Offline {
+pub struct OfflineDirectories {
     state: Mutex<State>,
 }
 
@@ -50,9 +48,9 @@ struct State {
     replicas: BTreeSet<(TopicId, PartitionIndex)>,
 }
 
-impl Offline {
+impl OfflineDirectories {
     pub(crate) fn new(directories: Vec<OfflineDirectory>) -> Self {
-        for OfflineDirectory { path, why } in &directories {
+        for OfflineDirectory { path, reason: why } in &directories {
             tracing::error!(path = %path.display(), %why, "a log directory is offline, and its replicas are unavailable: repair or \
                 replace its disk, then restart this broker");
         }
@@ -75,9 +73,8 @@ impl Offline {
     }
 
     /// Returns the failure time of the directory at `index` in [`Self::ids`], if there is one.
-    // RENAME place index
-    pub fn failed_at(&self, place: usize) -> Option<Instant> {
-        self.state().failed.get(place).map(|(_, at)| *at)
+    pub fn failed_at(&self, index: usize) -> Option<Instant> {
+        self.state().failed.get(index).map(|(_, at)| *at)
     }
 
     pub fn paths(&self) -> Vec<PathBuf> {
@@ -87,8 +84,7 @@ impl Offline {
     }
 
     /// Returns whether a replica is unavailable because its directory is offline.
-    // RENAME holds contains_replica
-    pub(crate) fn holds(&self, topic: TopicId, partition: PartitionIndex) -> bool {
+    pub(crate) fn contains_replica(&self, topic: TopicId, partition: PartitionIndex) -> bool {
         self.state().replicas.contains(&(topic, partition))
     }
 
@@ -132,9 +128,8 @@ impl RequestedDirectories {
 
 impl Replicas {
     /// Returns the error code for requests to a partition that has no replica on this broker.
-    // RENAME not_hosted not_hosted_error
-    pub fn not_hosted(&self, topic: TopicId, partition: PartitionIndex) -> ErrorCode {
-        if self.offline.holds(topic, partition) {
+    pub fn not_hosted_error(&self, topic: TopicId, partition: PartitionIndex) -> ErrorCode {
+        if self.offline.contains_replica(topic, partition) {
             ErrorCode::KafkaStorageError
         } else {
             ErrorCode::NotLeaderOrFollower
@@ -142,25 +137,24 @@ impl Replicas {
     }
 
     /// Handles a replica that cannot be hosted.
-    // RENAME note_not_hosted on_hosting_error
-    pub(crate) fn note_not_hosted(
+    pub(crate) fn on_hosting_error(
         &self,
         topic: TopicId,
         name: &TopicPartition,
-        why: NotHosted,
+        why: HostingError,
         effects: &mut Effects,
     ) {
         match why {
-            NotHosted::Offline => {
+            HostingError::Offline => {
                 if self.offline.add(topic, name.partition) {
                     tracing::warn!(partition = %name, "a replica is unavailable because its log directory is offline");
                 }
             }
-            NotHosted::Log(place, error) if error.is_disk_failure() => {
+            HostingError::Log(place, error) if error.is_disk_failure() => {
                 self.offline.add(topic, name.partition);
                 effects.failed_directories.push((place, error.to_string()));
             }
-            NotHosted::Log(_, error) => {
+            HostingError::Log(_, error) => {
                 tracing::error!(partition = %name, %error, "cannot open the log of a partition: its replica is unavailable");
             }
         }
@@ -197,9 +191,9 @@ impl Replicas {
         topic: TopicId,
         name: &TopicPartition,
         registration: &PartitionRegistration,
-    ) -> Result<usize, NotHosted> {
-        if self.offline.holds(topic, name.partition) {
-            return Err(NotHosted::Offline);
+    ) -> Result<usize, HostingError> {
+        if self.offline.contains_replica(topic, name.partition) {
+            return Err(HostingError::Offline);
         }
         let directories = self.directories.lock();
         let open: Vec<_> = directories
@@ -218,10 +212,10 @@ impl Replicas {
             .map(|(place, _)| *place);
         let mut holding = Vec::new();
         for (place, directory) in &open {
-            match holds(directory, topic, name) {
+            match contains_log(directory, topic, name) {
                 Ok(true) => holding.push(*place),
                 Ok(false) => {}
-                Err(error) => return Err(NotHosted::Log(*place, error)),
+                Err(error) => return Err(HostingError::Log(*place, error)),
             }
         }
         if let Some(place) = named.filter(|place| holding.is_empty() || holding.contains(place)) {
@@ -229,7 +223,7 @@ impl Replicas {
             let copies = holding.into_iter().filter(|holder| *holder != place);
             for copy in copies.filter_map(|copy| directories[copy].as_ref()) {
                 copy.mark_stray(name, topic, wall)
-                    .map_err(|error| NotHosted::Log(place, error))?;
+                    .map_err(|error| HostingError::Log(place, error))?;
             }
             return Ok(place);
         }
@@ -238,7 +232,7 @@ impl Replicas {
         }
         let is_somewhere_else = assigned.is_some_and(|assigned| !assigned.is_reserved());
         if is_any_offline && (is_somewhere_else || !self.may_begin_empty(registration)) {
-            return Err(NotHosted::Offline);
+            return Err(HostingError::Offline);
         }
         let requested = self.requested_directories.take(topic, name.partition);
         if let Some(place) =
@@ -249,7 +243,7 @@ impl Replicas {
         let places = open.iter().map(|(place, _)| *place);
         places
             .min_by_key(|place| self.partitions.count_in(*place))
-            .ok_or(NotHosted::Offline)
+            .ok_or(HostingError::Offline)
     }
 
     /// Returns whether the replica can safely start with an empty log, because the partition is new
@@ -286,7 +280,7 @@ impl Replicas {
             offline.failed.push((failed.id(), cx.now.instant));
             offline.directories.push(OfflineDirectory {
                 path: path.clone(),
-                why: why.to_owned(),
+                reason: why.to_owned(),
             });
         }
         failed.abandon();
@@ -359,13 +353,14 @@ impl Replicas {
             let listed = directory.listed().iter();
             for listed in listed.filter(|listed| listed.kind == DirectoryKind::Log) {
                 let name = &listed.partition;
-                let Some(topic) = went_elsewhere(directory, &image, self.shared.id, name) else {
+                let Some(topic) = reassigned_topic_id(directory, &image, self.shared.id, name)
+                else {
                     continue;
                 };
                 tracing::warn!(partition = %name, "a replica was reassigned to other brokers: moving its log to a -stray directory");
-                let marked = directory
-                    .mark_stray(name, topic, now.wall)
-                    .and_then(|()| directory.note_removed(topic, Some(name.partition), now.wall));
+                let marked = directory.mark_stray(name, topic, now.wall).and_then(|()| {
+                    directory.mark_strays_removed(topic, Some(name.partition), now.wall)
+                });
                 if let Err(error) = marked {
                     tracing::error!(partition = %name, %error, "cannot move the log of a reassigned replica to a -stray directory");
                 }
@@ -375,8 +370,7 @@ impl Replicas {
 }
 
 /// Returns the topic ID of a log in `directory` if its partition is assigned to other brokers only.
-// RENAME went_elsewhere reassigned_topic_id
-fn went_elsewhere(
+fn reassigned_topic_id(
     directory: &LogDirectory,
     image: &Image,
     broker: BrokerId,
@@ -392,8 +386,7 @@ fn went_elsewhere(
     (id == topic.id).then_some(id)
 }
 
-// RENAME holds contains_log
-fn holds(
+fn contains_log(
     directory: &LogDirectory,
     topic: TopicId,
     name: &TopicPartition,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::Replicas;
 use crate::reports::directory_assignments::LeadershipBlock;
-use crate::reports::withdrawals::{Review, Writes};
+use crate::reports::withdrawals::{WithdrawalDecision, WriteImpact};
 use crate::runtime::context::Context;
 
 /// How long appends must have succeeded before the replicas can lead again.
@@ -23,8 +23,10 @@ impl Replicas {
         let rejecting: BTreeSet<_> = rejecting.iter().map(|hosted| hosted.serial).collect();
         for hosted in exhausted.affected_replicas(self, &transitions) {
             let problem = (exhausted, LeadershipBlock::NoFileDescriptors);
-            let writes = Writes::stopped_if(rejecting.contains(&hosted.serial));
-            if self.review_withdrawal(&hosted, problem, |_| writes) == Review::HandsOver {
+            let writes = WriteImpact::stopped_if(rejecting.contains(&hosted.serial));
+            if self.review_withdrawal(&hosted, problem, |_| writes)
+                == WithdrawalDecision::TransfersLeadership
+            {
                 tracing::warn!(
                     name: "a leader without file descriptors transfers leadership", partition = %hosted.name,
                     "transferring leadership to another in-sync replica, because this broker cannot open more files. Raise its \

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::Replicas;
 use crate::locked;
 use crate::runtime::context::Context;
-use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
 
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -61,8 +61,8 @@ impl Replicas {
                 });
             }
         }
-        let (at, due) = (cx.now.instant + INTERVAL, Due::Task(Task::FreeSpace));
-        self.shared.deadlines.enter(at, due, cx.out);
+        let (at, due) = (cx.now.instant + INTERVAL, TimerEvent::Task(Task::FreeSpace));
+        self.shared.deadlines.schedule(at, due, cx.out);
     }
 }
 

@@ -9,7 +9,7 @@ use metrics::{Exposition, metric};
 use crate::Replicas;
 use crate::partitions::PartitionState;
 use crate::reports::directory_assignments::LeadershipBlock;
-use crate::reports::withdrawals::{Review, Transitions, Writes};
+use crate::reports::withdrawals::{Transitions, WithdrawalDecision, WriteImpact};
 use crate::runtime::context::{Context, Effects};
 
 /// How long a directory must have had space before its replicas can lead again.
@@ -28,7 +28,7 @@ impl Replicas {
         for hosted in self.full_disks.affected_replicas(self, &transitions) {
             let effect = |state: &PartitionState| {
                 let offsets = state.replica.offsets();
-                Writes::stopped_if(match state.replica.leader() {
+                WriteImpact::stopped_if(match state.replica.leader() {
                     // Records acknowledged with acks=1 must reach the successor first.
                     Some(_) => offsets.high_watermark == offsets.log_end,
                     // A follower that has all records stays in the ISR.
@@ -36,7 +36,9 @@ impl Replicas {
                 })
             };
             let problem = (&self.full_disks, LeadershipBlock::FullDisk);
-            if self.review_withdrawal(&hosted, problem, effect) == Review::HandsOver {
+            if self.review_withdrawal(&hosted, problem, effect)
+                == WithdrawalDecision::TransfersLeadership
+            {
                 tracing::warn!(
                     name: "a leader on a full volume transfers leadership", partition = %hosted.name,
                     "transferring leadership to another in-sync replica, because the volume of this one is full"

@@ -86,8 +86,7 @@ pub(crate) struct DiskJobs {
 struct State {
     next: u64,
     /// Each job with its start time.
-    // RENAME under_way in_flight
-    under_way: BTreeMap<JobId, (Instant, DiskJob)>,
+    in_flight: BTreeMap<JobId, (Instant, DiskJob)>,
     /// When a job last ended in each log directory.
     last_completion: BTreeMap<usize, Instant>,
     /// The duration of the last flush that acknowledgements waited for, in each log directory.
@@ -98,7 +97,7 @@ impl DiskJobs {
     /// Registers a job and returns its ID.
     pub(crate) fn begin(&self, now: Instant, work: DiskJob) -> JobId {
         let job = self.new_id();
-        locked(&self.state).under_way.insert(job, (now, work));
+        locked(&self.state).in_flight.insert(job, (now, work));
         job
     }
 
@@ -112,7 +111,7 @@ impl DiskJobs {
     /// Returns the directories that have a checkpoint in flight.
     pub(crate) fn directories_checkpointing(&self) -> BTreeSet<usize> {
         let state = locked(&self.state);
-        let places = state.under_way.values().filter_map(|(_, work)| match work {
+        let places = state.in_flight.values().filter_map(|(_, work)| match work {
             DiskJob::Checkpoint(place) => Some(*place),
             _ => None,
         });
@@ -127,7 +126,7 @@ impl DiskJobs {
         limit: Duration,
     ) -> BTreeSet<usize> {
         let state = locked(&self.state);
-        let awaited = state.under_way.values().filter(|(_, job)| job.is_awaited());
+        let awaited = state.in_flight.values().filter(|(_, job)| job.is_awaited());
         let slow = awaited.filter(|(begun, job)| {
             let previous = state.last_flush_time.get(&job.directory());
             now.since(*begun) + previous.copied().unwrap_or_default() >= limit
@@ -165,7 +164,7 @@ impl DiskJobs {
 
 impl State {
     fn older_than(&self, now: Instant, age: Duration) -> impl Iterator<Item = &DiskJob> {
-        let jobs = self.under_way.values();
+        let jobs = self.in_flight.values();
         jobs.filter_map(move |(begun, job)| (*begun + age <= now).then_some(job))
     }
 }
@@ -180,7 +179,7 @@ impl Replicas {
     /// Removes a finished job from the jobs in flight and returns its purpose.
     pub fn take_disk_job(&self, now: Instant, job: JobId) -> Option<DiskJob> {
         let mut state = locked(&self.disk_jobs.state);
-        let (begun, work) = state.under_way.remove(&job)?;
+        let (begun, work) = state.in_flight.remove(&job)?;
         if work.is_awaited() {
             state
                 .last_flush_time
@@ -191,8 +190,7 @@ impl Replicas {
     }
 
     /// Handles the completion of a disk job. An I/O error normally takes its directory offline.
-    // RENAME on_ran on_disk_job_done
-    pub fn on_ran(&self, cx: &mut Context<'_>, work: DiskJob, result: io::Result<()>) {
+    pub fn on_disk_job_done(&self, cx: &mut Context<'_>, work: DiskJob, result: io::Result<()>) {
         if let Err(error) = result {
             let hosted = match &work {
                 DiskJob::Flush(hosted, ..)
@@ -224,13 +222,13 @@ impl Replicas {
             DiskJob::Flush(hosted, up_to, _) => {
                 let image = self.shared.image.load();
                 hosted.on_flushed(cx.now, up_to, &ImageView(&image), &mut cx.effects);
-                self.follow_flushed(cx, &hosted);
+                self.resume_after_flush(cx, &hosted);
             }
             DiskJob::Scrub(hosted, scrub, is_suspect) => {
                 self.on_scrubbed(cx, hosted, &scrub, is_suspect)
             }
             DiskJob::Repair(hosted, repair) => self.on_repaired(cx, &hosted, &repair),
-            DiskJob::Clean(hosted, cleaning) => self.on_cleaned(cx, (hosted, cleaning)),
+            DiskJob::Clean(hosted, cleaning) => self.on_cleaning_step_done(cx, (hosted, cleaning)),
             DiskJob::Checkpoint(_) => {}
         }
     }

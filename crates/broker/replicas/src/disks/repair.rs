@@ -32,15 +32,13 @@ use crate::partitions::{Completeness, Difference, HostedPartition};
 use crate::reports::directory_assignments::LeadershipBlock;
 use crate::runtime::calls::{LANE_REPAIR, Target, describe};
 use crate::runtime::context::Context;
-use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
 
 /// Delay before the first attempt, and the base of the exponential backoff.
-// RENAME PAUSE_MIN BACKOFF_MIN
-const PAUSE_MIN: Duration = Duration::from_millis(100);
+const BACKOFF_MIN: Duration = Duration::from_millis(100);
 /// Maximum backoff. It also delays the handover and the repair after other replicas have returned.
-// RENAME PAUSE_MAX BACKOFF_MAX
-const PAUSE_MAX: Duration = Duration::from_secs(10);
+const BACKOFF_MAX: Duration = Duration::from_secs(10);
 /// The progress of a full copy is polled with the backoff for this number of failed attempts.
 const COPY_CHECK_TRIES: u32 = 1;
 /// Failed attempts after which a compacted log is copied again. The pause lets a corrupt leader
@@ -48,20 +46,17 @@ const COPY_CHECK_TRIES: u32 = 1;
 const TRIES_BEFORE_COPY: u32 = 3;
 /// Maximum size of a repair fetch. A single batch may exceed it.
 const FETCH_BYTES: i32 = 1 << 20;
-// RENAME PATIENCE FETCH_TIMEOUT
-const PATIENCE: Duration = Duration::from_secs(30);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
 
 type Key = (TopicId, PartitionIndex);
 
 /// A fetch for records that replace corrupt ones.
 #[derive(Clone, Copy, Debug)]
-// RENAME Wanted RepairFetch
-struct Wanted {
+struct RepairFetch {
     key: Key,
     serial: u64,
     from: Offset,
-    // RENAME asked source
-    asked: BrokerId,
+    source: BrokerId,
     /// Whether to copy the whole log again if the fetched batches do not fit.
     may_copy: bool,
 }
@@ -69,40 +64,37 @@ struct Wanted {
 /// The replicas that need repair. A leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct Repairs {
-    state: Mutex<BTreeMap<Key, Case>>,
+    state: Mutex<BTreeMap<Key, RepairState>>,
 }
 
 #[derive(Debug)]
-// RENAME Case RepairState
-struct Case {
+struct RepairState {
     hosted: Arc<HostedPartition>,
     /// Number of consecutive unsuccessful attempts.
     tries: u32,
-    // RENAME under_way in_flight
-    under_way: bool,
+    in_flight: bool,
 }
 
 impl HostedPartition {
     /// Whether the log has corrupt records or must be copied again.
     pub(crate) fn needs_repair(&self) -> bool {
         let state = self.lock();
-        state.needs_copy() || !state.log.damaged().is_empty()
+        state.needs_copy() || !state.log.corrupt_ranges().is_empty()
     }
 }
 
 impl Replicas {
     /// Schedules the repair of a corrupt replica. If a read only suspected corruption, scrubs the
     /// log to locate it.
-    // RENAME on_damaged on_corruption
-    pub fn on_damaged(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
+    pub fn on_corruption(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         if !hosted.needs_repair() {
-            return self.scrub_at_once(cx, hosted);
+            return self.scrub_suspect(cx, hosted);
         }
         let key = (hosted.topic_id, hosted.name.partition);
-        let case = Case {
+        let case = RepairState {
             hosted: Arc::clone(hosted),
             tries: 0,
-            under_way: false,
+            in_flight: false,
         };
         {
             let mut cases = locked(&self.repairs.state);
@@ -114,17 +106,18 @@ impl Replicas {
             }
             cases.insert(key, case);
         }
-        self.shared
-            .deadlines
-            .enter(cx.now.instant + PAUSE_MIN, Due::Task(Task::Repair), cx.out);
+        self.shared.deadlines.schedule(
+            cx.now.instant + BACKOFF_MIN,
+            TimerEvent::Task(Task::Repair),
+            cx.out,
+        );
     }
 
     /// Makes a repair attempt for each corrupt replica that has none in flight.
-    // RENAME repair_due on_repair_timer
-    pub fn repair_due(&self, cx: &mut Context<'_>) {
+    pub fn on_repair_timer(&self, cx: &mut Context<'_>) {
         let idle: Vec<_> = {
             let cases = locked(&self.repairs.state);
-            let idle = cases.iter().filter(|(_, case)| !case.under_way);
+            let idle = cases.iter().filter(|(_, case)| !case.in_flight);
             idle.map(|(key, case)| (*key, Arc::clone(&case.hosted), case.tries))
                 .collect()
         };
@@ -144,10 +137,12 @@ impl Replicas {
         }
         self.send_directory_assignments(cx);
         if let Some(tries) = fewest_tries {
-            let pause = (PAUSE_MIN * (1 << tries.min(10))).min(PAUSE_MAX);
-            self.shared
-                .deadlines
-                .enter(cx.now.instant + pause, Due::Task(Task::Repair), cx.out);
+            let pause = (BACKOFF_MIN * (1 << tries.min(10))).min(BACKOFF_MAX);
+            self.shared.deadlines.schedule(
+                cx.now.instant + pause,
+                TimerEvent::Task(Task::Repair),
+                cx.out,
+            );
         }
     }
 
@@ -171,7 +166,7 @@ impl Replicas {
         }
         let (first, leads) = {
             let hosted = hosted.lock();
-            let first = hosted.log.damaged().first().cloned();
+            let first = hosted.log.corrupt_ranges().first().cloned();
             (first, matches!(hosted.replica.role(), Role::Leader(_)))
         };
         let Some(first) = first else {
@@ -185,33 +180,33 @@ impl Replicas {
         if self.hand_over_leadership(hosted, (&image, registration), leads) {
             return true;
         }
-        let sources = self.sources(&image, registration);
+        let sources = self.repair_sources(&image, registration);
         let Some(&source) = sources.get(tries as usize % sources.len().max(1)) else {
             return true;
         };
         let Some(endpoint) = self.shared.replication_endpoint(&image, source) else {
             return true;
         };
-        let wanted = Wanted {
+        let wanted = RepairFetch {
             key,
             serial: hosted.serial,
             from: first.start,
-            asked: source,
+            source,
             may_copy: source == registration.leader && tries >= TRIES_BEFORE_COPY,
         };
         if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
-            case.under_way = true;
+            case.in_flight = true;
         }
         let to = Target {
             node: source,
             endpoint,
             role: environment::Role::Broker,
             lane: LANE_REPAIR,
-            patience: PATIENCE,
+            timeout: FETCH_TIMEOUT,
         };
-        let request = request(&wanted);
+        let request = repair_request(&wanted);
         self.calls
-            .ask(cx, to, request, move |replicas, cx, answer| {
+            .send(cx, to, request, move |replicas, cx, answer| {
                 replicas.on_repair_fetched(cx, wanted, answer);
             });
         false
@@ -227,10 +222,10 @@ impl Replicas {
     ) -> bool {
         // The successors may have failed since, and they serve no repair fetches without a leader.
         if !registration.has_leader() {
-            self.unblock_leadership(hosted, LeadershipBlock::Damaged);
+            self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
         }
         if leads && self.can_transfer_leadership(image, registration) {
-            if self.block_leadership(hosted, LeadershipBlock::Damaged) {
+            if self.block_leadership(hosted, LeadershipBlock::Corrupt) {
                 tracing::warn!(
                     name: "a damaged leader transfers leadership", partition = %hosted.name,
                     "transferring leadership to a replica that is not corrupt"
@@ -273,8 +268,7 @@ impl Replicas {
 
     /// Returns the brokers to fetch from, in order of preference: the leader, the ISR members, then
     /// the other replicas.
-    // RENAME sources repair_sources
-    fn sources(&self, image: &Image, registration: &PartitionRegistration) -> Vec<BrokerId> {
+    fn repair_sources(&self, image: &Image, registration: &PartitionRegistration) -> Vec<BrokerId> {
         let is_there = |id: &BrokerId| {
             *id != self.shared.id && image.broker(*id).is_some_and(|broker| !broker.fenced)
         };
@@ -295,22 +289,20 @@ impl Replicas {
     fn on_repair_fetched(
         &self,
         cx: &mut Context<'_>,
-        // RENAME wanted fetch
-        wanted: Wanted,
-        // RENAME answer result
-        answer: Result<FetchResponse, CallError>,
+        fetch: RepairFetch,
+        result: Result<FetchResponse, CallError>,
     ) {
-        let known = self.partitions.get(wanted.key.0, wanted.key.1);
-        let Some(hosted) = known.filter(|known| known.serial == wanted.serial) else {
-            locked(&self.repairs.state).remove(&wanted.key);
+        let known = self.partitions.get(fetch.key.0, fetch.key.1);
+        let Some(hosted) = known.filter(|known| known.serial == fetch.serial) else {
+            locked(&self.repairs.state).remove(&fetch.key);
             return;
         };
-        let repaired = batches(answer).map(|batches| {
+        let repaired = decode_batches(result).map(|batches| {
             let mut hosted = hosted.lock();
-            let repair = hosted.log.repair(wanted.from, &batches);
+            let repair = hosted.log.repair(fetch.from, &batches);
             // Replicas compact independently, so the leader's batches may never fit.
             let does_not_fit = matches!(repair, Err(LogError::InvalidBatch(_)));
-            if does_not_fit && wanted.may_copy && hosted.log.may_have_holes() {
+            if does_not_fit && fetch.may_copy && hosted.log.may_have_gaps() {
                 hosted.completeness = Completeness::Differs(Difference::Unrepairable);
             }
             repair
@@ -326,26 +318,27 @@ impl Replicas {
             Ok(Err(error)) => error.to_string(),
         };
         tracing::warn!(
-            name: "damage cannot be repaired yet", partition = %hosted.name, from = %wanted.from, asked = %wanted.asked,
+            name: "damage cannot be repaired yet", partition = %hosted.name, from = %fetch.from, asked = %fetch.source,
             "cannot repair corrupt records yet: {why}. Trying again"
         );
-        self.come_back(cx, wanted.key);
+        self.schedule_repair_retry(cx, fetch.key);
     }
 
-    // RENAME come_back schedule_repair_retry
-    fn come_back(&self, cx: &mut Context<'_>, key: Key) {
+    fn schedule_repair_retry(&self, cx: &mut Context<'_>, key: Key) {
         let tries = {
             let mut cases = locked(&self.repairs.state);
             let Some(case) = cases.get_mut(&key) else {
                 return;
             };
-            case.under_way = false;
+            case.in_flight = false;
             case.tries
         };
-        let pause = (PAUSE_MIN * (1 << tries.min(10))).min(PAUSE_MAX);
-        self.shared
-            .deadlines
-            .enter(cx.now.instant + pause, Due::Task(Task::Repair), cx.out);
+        let pause = (BACKOFF_MIN * (1 << tries.min(10))).min(BACKOFF_MAX);
+        self.shared.deadlines.schedule(
+            cx.now.instant + pause,
+            TimerEvent::Task(Task::Repair),
+            cx.out,
+        );
     }
 
     /// Completes a repair after the rewritten records have been flushed.
@@ -377,28 +370,26 @@ impl Replicas {
         }
         let key = (hosted.topic_id, hosted.name.partition);
         if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
-            case.under_way = false;
+            case.in_flight = false;
             case.tries = 0;
         }
-        self.repair_due(cx);
+        self.on_repair_timer(cx);
     }
 
     fn end_repair(&self, key: Key, hosted: &HostedPartition) {
         locked(&self.repairs.state).remove(&key);
         tracing::info!(partition = %hosted.name, "the partition's log no longer has corrupt records");
-        self.unblock_leadership(hosted, LeadershipBlock::Damaged);
+        self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
     }
 }
 
 /// Builds a fetch request that is served like a consumer's. A follower fetch would move the
 /// position that the leader tracks.
-// RENAME request repair_request
-// RENAME wanted fetch
-fn request(wanted: &Wanted) -> FetchRequest {
+fn repair_request(fetch: &RepairFetch) -> FetchRequest {
     let partition = FetchPartition {
-        partition: wanted.key.1.0,
+        partition: fetch.key.1.0,
         current_leader_epoch: -1,
-        fetch_offset: wanted.from.0,
+        fetch_offset: fetch.from.0,
         last_fetched_epoch: -1,
         log_start_offset: -1,
         partition_max_bytes: FETCH_BYTES,
@@ -414,7 +405,7 @@ fn request(wanted: &Wanted) -> FetchRequest {
         max_bytes: FETCH_BYTES,
         session_epoch: -1,
         topics: vec![FetchTopic {
-            topic_id: wanted.key.0,
+            topic_id: fetch.key.0,
             partitions: vec![partition],
             ..FetchTopic::default()
         }],
@@ -422,10 +413,8 @@ fn request(wanted: &Wanted) -> FetchRequest {
     }
 }
 
-// RENAME batches decode_batches
-// RENAME answer result
-fn batches(answer: Result<FetchResponse, CallError>) -> Result<Vec<Batch>, String> {
-    let response = answer
+fn decode_batches(result: Result<FetchResponse, CallError>) -> Result<Vec<Batch>, String> {
+    let response = result
         .map_err(|error| format!("the other replica did not respond: {}", describe(&error)))?;
     let topics = response.responses.into_iter();
     let partition = topics.flat_map(|topic| topic.partitions).next();

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::Output;
-use partition_log::{Scrub, ScrubPlace};
+use partition_log::{Scrub, ScrubPosition};
 use types::Instant;
 
 use crate::Replicas;
@@ -18,43 +18,38 @@ use crate::disks::jobs::DiskJob;
 use crate::locked;
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
-use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
 
 const SLICE_BYTES: u64 = 1 << 20;
 /// Maximum delay between two slices.
 const PAUSE_MAX: Duration = Duration::from_secs(3600);
 /// Minimum interval between two priority scrubs of the same log.
-// RENAME SUSPECTED_AGAIN_AFTER SUSPECT_INTERVAL
-const SUSPECTED_AGAIN_AFTER: Duration = Duration::from_secs(600);
+const SUSPECT_INTERVAL: Duration = Duration::from_secs(600);
 /// Maximum number of logs with nothing to read that one call skips.
-// RENAME PASSED_OVER_MAX SKIPPED_LOGS_MAX
-const PASSED_OVER_MAX: usize = 1000;
+const SKIPPED_LOGS_MAX: usize = 1000;
 
 /// The progress of the current pass. A leaf lock.
 #[derive(Debug, Default)]
-// RENAME Scrubbing Scrubber
-pub(crate) struct Scrubbing {
+pub(crate) struct Scrubber {
     state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
 struct State {
     /// The logs that remain in this pass, each with the position to resume at.
-    queue: VecDeque<(Arc<HostedPartition>, Option<ScrubPlace>)>,
+    queue: VecDeque<(Arc<HostedPartition>, Option<ScrubPosition>)>,
     /// Number of remaining slices, as estimated at the start of the pass.
     slices_left: u64,
     pass_ends: Instant,
     /// Logs in which a read has hit corruption. They are scrubbed first.
-    suspects: VecDeque<(Arc<HostedPartition>, Option<ScrubPlace>)>,
+    suspects: VecDeque<(Arc<HostedPartition>, Option<ScrubPosition>)>,
     /// When each log last became a suspect, by partition serial number. This limits the scrubs
     /// caused by a client that keeps retrying a failing read.
     suspected: BTreeMap<u64, Instant>,
-    // RENAME under_way in_flight
-    under_way: bool,
+    in_flight: bool,
     /// Start position of the slice in flight.
-    // RENAME place position
-    place: Option<ScrubPlace>,
+    position: Option<ScrubPosition>,
 }
 
 impl State {
@@ -78,17 +73,16 @@ impl State {
     /// the next report. Any other log moves to the end of the queue, unless that would delay the
     /// next pass.
     fn postpone(&mut self, now: Instant, hosted: Arc<HostedPartition>, is_suspect: bool) {
-        self.under_way = false;
+        self.in_flight = false;
         if is_suspect {
             self.suspected.remove(&hosted.serial);
         } else if now < self.pass_ends {
             self.slices_left += 1;
-            self.queue.push_back((hosted, self.place));
+            self.queue.push_back((hosted, self.position));
         }
     }
 
-    // RENAME pause delay_until_next_slice
-    fn pause(&self, now: Instant, rate: u64) -> Duration {
+    fn delay_until_next_slice(&self, now: Instant, rate: u64) -> Duration {
         let left = self.pass_ends.since(now);
         let slices = u32::try_from(self.slices_left.max(1)).unwrap_or(u32::MAX);
         let fastest = Duration::from_millis(SLICE_BYTES * 1000 / rate.max(1)).min(PAUSE_MAX);
@@ -103,18 +97,17 @@ impl Replicas {
             let at = cx.now.instant + (interval / 2).min(PAUSE_MAX);
             self.shared
                 .deadlines
-                .enter(at, Due::Task(Task::Scrub), cx.out);
+                .schedule(at, TimerEvent::Task(Task::Scrub), cx.out);
         }
     }
 
     /// Scrubs this log first because a read has hit corruption.
-    // RENAME scrub_at_once scrub_suspect
-    pub(crate) fn scrub_at_once(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
+    pub(crate) fn scrub_suspect(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         {
-            let mut state = locked(&self.scrubbing.state);
+            let mut state = locked(&self.scrubber.state);
             state
                 .suspected
-                .retain(|_, at| cx.now.instant.since(*at) < SUSPECTED_AGAIN_AFTER);
+                .retain(|_, at| cx.now.instant.since(*at) < SUSPECT_INTERVAL);
             if state
                 .suspected
                 .insert(hosted.serial, cx.now.instant)
@@ -128,14 +121,13 @@ impl Replicas {
     }
 
     /// Scrubs the next slice, starting a new pass if necessary, and schedules the following one.
-    // RENAME scrub_due on_scrub_timer
-    pub fn scrub_due(&self, cx: &mut Context<'_>) {
+    pub fn on_scrub_timer(&self, cx: &mut Context<'_>) {
         let Some(interval) = self.shared.config.log.scrub_interval else {
             return;
         };
         let is_over = {
-            let state = locked(&self.scrubbing.state);
-            state.queue.is_empty() && !state.under_way && cx.now.instant >= state.pass_ends
+            let state = locked(&self.scrubber.state);
+            state.queue.is_empty() && !state.in_flight && cx.now.instant >= state.pass_ends
         };
         if is_over {
             let all = self.partitions.all();
@@ -146,21 +138,23 @@ impl Replicas {
             let mut random = [0; 8];
             self.shared.entropy.fill(&mut random);
             let (ends, first) = (cx.now.instant + interval / 2, u64::from_be_bytes(random));
-            locked(&self.scrubbing.state).begin_pass(ends, all, slices, first);
+            locked(&self.scrubber.state).begin_pass(ends, all, slices, first);
         }
         self.scrub_next(cx);
         let rate = self.shared.config.log.scrub_bytes_per_second;
-        let pause = locked(&self.scrubbing.state).pause(cx.now.instant, rate);
-        self.shared
-            .deadlines
-            .enter(cx.now.instant + pause, Due::Task(Task::Scrub), cx.out);
+        let pause = locked(&self.scrubber.state).delay_until_next_slice(cx.now.instant, rate);
+        self.shared.deadlines.schedule(
+            cx.now.instant + pause,
+            TimerEvent::Task(Task::Scrub),
+            cx.out,
+        );
     }
 
     fn scrub_next(&self, cx: &mut Context<'_>) {
-        for _ in 0..PASSED_OVER_MAX {
+        for _ in 0..SKIPPED_LOGS_MAX {
             let next = {
-                let mut state = locked(&self.scrubbing.state);
-                if state.under_way {
+                let mut state = locked(&self.scrubber.state);
+                if state.in_flight {
                     return;
                 }
                 let suspect = state.suspects.pop_front();
@@ -171,8 +165,8 @@ impl Replicas {
                 }) else {
                     return;
                 };
-                state.under_way = true;
-                state.place = place;
+                state.in_flight = true;
+                state.position = place;
                 (hosted, place, is_suspect)
             };
             let (hosted, place, is_suspect) = next;
@@ -182,7 +176,7 @@ impl Replicas {
                 .lock_unless_stalled()
                 .map(|mut state| state.log.begin_scrub(place, SLICE_BYTES));
             let Some(begun) = begun else {
-                return locked(&self.scrubbing.state).postpone(cx.now.instant, hosted, is_suspect);
+                return locked(&self.scrubber.state).postpone(cx.now.instant, hosted, is_suspect);
             };
             match begun {
                 Ok(Some(scrub)) => {
@@ -198,7 +192,7 @@ impl Replicas {
                     tracing::warn!(partition = %hosted.name, %error, at = cx.now.wall.0, "cannot check the partition's log for corruption");
                 }
             }
-            locked(&self.scrubbing.state).under_way = false;
+            locked(&self.scrubber.state).in_flight = false;
         }
     }
 
@@ -214,7 +208,7 @@ impl Replicas {
             .lock_unless_stalled()
             .map(|mut state| state.log.finish_scrub(scrub));
         let Some(finished) = finished else {
-            return locked(&self.scrubbing.state).postpone(cx.now.instant, hosted, is_suspect);
+            return locked(&self.scrubber.state).postpone(cx.now.instant, hosted, is_suspect);
         };
         let next = match finished {
             Ok(scrubbed) => {
@@ -223,7 +217,7 @@ impl Replicas {
                         name: "scrubbing finds damage", partition = %hosted.name, from = %found.start, up_to = %found.end,
                         "records are corrupt on disk: this broker does not return them, and fetches them from another replica"
                     );
-                    cx.effects.damaged.push(Arc::clone(&hosted));
+                    cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
                 }
                 scrubbed.next
             }
@@ -233,8 +227,8 @@ impl Replicas {
             }
         };
         let has_suspects = {
-            let mut state = locked(&self.scrubbing.state);
-            state.under_way = false;
+            let mut state = locked(&self.scrubber.state);
+            state.in_flight = false;
             match next {
                 Some(_) if is_suspect => state.suspects.push_front((hosted, next)),
                 Some(_) => state.queue.push_front((hosted, next)),

@@ -11,7 +11,7 @@ use replica_core::Durability;
 use crate::Replicas;
 use crate::partitions::PartitionState;
 use crate::reports::directory_assignments::LeadershipBlock;
-use crate::reports::withdrawals::{Review, Writes};
+use crate::reports::withdrawals::{WithdrawalDecision, WriteImpact};
 use crate::runtime::context::Context;
 
 impl Replicas {
@@ -43,24 +43,24 @@ impl Replicas {
                 let awaits_flushes = replica.settings().durability == Durability::Flushed;
                 let is_delayed = match replica.leader() {
                     Some(_) if awaits_flushes && hung.contains(directory) => {
-                        return Writes::Stopped;
+                        return WriteImpact::Stopped;
                     }
                     Some(_) if slow_appends.contains(directory) => true,
                     Some(_) => awaits_flushes || stuck.contains(directory),
                     // Slow appends on a follower are left to the lag check, because under load all
                     // replicas may have them.
-                    None => replica.counted_end() < replica.offsets().log_end,
+                    None => replica.effective_end() < replica.offsets().log_end,
                 };
                 match is_delayed {
-                    true => Writes::Delayed,
-                    false => Writes::Unaffected,
+                    true => WriteImpact::Delayed,
+                    false => WriteImpact::Unaffected,
                 }
             };
             let problem = (&self.slow_disks, LeadershipBlock::SlowDisk);
             let review = self.review_withdrawal(&hosted, problem, effect);
-            let is_dispensable = review != Review::Needed;
+            let is_dispensable = review != WithdrawalDecision::Needed;
             hosted.disk_flags.set_defers_truncation(is_dispensable);
-            if review == Review::HandsOver {
+            if review == WithdrawalDecision::TransfersLeadership {
                 tracing::warn!(
                     name: "a leader on a slow disk transfers leadership", partition = %hosted.name,
                     "transferring leadership to another in-sync replica, because the disk of this one is slow"

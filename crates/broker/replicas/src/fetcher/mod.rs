@@ -12,11 +12,10 @@
 //! after the lock is released. Updates can therefore arrive out of order, so each has a generation
 //! number that prevents it from overwriting a newer one.
 
-// RENAME answer response
-mod answer;
 mod limits;
 mod offsets;
 pub(crate) mod recopy;
+mod response;
 mod session;
 pub mod throttles;
 pub mod unreachable_leaders;
@@ -39,12 +38,12 @@ use crate::locked;
 use crate::partitions::{FetchGenerations, HostedPartition, NextFetch};
 use crate::runtime::calls::Target;
 use crate::runtime::context::{Context, Effects};
-use crate::runtime::deadlines::Due;
+use crate::runtime::deadlines::TimerEvent;
 use crate::runtime::sync::{AtomicU64, Mutex, Ordering};
 
 use limits::TimeoutRange;
-use session::{Ask, Session};
-pub(crate) use session::{Asked, Key};
+pub(crate) use session::{Key, RequestedPosition};
+use session::{Session, SessionFetch};
 
 /// Identifies a fetch session.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -105,8 +104,7 @@ impl State {
 impl ReplicaFetcher {
     /// Updates a partition's fetch position, unless a newer one is known. Returns the session that
     /// may now have to send a fetch.
-    // RENAME take update_position
-    fn take(&self, key: Key, next_fetch: NextFetch) -> Option<SessionId> {
+    fn update_position(&self, key: Key, next_fetch: NextFetch) -> Option<SessionId> {
         let mut state = locked(&self.state);
         let session_id = next_fetch.position.map(|position| SessionId {
             leader: position.leader,
@@ -139,11 +137,10 @@ impl ReplicaFetcher {
 
     /// Marks a fetch as completed. Returns the sessions that must now repeat a position, or `None`
     /// if the fetch is unknown.
-    // RENAME end complete_fetch
-    fn end(&self, fetch: SentFetch) -> Option<BTreeSet<SessionId>> {
+    fn complete_fetch(&self, fetch: SentFetch) -> Option<BTreeSet<SessionId>> {
         let mut state = locked(&self.state);
         let session = state.sessions.get_mut(&fetch.session)?;
-        if !session.end(fetch.serial) {
+        if !session.complete_fetch(fetch.serial) {
             return None;
         }
         let mut changed = BTreeSet::new();
@@ -182,10 +179,9 @@ impl ReplicaFetcher {
 
     /// Restarts all sessions after this broker has registered again, because leaders track the
     /// broker epoch per partition.
-    // RENAME start_again restart_sessions
-    pub fn start_again(&self) {
+    pub fn restart_sessions(&self) {
         let mut state = locked(&self.state);
-        state.sessions.values_mut().for_each(Session::start_again);
+        state.sessions.values_mut().for_each(Session::force_restart);
     }
 
     /// Stops replication permanently.
@@ -196,8 +192,7 @@ impl ReplicaFetcher {
         state.session_ids.clear();
     }
 
-    // RENAME with with_session
-    fn with<T>(&self, id: SessionId, act: impl FnOnce(&mut Session) -> T) -> Option<T> {
+    fn with_session<T>(&self, id: SessionId, act: impl FnOnce(&mut Session) -> T) -> Option<T> {
         locked(&self.state).sessions.get_mut(&id).map(act)
     }
 
@@ -213,8 +208,7 @@ impl ReplicaFetcher {
 
     /// Drops empty sessions and returns the remaining ones. An empty catch-up session is kept until
     /// its connection is closed.
-    // RENAME ids active_session_ids
-    fn ids(&self) -> Vec<SessionId> {
+    fn active_session_ids(&self) -> Vec<SessionId> {
         let mut state = locked(&self.state);
         state
             .sessions
@@ -225,8 +219,7 @@ impl ReplicaFetcher {
 
 impl Replicas {
     /// Updates the fetch position of a partition. Returns the session that may have to fetch now.
-    // RENAME follow update_fetch_position
-    pub(crate) fn follow(
+    pub(crate) fn update_fetch_position(
         &self,
         hosted: &Arc<HostedPartition>,
         effects: &mut Effects,
@@ -234,7 +227,7 @@ impl Replicas {
         match hosted.next_fetch(&self.fetcher.generations) {
             Ok(next_fetch) => {
                 let key = (hosted.topic_id, hosted.name.partition);
-                self.fetcher.take(key, next_fetch)
+                self.fetcher.update_position(key, next_fetch)
             }
             Err(error) => {
                 effects
@@ -246,10 +239,9 @@ impl Replicas {
     }
 
     /// Resumes fetching after a flush, if the partition's records count only once flushed.
-    // RENAME follow_flushed resume_after_flush
-    pub(crate) fn follow_flushed(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
+    pub(crate) fn resume_after_flush(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         if hosted.follows_flushed()
-            && let Some(id) = self.follow(hosted, &mut cx.effects)
+            && let Some(id) = self.update_fetch_position(hosted, &mut cx.effects)
         {
             self.send_fetch(cx, id);
         }
@@ -257,8 +249,8 @@ impl Replicas {
 
     /// Fetches from the new end of a log that was truncated outside of a fetch.
     pub(crate) fn resume_following(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
-        self.follow(hosted, &mut cx.effects);
-        for id in self.fetcher.ids() {
+        self.update_fetch_position(hosted, &mut cx.effects);
+        for id in self.fetcher.active_session_ids() {
             self.send_fetch(cx, id);
         }
     }
@@ -278,19 +270,18 @@ impl Replicas {
                 cx.out.extend(endpoint.map(|it| Output::Resolve(it.host)));
             }
         }
-        for id in self.fetcher.ids() {
+        for id in self.fetcher.active_session_ids() {
             if delta.brokers.contains_key(&id.leader) {
-                self.fetcher.with(id, Session::retry_now);
+                self.fetcher.with_session(id, Session::retry_now);
             }
             self.send_fetch(cx, id);
         }
     }
 
     /// Resumes a session, or some of its partitions, after a backoff.
-    // RENAME fetch_due on_fetch_timer
-    pub fn fetch_due(&self, cx: &mut Context<'_>, id: SessionId) {
+    pub fn on_fetch_timer(&self, cx: &mut Context<'_>, id: SessionId) {
         self.fetcher
-            .with(id, |session| session.resume_due(cx.now.instant));
+            .with_session(id, |session| session.resume_due(cx.now.instant));
         self.send_fetch(cx, id);
     }
 
@@ -307,8 +298,8 @@ impl Replicas {
             return;
         };
         let serial = self.fetcher.serial.fetch_add(1, Ordering::Relaxed) + 1;
-        let ask = self.fetcher.with(id, |session| {
-            Some((session.ask(cx.now.instant, serial)?, session.limits))
+        let ask = self.fetcher.with_session(id, |session| {
+            Some((session.next_fetch(cx.now.instant, serial)?, session.limits))
         });
         let Some((ask, limits)) = ask.flatten() else {
             return;
@@ -323,7 +314,7 @@ impl Replicas {
             endpoint,
             role: Role::Broker,
             lane: id.lane,
-            patience: limits.timeout(self.fetch_timeouts()),
+            timeout: limits.timeout(self.fetch_timeouts()),
         };
         let fetch = SentFetch {
             session: id,
@@ -331,7 +322,7 @@ impl Replicas {
             sent_at: cx.now.instant,
         };
         self.calls
-            .ask(cx, to, request, move |replicas, cx, answer| {
+            .send(cx, to, request, move |replicas, cx, answer| {
                 replicas.route_fetch_response(cx, fetch, answer);
             });
     }
@@ -340,16 +331,20 @@ impl Replicas {
         TimeoutRange::new(&self.shared.config)
     }
 
-    // RENAME ask fetch
-    fn fetch_request(&self, broker_epoch: BrokerEpoch, ask: &Ask, bytes_max: u64) -> FetchRequest {
+    fn fetch_request(
+        &self,
+        broker_epoch: BrokerEpoch,
+        fetch: &SessionFetch,
+        bytes_max: u64,
+    ) -> FetchRequest {
         let replica = &self.shared.config.replica;
-        let wait = if ask.opens {
+        let wait = if fetch.is_full {
             Duration::ZERO
         } else {
             replica.fetch_wait_max
         };
         let mut topics: Vec<FetchTopic> = Vec::new();
-        for ((topic_id, partition), position) in &ask.partitions {
+        for ((topic_id, partition), position) in &fetch.partitions {
             let partition = FetchPartition {
                 partition: partition.0,
                 current_leader_epoch: position.leader_epoch.0,
@@ -381,17 +376,18 @@ impl Replicas {
             max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
             min_bytes: i32::try_from(replica.fetch_bytes_min).unwrap_or(1),
             max_bytes: i32::try_from(bytes_max).unwrap_or(i32::MAX),
-            session_id: ask.session_id,
-            session_epoch: ask.session_epoch,
+            session_id: fetch.session_id,
+            session_epoch: fetch.session_epoch,
             topics,
-            forgotten_topics_data: forgotten(&ask.forgotten),
+            forgotten_topics_data: forgotten_topics(&fetch.forgotten),
             ..FetchRequest::default()
         }
     }
 
-    // RENAME enter_fetch_due schedule_fetch
-    fn enter_fetch_due(&self, at: Instant, id: SessionId, out: &mut Vec<Output>) {
-        self.shared.deadlines.enter(at, Due::Following(id), out);
+    fn schedule_fetch(&self, at: Instant, id: SessionId, out: &mut Vec<Output>) {
+        self.shared
+            .deadlines
+            .schedule(at, TimerEvent::FetcherBackoff(id), out);
     }
 }
 
@@ -416,8 +412,7 @@ fn disconnect(peer: BrokerId, lane: Option<Lane>) -> Output {
     Output::Disconnect(Connections { peer, role, lane })
 }
 
-// RENAME forgotten forgotten_topics
-fn forgotten(keys: &[Key]) -> Vec<ForgottenTopic> {
+fn forgotten_topics(keys: &[Key]) -> Vec<ForgottenTopic> {
     let mut topics: Vec<(TopicId, ForgottenTopic)> = Vec::new();
     for (topic_id, partition) in keys {
         match topics.last_mut().filter(|(id, _)| id == topic_id) {

@@ -11,11 +11,11 @@ use protocol::ErrorCode;
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
-use replica_core::FetchRefusal;
+use replica_core::FetchRejection;
 use types::{Offset, PartitionIndex};
 
-use super::answer::refused;
-use super::{Asked, Key, SessionId};
+use super::response::rejected_fetch;
+use super::{Key, RequestedPosition, SessionId};
 use crate::Replicas;
 use crate::runtime::calls::{LANE_CONTROL, Target};
 use crate::runtime::context::Context;
@@ -25,29 +25,27 @@ const EARLIEST: i64 = -2;
 
 /// A query for the partitions whose fetch offset was out of range.
 #[derive(Debug)]
-// RENAME Outside LogRangeQuery
-struct Outside {
+struct LogRangeQuery {
     id: SessionId,
-    partitions: Vec<(Key, Asked)>,
+    partitions: Vec<(Key, RequestedPosition)>,
     /// The leader's log end offsets, once the first response has arrived.
     ends: Option<BTreeMap<Key, Offset>>,
 }
 
 impl Replicas {
     /// Pauses the partitions and queries their log range on the leader.
-    // RENAME ask_where_logs_end query_log_ranges
-    pub(super) fn ask_where_logs_end(
+    pub(super) fn query_log_ranges(
         &self,
         cx: &mut Context<'_>,
         id: SessionId,
-        partitions: Vec<(Key, Asked)>,
+        partitions: Vec<(Key, RequestedPosition)>,
     ) {
         for (key, asked) in &partitions {
             self.pause_following(cx, (id, *key), asked);
         }
-        self.ask_offsets(
+        self.send_list_offsets(
             cx,
-            Outside {
+            LogRangeQuery {
                 id,
                 partitions,
                 ends: None,
@@ -55,20 +53,18 @@ impl Replicas {
         );
     }
 
-    // RENAME ask_offsets send_list_offsets
-    // RENAME outside query
-    fn ask_offsets(&self, cx: &mut Context<'_>, outside: Outside) {
+    fn send_list_offsets(&self, cx: &mut Context<'_>, query: LogRangeQuery) {
         let image = self.shared.image.load();
-        let Some(endpoint) = self.shared.replication_endpoint(&image, outside.id.leader) else {
+        let Some(endpoint) = self.shared.replication_endpoint(&image, query.id.leader) else {
             return;
         };
-        let timestamp = if outside.ends.is_none() {
+        let timestamp = if query.ends.is_none() {
             LATEST
         } else {
             EARLIEST
         };
         let mut topics: Vec<ListOffsetsTopic> = Vec::new();
-        for ((topic, partition), asked) in &outside.partitions {
+        for ((topic, partition), asked) in &query.partitions {
             let Some(topic) = image.topics().by_id(*topic) else {
                 continue;
             };
@@ -94,17 +90,17 @@ impl Replicas {
             ..ListOffsetsRequest::default()
         };
         let to = Target {
-            node: outside.id.leader,
+            node: query.id.leader,
             endpoint,
             role: environment::Role::Broker,
             lane: LANE_CONTROL,
-            patience: self.fetch_timeouts().max,
+            timeout: self.fetch_timeouts().max,
         };
         self.calls
-            .ask(cx, to, request, move |replicas, cx, answer| {
+            .send(cx, to, request, move |replicas, cx, answer| {
                 // The response may truncate logs.
                 replicas.offload(cx, |replicas, cx| {
-                    replicas.on_leader_offsets(cx, outside, answer)
+                    replicas.on_leader_offsets(cx, query, answer)
                 });
             });
     }
@@ -114,24 +110,22 @@ impl Replicas {
     fn on_leader_offsets(
         &self,
         cx: &mut Context<'_>,
-        // RENAME outside query
-        outside: Outside,
-        // RENAME answer result
-        answer: Result<ListOffsetsResponse, CallError>,
+        query: LogRangeQuery,
+        result: Result<ListOffsetsResponse, CallError>,
     ) {
         // On failure, the fetch is retried after its backoff and triggers a new query.
-        let Ok(response) = answer else { return };
+        let Ok(response) = result else { return };
         let offsets = self.offsets_by_key(&response);
-        let Outside {
+        let LogRangeQuery {
             id,
             partitions,
             ends,
-        } = outside;
+        } = query;
         let Some(ends) = ends else {
             let ends = Some(offsets);
-            return self.ask_offsets(
+            return self.send_list_offsets(
                 cx,
-                Outside {
+                LogRangeQuery {
                     id,
                     partitions,
                     ends,
@@ -147,7 +141,7 @@ impl Replicas {
             let Some(hosted) = self.partitions.get(key.0, key.1) else {
                 continue;
             };
-            let refusal = FetchRefusal::OffsetOutOfRange {
+            let refusal = FetchRejection::OffsetOutOfRange {
                 leader_log_start,
                 leader_log_end,
             };
@@ -158,14 +152,14 @@ impl Replicas {
             );
             let generations = &self.fetcher.generations;
             let unclean = self.losses.last_unclean_election(key.0, key.1);
-            let outcome = hosted.take_refused(
+            let outcome = hosted.apply_fetch_rejection(
                 cx.now,
-                refused(&asked, refusal),
+                rejected_fetch(&asked, refusal),
                 unclean,
                 generations,
                 &mut cx.effects,
             );
-            self.settle(cx, &hosted, (id, key), &asked, outcome);
+            self.apply_fetch_outcome(cx, &hosted, (id, key), &asked, outcome);
         }
         self.send_fetch(cx, id);
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use metadata::{Image, LOST_DIRECTORY, PartitionRegistration};
 use partition_log::LogError;
-use replica_core::Consequences;
+use replica_core::ReplicaEffects;
 use types::Offset;
 
 use crate::Replicas;
@@ -65,7 +65,7 @@ impl Replicas {
             }
             Completeness::Differs(difference) if !can_block => {
                 // If the marker cannot be removed, it is checked again at the next startup.
-                let _ = state.log.forget_lost_files();
+                let _ = state.log.clear_lost_files();
                 state.completeness = Completeness::Complete;
                 warn_not_copied(hosted, difference);
             }
@@ -88,8 +88,7 @@ impl Replicas {
     /// Returns whether a replica that lost files must decline leadership, because its followers
     /// would delete the records that it lacks. Once the controller has removed it from the ISR and
     /// the ELR, it is available for an unclean election while the partition has no leader.
-    // RENAME must_yield must_decline_leadership
-    pub(crate) fn must_yield(
+    pub(crate) fn must_decline_leadership(
         &self,
         hosted: &HostedPartition,
         image: &Image,
@@ -108,7 +107,7 @@ impl Replicas {
             || (leads && state.is_last_resort)
             || (leads && !self.can_block(image, registration))
         {
-            return state.log.forget_lost_files().map(|()| false);
+            return state.log.clear_lost_files().map(|()| false);
         }
         let is_removed = registration.directory(id) == Some(INCOMPLETE_DIRECTORY);
         state.is_last_resort = !registration.has_leader() && (state.is_last_resort || is_removed);
@@ -124,8 +123,7 @@ impl Replicas {
             && broker.is_some_and(|it| !it.has_online_directory(INCOMPLETE_DIRECTORY))
     }
 
-    // RENAME why reason
-    fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, why: Difference) {
+    fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, reason: Difference) {
         let begun = hosted.change(cx.now, &mut cx.effects, |state| {
             let begun = state.replica.follower().is_some().then(|| {
                 state.copy_epoch = state.replica.leader_epoch();
@@ -134,13 +132,13 @@ impl Replicas {
                 state.replica.on_truncated(start, end);
                 emptied.map(|()| state.completeness = Completeness::Complete)
             });
-            (begun, Consequences::default())
+            (begun, ReplicaEffects::default())
         });
         match begun {
             None => return,
             Some(Ok(())) => tracing::warn!(
                 name: "a replica is copied again", partition = %hosted.name,
-                "copying this replica from its leader again, because {}", why.reason()
+                "copying this replica from its leader again, because {}", reason.reason()
             ),
             Some(Err(error)) if cx.effects.note_disk_failure(hosted, &error) => return,
             Some(Err(error)) => {

@@ -20,41 +20,35 @@ pub(crate) type Key = (TopicId, PartitionIndex);
 
 /// Backoff after the first failure. It doubles with each further failure, up to
 /// `replica.fetch.backoff.ms`.
-// RENAME PAUSE_MIN BACKOFF_MIN
-const PAUSE_MIN: Duration = Duration::from_millis(10);
+const BACKOFF_MIN: Duration = Duration::from_millis(10);
 
 /// Maximum number of fetches in flight per session.
-// RENAME UNDER_WAY_MAX IN_FLIGHT_MAX
-const UNDER_WAY_MAX: usize = 2;
+const IN_FLIGHT_MAX: usize = 2;
 
 /// The session-specific contents of a fetch request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Ask SessionFetch
-pub(crate) struct Ask {
+pub(crate) struct SessionFetch {
     /// Unique among all fetches of this broker.
     pub(crate) serial: u64,
     pub(crate) session_id: i32,
     pub(crate) session_epoch: i32,
     /// Whether this is a full fetch that creates the session. The leader should respond without
     /// waiting.
-    // RENAME opens is_full
-    pub(crate) opens: bool,
+    pub(crate) is_full: bool,
     pub(crate) partitions: Vec<(Key, FetchPosition)>,
     pub(crate) forgotten: Vec<Key>,
 }
 
 /// The position that was requested for a partition, used to interpret the response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Asked RequestedPosition
-pub(crate) struct Asked {
+pub(crate) struct RequestedPosition {
     pub(crate) generation: u64,
     pub(crate) leader_epoch: LeaderEpoch,
     pub(crate) offset: Offset,
 }
 
 #[derive(Debug)]
-// RENAME Followed FollowedPartition
-struct Followed {
+struct FollowedPartition {
     generation: u64,
     position: FetchPosition,
     /// Serial number of the last fetch that listed the partition, or 0 if none in this session has.
@@ -66,7 +60,7 @@ struct Followed {
 /// A fetch session with one leader.
 #[derive(Debug, Default)]
 pub(crate) struct Session {
-    partitions: BTreeMap<Key, Followed>,
+    partitions: BTreeMap<Key, FollowedPartition>,
     changed: BTreeSet<Key>,
     forgotten: BTreeSet<Key>,
     paused: BTreeSet<(Instant, Key)>,
@@ -74,8 +68,7 @@ pub(crate) struct Session {
     id: i32,
     /// Session epoch of the next fetch. 0 creates a new session.
     epoch: i32,
-    // RENAME under_way in_flight
-    under_way: BTreeSet<u64>,
+    in_flight: BTreeSet<u64>,
     /// Fetches up to this serial number were sent before the last restart, and do not affect the
     /// current session.
     restarted_after: u64,
@@ -89,13 +82,13 @@ pub(crate) struct Session {
 
 impl Session {
     pub(crate) fn is_empty(&self) -> bool {
-        self.partitions.is_empty() && self.under_way.is_empty()
+        self.partitions.is_empty() && self.in_flight.is_empty()
     }
 
     /// Adds a partition or updates its position. A changed position ends any pause.
     pub(crate) fn put(&mut self, key: Key, generation: u64, position: FetchPosition) {
         let Some(known) = self.partitions.get_mut(&key) else {
-            let followed = Followed {
+            let followed = FollowedPartition {
                 generation,
                 position,
                 sent_in: 0,
@@ -141,7 +134,7 @@ impl Session {
     /// the new session repeats the position after it has completed.
     pub(crate) fn hand_over(&mut self, key: Key) {
         self.remove(key);
-        if !self.under_way.is_empty() {
+        if !self.in_flight.is_empty() {
             self.handed_over.push((self.last_serial, key));
         }
     }
@@ -149,7 +142,7 @@ impl Session {
     /// Removes and returns the handed-over partitions that are no longer part of any fetch in
     /// flight.
     pub(crate) fn take_handed_over(&mut self) -> Vec<Key> {
-        let oldest = self.under_way.first().copied().unwrap_or(u64::MAX);
+        let oldest = self.in_flight.first().copied().unwrap_or(u64::MAX);
         let done = self
             .handed_over
             .extract_if(.., |(serial, _)| *serial < oldest);
@@ -171,22 +164,20 @@ impl Session {
         now: Instant,
         key: Key,
         generation: u64,
-        // RENAME pause_max backoff_max
-        pause_max: Duration,
+        backoff_max: Duration,
     ) -> Option<Instant> {
         let followed = self.partitions.get_mut(&key)?;
         if followed.generation != generation || followed.paused_until.is_some() {
             return None;
         }
-        let until = now + pause(followed.failures, pause_max);
+        let until = now + backoff(followed.failures, backoff_max);
         followed.failures += 1;
-        self.hold_back(key, until).then_some(until)
+        self.pause_until(key, until).then_some(until)
     }
 
     /// Removes a partition from the session until the given time. Returns false if it is unknown or
     /// already paused.
-    // RENAME hold_back pause_until
-    pub(crate) fn hold_back(&mut self, key: Key, until: Instant) -> bool {
+    pub(crate) fn pause_until(&mut self, key: Key, until: Instant) -> bool {
         let followed = self.partitions.get_mut(&key);
         let Some(followed) = followed.filter(|followed| followed.paused_until.is_none()) else {
             return false;
@@ -224,14 +215,13 @@ impl Session {
 
     /// Builds the next fetch with the given serial number, or returns `None` if none should be sent
     /// now.
-    // RENAME ask next_fetch
-    pub(crate) fn ask(&mut self, now: Instant, serial: u64) -> Option<Ask> {
+    pub(crate) fn next_fetch(&mut self, now: Instant, serial: u64) -> Option<SessionFetch> {
         let opens = self.epoch == 0;
         let hands_over = !self.handed_over.is_empty() && !self.forgotten.is_empty();
         let fetches = self.partitions.len() > self.paused.len() || hands_over;
         let has_changes = !self.changed.is_empty() || hands_over;
-        let adds = !opens && has_changes && self.under_way.len() < UNDER_WAY_MAX;
-        if now < self.not_before || !fetches || !(self.under_way.is_empty() || adds) {
+        let adds = !opens && has_changes && self.in_flight.len() < IN_FLIGHT_MAX;
+        if now < self.not_before || !fetches || !(self.in_flight.is_empty() || adds) {
             return None;
         }
         let named: Vec<Key> = if opens {
@@ -249,11 +239,11 @@ impl Session {
                 partitions.push((key, followed.position));
             }
         }
-        let ask = Ask {
+        let ask = SessionFetch {
             serial,
             session_id: self.id,
             session_epoch: self.epoch,
-            opens,
+            is_full: opens,
             partitions,
             forgotten: std::mem::take(&mut self.forgotten).into_iter().collect(),
         };
@@ -261,19 +251,17 @@ impl Session {
             self.epoch = self.epoch.checked_add(1).unwrap_or(1);
         }
         self.last_serial = serial;
-        self.under_way.insert(serial);
+        self.in_flight.insert(serial);
         Some(ask)
     }
 
     /// Marks a fetch as completed. Returns false if it was not in flight.
-    // RENAME end complete_fetch
-    pub(crate) fn end(&mut self, serial: u64) -> bool {
-        self.under_way.remove(&serial)
+    pub(crate) fn complete_fetch(&mut self, serial: u64) -> bool {
+        self.in_flight.remove(&serial)
     }
 
     /// Records a successful response. `session_id` is 0 if the leader did not create a session.
-    // RENAME answered on_response
-    pub(crate) fn answered(&mut self, serial: u64, session_id: i32) {
+    pub(crate) fn on_response(&mut self, serial: u64, session_id: i32) {
         self.failures = 0;
         if serial > self.restarted_after && self.epoch == 0 {
             self.id = session_id;
@@ -299,17 +287,14 @@ impl Session {
 
     /// Makes the next fetch list all partitions after this broker has registered again. The leader
     /// updates the broker epoch only for the partitions that a fetch lists.
-    // RENAME start_again force_restart
-    pub(crate) fn start_again(&mut self) {
+    pub(crate) fn force_restart(&mut self) {
         self.restart(self.last_serial);
     }
 
     /// Delays the next fetch after a failure. Returns the end of the backoff and the number of
     /// consecutive failures.
-    // RENAME fail back_off
-    // RENAME pause_max backoff_max
-    pub(crate) fn fail(&mut self, now: Instant, pause_max: Duration) -> (Instant, u32) {
-        let until = now + pause(self.failures, pause_max);
+    pub(crate) fn back_off(&mut self, now: Instant, backoff_max: Duration) -> (Instant, u32) {
+        let until = now + backoff(self.failures, backoff_max);
         self.failures = self.failures.saturating_add(1);
         self.not_before = until;
         (until, self.failures)
@@ -323,14 +308,13 @@ impl Session {
 
     /// Returns the position that fetch `serial` requested for a partition, or `None` if the
     /// position has changed since.
-    // RENAME asked requested_position
-    pub(crate) fn asked(&self, serial: u64, key: Key) -> Option<Asked> {
+    pub(crate) fn requested_position(&self, serial: u64, key: Key) -> Option<RequestedPosition> {
         let followed = self.partitions.get(&key)?;
         let sent = followed.sent_in != 0 && followed.sent_in <= serial;
         if !sent || self.changed.contains(&key) {
             return None;
         }
-        Some(Asked {
+        Some(RequestedPosition {
             generation: followed.generation,
             leader_epoch: followed.position.leader_epoch,
             offset: followed.position.offset,
@@ -338,12 +322,10 @@ impl Session {
     }
 }
 
-// RENAME pause backoff
-// RENAME pause_max backoff_max
-fn pause(failures: u32, pause_max: Duration) -> Duration {
-    PAUSE_MIN
+fn backoff(failures: u32, backoff_max: Duration) -> Duration {
+    BACKOFF_MIN
         .saturating_mul(1 << failures.min(16))
-        .min(pause_max.max(PAUSE_MIN))
+        .min(backoff_max.max(BACKOFF_MIN))
 }
 
 #[cfg(test)]
@@ -375,8 +357,7 @@ mod tests {
         Instant(millis * 1_000_000)
     }
 
-    // RENAME named listed_partitions
-    fn named(fetch: &Ask) -> Vec<i32> {
+    fn listed_partitions(fetch: &SessionFetch) -> Vec<i32> {
         let partitions = fetch.partitions.iter();
         partitions.map(|((_, index), _)| index.0).collect()
     }
@@ -387,31 +368,34 @@ mod tests {
         for partition in 0..3 {
             session.put(key(partition), 1, position(10));
         }
-        let fetch = session.ask(now(0), 1).expect("opens");
-        assert!(fetch.opens && fetch.session_id == 0 && fetch.session_epoch == 0);
-        assert_eq!(named(&fetch), [0, 1, 2]);
+        let fetch = session.next_fetch(now(0), 1).expect("opens");
+        assert!(fetch.is_full && fetch.session_id == 0 && fetch.session_epoch == 0);
+        assert_eq!(listed_partitions(&fetch), [0, 1, 2]);
         assert_eq!(
-            session.ask(now(0), 2),
+            session.next_fetch(now(0), 2),
             None,
             "the session ID is not known yet"
         );
-        assert!(session.end(1));
-        session.answered(1, 9);
+        assert!(session.complete_fetch(1));
+        session.on_response(1, 9);
         session
     }
 
     #[test]
     fn incremental_fetch_lists_only_changed_partitions() {
         let mut session = open();
-        let fetch = session.ask(now(0), 2).expect("waits at the leader");
+        let fetch = session.next_fetch(now(0), 2).expect("waits at the leader");
         assert_eq!((fetch.session_id, fetch.session_epoch), (9, 1));
-        assert_eq!(named(&fetch), [0; 0]);
-        assert!(session.end(2));
-        session.answered(2, 9);
+        assert_eq!(listed_partitions(&fetch), [0; 0]);
+        assert!(session.complete_fetch(2));
+        session.on_response(2, 9);
         session.put(key(1), 2, position(15));
         session.remove(key(2));
-        let fetch = session.ask(now(0), 3).expect("sends a fetch");
-        assert_eq!((fetch.session_epoch, named(&fetch)), (2, vec![1]));
+        let fetch = session.next_fetch(now(0), 3).expect("sends a fetch");
+        assert_eq!(
+            (fetch.session_epoch, listed_partitions(&fetch)),
+            (2, vec![1])
+        );
         assert_eq!(fetch.forgotten, [key(2)]);
     }
 
@@ -420,30 +404,49 @@ mod tests {
         let mut session = open();
         session.remove(key(2));
         session.put(key(2), 2, position(0));
-        let fetch = session.ask(now(0), 2).expect("sends a fetch");
-        assert_eq!((named(&fetch), fetch.forgotten), (vec![2], Vec::new()));
+        let fetch = session.next_fetch(now(0), 2).expect("sends a fetch");
+        assert_eq!(
+            (listed_partitions(&fetch), fetch.forgotten),
+            (vec![2], Vec::new())
+        );
     }
 
     #[test]
     fn new_position_overtakes_waiting_fetch_and_invalidates_its_response() {
         let mut session = open();
-        session.ask(now(0), 2).expect("waits");
-        assert_eq!(session.ask(now(0), 3), None, "nothing changed");
+        session.next_fetch(now(0), 2).expect("waits");
+        assert_eq!(session.next_fetch(now(0), 3), None, "nothing changed");
         session.put(key(1), 2, position(15));
-        assert_eq!(session.asked(2, key(1)), None, "the position has changed");
-        session.ask(now(0), 3).expect("overtakes");
+        assert_eq!(
+            session.requested_position(2, key(1)),
+            None,
+            "the position has changed"
+        );
+        session.next_fetch(now(0), 3).expect("overtakes");
         session.put(key(0), 2, position(15));
-        assert_eq!(session.ask(now(0), 4), None, "two fetches are in flight");
-        assert_eq!(session.asked(2, key(1)), None, "a newer fetch was sent");
-        let asked = session.asked(3, key(1)).expect("the latest fetch");
+        assert_eq!(
+            session.next_fetch(now(0), 4),
+            None,
+            "two fetches are in flight"
+        );
+        assert_eq!(
+            session.requested_position(2, key(1)),
+            None,
+            "a newer fetch was sent"
+        );
+        let asked = session
+            .requested_position(3, key(1))
+            .expect("the latest fetch");
         assert_eq!(asked.offset, Offset(15));
         assert!(
-            session.asked(2, key(2)).is_some(),
+            session.requested_position(2, key(2)).is_some(),
             "its position is unchanged"
         );
-        assert!(session.end(2));
-        let fetch = session.ask(now(0), 4).expect("only one is in flight");
-        assert_eq!(named(&fetch), [0]);
+        assert!(session.complete_fetch(2));
+        let fetch = session
+            .next_fetch(now(0), 4)
+            .expect("only one is in flight");
+        assert_eq!(listed_partitions(&fetch), [0]);
     }
 
     #[test]
@@ -456,110 +459,129 @@ mod tests {
         );
         let until = session.pause(now(5), key(1), 1, PAUSE_MAX).expect("pauses");
         assert_eq!(until, now(15));
-        assert_eq!(session.asked(9, key(1)), None);
-        let fetch = session.ask(now(5), 2).expect("the others continue");
+        assert_eq!(session.requested_position(9, key(1)), None);
+        let fetch = session.next_fetch(now(5), 2).expect("the others continue");
         assert_eq!(fetch.forgotten, [key(1)]);
         session.put(key(1), 2, position(10));
         assert_eq!(
-            session.ask(now(6), 3),
+            session.next_fetch(now(6), 3),
             None,
             "the same position changes nothing"
         );
         session.resume_due(now(14));
-        assert_eq!(session.ask(now(14), 3), None);
+        assert_eq!(session.next_fetch(now(14), 3), None);
         session.resume_due(now(15));
-        assert_eq!(named(&session.ask(now(15), 3).expect("comes back")), [1]);
+        assert_eq!(
+            listed_partitions(&session.next_fetch(now(15), 3).expect("comes back")),
+            [1]
+        );
         let until = session.pause(now(20), key(1), 2, PAUSE_MAX).expect("again");
         assert_eq!(until, now(40), "twice as long");
         session.put(key(1), 3, position(11));
-        session.end(2);
+        session.complete_fetch(2);
         let fetch = session
-            .ask(now(21), 4)
+            .next_fetch(now(21), 4)
             .expect("a new position ends the pause");
-        assert_eq!((named(&fetch), fetch.forgotten), (vec![1], Vec::new()));
+        assert_eq!(
+            (listed_partitions(&fetch), fetch.forgotten),
+            (vec![1], Vec::new())
+        );
     }
 
     #[test]
     fn throttled_partition_leaves_session_until_throttle_ends() {
         let mut session = open();
-        assert!(session.hold_back(key(1), now(3000)));
-        assert!(!session.hold_back(key(1), now(5000)), "already paused");
-        let fetch = session.ask(now(0), 2).expect("the others continue");
+        assert!(session.pause_until(key(1), now(3000)));
+        assert!(!session.pause_until(key(1), now(5000)), "already paused");
+        let fetch = session.next_fetch(now(0), 2).expect("the others continue");
         assert_eq!(fetch.forgotten, [key(1)]);
-        assert!(session.end(2));
+        assert!(session.complete_fetch(2));
         session.resume_due(now(3000));
-        assert_eq!(named(&session.ask(now(3000), 3).expect("comes back")), [1]);
+        assert_eq!(
+            listed_partitions(&session.next_fetch(now(3000), 3).expect("comes back")),
+            [1]
+        );
     }
 
     #[test]
     fn session_lost_by_leader_is_recreated_once() {
         let mut session = open();
-        session.ask(now(0), 2).expect("waits");
+        session.next_fetch(now(0), 2).expect("waits");
         session.put(key(1), 2, position(15));
-        session.ask(now(0), 3).expect("overtakes");
-        assert!(session.end(2) && session.restart(2));
-        assert!(session.end(3) && !session.restart(3), "already restarted");
-        assert_eq!(session.asked(3, key(1)), None);
-        let fetch = session.ask(now(0), 4).expect("opens");
-        assert!(fetch.opens && named(&fetch) == [0, 1, 2]);
+        session.next_fetch(now(0), 3).expect("overtakes");
+        assert!(session.complete_fetch(2) && session.restart(2));
+        assert!(
+            session.complete_fetch(3) && !session.restart(3),
+            "already restarted"
+        );
+        assert_eq!(session.requested_position(3, key(1)), None);
+        let fetch = session.next_fetch(now(0), 4).expect("opens");
+        assert!(fetch.is_full && listed_partitions(&fetch) == [0, 1, 2]);
         assert_eq!(fetch.session_id, 9, "so that the leader may drop it");
     }
 
     #[test]
     fn new_registration_triggers_full_fetch() {
         let mut session = open();
-        session.ask(now(0), 2).expect("waits");
-        session.start_again();
-        assert_eq!(session.asked(2, key(1)), None, "sent before registering");
-        assert!(session.end(2));
-        session.answered(2, 9);
-        let fetch = session.ask(now(0), 3).expect("opens");
-        assert!(fetch.opens && named(&fetch) == [0, 1, 2]);
-        session.start_again();
-        assert!(session.end(3));
-        session.answered(3, 11);
-        let fetch = session.ask(now(0), 4).expect("opens once more");
-        assert!(fetch.opens && named(&fetch) == [0, 1, 2]);
+        session.next_fetch(now(0), 2).expect("waits");
+        session.force_restart();
+        assert_eq!(
+            session.requested_position(2, key(1)),
+            None,
+            "sent before registering"
+        );
+        assert!(session.complete_fetch(2));
+        session.on_response(2, 9);
+        let fetch = session.next_fetch(now(0), 3).expect("opens");
+        assert!(fetch.is_full && listed_partitions(&fetch) == [0, 1, 2]);
+        session.force_restart();
+        assert!(session.complete_fetch(3));
+        session.on_response(3, 11);
+        let fetch = session.next_fetch(now(0), 4).expect("opens once more");
+        assert!(fetch.is_full && listed_partitions(&fetch) == [0, 1, 2]);
     }
 
     #[test]
     fn failed_fetch_backs_off_until_retry_is_forced() {
         let mut session = open();
-        session.ask(now(0), 2).expect("sends a fetch");
-        assert!(session.end(2) && session.restart(2));
-        assert_eq!(session.fail(now(0), PAUSE_MAX), (now(10), 1));
-        assert_eq!(session.ask(now(9), 3), None);
+        session.next_fetch(now(0), 2).expect("sends a fetch");
+        assert!(session.complete_fetch(2) && session.restart(2));
+        assert_eq!(session.back_off(now(0), PAUSE_MAX), (now(10), 1));
+        assert_eq!(session.next_fetch(now(9), 3), None);
         session.retry_now();
-        assert!(session.ask(now(9), 3).is_some());
+        assert!(session.next_fetch(now(9), 3).is_some());
     }
 
     #[test]
     fn handover_overtakes_waiting_fetch_and_completes_after_it() {
         let mut session = open();
-        session.ask(now(0), 2).expect("waits at the leader");
+        session.next_fetch(now(0), 2).expect("waits at the leader");
         (0..3).for_each(|partition| session.hand_over(key(partition)));
-        assert_eq!(session.asked(2, key(1)), None);
-        let fetch = session.ask(now(0), 3).expect("overtakes");
+        assert_eq!(session.requested_position(2, key(1)), None);
+        let fetch = session.next_fetch(now(0), 3).expect("overtakes");
         assert_eq!(fetch.forgotten, [key(0), key(1), key(2)]);
         assert_eq!(session.take_handed_over(), []);
-        assert!(session.end(2));
+        assert!(session.complete_fetch(2));
         assert_eq!(session.take_handed_over(), fetch.forgotten);
-        assert!(session.end(3) && session.is_empty());
-        assert_eq!(session.ask(now(0), 4), None);
+        assert!(session.complete_fetch(3) && session.is_empty());
+        assert_eq!(session.next_fetch(now(0), 4), None);
     }
 
     #[test]
     fn repeated_position_overtakes_waiting_fetch() {
         let mut session = open();
-        session.ask(now(0), 2).expect("waits at the leader");
+        session.next_fetch(now(0), 2).expect("waits at the leader");
         session.repeat_position(key(1));
-        assert_eq!(named(&session.ask(now(0), 3).expect("overtakes")), [1]);
+        assert_eq!(
+            listed_partitions(&session.next_fetch(now(0), 3).expect("overtakes")),
+            [1]
+        );
     }
 
     #[test]
     fn backoff_doubles_up_to_configured_maximum() {
-        assert_eq!(pause(0, PAUSE_MAX), Duration::from_millis(10));
-        assert_eq!(pause(3, PAUSE_MAX), Duration::from_millis(80));
-        assert_eq!(pause(40, PAUSE_MAX), PAUSE_MAX);
+        assert_eq!(backoff(0, PAUSE_MAX), Duration::from_millis(10));
+        assert_eq!(backoff(3, PAUSE_MAX), Duration::from_millis(80));
+        assert_eq!(backoff(40, PAUSE_MAX), PAUSE_MAX);
     }
 }

@@ -13,10 +13,8 @@ use crate::locked;
 use crate::runtime::shared::Shared;
 use crate::runtime::sync::{AtomicBool, Mutex, Ordering};
 
-// RENAME OF_LEADERS LEADER_REPLICAS_KEY
-const OF_LEADERS: &str = "leader.replication.throttled.replicas";
-// RENAME OF_FOLLOWERS FOLLOWER_REPLICAS_KEY
-const OF_FOLLOWERS: &str = "follower.replication.throttled.replicas";
+const LEADER_REPLICAS_KEY: &str = "leader.replication.throttled.replicas";
+const FOLLOWER_REPLICAS_KEY: &str = "follower.replication.throttled.replicas";
 
 /// The replication quota for one role, leader or follower. A leaf lock.
 #[derive(Debug, Default)]
@@ -48,16 +46,20 @@ impl ReplicationThrottles {
             span: config.quotas.replication.span,
         };
         for (throttle, key, limit) in [
-            (&self.leaders, OF_LEADERS, config.replica.leader_rate_max),
+            (
+                &self.leaders,
+                LEADER_REPLICAS_KEY,
+                config.replica.leader_rate_max,
+            ),
             (
                 &self.followers,
-                OF_FOLLOWERS,
+                FOLLOWER_REPLICAS_KEY,
                 config.replica.follower_rate_max,
             ),
         ] {
             let topics = image.topics().iter().filter_map(|topic| {
                 let set = image.topic_config(topic.name.as_str())?.get(key)?;
-                Some((topic.id, ThrottledReplicas::read(set, shared.id)))
+                Some((topic.id, ThrottledReplicas::parse(set, shared.id)))
             });
             throttle.set(windows, limit, topics.collect());
         }
@@ -75,8 +77,7 @@ impl ReplicationThrottle {
     }
 
     /// Returns whether the partition is throttled and the quota is currently exceeded.
-    // RENAME holds_back is_throttled
-    pub fn holds_back(&self, topic: TopicId, partition: PartitionIndex, now: Instant) -> bool {
+    pub fn is_throttled(&self, topic: TopicId, partition: PartitionIndex, now: Instant) -> bool {
         if !self.is_set.load(Ordering::Relaxed) {
             return false;
         }

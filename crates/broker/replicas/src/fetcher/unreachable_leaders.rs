@@ -14,13 +14,12 @@ use types::{BrokerId, Instant};
 use crate::Replicas;
 use crate::locked;
 use crate::runtime::context::Context;
-use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::{AtomicBool, Mutex, Ordering};
 
 /// How long after a connection failure a leader is withheld from clients. Most of this time is
 /// needed if a new controller must be elected first.
-// RENAME PATIENCE ELECTION_WAIT
-const PATIENCE: Duration = Duration::from_secs(1);
+const ELECTION_WAIT: Duration = Duration::from_secs(1);
 
 /// The time at which each leader became unreachable. A leaf lock.
 #[derive(Debug, Default)]
@@ -43,14 +42,16 @@ impl UnreachableLeaders {
         let since = locked(&self.since);
         let recent = since
             .iter()
-            .filter(|(_, since)| now.since(**since) < PATIENCE);
+            .filter(|(_, since)| now.since(**since) < ELECTION_WAIT);
         recent.map(|(leader, _)| *leader).collect()
     }
 
     /// Recomputes [`Self::has_recent`] after time has passed or a leader has responded again.
     pub fn review(&self, now: Instant) {
         let since = locked(&self.since);
-        let any_recent = since.values().any(|since| now.since(*since) < PATIENCE);
+        let any_recent = since
+            .values()
+            .any(|since| now.since(*since) < ELECTION_WAIT);
         self.any_recent.store(any_recent, Ordering::Release);
     }
 
@@ -88,9 +89,9 @@ impl Replicas {
         error: &CallError,
     ) {
         if *error != CallError::TimedOut && self.unreachable.add(cx.now.instant, leader) {
-            let until = cx.now.instant + PATIENCE;
-            let due = Due::Task(Task::LeaderQueries);
-            self.shared.deadlines.enter(until, due, cx.out);
+            let until = cx.now.instant + ELECTION_WAIT;
+            let due = TimerEvent::Task(Task::LeaderQueries);
+            self.shared.deadlines.schedule(until, due, cx.out);
         }
     }
 

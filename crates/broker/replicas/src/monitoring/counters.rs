@@ -14,7 +14,7 @@ use protocol::ApiKey;
 
 use crate::Replicas;
 use crate::partitions::HostedPartition;
-use partitions::Tally;
+use partitions::PartitionMetrics;
 pub use topics::TopicCounters;
 
 /// Totals since the broker started.
@@ -22,11 +22,9 @@ pub use topics::TopicCounters;
 pub struct Counters {
     requests: BTreeMap<ApiKey, Counter>,
     /// Fetch requests from followers.
-    // RENAME requests_of_followers follower_fetches
-    pub requests_of_followers: Counter,
+    pub follower_fetches: Counter,
     /// Fetch requests from consumers.
-    // RENAME requests_of_consumers consumer_fetches
-    pub requests_of_consumers: Counter,
+    pub consumer_fetches: Counter,
     /// Bytes appended by producers.
     pub bytes_in: Counter,
     /// Records appended by producers.
@@ -54,8 +52,8 @@ impl Counters {
     pub fn new(apis: impl Iterator<Item = ApiKey>) -> Self {
         Self {
             requests: apis.map(|api| (api, Counter::default())).collect(),
-            requests_of_followers: Counter::default(),
-            requests_of_consumers: Counter::default(),
+            follower_fetches: Counter::default(),
+            consumer_fetches: Counter::default(),
             bytes_in: Counter::default(),
             messages_in: Counter::default(),
             bytes_out: Counter::default(),
@@ -74,16 +72,14 @@ impl Counters {
 
 impl Counters {
     /// Counts a request, if its API is supported.
-    // RENAME request count_request
-    pub fn request(&self, api: ApiKey) {
+    pub fn count_request(&self, api: ApiKey) {
         if let Some(counter) = self.requests.get(&api) {
-            counter.one();
+            counter.increment();
         }
     }
 
     /// Counts an ISR change in a partition that this broker leads, whichever node initiated it.
-    // RENAME in_sync_changed count_isr_change
-    pub(crate) fn in_sync_changed(
+    pub(crate) fn count_isr_change(
         &self,
         before: &PartitionRegistration,
         after: &PartitionRegistration,
@@ -93,10 +89,10 @@ impl Counters {
             members.any(|member| !these.in_sync.contains(member))
         };
         if lacks(after, before) {
-            self.isr_shrinks.one();
+            self.isr_shrinks.increment();
         }
         if lacks(before, after) {
-            self.isr_expands.one();
+            self.isr_expands.increment();
         }
     }
 
@@ -105,9 +101,8 @@ impl Counters {
         text.value(&metric::ISR_SHRINKS, self.isr_shrinks.sum());
         text.value(&metric::ISR_EXPANDS, self.isr_expands.sum());
         text.value(&metric::FAILED_ISR_UPDATES, self.failed_isr_updates.sum());
-        // RENAME OfTopic TopicCounterFn
-        type OfTopic = fn(&TopicCounters) -> &SmallCounter;
-        let by_topic: [(&'static Metric, &Counter, OfTopic); 9] = [
+        type TopicCounterFn = fn(&TopicCounters) -> &SmallCounter;
+        let by_topic: [(&'static Metric, &Counter, TopicCounterFn); 9] = [
             (&metric::BYTES_IN, &self.bytes_in, |it| &it.bytes_in),
             (&metric::MESSAGES_IN, &self.messages_in, |it| {
                 &it.messages_in
@@ -150,8 +145,8 @@ impl Counters {
             text.labelled(&metric::REQUESTS, &[api.name()], counter.sum());
         }
         for (name, counter) in [
-            ("FetchFollower", &self.requests_of_followers),
-            ("FetchConsumer", &self.requests_of_consumers),
+            ("FetchFollower", &self.follower_fetches),
+            ("FetchConsumer", &self.consumer_fetches),
         ] {
             text.labelled(&metric::REQUESTS, &[name], counter.sum());
         }
@@ -166,7 +161,7 @@ impl Replicas {
         partitions: &[Arc<HostedPartition>],
         image: &Image,
     ) {
-        Tally::of(partitions, image).expose(text);
+        PartitionMetrics::collect(partitions, image).expose(text);
         text.value(&metric::OFFLINE_REPLICAS, self.offline.replica_count());
         let offline = self.offline.paths().len();
         text.value(&metric::OFFLINE_LOG_DIRECTORIES, offline);
@@ -194,7 +189,7 @@ mod tests {
     fn isr_shrinks_and_expansions_are_counted_separately() {
         let counters = Counters::new([ApiKey::Fetch].into_iter());
         let after = |before: &[i32], after: &[i32]| {
-            counters.in_sync_changed(&in_sync(before), &in_sync(after));
+            counters.count_isr_change(&in_sync(before), &in_sync(after));
             (counters.isr_shrinks.sum(), counters.isr_expands.sum())
         };
         assert_eq!(after(&[1, 2], &[2, 1]), (0, 0));
@@ -206,9 +201,9 @@ mod tests {
     #[test]
     fn requests_are_counted_per_supported_api() {
         let counters = Counters::new([ApiKey::Fetch].into_iter());
-        counters.request(ApiKey::Fetch);
-        counters.request(ApiKey::Fetch);
-        counters.request(ApiKey::Vote);
+        counters.count_request(ApiKey::Fetch);
+        counters.count_request(ApiKey::Fetch);
+        counters.count_request(ApiKey::Vote);
         let mut text = Exposition::default();
         counters.expose(&mut text, &[]);
         let text = text.finish();

@@ -21,8 +21,7 @@ use crate::runtime::sync::Mutex;
 /// Maximum number of losses that are exported as individual metrics.
 const REPORTED_MAX: usize = 100;
 /// Maximum number of losses per partition in a response.
-// RENAME ASKED_MAX PER_RESPONSE_MAX
-const ASKED_MAX: usize = 5;
+const PER_RESPONSE_MAX: usize = 5;
 /// Maximum number of losses kept in memory.
 const KEPT_MAX: usize = 1_000;
 
@@ -127,8 +126,7 @@ impl Losses {
 
 /// Returns the most recent of the formatted losses in `lines` that belong to a partition, oldest
 /// first.
-// RENAME newest_of recent_losses_for_partition
-pub fn newest_of<'a>(
+pub fn recent_losses_for_partition<'a>(
     lines: &'a [String],
     topic: TopicId,
     partition: &TopicPartition,
@@ -143,7 +141,7 @@ pub fn newest_of<'a>(
             .all(|word| line.split(' ').any(|it| it == word))
     };
     let lines = lines.iter().rev().map(String::as_str);
-    let mut newest: Vec<&str> = lines.filter(is_of).take(ASKED_MAX).collect();
+    let mut newest: Vec<&str> = lines.filter(is_of).take(PER_RESPONSE_MAX).collect();
     newest.reverse();
     newest
 }
@@ -160,8 +158,7 @@ impl Replicas {
     }
 
     /// Returns the formatted losses stored in all readable log directories.
-    // RENAME written_losses stored_losses
-    pub fn written_losses(&self) -> Vec<String> {
+    pub fn stored_losses(&self) -> Vec<String> {
         let directories = self.online_directories();
         let read = directories.iter().map(|(_, directory)| directory.losses());
         read.flat_map(|lines| {

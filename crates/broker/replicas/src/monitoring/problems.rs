@@ -110,7 +110,7 @@ impl Replicas {
                     let found = self.problems_of(&hosted).into_iter();
                     problems.extend(found.map(|problem| (index, problem)));
                 }
-                None if self.offline.holds(topic.id, index) => {}
+                None if self.offline.contains_replica(topic.id, index) => {}
                 None => problems.push((index, ReplicaProblem::NotOpen)),
             }
         }
@@ -129,7 +129,7 @@ impl Replicas {
             problems.push(ReplicaProblem::Stalled);
             return problems;
         };
-        let corrupt = state.log.damaged();
+        let corrupt = state.log.corrupt_ranges();
         if !corrupt.is_empty() {
             problems.push(ReplicaProblem::Corrupt(corrupt));
         }

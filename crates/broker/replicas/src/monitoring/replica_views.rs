@@ -12,8 +12,7 @@ pub struct ReplicaView {
     pub leader_epoch: LeaderEpoch,
     pub partition_epoch: PartitionEpoch,
     /// The committed ISR, or `None` if this replica is not the leader.
-    // RENAME leads isr_if_leader
-    pub leads: Option<Vec<BrokerId>>,
+    pub isr_if_leader: Option<Vec<BrokerId>>,
     pub log_start: Offset,
     pub high_watermark: Offset,
     /// The last stable offset.
@@ -36,7 +35,7 @@ impl Replicas {
                 let mut hosted = partition.lock();
                 let last_stable = hosted.last_stable_offset();
                 let (replica, offsets) = (&hosted.replica, hosted.replica.offsets());
-                let epochs = hosted.log.known_epochs().map(|known| {
+                let epochs = hosted.log.loaded_epochs().map(|known| {
                     let entries = known.entries().iter();
                     entries.map(|it| (it.epoch, it.start_offset)).collect()
                 });
@@ -48,7 +47,7 @@ impl Replicas {
                     name: partition.name.clone(),
                     leader_epoch: replica.leader_epoch(),
                     partition_epoch: replica.partition_epoch(),
-                    leads,
+                    isr_if_leader: leads,
                     log_start: offsets.log_start,
                     high_watermark: offsets.high_watermark,
                     last_stable,

@@ -13,7 +13,7 @@ use records::{
     AppendLimits, Batch, BatchError, BatchHeader, Compression, TimestampType, Validated, Validation,
 };
 use replica_core::{
-    AckOutcome, Acks, AppendRefusal, AppendTerms, BrokerView, Consequences, Durability,
+    AckCondition, AckOutcome, Acks, AppendRejection, BrokerView, Durability, ReplicaEffects,
 };
 use types::{LeaderEpoch, Now, Offset, Timestamp};
 
@@ -23,8 +23,7 @@ use crate::waiting::Waiter;
 
 /// The result of a successful append, which may still await acknowledgement.
 #[derive(Clone, Copy, Debug)]
-// RENAME Appended AppendInfo
-pub struct Appended {
+pub struct AppendInfo {
     pub base_offset: Offset,
     /// Timestamp assigned by the log, or `NONE` if the topic uses `CreateTime`.
     pub log_append_time: Timestamp,
@@ -38,8 +37,7 @@ pub struct Appended {
 #[derive(Debug)]
 pub enum AppendFailure {
     /// The replica's state does not allow the append.
-    // RENAME Refused Rejected
-    Refused(AppendRefusal),
+    Rejected(AppendRejection),
     Batch(BatchError),
     /// The producer's epoch, sequence number or transaction state is invalid.
     Sequence(log_state::SequenceError),
@@ -60,10 +58,9 @@ pub struct NewBatch<'a> {
 }
 
 /// A completed write, and what its acknowledgement must wait for.
-// RENAME Written CompletedWrite
-pub(super) struct Written {
-    info: Appended,
-    condition: AppendTerms,
+pub(super) struct CompletedWrite {
+    info: AppendInfo,
+    condition: AckCondition,
     /// The offset after the batch's last record.
     until: Offset,
 }
@@ -77,7 +74,7 @@ impl HostedPartition {
         waiter: impl FnOnce() -> Waiter,
         brokers: &dyn BrokerView,
         effects: &mut Effects,
-    ) -> Result<Appended, AppendFailure> {
+    ) -> Result<AppendInfo, AppendFailure> {
         let (limits, codec, segment_bytes) = {
             let settings = &self.lock().settings;
             let segment_bytes = settings.log.segment_bytes;
@@ -88,8 +85,8 @@ impl HostedPartition {
             (limits, settings.codec(), segment_bytes)
         };
         // Validation and decompression cost far more than the append, so they run without the lock.
-        let (validated, batch) =
-            as_stored(new.batch, &limits, codec, segment_bytes).map_err(AppendFailure::Batch)?;
+        let (validated, batch) = prepare_for_storage(new.batch, &limits, codec, segment_bytes)
+            .map_err(AppendFailure::Batch)?;
         let new = NewBatch {
             batch: &batch,
             ..*new
@@ -105,8 +102,10 @@ impl HostedPartition {
         now: Now,
         waiter: impl FnOnce() -> Waiter,
         effects: &mut Effects,
-        append: impl FnOnce(&mut PartitionState) -> Result<(Written, Consequences), AppendFailure>,
-    ) -> Result<Appended, AppendFailure> {
+        append: impl FnOnce(
+            &mut PartitionState,
+        ) -> Result<(CompletedWrite, ReplicaEffects), AppendFailure>,
+    ) -> Result<AppendInfo, AppendFailure> {
         self.change(now, effects, |hosted| {
             let (written, consequences) = match self.disk_flags.appends.count(|| append(hosted)) {
                 Ok((written, consequences)) => (Ok(written), consequences),
@@ -114,18 +113,18 @@ impl HostedPartition {
                     if let AppendFailure::Log(error) = &failure {
                         self.disk_flags.note_append_error(error);
                     }
-                    (Err(failure), Consequences::default())
+                    (Err(failure), ReplicaEffects::default())
                 }
             };
             let appended = written.map(
-                |Written {
+                |CompletedWrite {
                      info,
                      condition,
                      until,
                  }| {
                     let outcome =
-                        hosted.wait_unless_settled(condition, until, info.leader_epoch, waiter);
-                    Appended { outcome, ..info }
+                        hosted.complete_or_wait(condition, until, info.leader_epoch, waiter);
+                    AppendInfo { outcome, ..info }
                 },
             );
             (appended, consequences)
@@ -138,8 +137,7 @@ type Codec = (Compression, Option<i32>);
 
 /// Validates a batch and recompresses it with the topic's codec. Size limits apply both before and
 /// after recompression.
-// RENAME as_stored prepare_for_storage
-fn as_stored(
+fn prepare_for_storage(
     batch: &Batch,
     limits: &AppendLimits,
     codec: Option<Codec>,
@@ -155,7 +153,7 @@ fn as_stored(
     };
     let bytes = stored.bytes().len();
     if bytes as u64 > segment_bytes {
-        return Err(BatchError::AboveSegment {
+        return Err(BatchError::LargerThanSegment {
             bytes,
             segment_bytes,
         });
@@ -206,11 +204,11 @@ impl PartitionState {
         new: &NewBatch<'_>,
         validated: Validated,
         brokers: &dyn BrokerView,
-    ) -> Result<(Written, Consequences), AppendFailure> {
+    ) -> Result<(CompletedWrite, ReplicaEffects), AppendFailure> {
         let terms = self
             .replica
             .decide_append(new.acks)
-            .map_err(AppendFailure::Refused)?;
+            .map_err(AppendFailure::Rejected)?;
         let sequence = match producer_append(new.batch.header()) {
             Some(append) => self.check_producer(&append, new.origin, new.verification)?,
             None => SequenceOutcome::New,
@@ -221,19 +219,19 @@ impl PartitionState {
             timestamp,
         } = sequence
         {
-            let appended = Appended {
+            let appended = AppendInfo {
                 base_offset,
                 log_append_time: timestamp,
                 log_start: self.replica.offsets().log_start,
                 leader_epoch: self.replica.leader_epoch(),
                 outcome: AckOutcome::Waiting,
             };
-            let written = Written {
+            let written = CompletedWrite {
                 info: appended,
                 condition: terms,
                 until: last_offset.next(),
             };
-            return Ok((written, Consequences::default()));
+            return Ok((written, ReplicaEffects::default()));
         }
         let batch = LeaderBatch {
             batch: new.batch,
@@ -247,10 +245,9 @@ impl PartitionState {
         &mut self,
         now: Now,
         batch: LeaderBatch<'_>,
-        // RENAME terms condition
-        terms: AppendTerms,
+        condition: AckCondition,
         brokers: &dyn BrokerView,
-    ) -> Result<(Written, Consequences), AppendFailure> {
+    ) -> Result<(CompletedWrite, ReplicaEffects), AppendFailure> {
         let leader_epoch = self.replica.leader_epoch();
         let log_start = self.replica.offsets().log_start;
         let written = self.log.append_as_leader(&[batch], leader_epoch, now);
@@ -271,7 +268,7 @@ impl PartitionState {
         let consequences =
             self.replica
                 .on_appended(now.instant, self.log.log_end_offset(), brokers);
-        let appended = Appended {
+        let appended = AppendInfo {
             base_offset: written.first_offset,
             log_append_time: written.log_append_time.unwrap_or(Timestamp::NONE),
             log_start,
@@ -281,11 +278,11 @@ impl PartitionState {
         let until = self.log.log_end_offset();
         debug_assert!(
             self.settings.replica.durability == Durability::Flushed
-                || until == self.replica.counted_end()
+                || until == self.replica.effective_end()
         );
-        let written = Written {
+        let written = CompletedWrite {
             info: appended,
-            condition: terms,
+            condition,
             until,
         };
         Ok((written, consequences))
@@ -324,7 +321,7 @@ mod tests {
             batch_bytes_max: 5 << 20,
             ..AppendLimits::at(Timestamp(0))
         };
-        as_stored(batch, &limits, codec, SEGMENT_BYTES)
+        prepare_for_storage(batch, &limits, codec, SEGMENT_BYTES)
             .map(|(_, stored)| stored)
             .map_err(|error| error.kind())
     }

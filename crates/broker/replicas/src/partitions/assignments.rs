@@ -4,14 +4,14 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use metadata::{Delta, Image, PartitionChange, Removal, TopicChange};
+use metadata::{Delta, Image, PartitionChange, RemovalCause, TopicChange};
 use replica_core::{Assignment, LeaderRecovery};
 use types::{Now, PartitionIndex, TopicId, TopicPartition};
 
 use crate::Replicas;
 use crate::partitions::PartitionSettings;
 use crate::runtime::context::Context;
-use crate::runtime::deadlines::Due;
+use crate::runtime::deadlines::TimerEvent;
 use crate::runtime::shared::ImageView;
 
 impl Replicas {
@@ -19,11 +19,11 @@ impl Replicas {
     pub fn apply(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
         self.apply_configs(cx, image, delta);
         for (id, removal) in &delta.removed_topics {
-            for (&index, _) in removal.last.partitions.iter() {
-                self.stop_hosting(cx, *id, index, removal.removal);
+            for (&index, _) in removal.last_state.partitions.iter() {
+                self.stop_hosting(cx, *id, index, removal.cause);
             }
             self.requested_directories.forget(*id);
-            if removal.removal == Removal::ByRecord {
+            if removal.cause == RemovalCause::ByRecord {
                 self.note_strays_removed(cx.now, *id, None);
             }
         }
@@ -42,18 +42,22 @@ impl Replicas {
                 );
             }
             for &index in change.absent_partitions.keys() {
-                self.stop_hosting(cx, *id, index, Removal::AbsentFromSnapshot);
+                self.stop_hosting(cx, *id, index, RemovalCause::AbsentFromSnapshot);
             }
         }
         if !delta.brokers.is_empty() {
-            self.let_followers_join(cx);
+            self.expand_isrs(cx);
         }
         self.send_fetches(cx, delta);
     }
 
     /// Deletes the logs of a topic that was deleted while this broker was down.
-    // RENAME remove_leftovers delete_logs_of_removed_topic
-    pub fn remove_leftovers(&self, cx: &mut Context<'_>, image: &Image, topic: &metadata::Topic) {
+    pub fn delete_logs_of_removed_topic(
+        &self,
+        cx: &mut Context<'_>,
+        image: &Image,
+        topic: &metadata::Topic,
+    ) {
         self.note_strays_removed(cx.now, topic.id, None);
         let settings = self.shared.partition_settings(image, topic.name.as_str());
         for (&index, registration) in topic.partitions.iter() {
@@ -66,10 +70,10 @@ impl Replicas {
             );
             if there
                 && self
-                    .host(cx.now, settings.clone(), topic.id, name, registration)
+                    .host_partition(cx.now, settings.clone(), topic.id, name, registration)
                     .is_ok()
             {
-                self.stop_hosting(cx, topic.id, index, Removal::ByRecord);
+                self.stop_hosting(cx, topic.id, index, RemovalCause::ByRecord);
             }
         }
     }
@@ -87,10 +91,10 @@ impl Replicas {
         if after.leader == self.shared.id
             && let Some(before) = &change.before
         {
-            self.shared.counters.in_sync_changed(before, after);
+            self.shared.counters.count_isr_change(before, after);
         }
         if !after.replicas.contains(&self.shared.id) {
-            self.stop_hosting(cx, topic_id, index, Removal::ByRecord);
+            self.stop_hosting(cx, topic_id, index, RemovalCause::ByRecord);
             self.note_strays_removed(cx.now, topic_id, Some(index));
             return;
         }
@@ -100,21 +104,21 @@ impl Replicas {
         };
         let hosted = match self.partitions.get(topic_id, index) {
             Some(hosted) => hosted,
-            None => match self.host(cx.now, settings(), topic_id, name.clone(), after) {
+            None => match self.host_partition(cx.now, settings(), topic_id, name.clone(), after) {
                 Ok(hosted) => hosted,
-                Err(why) => return self.note_not_hosted(topic_id, &name, why, &mut cx.effects),
+                Err(why) => return self.on_hosting_error(topic_id, &name, why, &mut cx.effects),
             },
         };
-        let must_yield = self.must_yield(&hosted, image, after);
+        let must_yield = self.must_decline_leadership(&hosted, image, after);
         let must_yield = must_yield.unwrap_or_else(|error| {
             cx.effects.note_disk_failure(&hosted, &error);
             false
         });
         self.check_directory(&hosted, after);
         if hosted.needs_repair() {
-            cx.effects.damaged.push(Arc::clone(&hosted));
+            cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
         }
-        let assignment = assignment_of(after, must_yield);
+        let assignment = to_assignment(after, must_yield);
         let applied =
             hosted.apply_assignment(cx.now, &assignment, &ImageView(image), &mut cx.effects);
         if let Err(error) = applied {
@@ -127,7 +131,7 @@ impl Replicas {
         self.elr_ages.update(now, own, (topic_id, index), change);
         self.fetcher
             .update_isr((topic_id, index), self.shared.id, after);
-        self.follow(&hosted, &mut cx.effects);
+        self.update_fetch_position(&hosted, &mut cx.effects);
     }
 
     /// Stops hosting a partition. The log is deleted only if a metadata record removed the replica.
@@ -137,7 +141,7 @@ impl Replicas {
         cx: &mut Context<'_>,
         topic: TopicId,
         index: PartitionIndex,
-        removal: Removal,
+        removal: RemovalCause,
     ) {
         self.offline.forget(topic, index);
         self.log_reports.remove((topic, index));
@@ -147,28 +151,30 @@ impl Replicas {
         };
         self.fetcher.forget((topic, index));
         self.directory_assignments.forget((topic, index));
-        if removal == Removal::AbsentFromSnapshot {
+        if removal == RemovalCause::AbsentFromSnapshot {
             tracing::warn!(
                 partition = %hosted.name,
                 "the cluster's metadata does not contain this replica: moving its log to a -stray directory"
             );
         }
         let failed = hosted.retire(cx.now, &mut cx.effects, |log| match removal {
-            Removal::ByRecord => log.delete(cx.now.instant),
-            Removal::AbsentFromSnapshot => log.mark_stray(cx.now.wall),
+            RemovalCause::ByRecord => log.delete(cx.now.instant),
+            RemovalCause::AbsentFromSnapshot => log.mark_stray(cx.now.wall),
         });
         if let Err(error) = failed {
             tracing::error!(partition = %hosted.name, %error, "cannot delete the log of a partition");
         }
         let at = cx.now.instant + hosted.lock().log.config().file_delete_delay_ms;
-        self.shared.deadlines.enter(at, Due::DeletedLogs, cx.out);
+        self.shared
+            .deadlines
+            .schedule(at, TimerEvent::DeletedLogs, cx.out);
     }
 
     /// Allows the `-stray` directories of a deleted topic or partition to be removed once their
     /// retention time has passed.
     fn note_strays_removed(&self, now: Now, topic: TopicId, partition: Option<PartitionIndex>) {
         for directory in self.directories.lock().iter().flatten() {
-            if let Err(error) = directory.note_removed(topic, partition, now.wall) {
+            if let Err(error) = directory.mark_strays_removed(topic, partition, now.wall) {
                 tracing::warn!(%error, "cannot mark a -stray directory for deletion");
             }
         }
@@ -201,7 +207,7 @@ impl Replicas {
                     })
                     .clone();
                 hosted.apply_settings(cx.now, settings, &ImageView(image), &mut cx.effects);
-                self.follow(&hosted, &mut cx.effects);
+                self.update_fetch_position(&hosted, &mut cx.effects);
             }
         }
     }
@@ -223,8 +229,7 @@ fn log_corrected_values(image: &Image, delta: &Delta) {
 }
 
 /// Converts a registration. With `must_yield`, the replica is told that there is no leader.
-// RENAME assignment_of to_assignment
-fn assignment_of(partition: &metadata::PartitionRegistration, must_yield: bool) -> Assignment {
+fn to_assignment(partition: &metadata::PartitionRegistration, must_yield: bool) -> Assignment {
     let replicas = partition.replicas.iter().copied();
     let is_withdrawn = |id: &_| partition.directory(*id) == Some(metadata::LOST_DIRECTORY);
     Assignment {

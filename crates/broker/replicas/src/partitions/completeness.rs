@@ -10,7 +10,7 @@ use records::Batch;
 use replica_core::Follower;
 use types::{LeaderEpoch, Now, Offset};
 
-use super::{Fetched, PartitionState};
+use super::{FetchedData, PartitionState};
 
 /// Whether the records that a replica had before it fetched from its current leader are consistent
 /// with the leader's.
@@ -60,7 +60,7 @@ impl PartitionState {
 
     /// Returns whether the fetched batches may be appended. They may not if compaction could have
     /// removed a tombstone or marker from them, because appending would destroy the evidence.
-    pub(super) fn may_append(&mut self, now: Now, fetched: &Fetched) -> Result<bool, LogError> {
+    pub(super) fn may_append(&mut self, now: Now, fetched: &FetchedData) -> Result<bool, LogError> {
         // Another leader may have expired the tombstone of a value that came from the previous one.
         let leader = self.replica.follower().map(Follower::leader);
         if std::mem::replace(&mut self.checked_against, leader) != leader
@@ -103,7 +103,7 @@ impl PartitionState {
     pub(super) fn release_previous_segments(
         &mut self,
         now: Now,
-        fetched: &Fetched,
+        fetched: &FetchedData,
         last_unclean: LeaderEpoch,
     ) -> Result<(), LogError> {
         if last_unclean > self.copy_epoch
@@ -121,20 +121,23 @@ impl PartitionState {
         let end = self.log.log_end_offset();
         let confirmed = match end >= fetched.high_watermark {
             true => end,
-            false => fetched.fetched_at,
+            false => fetched.fetch_offset,
         };
         self.log.drop_previous_below(confirmed, now)
     }
 
     /// Compares the log with the leader's after an append, and returns the log start offset that
     /// this replica adopts.
-    pub(super) fn compare_with_leader(&mut self, fetched: &Fetched) -> Result<Offset, LogError> {
+    pub(super) fn compare_with_leader(
+        &mut self,
+        fetched: &FetchedData,
+    ) -> Result<Offset, LogError> {
         let own_start = self.log.log_start_offset();
         let starts_later = (Offset::ZERO..own_start).contains(&fetched.log_start);
         if self.log.has_lost_files() && starts_later {
             self.completeness = Completeness::Differs(Difference::MissingStart);
         } else if self.log.log_end_offset() >= fetched.high_watermark {
-            self.log.forget_lost_files()?;
+            self.log.clear_lost_files()?;
             if self.log.is_incomplete() {
                 self.log.finish_copy()?;
             }

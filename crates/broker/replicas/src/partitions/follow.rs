@@ -10,7 +10,9 @@ use std::sync::Arc;
 
 use partition_log::{Extent, LogError};
 use records::Batch;
-use replica_core::{BrokerView, Consequences, DivergingEpoch, Durability, FetchRefusal, NextStep};
+use replica_core::{
+    BrokerView, DivergingEpoch, Durability, FetchRejection, FollowerAction, ReplicaEffects,
+};
 use types::{BrokerId, LeaderEpoch, Now, Offset};
 
 use super::{HostedPartition, PartitionState};
@@ -52,27 +54,24 @@ impl FetchGenerations {
 
 /// One partition's data from a fetch response, with verified checksums.
 #[derive(Debug)]
-// RENAME Fetched FetchedData
-pub(crate) struct Fetched {
-    // RENAME fetched_under fetch_epoch
-    pub(crate) fetched_under: LeaderEpoch,
-    // RENAME fetched_at fetch_offset
-    pub(crate) fetched_at: Offset,
+pub(crate) struct FetchedData {
+    pub(crate) fetch_epoch: LeaderEpoch,
+    pub(crate) fetch_offset: Offset,
     pub(crate) diverging: Option<DivergingEpoch>,
     pub(crate) batches: Vec<Batch>,
     pub(crate) high_watermark: Offset,
     pub(crate) log_start: Offset,
 }
 
-impl Fetched {
+impl FetchedData {
     /// Returns the batches to append, after checking the fields that no checksum covers. A last
     /// batch that follows a gap is left for the next fetch, in which the leader verifies the gap.
     fn plausible_batches(&self) -> Result<&[Batch], LogError> {
         let mut headers = self.batches.iter().map(Batch::header);
-        if let Some(header) = headers.find(|it| it.leader_epoch > self.fetched_under) {
+        if let Some(header) = headers.find(|it| it.leader_epoch > self.fetch_epoch) {
             return Err(LogError::InvalidBatch(format!(
                 "the batch at offset {} has leader epoch {}, but the leader is in epoch {}",
-                header.base_offset, header.leader_epoch, self.fetched_under
+                header.base_offset, header.leader_epoch, self.fetch_epoch
             )));
         }
         Ok(match self.batches.split_last() {
@@ -88,20 +87,15 @@ impl Fetched {
 
 /// A fetch that the leader rejected for one partition.
 #[derive(Clone, Copy, Debug)]
-// RENAME Refused RejectedFetch
-pub(crate) struct Refused {
-    // RENAME fetched_under fetch_epoch
-    pub(crate) fetched_under: LeaderEpoch,
-    // RENAME fetched_at fetch_offset
-    pub(crate) fetched_at: Offset,
-    // RENAME refusal rejection
-    pub(crate) refusal: FetchRefusal,
+pub(crate) struct RejectedFetch {
+    pub(crate) fetch_epoch: LeaderEpoch,
+    pub(crate) fetch_offset: Offset,
+    pub(crate) rejection: FetchRejection,
 }
 
 /// The result of applying a fetch response to a partition.
 #[derive(Debug)]
-// RENAME Outcome FetchOutcome
-pub(crate) enum Outcome {
+pub(crate) enum FetchOutcome {
     /// The response was applied, or ignored as stale. Fetching continues from this position.
     Next(NextFetch),
     /// Repeat the same fetch after a backoff.
@@ -126,85 +120,81 @@ impl HostedPartition {
     ///
     /// Truncated records are reported as lost if they were committed, or may have been because they
     /// predate `last_unclean`, the epoch of the partition's last unclean election.
-    // RENAME take_fetched apply_fetched_data
-    pub(crate) fn take_fetched(
+    pub(crate) fn apply_fetched_data(
         self: &Arc<Self>,
         now: Now,
-        fetched: &Fetched,
+        fetched: &FetchedData,
         last_unclean: LeaderEpoch,
         generations: &FetchGenerations,
         brokers: &dyn BrokerView,
         effects: &mut Effects,
-    ) -> Outcome {
+    ) -> FetchOutcome {
         if fetched.diverging.is_some() && self.disk_flags.defers_truncation() {
-            return Outcome::Retry;
+            return FetchOutcome::Retry;
         }
         let mut needs_copy = false;
         let (outcome, cut) = self.change(now, effects, |hosted| {
-            let mut consequences = Consequences::default();
-            let take =
-                || hosted.take_fetched(now, fetched, last_unclean, brokers, &mut consequences);
+            let mut consequences = ReplicaEffects::default();
+            let take = || {
+                hosted.apply_fetched_data(now, fetched, last_unclean, brokers, &mut consequences)
+            };
             let taken = self.disk_flags.appends.count(take);
             needs_copy = hosted.needs_copy();
-            (hosted.concluded(taken, generations), consequences)
+            (hosted.build_fetch_outcome(taken, generations), consequences)
         });
-        if let Outcome::Failed(error) = &outcome {
+        if let FetchOutcome::Failed(error) = &outcome {
             self.disk_flags.note_append_error(error);
         }
         if needs_copy {
-            effects.damaged.push(Arc::clone(self));
+            effects.corrupt_replicas.push(Arc::clone(self));
         }
         effects.losses.extend(cut.map(|cut| self.loss(now, cut)));
         outcome
     }
 
     /// Applies the leader's rejection of a fetch.
-    // RENAME take_refused apply_fetch_rejection
-    pub(crate) fn take_refused(
+    pub(crate) fn apply_fetch_rejection(
         self: &Arc<Self>,
         now: Now,
-        // RENAME refused rejected
-        refused: Refused,
+        rejected: RejectedFetch,
         last_unclean: LeaderEpoch,
         generations: &FetchGenerations,
         effects: &mut Effects,
-    ) -> Outcome {
+    ) -> FetchOutcome {
         let (outcome, cut) = self.change(now, effects, |hosted| {
-            let step = hosted.replica.decide_refused(
-                refused.fetched_under,
-                refused.fetched_at,
-                refused.refusal,
+            let step = hosted.replica.decide_on_fetch_rejection(
+                rejected.fetch_epoch,
+                rejected.fetch_offset,
+                rejected.rejection,
             );
-            let taken = hosted.carry_out(now, step, last_unclean);
+            let taken = hosted.execute_action(now, step, last_unclean);
             (
-                hosted.concluded(taken, generations),
-                Consequences::default(),
+                hosted.build_fetch_outcome(taken, generations),
+                ReplicaEffects::default(),
             )
         });
         effects.losses.extend(cut.map(|cut| self.loss(now, cut)));
         outcome
     }
 
-    // RENAME cut lost
-    fn loss(&self, now: Now, cut: Cut) -> Loss {
+    fn loss(&self, now: Now, lost: LostRecords) -> Loss {
         Loss {
             at: now.wall,
             partition: self.name.clone(),
             topic_id: self.topic_id,
             directory: self.directory,
-            leader: cut.leader,
-            leader_epoch: cut.leader_epoch,
-            offsets: cut.offsets,
-            committed_below: cut.committed_below,
-            extent: cut.extent,
-            is_unclean: cut.is_unclean,
+            leader: lost.leader,
+            leader_epoch: lost.leader_epoch,
+            offsets: lost.offsets,
+            committed_below: lost.committed_below,
+            extent: lost.extent,
+            is_unclean: lost.is_unclean,
         }
     }
 }
 
 /// Truncated records that were committed, or may have been.
-// RENAME Cut LostRecords
-struct Cut {
+struct LostRecords {
     leader: BrokerId,
     leader_epoch: LeaderEpoch,
     offsets: Range<Offset>,
@@ -214,11 +204,9 @@ struct Cut {
 }
 
 /// Whether a follower action has completed, or the same fetch must be repeated.
-// RENAME Taken ActionResult
-enum Taken {
-    Done(Option<Cut>),
-    // RENAME Again Retry
-    Again,
+enum ActionResult {
+    Done(Option<LostRecords>),
+    Retry,
 }
 
 impl PartitionState {
@@ -233,7 +221,7 @@ impl PartitionState {
             .map(replica_core::Follower::leader)
             // The leader treats the fetch offset as replicated, so required flushes must complete
             // first.
-            .filter(|_| self.replica.counted_end() == offsets.log_end);
+            .filter(|_| self.replica.effective_end() == offsets.log_end);
         let Some(leader) = leader else {
             return Ok(NextFetch {
                 generation,
@@ -261,52 +249,49 @@ impl PartitionState {
         })
     }
 
-    // RENAME concluded build_fetch_outcome
-    fn concluded(
+    fn build_fetch_outcome(
         &mut self,
-        // RENAME taken result
-        taken: Result<Taken, LogError>,
+        result: Result<ActionResult, LogError>,
         generations: &FetchGenerations,
-    ) -> (Outcome, Option<Cut>) {
-        match taken.and_then(|taken| Ok((taken, self.next_fetch(generations)?))) {
-            Ok((Taken::Done(cut), next_fetch)) => (Outcome::Next(next_fetch), cut),
-            Ok((Taken::Again, _)) => (Outcome::Retry, None),
-            Err(error) => (Outcome::Failed(error), None),
+    ) -> (FetchOutcome, Option<LostRecords>) {
+        match result.and_then(|taken| Ok((taken, self.next_fetch(generations)?))) {
+            Ok((ActionResult::Done(cut), next_fetch)) => (FetchOutcome::Next(next_fetch), cut),
+            Ok((ActionResult::Retry, _)) => (FetchOutcome::Retry, None),
+            Err(error) => (FetchOutcome::Failed(error), None),
         }
     }
 
-    // RENAME take_fetched apply_fetched_data
-    fn take_fetched(
+    fn apply_fetched_data(
         &mut self,
         now: Now,
-        fetched: &Fetched,
+        fetched: &FetchedData,
         last_unclean: LeaderEpoch,
         brokers: &dyn BrokerView,
-        consequences: &mut Consequences,
-    ) -> Result<Taken, LogError> {
+        consequences: &mut ReplicaEffects,
+    ) -> Result<ActionResult, LogError> {
         let first_offset = fetched
             .batches
             .first()
             .map(|batch| batch.header().base_offset);
-        let step = self.replica.decide_fetched(
-            fetched.fetched_under,
-            fetched.fetched_at,
+        let step = self.replica.decide_on_fetch_response(
+            fetched.fetch_epoch,
+            fetched.fetch_offset,
             fetched.diverging,
             first_offset,
             fetched.log_start,
             self.log.epochs()?,
         );
         match step {
-            NextStep::Append => {}
+            FollowerAction::Append => {}
             // Either the leader's log starts inside this batch, which it will not send again for
             // that offset, or it has deleted all records of this log. Restart the log, then append.
-            NextStep::Restart(_) if fetched.diverging.is_none() => {
-                self.carry_out(now, step, last_unclean)?;
+            FollowerAction::Restart(_) if fetched.diverging.is_none() => {
+                self.execute_action(now, step, last_unclean)?;
             }
-            _ => return self.carry_out(now, step, last_unclean),
+            _ => return self.execute_action(now, step, last_unclean),
         }
         if !self.may_append(now, fetched)? {
-            return Ok(Taken::Again);
+            return Ok(ActionResult::Retry);
         }
         let start_before = self.log.log_start_offset();
         let mut rejection = None;
@@ -333,44 +318,44 @@ impl PartitionState {
         match rejection {
             Some(error) if log_start == start_before => Err(error),
             // The next fetch must report a new log start offset, because DeleteRecords waits for it.
-            _ => Ok(Taken::Done(None)),
+            _ => Ok(ActionResult::Done(None)),
         }
     }
 
-    // RENAME carry_out execute_action
-    fn carry_out(
+    fn execute_action(
         &mut self,
         now: Now,
-        // RENAME step action
-        step: NextStep,
+        action: FollowerAction,
         last_unclean: LeaderEpoch,
-    ) -> Result<Taken, LogError> {
+    ) -> Result<ActionResult, LogError> {
         let cut;
-        let truncated = match step {
-            NextStep::Truncate(offset) => {
+        let truncated = match action {
+            FollowerAction::Truncate(offset) => {
                 tracing::debug!(
                     name: "a follower is truncated", partition = %self.log.partition(), %offset,
                     "truncating a replica to match its leader"
                 );
-                cut = self.what_is_lost(offset, last_unclean)?;
+                cut = self.records_lost_by_truncation(offset, last_unclean)?;
                 self.log.truncate_to(offset, now)
             }
-            NextStep::Restart(offset) => {
+            FollowerAction::Restart(offset) => {
                 tracing::info!(
                     name: "a follower is emptied", partition = %self.log.partition(), %offset,
                     "a replica has no records in common with its leader: deleting them and replicating from this offset"
                 );
-                cut = self.what_is_lost(offset, last_unclean)?;
+                cut = self.records_lost_by_truncation(offset, last_unclean)?;
                 self.log.truncate_fully_and_start_at(offset, now)
             }
-            NextStep::Retry => return Ok(Taken::Again),
-            NextStep::Ignore | NextStep::Park | NextStep::Append => return Ok(Taken::Done(None)),
+            FollowerAction::Retry => return Ok(ActionResult::Retry),
+            FollowerAction::Ignore | FollowerAction::Park | FollowerAction::Append => {
+                return Ok(ActionResult::Done(None));
+            }
         };
         // Needed even after an error: fetching from the former end offset would leave a gap in the
         // log.
         self.replica
             .on_truncated(self.log.log_start_offset(), self.log.log_end_offset());
-        truncated.map(|()| Taken::Done(cut))
+        truncated.map(|()| ActionResult::Done(cut))
     }
 
     /// Returns the possibly committed records that truncating at `offset` would remove.
@@ -378,12 +363,11 @@ impl PartitionState {
     /// There are none if `offset` is at or above the high watermark and no unclean election has
     /// happened since the records were written. The high watermark alone is not enough, because a
     /// restart may have moved it back.
-    // RENAME what_is_lost records_lost_by_truncation
-    fn what_is_lost(
+    fn records_lost_by_truncation(
         &mut self,
         offset: Offset,
         last_unclean: LeaderEpoch,
-    ) -> Result<Option<Cut>, LogError> {
+    ) -> Result<Option<LostRecords>, LogError> {
         let offsets = self.replica.offsets();
         let last = self.log.epochs()?.latest();
         let is_unclean = last.is_some_and(|last| last.epoch < last_unclean);
@@ -395,7 +379,7 @@ impl PartitionState {
             return Ok(None);
         }
         let cut = offset.max(offsets.log_start)..offsets.log_end;
-        Ok(Some(Cut {
+        Ok(Some(LostRecords {
             leader,
             leader_epoch: self.replica.leader_epoch(),
             extent: self.log.extent(cut.clone())?,

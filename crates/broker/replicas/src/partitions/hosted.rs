@@ -12,7 +12,8 @@ use std::sync::{Arc, OnceLock, Weak};
 use log_state::Verifications;
 use partition_log::{FlushScope, LogConfig, LogError, PartitionLog};
 use replica_core::{
-    AckOutcome, AppendTerms, Assignment, BrokerView, Consequences, Replica, ReplicaSettings, Role,
+    AckCondition, AckOutcome, Assignment, BrokerView, Replica, ReplicaEffects, ReplicaSettings,
+    Role,
 };
 use types::{BrokerId, LeaderEpoch, Now, Offset, PartitionEpoch, TopicId, TopicPartition};
 
@@ -117,8 +118,7 @@ impl HostedPartition {
 
     /// Shares the counters of another partition of the same topic. Must be called before
     /// [`Self::counters`].
-    // RENAME count_with share_counters
-    pub(super) fn count_with(&self, counters: &Arc<TopicCounters>) {
+    pub(super) fn share_counters(&self, counters: &Arc<TopicCounters>) {
         self.counters.get_or_init(|| Arc::clone(counters));
     }
 
@@ -158,7 +158,7 @@ impl HostedPartition {
         self: &Arc<Self>,
         now: Now,
         effects: &mut Effects,
-        change: impl FnOnce(&mut PartitionState) -> (T, Consequences),
+        change: impl FnOnce(&mut PartitionState) -> (T, ReplicaEffects),
     ) -> T {
         self.change_locked(self.lock(), now, effects, change)
     }
@@ -168,7 +168,7 @@ impl HostedPartition {
         self: &Arc<Self>,
         now: Now,
         effects: &mut Effects,
-        change: impl FnOnce(&mut PartitionState) -> (T, Consequences),
+        change: impl FnOnce(&mut PartitionState) -> (T, ReplicaEffects),
     ) -> Option<T> {
         Some(self.change_locked(self.lock_unless_stalled()?, now, effects, change))
     }
@@ -178,13 +178,13 @@ impl HostedPartition {
         mut hosted: MutexGuard<'_, PartitionState>,
         now: Now,
         effects: &mut Effects,
-        change: impl FnOnce(&mut PartitionState) -> (T, Consequences),
+        change: impl FnOnce(&mut PartitionState) -> (T, ReplicaEffects),
     ) -> T {
-        let (before, existed) = (hosted.visible(), hosted.log.exists());
+        let (before, existed) = (hosted.visible_state(), hosted.log.exists());
         let (result, consequences) = change(&mut hosted);
         hosted.assert_invariants();
         effects.has_new_log |= !existed && hosted.log.exists();
-        hosted.gather(now, self, before, consequences, effects);
+        hosted.collect_effects(now, self, before, consequences, effects);
         let deletions = hosted.log.take_deletions();
         drop(hosted);
         for deleted in deletions {
@@ -279,8 +279,7 @@ impl HostedPartition {
 
 /// The state that consumers and followers can observe. A change wakes their fetch sessions.
 #[derive(Clone, Copy, PartialEq, Eq)]
-// RENAME Visible VisibleState
-pub(crate) struct Visible {
+pub(crate) struct VisibleState {
     high_watermark: Offset,
     counted_end: Offset,
     log_start: Offset,
@@ -304,12 +303,11 @@ impl PartitionState {
         );
     }
 
-    // RENAME visible visible_state
-    pub(crate) fn visible(&mut self) -> Visible {
+    pub(crate) fn visible_state(&mut self) -> VisibleState {
         let offsets = self.replica.offsets();
-        Visible {
+        VisibleState {
             high_watermark: offsets.high_watermark,
-            counted_end: self.replica.counted_end(),
+            counted_end: self.replica.effective_end(),
             log_start: offsets.log_start,
             last_stable: self.last_stable_offset(),
             leader_epoch: self.replica.leader_epoch(),
@@ -339,22 +337,21 @@ impl PartitionState {
 
     /// Collects the follow-up work of a change: ISR proposals, fetches to wake, completed waits and
     /// flushes.
-    // RENAME gather collect_effects
-    fn gather(
+    fn collect_effects(
         &mut self,
         now: Now,
         this: &Arc<HostedPartition>,
-        before: Visible,
-        consequences: Consequences,
+        before: VisibleState,
+        consequences: ReplicaEffects,
         effects: &mut Effects,
     ) {
         if let Some(proposal) = consequences.proposal {
             effects.proposals.push((this.clone(), proposal));
         }
-        if self.visible() != before {
+        if self.visible_state() != before {
             self.mark_watchers(effects);
         }
-        self.settle_waits(this, effects);
+        self.complete_waits(this, effects);
         // An append starts a flush if none is running. Otherwise it is part of the next flush.
         self.begin_flush_if_due(now, this, effects);
     }
@@ -364,18 +361,17 @@ impl PartitionState {
             let Some(session) = session.upgrade() else {
                 return false;
             };
-            if session.mark(key) {
-                effects.woken.push(session);
+            if session.mark_changed(key) {
+                effects.woken_sessions.push(session);
             }
             true
         });
     }
 
-    // RENAME settle_waits complete_waits
-    fn settle_waits(&mut self, this: &Arc<HostedPartition>, effects: &mut Effects) {
+    fn complete_waits(&mut self, this: &Arc<HostedPartition>, effects: &mut Effects) {
         let replica = &self.replica;
         self.waits.retain(|wait| {
-            let mut outcome = replica.ack_outcome(wait.terms, wait.until, wait.written_under);
+            let mut outcome = replica.ack_outcome(wait.condition, wait.until, wait.written_under);
             // An isolated leader fails waiting producers, so that they look for the new leader. A
             // coordinator keeps waiting, because it must learn of the commit if this broker turns
             // out to still be the leader.
@@ -384,11 +380,14 @@ impl PartitionState {
                 outcome = AckOutcome::LeadershipEnded;
             }
             match outcome {
-                AckOutcome::Waiting => !wait.waiter.is_gone(),
+                AckOutcome::Waiting => !wait.waiter.is_completed(),
                 outcome => {
-                    effects
-                        .settled
-                        .push((wait.waiter.clone(), this.clone(), outcome, wait.until));
+                    effects.completed_waits.push((
+                        wait.waiter.clone(),
+                        this.clone(),
+                        outcome,
+                        wait.until,
+                    ));
                     false
                 }
             }
@@ -397,20 +396,18 @@ impl PartitionState {
 
     /// Returns the status of an append or record deletion, and registers `waiter` if it is still
     /// waiting.
-    // RENAME wait_unless_settled complete_or_wait
-    pub fn wait_unless_settled(
+    pub fn complete_or_wait(
         &mut self,
-        // RENAME terms condition
-        terms: AppendTerms,
+        condition: AckCondition,
         until: Offset,
         written_under: LeaderEpoch,
         waiter: impl FnOnce() -> Waiter,
     ) -> AckOutcome {
-        let outcome = self.replica.ack_outcome(terms, until, written_under);
+        let outcome = self.replica.ack_outcome(condition, until, written_under);
         if outcome == AckOutcome::Waiting {
             self.waits.push(AckWait {
                 until,
-                terms,
+                condition,
                 written_under,
                 waiter: waiter(),
             });

@@ -12,10 +12,10 @@ use types::{Now, Offset, PartitionIndex, TopicId, TopicPartition};
 use super::transactions::log_open_transactions;
 use super::{HostedPartition, PartitionSettings, PartitionState};
 use crate::Replicas;
-use crate::disks::directories::NotHosted;
+use crate::disks::directories::HostingError;
 use crate::locked;
 use crate::runtime::context::{Context, Effects};
-use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::shared::ImageView;
 use crate::runtime::sync::MutexGuard;
 
@@ -27,8 +27,7 @@ const FLUSH_INTERVAL_MIN: Duration = Duration::from_millis(10);
 const LAG_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of logs at which a shutdown flushes whole volumes instead of individual files. That also
 /// flushes other processes' writes to the volume.
-// RENAME FLUSHED_TOGETHER_FROM VOLUME_FLUSH_THRESHOLD
-const FLUSHED_TOGETHER_FROM: usize = 100;
+const VOLUME_FLUSH_THRESHOLD: usize = 100;
 /// Maximum delay before retention runs again after it has skipped a stalled partition.
 const RETENTION_RETRY: Duration = Duration::from_secs(10);
 /// Delay before the first check for hanging transactions.
@@ -36,17 +35,16 @@ const OPEN_TRANSACTIONS_DELAY: Duration = Duration::from_secs(10);
 
 impl Replicas {
     /// Opens a partition's log and adds the partition to the table.
-    // RENAME host host_partition
-    pub(crate) fn host(
+    pub(crate) fn host_partition(
         &self,
         now: Now,
         settings: PartitionSettings,
         topic_id: TopicId,
         name: TopicPartition,
         registration: &PartitionRegistration,
-    ) -> Result<Arc<HostedPartition>, NotHosted> {
+    ) -> Result<Arc<HostedPartition>, HostingError> {
         let place = self.directory_for(now.wall, topic_id, &name, registration)?;
-        let failed = |error| NotHosted::Log(place, error);
+        let failed = |error| HostingError::Log(place, error);
         let directories = self.directories.lock();
         let Some(Some(directory)) = directories.get(place) else {
             let why = format!("the log directory of {name} is closed");
@@ -58,18 +56,17 @@ impl Replicas {
         report_recovery(&name, &recovery);
         // Unflushed records may be ones that this replica had truncated before a crash, so they
         // must not be exposed as committed. The leader supplies the high watermark again.
-        // RENAME believed trusted_end
-        let believed = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
+        let trusted_end = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
         let high_watermark = directory.checkpointed_high_watermark(&name);
         drop(directories);
         let offsets = ReplicaOffsets {
             log_start: log.log_start_offset(),
-            high_watermark: high_watermark.unwrap_or(Offset::ZERO).min(believed),
+            high_watermark: high_watermark.unwrap_or(Offset::ZERO).min(trusted_end),
             log_end: log.log_end_offset(),
             flushed_end: log.flushed_end().max(log.log_start_offset()),
         };
         let replica = Replica::new(self.shared.id, offsets, settings.replica);
-        log.note_high_watermark(replica.offsets().high_watermark);
+        log.record_high_watermark(replica.offsets().high_watermark);
         let serial = self.partitions.next_serial();
         let producers = log.producers_mut().map_err(failed)?;
         producers.on_log_start(offsets.log_start);
@@ -82,8 +79,7 @@ impl Replicas {
 
     /// Registers the partitions that have no log yet with their directories in one batch, so that
     /// creating the logs does not need a flush for each.
-    // RENAME name_new_logs register_new_logs
-    pub fn name_new_logs(&self, partitions: impl Iterator<Item = (TopicId, PartitionIndex)>) {
+    pub fn register_new_logs(&self, partitions: impl Iterator<Item = (TopicId, PartitionIndex)>) {
         let mut new: BTreeMap<usize, Vec<_>> = BTreeMap::new();
         for (topic_id, index) in partitions {
             let hosted = self.partitions.get(topic_id, index);
@@ -96,17 +92,16 @@ impl Replicas {
             let Some(directory) = self.online_directory(place) else {
                 continue;
             };
-            if let Err(error) = directory.name_new_logs(&logs) {
+            if let Err(error) = directory.register_new_logs(&logs) {
                 tracing::debug!(%error, "cannot register new logs in one batch: creating them individually");
             }
         }
     }
 
     /// Schedules the first run of each periodic task.
-    // RENAME enter_regular_tasks schedule_periodic_tasks
-    pub fn enter_regular_tasks(&self, cx: &mut Context<'_>) {
+    pub fn schedule_periodic_tasks(&self, cx: &mut Context<'_>) {
         self.begin_scrubbing(cx);
-        self.begin_compacting(cx);
+        self.start_log_cleaner(cx);
         self.sample_free_space(cx);
         let checkpoint = self
             .shared
@@ -120,9 +115,11 @@ impl Replicas {
             (Task::Lag, LAG_INTERVAL),
             (Task::Transactions, OPEN_TRANSACTIONS_DELAY),
         ] {
-            self.shared
-                .deadlines
-                .enter(cx.now.instant + interval, Due::Task(task), cx.out);
+            self.shared.deadlines.schedule(
+                cx.now.instant + interval,
+                TimerEvent::Task(task),
+                cx.out,
+            );
         }
     }
 
@@ -175,7 +172,7 @@ impl Replicas {
         });
         self.shared
             .deadlines
-            .enter(next, Due::Task(Task::Retention), cx.out);
+            .schedule(next, TimerEvent::Task(Task::Retention), cx.out);
     }
 
     /// Removes the directories of deleted partitions once `file.delete.delay.ms` has passed.
@@ -188,24 +185,22 @@ impl Replicas {
     }
 
     /// Starts the flushes that are due according to `flush.ms`.
-    // RENAME flush_due on_flush_timer
-    pub fn flush_due(&self, cx: &mut Context<'_>) {
+    pub fn on_flush_timer(&self, cx: &mut Context<'_>) {
         for hosted in self.partitions.all() {
             hosted.flush_if_due(cx.now, &mut cx.effects);
         }
-        self.shared.deadlines.enter(
+        self.shared.deadlines.schedule(
             cx.now.instant + self.flush_interval(),
-            Due::Task(Task::Flush),
+            TimerEvent::Task(Task::Flush),
             cx.out,
         );
     }
 
     /// Proposes removing lagging followers from ISRs, or adding followers that have caught up.
-    // RENAME review_in_sync_sets review_isrs
-    pub fn review_in_sync_sets(&self, cx: &mut Context<'_>) {
+    pub fn review_isrs(&self, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
         for hosted in self.partitions.all() {
-            if !hosted.has_laggards() {
+            if !hosted.has_lagging_followers() {
                 continue;
             }
             hosted.change_unless_stalled(cx.now, &mut cx.effects, |hosted| {
@@ -219,17 +214,18 @@ impl Replicas {
                 }
             });
         }
-        self.shared
-            .deadlines
-            .enter(cx.now.instant + LAG_INTERVAL, Due::Task(Task::Lag), cx.out);
+        self.shared.deadlines.schedule(
+            cx.now.instant + LAG_INTERVAL,
+            TimerEvent::Task(Task::Lag),
+            cx.out,
+        );
     }
 
     /// Proposes adding caught-up followers to ISRs.
-    // RENAME let_followers_join expand_isrs
-    pub(crate) fn let_followers_join(&self, cx: &mut Context<'_>) {
+    pub(crate) fn expand_isrs(&self, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
         for hosted in self.partitions.all() {
-            if !hosted.has_laggards() {
+            if !hosted.has_lagging_followers() {
                 continue;
             }
             hosted.change_unless_stalled(cx.now, &mut cx.effects, |hosted| {
@@ -263,7 +259,7 @@ impl Replicas {
     /// successfully.
     pub fn close_logs(&self, cx: &mut Context<'_>) {
         let mut failed = Vec::new();
-        for hosted in self.close_together(cx.now, &mut failed) {
+        for hosted in self.close_logs_in_bulk(cx.now, &mut failed) {
             if let Err(error) = hosted.close(cx.now) {
                 tracing::error!(partition = %hosted.name, %error, "cannot close the log of a partition: the next start recovers it");
                 failed.push(hosted.directory);
@@ -300,10 +296,9 @@ impl Replicas {
     /// If there are many logs, closes them with one flush per log directory. Returns the partitions
     /// that must still be closed individually, and adds the indexes of failed directories to
     /// `failed`.
-    // RENAME close_together close_logs_in_bulk
-    fn close_together(&self, now: Now, failed: &mut Vec<usize>) -> Vec<Arc<HostedPartition>> {
+    fn close_logs_in_bulk(&self, now: Now, failed: &mut Vec<usize>) -> Vec<Arc<HostedPartition>> {
         let partitions = self.partitions.all();
-        if partitions.len() < FLUSHED_TOGETHER_FROM {
+        if partitions.len() < VOLUME_FLUSH_THRESHOLD {
             return partitions;
         }
         // A write error recurs, and is reported, when the log is closed individually.
@@ -335,11 +330,14 @@ impl Replicas {
 fn report_recovery(name: &TopicPartition, recovery: &Recovery) {
     if recovery.scanned {
         tracing::debug!(
-            name: "a log is recovered", partition = %name, truncated_bytes = recovery.cut_bytes,
+            name: "a log is recovered", partition = %name, truncated_bytes = recovery.truncated_bytes,
             "recovered the log of a partition"
         );
     }
-    if let Some(offset) = recovery.cut_at.filter(|_| recovery.cut_bytes > 0) {
+    if let Some(offset) = recovery
+        .truncated_at
+        .filter(|_| recovery.truncated_bytes > 0)
+    {
         tracing::info!(
             name: "recovery truncates a log", partition = %name, %offset,
             "recovery truncated a log at this offset: the records from there on had not been flushed"
@@ -351,7 +349,7 @@ fn report_recovery(name: &TopicPartition, recovery: &Recovery) {
             "the files of these offsets have disappeared: copying them from another replica, if one has them"
         );
     }
-    for damaged in &recovery.damaged {
+    for damaged in &recovery.corrupt_ranges {
         tracing::error!(
             name: "recovery finds damage", partition = %name, from = %damaged.start, up_to = %damaged.end,
             "records are corrupt on disk: this broker does not return them, and fetches them from another replica"
@@ -376,10 +374,9 @@ impl PartitionState {
 impl HostedPartition {
     /// Returns whether a follower is behind or outside the ISR. Returns false while the lock is
     /// stalled.
-    // RENAME has_laggards has_lagging_followers
-    fn has_laggards(&self) -> bool {
+    fn has_lagging_followers(&self) -> bool {
         self.lock_unless_stalled()
-            .is_some_and(|hosted| hosted.replica.has_laggards())
+            .is_some_and(|hosted| hosted.replica.has_lagging_followers())
     }
 
     /// Applies retention, expires producers and removes deleted segment files. Returns when it must
@@ -400,7 +397,7 @@ impl HostedPartition {
                 verifications.expire(now.wall, producer_expiration_ms);
                 Ok(hosted.log.take_removal(now.instant))
             };
-            (work(), replica_core::Consequences::default())
+            (work(), replica_core::ReplicaEffects::default())
         });
         match maintained {
             Some(removal) => removal.and_then(Removal::run),
@@ -410,17 +407,16 @@ impl HostedPartition {
 
     /// Resigns and writes the log's remaining state, without flushing it.
     fn begin_close(&self, now: Now) -> Result<(), LogError> {
-        self.resigned(now).log.begin_close()
+        self.lock_and_resign(now).log.begin_close()
     }
 
     /// Resigns and closes the log.
     fn close(&self, now: Now) -> Result<(), LogError> {
-        self.resigned(now).log.close_clean()
+        self.lock_and_resign(now).log.close_clean()
     }
 
     /// Locks the partition and gives up its role, so that nothing more is appended.
-    // RENAME resigned lock_and_resign
-    fn resigned(&self, now: Now) -> MutexGuard<'_, PartitionState> {
+    fn lock_and_resign(&self, now: Now) -> MutexGuard<'_, PartitionState> {
         let mut hosted = self.lock();
         let _ = hosted.resign(now);
         hosted
@@ -446,7 +442,7 @@ impl HostedPartition {
 
 impl super::PartitionState {
     /// Makes the replica leaderless, and bumps its epochs so that late responses are ignored.
-    fn resign(&mut self, now: Now) -> replica_core::Consequences {
+    fn resign(&mut self, now: Now) -> replica_core::ReplicaEffects {
         let gone = replica_core::Assignment {
             leader: None,
             leader_epoch: self.replica.leader_epoch().next(),

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use metadata::{Image, PartitionRegistration};
-use replica_core::Consequences;
+use replica_core::ReplicaEffects;
 use types::{BrokerId, Instant};
 
 use crate::Replicas;
@@ -22,8 +22,7 @@ pub struct LeaderIsolation {
     /// Whether the controllers were silent at the last review.
     lacks_controller: AtomicBool,
     /// Whether any replica may still be marked as having lost contact.
-    // RENAME has_cut_off_replicas has_marked_replicas
-    has_cut_off_replicas: AtomicBool,
+    has_marked_replicas: AtomicBool,
     state: Mutex<State>,
 }
 
@@ -71,7 +70,7 @@ impl LeaderIsolation {
 impl Replicas {
     /// Counts a follower's fetch request and records its time.
     pub fn note_follower_fetch(&self, follower: BrokerId, now: Instant) {
-        self.shared.counters.requests_of_followers.one();
+        self.shared.counters.follower_fetches.increment();
         locked(&self.leader_isolation.state)
             .last_fetch
             .insert(follower, now);
@@ -100,7 +99,7 @@ impl Replicas {
         let timeout = config.session_timeout + config.replica.fetch_wait_max;
         let lacks_controller = isolation.review(cx.now.instant, timeout);
         let unreachable = self.leader_probes.unreachable();
-        let had_marks = isolation.has_cut_off_replicas.load(Ordering::Acquire);
+        let had_marks = isolation.has_marked_replicas.load(Ordering::Acquire);
         if !lacks_controller && unreachable.is_empty() && !had_marks {
             return;
         }
@@ -115,14 +114,14 @@ impl Replicas {
             let updated = hosted.change_unless_stalled(cx.now, &mut cx.effects, |hosted| {
                 // A metadata update may be in progress.
                 let is_current = hosted.replica.leader_epoch() == partition.leader_epoch;
-                hosted.replica.set_cut_off(is_cut_off && is_current);
-                ((), Consequences::default())
+                hosted.replica.set_lost_contact(is_cut_off && is_current);
+                ((), ReplicaEffects::default())
             });
             has_marks |= is_cut_off || updated.is_none();
             suspended += usize::from(is_isolated);
         }
         isolation
-            .has_cut_off_replicas
+            .has_marked_replicas
             .store(has_marks, Ordering::Release);
         isolation.log_change(suspended);
     }

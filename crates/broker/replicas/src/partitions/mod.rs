@@ -16,11 +16,13 @@ mod read;
 mod table;
 mod transactions;
 
-pub use append::{AppendFailure, Appended, NewBatch};
+pub use append::{AppendFailure, AppendInfo, NewBatch};
 pub(crate) use completeness::{Completeness, Difference};
-pub(crate) use follow::{FetchGenerations, FetchPosition, Fetched, NextFetch, Outcome, Refused};
+pub(crate) use follow::{
+    FetchGenerations, FetchOutcome, FetchPosition, FetchedData, NextFetch, RejectedFetch,
+};
 pub use hosted::{HostedPartition, PartitionSettings, PartitionState};
 pub(crate) use proposals::Proposals;
 pub use read::{Consumer, ReadFailure, ReadOutcome, ReadRequest, Reader};
-pub use table::Table;
+pub use table::PartitionTable;
 pub use transactions::{Marker, OpenTransaction};

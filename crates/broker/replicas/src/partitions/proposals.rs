@@ -12,14 +12,14 @@ use protocol::messages::alter_partition::request::{BrokerState, PartitionData, T
 use protocol::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, response,
 };
-use replica_core::{IsrProposal, LeaderRecovery, ProposalAnswer};
+use replica_core::{IsrProposal, LeaderRecovery, ProposalOutcome};
 use types::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId};
 
 use super::HostedPartition;
 use crate::Replicas;
 use crate::locked;
 use crate::runtime::context::Context;
-use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::shared::ImageView;
 use crate::runtime::sync::Mutex;
 
@@ -89,7 +89,7 @@ impl Replicas {
             topics
                 .entry(*topic)
                 .or_default()
-                .push(proposed(*index, proposal));
+                .push(to_partition_data(*index, proposal));
         }
         drop(state);
         let topics = topics
@@ -104,28 +104,26 @@ impl Replicas {
             broker_epoch: epoch.0,
             topics,
         };
-        let to = self.shared.controllers.update_request();
+        let to = self.shared.controllers.update_request_target();
         let controller = to.node;
         self.calls
-            .ask(cx, to, request, move |replicas, cx, answer| {
-                replicas.on_isr_answered(cx, controller, answer);
+            .send(cx, to, request, move |replicas, cx, answer| {
+                replicas.on_alter_partition_response(cx, controller, answer);
             });
     }
 
-    // RENAME on_isr_answered on_alter_partition_response
-    fn on_isr_answered(
+    fn on_alter_partition_response(
         &self,
         cx: &mut Context<'_>,
         controller: BrokerId,
-        // RENAME answer result
-        answer: Result<AlterPartitionResponse, CallError>,
+        result: Result<AlterPartitionResponse, CallError>,
     ) {
         let sent = std::mem::take(&mut locked(&self.proposals.state).sent);
-        let answers = match answer {
-            Ok(response) if response.error_code == 0 => answers_by_partition(response),
+        let answers = match result {
+            Ok(response) if response.error_code == 0 => outcomes_by_partition(response),
             _ => {
                 // The outcome is unknown, so resend the whole batch to the next controller.
-                self.shared.controllers.not_active(controller, None);
+                self.shared.controllers.note_not_active(controller, None);
                 BTreeMap::new()
             }
         };
@@ -135,15 +133,15 @@ impl Replicas {
             let answer = answers
                 .get(&key)
                 .cloned()
-                .unwrap_or(ProposalAnswer::Unknown);
-            if answer == ProposalAnswer::Unknown {
+                .unwrap_or(ProposalOutcome::Unknown);
+            if answer == ProposalOutcome::Unknown {
                 again = true;
                 let mut state = locked(&self.proposals.state);
                 state.queued.entry(key).or_insert((partition, proposal));
                 continue;
             }
-            if answer == ProposalAnswer::Refused {
-                self.shared.counters.failed_isr_updates.one();
+            if answer == ProposalOutcome::Rejected {
+                self.shared.counters.failed_isr_updates.increment();
             }
             partition.change(cx.now, &mut cx.effects, |hosted| {
                 let view = ImageView(&image);
@@ -151,14 +149,14 @@ impl Replicas {
                     (),
                     hosted
                         .replica
-                        .on_proposal_answer(cx.now.instant, &proposal, answer, &view),
+                        .on_proposal_outcome(cx.now.instant, &proposal, answer, &view),
                 )
             });
         }
         if again {
-            self.shared.deadlines.enter(
-                cx.now.instant + self.shared.controllers.pause(),
-                Due::Task(Task::Proposals),
+            self.shared.deadlines.schedule(
+                cx.now.instant + self.shared.controllers.retry_delay(),
+                TimerEvent::Task(Task::Proposals),
                 cx.out,
             );
         } else {
@@ -167,8 +165,7 @@ impl Replicas {
     }
 }
 
-// RENAME proposed to_partition_data
-fn proposed(index: PartitionIndex, proposal: &IsrProposal) -> PartitionData {
+fn to_partition_data(index: PartitionIndex, proposal: &IsrProposal) -> PartitionData {
     PartitionData {
         partition_index: index.0,
         leader_epoch: proposal.leader_epoch.0,
@@ -189,28 +186,26 @@ fn proposed(index: PartitionIndex, proposal: &IsrProposal) -> PartitionData {
     }
 }
 
-// RENAME answers_by_partition outcomes_by_partition
-fn answers_by_partition(response: AlterPartitionResponse) -> BTreeMap<Key, ProposalAnswer> {
+fn outcomes_by_partition(response: AlterPartitionResponse) -> BTreeMap<Key, ProposalOutcome> {
     let mut answers = BTreeMap::new();
     for topic in response.topics {
         for partition in topic.partitions {
             let key = (topic.topic_id, PartitionIndex(partition.partition_index));
-            answers.insert(key, answer(&partition));
+            answers.insert(key, proposal_outcome(&partition));
         }
     }
     answers
 }
 
-// RENAME answer proposal_outcome
-fn answer(partition: &response::PartitionData) -> ProposalAnswer {
+fn proposal_outcome(partition: &response::PartitionData) -> ProposalOutcome {
     use ErrorCode as E;
     match E::from_code(partition.error_code) {
-        Some(E::None) => ProposalAnswer::Committed {
+        Some(E::None) => ProposalOutcome::Committed {
             in_sync: partition.isr.iter().map(|id| BrokerId(*id)).collect(),
             leader_epoch: LeaderEpoch(partition.leader_epoch),
             partition_epoch: PartitionEpoch(partition.partition_epoch),
         },
-        Some(E::IneligibleReplica | E::OperationNotAttempted) => ProposalAnswer::Refused,
+        Some(E::IneligibleReplica | E::OperationNotAttempted) => ProposalOutcome::Rejected,
         Some(
             E::UnknownTopicOrPartition
             | E::UnknownTopicId
@@ -218,7 +213,7 @@ fn answer(partition: &response::PartitionData) -> ProposalAnswer {
             | E::InvalidUpdateVersion
             | E::InvalidRequest
             | E::NewLeaderElected,
-        ) => ProposalAnswer::AwaitMetadata,
-        _ => ProposalAnswer::Unknown,
+        ) => ProposalOutcome::AwaitMetadata,
+        _ => ProposalOutcome::Unknown,
     }
 }

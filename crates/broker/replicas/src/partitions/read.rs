@@ -10,7 +10,7 @@ use codec::Records;
 use log_state::{AbortedTransaction, EpochEnd};
 use partition_log::{LogError, ReadRequest as LogRead};
 use replica_core::{
-    BrokerView, Consequences, DivergingEpoch, EpochCheck, FollowerFetch, Isolation,
+    BrokerView, DivergingEpoch, EpochCheck, FollowerFetch, Isolation, ReplicaEffects,
     ReplicaSelector, Role,
 };
 use types::{BrokerId, LeaderEpoch, Now, Offset};
@@ -62,14 +62,12 @@ pub struct ReadOutcome {
     /// The last stable offset.
     pub last_stable: Offset,
     /// The replica that the consumer should fetch from instead (KIP-392).
-    // RENAME preferred preferred_read_replica
-    pub preferred: Option<BrokerId>,
+    pub preferred_read_replica: Option<BrokerId>,
     pub log_start: Offset,
     /// Aborted transactions that overlap `records`.
     pub aborted: Vec<AbortedTransaction>,
     /// Whether the read stopped at a size limit, so that waiting would not add records.
-    // RENAME cut reached_limit
-    pub cut: bool,
+    pub reached_limit: bool,
 }
 
 /// The part of a [`ReadOutcome`] that comes from the log.
@@ -114,7 +112,7 @@ impl HostedPartition {
             if let Some((session, key)) = watch {
                 hosted.watch(session, key);
             }
-            let mut consequences = Consequences::default();
+            let mut consequences = ReplicaEffects::default();
             let outcome = hosted.read(now, request, near, brokers, &mut consequences);
             (outcome, consequences)
         })
@@ -138,7 +136,7 @@ impl PartitionState {
         request: &ReadRequest,
         near: Option<&dyn ReplicaSelector>,
         brokers: &dyn BrokerView,
-        consequences: &mut Consequences,
+        consequences: &mut ReplicaEffects,
     ) -> Result<ReadOutcome, ReadFailure> {
         self.check_epoch(request.current_leader_epoch)?;
         let leads = matches!(self.replica.role(), Role::Leader(_));
@@ -152,7 +150,7 @@ impl PartitionState {
         if let Some(records) = self.previous_records(request)? {
             return Ok(self.outcome(records, None, Vec::new()));
         }
-        if let Some(diverging) = self.diverging(request)? {
+        if let Some(diverging) = self.find_diverging_epoch(request)? {
             return Ok(self.outcome(Records::default(), Some(diverging), Vec::new()));
         }
         let isolation = match request.reader {
@@ -169,11 +167,11 @@ impl PartitionState {
             return Err(ReadFailure::OutOfRange { log_start });
         }
         if let Some(near) = near
-            && let Some(preferred) = self.replica.preferred_reader(request.offset, near)
+            && let Some(preferred) = self.replica.preferred_read_replica(request.offset, near)
         {
             let outcome = self.outcome(Records::default(), None, Vec::new());
             return Ok(ReadOutcome {
-                preferred: Some(preferred),
+                preferred_read_replica: Some(preferred),
                 ..outcome
             });
         }
@@ -186,7 +184,7 @@ impl PartitionState {
             return Err(ReadFailure::NotLeader);
         }
         let read = match readable {
-            true => self.records(request, end, isolation)?,
+            true => self.read_batches(request, end, isolation)?,
             false => ReadBatches::default(),
         };
         if let Reader::Follower(fetch) = &request.reader {
@@ -196,7 +194,7 @@ impl PartitionState {
                 .ok_or(ReadFailure::NotLeader)?;
         }
         Ok(ReadOutcome {
-            cut: read.reached_limit,
+            reached_limit: read.reached_limit,
             ..self.outcome(read.records, None, read.aborted)
         })
     }
@@ -215,8 +213,7 @@ impl PartitionState {
 
     /// Reads whole batches from the requested offset up to `end`. For `read_committed`, also finds
     /// the aborted transactions among them.
-    // RENAME records read_batches
-    fn records(
+    fn read_batches(
         &mut self,
         request: &ReadRequest,
         end: Offset,
@@ -255,17 +252,19 @@ impl PartitionState {
             diverging,
             high_watermark: offsets.high_watermark,
             last_stable: self.last_stable_offset(),
-            preferred: None,
+            preferred_read_replica: None,
             log_start: offsets.log_start,
             aborted,
-            cut: false,
+            reached_limit: false,
         }
     }
 
     /// Returns the diverging epoch if the reader's log does not match this one (KIP-320, KIP-595).
     /// The reader must then truncate before it gets records.
-    // RENAME diverging find_diverging_epoch
-    fn diverging(&mut self, request: &ReadRequest) -> Result<Option<DivergingEpoch>, ReadFailure> {
+    fn find_diverging_epoch(
+        &mut self,
+        request: &ReadRequest,
+    ) -> Result<Option<DivergingEpoch>, ReadFailure> {
         if request.last_fetched_epoch == LeaderEpoch::NONE {
             return Ok(None);
         }

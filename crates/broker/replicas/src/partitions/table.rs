@@ -12,15 +12,14 @@ use crate::runtime::sync::{AtomicU64, Mutex, Ordering, RwLock};
 
 /// The hosted partitions, by topic ID and partition index.
 #[derive(Debug, Default)]
-// RENAME Table PartitionTable
-pub struct Table {
+pub struct PartitionTable {
     partitions: RwLock<BTreeMap<(TopicId, PartitionIndex), Arc<HostedPartition>>>,
     /// Number of partitions in each log directory, by directory index.
     counts: Mutex<BTreeMap<usize, usize>>,
     serial: AtomicU64,
 }
 
-impl Table {
+impl PartitionTable {
     pub fn get(&self, topic: TopicId, partition: PartitionIndex) -> Option<Arc<HostedPartition>> {
         let partitions = self
             .partitions
@@ -47,7 +46,7 @@ impl Table {
             .unwrap_or_else(PoisonError::into_inner);
         let of_topic = (key.0, PartitionIndex(0))..=(key.0, PartitionIndex(i32::MAX));
         if let Some((_, other)) = partitions.range(of_topic).next() {
-            partition.count_with(other.counters());
+            partition.share_counters(other.counters());
         }
         let before = partitions.insert(key, partition);
         assert!(before.is_none(), "the partition is already hosted");

@@ -8,11 +8,11 @@ use log_state::{
 };
 use partition_log::LeaderBatch;
 use records::{Batch, BatchError, EndTransactionMarker};
-use replica_core::{Acks, AppendRefusal, BrokerView, Consequences, Role};
+use replica_core::{Acks, AppendRejection, BrokerView, ReplicaEffects, Role};
 use types::{Now, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
-use super::append::Written;
-use super::{AppendFailure, Appended, HostedPartition, PartitionState};
+use super::append::CompletedWrite;
+use super::{AppendFailure, AppendInfo, HostedPartition, PartitionState};
 use crate::runtime::context::Effects;
 use crate::waiting::Waiter;
 
@@ -59,8 +59,7 @@ pub struct OpenTransaction {
 }
 
 impl OpenTransaction {
-    // RENAME of from_producer
-    fn of(producer: &ProducerView) -> Option<Self> {
+    fn from_producer(producer: &ProducerView) -> Option<Self> {
         Some(Self {
             producer_id: producer.producer_id,
             producer_epoch: producer.producer_epoch,
@@ -80,24 +79,22 @@ impl HostedPartition {
         &self,
         now: Now,
         batch: &FirstBatch,
-        // RENAME has_epoch_for_each bumps_epoch
-        has_epoch_for_each: bool,
+        bumps_epoch: bool,
     ) -> Result<Option<VerificationGuard>, AppendFailure> {
         let mut hosted = self.lock();
         if hosted.retired || !matches!(hosted.replica.role(), Role::Leader(_)) {
-            return Err(AppendFailure::Refused(AppendRefusal::NotLeader));
+            return Err(AppendFailure::Rejected(AppendRejection::NotLeader));
         }
         let producers = hosted.log.producers().map_err(AppendFailure::Log)?;
         let is_open = producers.has_open_transaction(batch.producer_id, batch.producer_epoch);
         let verifications = &mut hosted.verifications;
-        let policy = EpochPolicy::bump_if(has_epoch_for_each);
+        let policy = EpochPolicy::bump_if(bumps_epoch);
         Ok((!is_open).then(|| verifications.begin(batch, policy, now.wall)))
     }
 
     /// Returns the open transactions. The result is empty if this replica is not the leader or the
     /// lock is stalled.
-    // RENAME open_transactions_led open_transactions_if_leader
-    pub fn open_transactions_led(&self) -> Vec<OpenTransaction> {
+    pub fn open_transactions_if_leader(&self) -> Vec<OpenTransaction> {
         let Some(mut hosted) = self.lock_unless_stalled() else {
             return Vec::new();
         };
@@ -110,15 +107,16 @@ impl HostedPartition {
         if producers.oldest_transaction().is_none() {
             return Vec::new();
         }
-        let open = producers.iter().filter_map(|it| OpenTransaction::of(&it));
+        let open = producers
+            .iter()
+            .filter_map(|it| OpenTransaction::from_producer(&it));
         open.collect()
     }
 
     /// Writes a marker for a hanging transaction, and returns whether it succeeded. Does nothing if
     /// the producer has written since `transaction` was read, because those records may belong to a
     /// live transaction.
-    // RENAME end_hanging end_hanging_transaction
-    pub fn end_hanging(
+    pub fn end_hanging_transaction(
         self: &Arc<Self>,
         now: Now,
         transaction: &OpenTransaction,
@@ -139,12 +137,12 @@ impl HostedPartition {
         self.change(now, effects, |hosted| {
             let known = hosted.log.producers();
             let known = known.ok().and_then(|all| all.get(marker.producer_id));
-            if known.and_then(|it| OpenTransaction::of(&it)) != Some(*transaction) {
-                return (false, Consequences::default());
+            if known.and_then(|it| OpenTransaction::from_producer(&it)) != Some(*transaction) {
+                return (false, ReplicaEffects::default());
             }
             match hosted.write_marker(now, &marker, &batch, brokers) {
                 Ok((_, consequences)) => (true, consequences),
-                Err(_) => (false, Consequences::default()),
+                Err(_) => (false, ReplicaEffects::default()),
             }
         })
     }
@@ -158,7 +156,7 @@ impl HostedPartition {
         waiter: impl FnOnce() -> Waiter,
         brokers: &dyn BrokerView,
         effects: &mut Effects,
-    ) -> Result<Appended, AppendFailure> {
+    ) -> Result<AppendInfo, AppendFailure> {
         let batch = marker.to_batch(now).map_err(AppendFailure::Batch)?;
         self.append_and_wait(now, waiter, effects, |hosted| {
             hosted.write_marker(now, marker, &batch, brokers)
@@ -200,9 +198,9 @@ impl PartitionState {
         marker: &Marker,
         batch: &Batch,
         brokers: &dyn BrokerView,
-    ) -> Result<(Written, Consequences), AppendFailure> {
+    ) -> Result<(CompletedWrite, ReplicaEffects), AppendFailure> {
         let terms = self.replica.decide_append(Acks::AllInSync);
-        let terms = terms.map_err(AppendFailure::Refused)?;
+        let terms = terms.map_err(AppendFailure::Rejected)?;
         let end = TransactionEnd {
             producer_id: marker.producer_id,
             producer_epoch: marker.producer_epoch,
@@ -211,15 +209,14 @@ impl PartitionState {
             timestamp: now.wall,
         };
         let producers = self.log.producers().map_err(AppendFailure::Log)?;
-        let checked = producers.check_end(&end, EpochPolicy::bump_if(marker.new_epoch));
+        let checked = producers.check_marker(&end, EpochPolicy::bump_if(marker.new_epoch));
         checked.map_err(AppendFailure::Sequence)?;
         self.write(now, LeaderBatch::trusted(batch), terms, brokers)
     }
 }
 
 /// Returns each producer with an open transaction, and the transaction's first offset.
-// RENAME open open_transactions
-fn open(producers: &Producers) -> impl Iterator<Item = (ProducerView, Offset)> + '_ {
+fn open_transactions(producers: &Producers) -> impl Iterator<Item = (ProducerView, Offset)> + '_ {
     producers
         .iter()
         .filter_map(|producer| Some((producer, producer.transaction_first_offset?)))
@@ -227,13 +224,13 @@ fn open(producers: &Producers) -> impl Iterator<Item = (ProducerView, Offset)> +
 
 /// Logs the open transactions of a newly opened log, since they block `read_committed` consumers.
 pub(super) fn log_open_transactions(partition: &TopicPartition, producers: &Producers) {
-    for (producer, first_offset) in open(producers).take(LOGGED_MAX) {
+    for (producer, first_offset) in open_transactions(producers).take(LOGGED_MAX) {
         tracing::info!(
             %partition, %first_offset, producer_id = %producer.producer_id, producer_epoch = producer.producer_epoch.0,
             "a transaction is open: consumers with isolation.level=read_committed wait at its first offset until it ends"
         );
     }
-    let more = open(producers).skip(LOGGED_MAX).count();
+    let more = open_transactions(producers).skip(LOGGED_MAX).count();
     if more > 0 {
         tracing::info!(%partition, more, "a partition has more open transactions");
     }
@@ -258,7 +255,7 @@ mod tests {
             };
             producers.replay(&append, Offset(10 * id));
         }
-        let found: Vec<_> = open(&producers)
+        let found: Vec<_> = open_transactions(&producers)
             .map(|(producer, first)| (producer.producer_id, first))
             .collect();
         assert_eq!(found, [(ProducerId(2), Offset(20))]);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::Replicas;
 use crate::reports::directory_assignments::LeadershipBlock;
-use crate::reports::withdrawals::{Review, Writes};
+use crate::reports::withdrawals::{WithdrawalDecision, WriteImpact};
 use crate::runtime::context::Context;
 
 impl Replicas {
@@ -16,7 +16,9 @@ impl Replicas {
         let transitions = unreachable.update(cx.now.instant, &directories, Duration::ZERO);
         for hosted in unreachable.affected_replicas(self, &transitions) {
             let problem = (unreachable, LeadershipBlock::ClosedListener);
-            if self.review_withdrawal(&hosted, problem, |_| Writes::Stopped) == Review::HandsOver {
+            if self.review_withdrawal(&hosted, problem, |_| WriteImpact::Stopped)
+                == WithdrawalDecision::TransfersLeadership
+            {
                 tracing::warn!(
                     name: "a leader with a closed listener transfers leadership", partition = %hosted.name,
                     "transferring leadership to another in-sync replica, because a listener of this broker rejects all \

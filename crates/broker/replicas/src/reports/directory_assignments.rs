@@ -24,7 +24,7 @@ use crate::Replicas;
 use crate::locked;
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
-use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
 
 /// Maximum number of replicas per request, as in Kafka.
@@ -43,8 +43,7 @@ pub(crate) enum LeadershipBlock {
     /// A listener of its broker rejects all connections.
     ClosedListener,
     /// The log has corrupt records.
-    // RENAME Damaged Corrupt
-    Damaged,
+    Corrupt,
     FullDisk,
     /// The log is being copied from the leader again.
     Incomplete,
@@ -86,9 +85,8 @@ impl State {
     }
 
     /// Adds a reason for blocking a replica, and returns whether it is new.
-    // RENAME why reason
-    fn block(&mut self, key: Key, why: LeadershipBlock) -> bool {
-        let is_new = self.blocked.entry(key).or_default().insert(why);
+    fn block(&mut self, key: Key, reason: LeadershipBlock) -> bool {
+        let is_new = self.blocked.entry(key).or_default().insert(reason);
         if is_new {
             self.report_blocked(key);
         }
@@ -96,10 +94,9 @@ impl State {
     }
 
     /// Removes a reason. Once none is left, the replica is reported in its real directory.
-    // RENAME why reason
-    fn unblock_leadership(&mut self, key: Key, why: LeadershipBlock, real: Option<DirectoryId>) {
+    fn unblock_leadership(&mut self, key: Key, reason: LeadershipBlock, real: Option<DirectoryId>) {
         let reasons = self.blocked.get_mut(&key);
-        if reasons.is_some_and(|reasons| reasons.remove(&why))
+        if reasons.is_some_and(|reasons| reasons.remove(&reason))
             && let Some(directory) = self.blocked_directory(key).or(real)
         {
             self.queued.insert(key, directory);
@@ -140,10 +137,13 @@ impl Replicas {
 
     /// Queues a report that makes the controller remove this replica from the ISR and, if it leads,
     /// elect another leader. Returns whether the reason is new.
-    // RENAME why reason
-    pub(crate) fn block_leadership(&self, hosted: &HostedPartition, why: LeadershipBlock) -> bool {
+    pub(crate) fn block_leadership(
+        &self,
+        hosted: &HostedPartition,
+        reason: LeadershipBlock,
+    ) -> bool {
         let key = (hosted.topic_id, hosted.name.partition);
-        locked(&self.directory_assignments.state).block(key, why)
+        locked(&self.directory_assignments.state).block(key, reason)
     }
 
     /// Reports a blocked replica once more, which removes it from the ISR and the ELR.
@@ -160,11 +160,10 @@ impl Replicas {
     }
 
     /// Removes a reason that was added by [`Self::block_leadership`].
-    // RENAME why reason
-    pub(crate) fn unblock_leadership(&self, hosted: &HostedPartition, why: LeadershipBlock) {
+    pub(crate) fn unblock_leadership(&self, hosted: &HostedPartition, reason: LeadershipBlock) {
         let key = (hosted.topic_id, hosted.name.partition);
         let real = self.directory_id(hosted.directory);
-        locked(&self.directory_assignments.state).unblock_leadership(key, why, real);
+        locked(&self.directory_assignments.state).unblock_leadership(key, reason, real);
     }
 
     /// Sends the queued assignments, unless a request is in flight or the broker is not registered.
@@ -196,10 +195,10 @@ impl Replicas {
             broker_epoch: epoch.0,
             directories,
         };
-        let to = self.shared.controllers.update_request();
+        let to = self.shared.controllers.update_request_target();
         let controller = to.node;
         self.calls
-            .ask(cx, to, request, move |replicas, cx, answer| {
+            .send(cx, to, request, move |replicas, cx, answer| {
                 replicas.on_directories_assigned(cx, controller, answer);
             });
     }
@@ -208,14 +207,15 @@ impl Replicas {
         &self,
         cx: &mut Context<'_>,
         controller: BrokerId,
-        // RENAME answer result
-        answer: Result<AssignReplicasToDirsResponse, CallError>,
+        result: Result<AssignReplicasToDirsResponse, CallError>,
     ) {
-        let settled = match answer {
-            Ok(response) if response.error_code == ErrorCode::None.code() => settled(response),
+        let settled = match result {
+            Ok(response) if response.error_code == ErrorCode::None.code() => {
+                completed_assignments(response)
+            }
             _ => {
                 // The outcome is unknown, but resending an assignment is harmless.
-                self.shared.controllers.not_active(controller, None);
+                self.shared.controllers.note_not_active(controller, None);
                 BTreeSet::new()
             }
         };
@@ -233,9 +233,9 @@ impl Replicas {
             again
         };
         if again {
-            let due = Due::Task(Task::DirectoryAssignments);
-            self.shared.deadlines.enter(
-                cx.now.instant + self.shared.controllers.pause(),
+            let due = TimerEvent::Task(Task::DirectoryAssignments);
+            self.shared.deadlines.schedule(
+                cx.now.instant + self.shared.controllers.retry_delay(),
                 due,
                 cx.out,
             );
@@ -269,8 +269,7 @@ fn by_directory(assignments: &BTreeMap<Key, DirectoryId>) -> Vec<DirectoryData> 
 
 /// Returns the replicas that need no retry, because they were recorded or are no longer assigned to
 /// this broker.
-// RENAME settled completed_assignments
-fn settled(response: AssignReplicasToDirsResponse) -> BTreeSet<Key> {
+fn completed_assignments(response: AssignReplicasToDirsResponse) -> BTreeSet<Key> {
     let mut settled = BTreeSet::new();
     for topic in response
         .directories
@@ -307,10 +306,10 @@ mod tests {
     #[test]
     fn replica_is_unblocked_when_last_reason_is_removed() {
         let mut state = State::default();
-        assert!(state.block(KEY, LeadershipBlock::Damaged));
+        assert!(state.block(KEY, LeadershipBlock::Corrupt));
         assert!(state.block(KEY, LeadershipBlock::SlowDisk));
         assert!(!state.block(KEY, LeadershipBlock::SlowDisk));
-        state.unblock_leadership(KEY, LeadershipBlock::Damaged, Some(REAL));
+        state.unblock_leadership(KEY, LeadershipBlock::Corrupt, Some(REAL));
         assert_eq!(state.queued.get(&KEY), Some(&LOST_DIRECTORY));
         state.unblock_leadership(KEY, LeadershipBlock::SlowDisk, Some(REAL));
         assert_eq!(state.queued.get(&KEY), Some(&REAL));
@@ -319,7 +318,7 @@ mod tests {
     #[test]
     fn forgetting_replica_clears_its_blocks() {
         let assignments = DirectoryAssignments::default();
-        locked(&assignments.state).block(KEY, LeadershipBlock::Damaged);
+        locked(&assignments.state).block(KEY, LeadershipBlock::Corrupt);
         assignments.forget(KEY);
         assert_eq!(locked(&assignments.state).blocked_directory(KEY), None);
     }

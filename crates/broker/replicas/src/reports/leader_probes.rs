@@ -105,7 +105,7 @@ impl Replicas {
             ..ApiVersionsRequest::default()
         };
         self.calls
-            .ask(cx, to, request, move |replicas, cx, response| {
+            .send(cx, to, request, move |replicas, cx, response| {
                 replicas.on_probe_ended(cx, leader, response.err().as_ref());
             });
     }

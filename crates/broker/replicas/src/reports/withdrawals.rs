@@ -135,14 +135,13 @@ impl ImpairedDirectories {
 
 /// The effect of a replica's problem on writes to its partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Writes WriteImpact
-pub(crate) enum Writes {
+pub(crate) enum WriteImpact {
     Unaffected,
     Delayed,
     Stopped,
 }
 
-impl Writes {
+impl WriteImpact {
     pub(crate) fn stopped_if(condition: bool) -> Self {
         if condition {
             Self::Stopped
@@ -154,15 +153,13 @@ impl Writes {
 
 /// The result of [`Replicas::review_withdrawal`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Review WithdrawalDecision
-pub(crate) enum Review {
+pub(crate) enum WithdrawalDecision {
     /// The replica has recovered, or its partition may need it.
     Needed,
     /// The other replicas can continue without this one.
     Dispensable,
     /// The replica is the leader and has just been withdrawn.
-    // RENAME HandsOver TransfersLeadership
-    HandsOver,
+    TransfersLeadership,
 }
 
 impl Replicas {
@@ -172,26 +169,26 @@ impl Replicas {
         &self,
         hosted: &HostedPartition,
         (directories, reason): (&ImpairedDirectories, LeadershipBlock),
-        effect: impl FnOnce(&PartitionState) -> Writes,
-    ) -> Review {
+        effect: impl FnOnce(&PartitionState) -> WriteImpact,
+    ) -> WithdrawalDecision {
         let image = self.shared.image.load();
         let registration = image.partition(hosted.topic_id, hosted.name.partition);
         let is_impaired = directories.is_impaired(hosted.directory);
         let Some(registration) = registration.filter(|it| is_impaired && it.has_leader()) else {
             self.unblock_leadership(hosted, reason);
-            return Review::Needed;
+            return WithdrawalDecision::Needed;
         };
         let Some(state) = hosted.lock_unless_stalled() else {
-            return Review::Needed;
+            return WithdrawalDecision::Needed;
         };
         let min_in_sync = state.replica.settings().min_in_sync;
         let writes = effect(&state);
         drop(state);
         if !self.is_dispensable(&image, registration, min_in_sync, writes) {
-            return Review::Needed;
+            return WithdrawalDecision::Needed;
         }
-        if writes == Writes::Unaffected || !directories.contains(hosted.directory) {
-            return Review::Dispensable;
+        if writes == WriteImpact::Unaffected || !directories.contains(hosted.directory) {
+            return WithdrawalDecision::Dispensable;
         }
         let id = self.shared.id;
         let is_new = self.block_leadership(hosted, reason);
@@ -200,8 +197,8 @@ impl Replicas {
             self.report_blocked_again(hosted);
         }
         match is_new && registration.leader == id {
-            true => Review::HandsOver,
-            false => Review::Dispensable,
+            true => WithdrawalDecision::TransfersLeadership,
+            false => WithdrawalDecision::Dispensable,
         }
     }
 
@@ -215,14 +212,14 @@ impl Replicas {
         image: &Image,
         registration: &PartitionRegistration,
         min_in_sync: usize,
-        writes: Writes,
+        writes: WriteImpact,
     ) -> bool {
         let own = self.shared.id;
         let min_in_sync = min_in_sync.min(registration.replicas.len()).max(1);
         let others = registration.replicas.iter().filter(|id| **id != own);
         let active = others.filter(|id| image.is_active(**id)).count();
         let needs_only_successor =
-            registration.leader == own && (active >= min_in_sync || writes == Writes::Stopped);
+            registration.leader == own && (active >= min_in_sync || writes == WriteImpact::Stopped);
         let needed = if needs_only_successor { 1 } else { min_in_sync };
         self.count_successors(image, registration) >= needed
     }

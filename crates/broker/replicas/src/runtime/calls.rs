@@ -37,16 +37,14 @@ pub struct Target {
     /// Calls on the same lane share a connection.
     pub lane: Lane,
     /// Maximum time to wait for the response.
-    // RENAME patience timeout
-    pub patience: Duration,
+    pub timeout: Duration,
 }
 
 /// Generates call IDs that are unique across all parts of a broker.
 #[derive(Clone, Debug, Default)]
-// RENAME CallNumbers CallIds
-pub struct CallNumbers(Arc<AtomicU64>);
+pub struct CallIds(Arc<AtomicU64>);
 
-impl CallNumbers {
+impl CallIds {
     fn next(&self) -> u64 {
         self.0.fetch_add(1, Ordering::Relaxed) + 1
     }
@@ -57,33 +55,31 @@ type Continuation<T> =
 
 /// The in-flight calls of one part `T` of the broker. A leaf lock.
 pub struct Calls<T: ?Sized> {
-    numbers: CallNumbers,
+    numbers: CallIds,
     shared: Arc<Shared>,
-    // RENAME under_way in_flight
-    under_way: Mutex<BTreeMap<CallId, (Lane, Continuation<T>)>>,
+    in_flight: Mutex<BTreeMap<CallId, (Lane, Continuation<T>)>>,
 }
 
 impl<T: ?Sized> fmt::Debug for Calls<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Calls")
-            .field("under_way", &locked(&self.under_way).keys())
+            .field("under_way", &locked(&self.in_flight).keys())
             .finish_non_exhaustive()
     }
 }
 
 impl<T: ?Sized> Calls<T> {
-    pub fn new(numbers: CallNumbers, shared: Arc<Shared>) -> Self {
+    pub fn new(numbers: CallIds, shared: Arc<Shared>) -> Self {
         Self {
             numbers,
             shared,
-            under_way: Mutex::default(),
+            in_flight: Mutex::default(),
         }
     }
 
     /// Sends a request in the highest version that both nodes support. `then` is called exactly
     /// once, with the response or the error.
-    // RENAME ask send
-    pub fn ask<R>(
+    pub fn send<R>(
         &self,
         cx: &mut Context<'_>,
         to: Target,
@@ -95,23 +91,23 @@ impl<T: ?Sized> Calls<T> {
         let id = CallId(self.numbers.next());
         let level = self.shared.image.load().finalized_level();
         let then: Continuation<T> =
-            Box::new(move |asker, cx, answer| then(asker, cx, decoded::<R>(answer)));
-        locked(&self.under_way).insert(id, (to.lane, then));
+            Box::new(move |asker, cx, answer| then(asker, cx, decode_response::<R>(answer)));
+        locked(&self.in_flight).insert(id, (to.lane, then));
         cx.out.push(Output::Call(Call {
             id,
             peer: to.node,
             endpoint: to.endpoint,
             role: to.role,
             lane: to.lane,
-            question: peers::question(request, "highwater", level),
-            deadline: cx.now.instant + to.patience,
+            request: peers::negotiated_request(request, "highwater", level),
+            deadline: cx.now.instant + to.timeout,
         }));
     }
 
     /// Removes a call. Returns its lane and callback, or `None` if another part of the broker made
     /// it.
     pub fn take(&self, id: CallId) -> Option<(Lane, Continuation<T>)> {
-        locked(&self.under_way).remove(&id)
+        locked(&self.in_flight).remove(&id)
     }
 }
 
@@ -126,10 +122,10 @@ pub(crate) fn describe(error: &CallError) -> &'static str {
 }
 
 /// Decodes a response. A malformed response is treated as a broken connection.
-// RENAME decoded decode_response
-// RENAME answer result
-fn decoded<R: Request>(answer: Result<Response, CallError>) -> Result<R::Response, CallError> {
-    match peers::read_answer::<R>(answer?) {
+fn decode_response<R: Request>(
+    result: Result<Response, CallError>,
+) -> Result<R::Response, CallError> {
+    match peers::parse_response::<R>(result?) {
         Ok(response) => Ok(response),
         Err(error) => {
             tracing::warn!(api = R::KEY.name(), %error, "cannot decode the response of another node: treating the connection as broken");

@@ -38,11 +38,9 @@ impl<'a> Context<'a> {
 #[derive(Debug, Default)]
 pub struct Effects {
     /// Completed waits, each with its partition, outcome and the offset that it waited for.
-    // RENAME settled completed_waits
-    pub settled: Vec<(Waiter, Arc<HostedPartition>, AckOutcome, Offset)>,
+    pub completed_waits: Vec<(Waiter, Arc<HostedPartition>, AckOutcome, Offset)>,
     /// Fetch sessions whose parked fetch must be re-evaluated.
-    // RENAME woken woken_sessions
-    pub woken: Vec<Arc<FetchSession>>,
+    pub woken_sessions: Vec<Arc<FetchSession>>,
     /// Whether a log was created by its first append. Later partitions in the same request may need
     /// new logs too.
     pub has_new_log: bool,
@@ -55,8 +53,7 @@ pub struct Effects {
     /// Committed records that replicas have had to truncate.
     pub losses: Vec<Loss>,
     /// Replicas with known or suspected corruption.
-    // RENAME damaged corrupt_replicas
-    pub damaged: Vec<Arc<HostedPartition>>,
+    pub corrupt_replicas: Vec<Arc<HostedPartition>>,
     /// Whether a previously unreachable leader has responded again.
     pub leader_is_back: bool,
     /// Whether coordinators have work that was not triggered by a request.
@@ -65,13 +62,13 @@ pub struct Effects {
 
 impl Effects {
     pub fn is_empty(&self) -> bool {
-        self.settled.is_empty()
-            && self.woken.is_empty()
+        self.completed_waits.is_empty()
+            && self.woken_sessions.is_empty()
             && self.proposals.is_empty()
             && self.flushes.is_empty()
             && self.failed_directories.is_empty()
             && self.losses.is_empty()
-            && self.damaged.is_empty()
+            && self.corrupt_replicas.is_empty()
             && !self.leader_is_back
             && !self.coordinators_have_work
     }

@@ -29,14 +29,12 @@ fn is_same(one: &Voter, other: &Voter) -> bool {
 const RESENT_LANES: [Lane; 2] = [Lane::Control, Lane::Forward];
 
 /// Backoff after every voter has been tried without finding the active controller.
-// RENAME RETRY RETRY_BACKOFF
-pub const RETRY: Duration = Duration::from_millis(20);
+pub const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 
 /// The known controllers, and which of them is believed to be active. A leaf lock.
 #[derive(Debug)]
 pub struct Controllers {
-    // RENAME patience short_timeout
-    patience: Duration,
+    short_timeout: Duration,
     update_timeout: Duration,
     /// The controllers listed in the configuration.
     configured: Vec<Voter>,
@@ -48,8 +46,7 @@ struct State {
     voters: Vec<Voter>,
     active: usize,
     /// Number of consecutive attempts that did not reach the active controller.
-    // RENAME asked_in_vain failed_attempts
-    asked_in_vain: usize,
+    failed_attempts: usize,
     /// The controllers that may have ISR changes or forwarded requests in flight.
     contacted: Vec<Voter>,
     broker_epoch: Option<BrokerEpoch>,
@@ -63,12 +60,12 @@ impl Controllers {
         let state = State {
             voters,
             active: 0,
-            asked_in_vain: 0,
+            failed_attempts: 0,
             contacted: Vec::new(),
             broker_epoch: None,
         };
         Self {
-            patience: config.session_timeout.min(config.quorum.fetch_timeout),
+            short_timeout: config.session_timeout.min(config.quorum.fetch_timeout),
             update_timeout: config.session_timeout.min(config.request_timeout),
             configured,
             state: Mutex::new(state),
@@ -83,8 +80,7 @@ impl Controllers {
     }
 
     /// Returns the target for a request to the active controller.
-    // RENAME patience timeout
-    pub fn target(&self, lane: Lane, patience: Duration) -> Target {
+    pub fn target(&self, lane: Lane, timeout: Duration) -> Target {
         let mut state = locked(&self.state);
         let voter = state.voters[state.active % state.voters.len()].clone();
         if RESENT_LANES.contains(&lane) && !state.contacted.contains(&voter) {
@@ -95,21 +91,19 @@ impl Controllers {
             endpoint: voter.endpoint,
             role: Role::Controller,
             lane,
-            patience,
+            timeout,
         }
     }
 
     /// Returns the target for a request that should complete quickly. A controller that exceeds the
     /// timeout has also lost the support of the other voters.
-    // RENAME short_request short_request_target
-    pub fn short_request(&self) -> Target {
-        self.target(LANE_CONTROL, self.patience)
+    pub fn short_request_target(&self) -> Target {
+        self.target(LANE_CONTROL, self.short_timeout)
     }
 
     /// Returns the target for an idempotent metadata update, such as an ISR change. It shares its
     /// connection with heartbeats, so waiting longer than a broker session would be useless.
-    // RENAME update_request update_request_target
-    pub fn update_request(&self) -> Target {
+    pub fn update_request_target(&self) -> Target {
         self.target(LANE_CONTROL, self.update_timeout)
     }
 
@@ -119,14 +113,13 @@ impl Controllers {
 
     /// Records that `from` is not the active controller. The next request goes to `hint`, or else
     /// to the next voter.
-    // RENAME not_active note_not_active
-    pub fn not_active(&self, from: BrokerId, hint: Option<BrokerId>) {
+    pub fn note_not_active(&self, from: BrokerId, hint: Option<BrokerId>) {
         let mut state = locked(&self.state);
         let place = state.active % state.voters.len();
         if state.voters[place].id != from {
             return;
         }
-        state.asked_in_vain += 1;
+        state.failed_attempts += 1;
         let hinted = hint.and_then(|hint| state.voters.iter().position(|voter| voter.id == hint));
         state.active = hinted
             .filter(|hinted| *hinted != place)
@@ -135,8 +128,7 @@ impl Controllers {
     }
 
     /// Adds a controller that another controller has reported, or fills in its ID.
-    // RENAME learn add_voter
-    pub fn learn(&self, voter: Voter) {
+    pub fn add_voter(&self, voter: Voter) {
         let mut state = locked(&self.state);
         let mut known = state.voters.iter_mut();
         match known.find(|it| is_same(it, &voter)) {
@@ -163,13 +155,12 @@ impl Controllers {
 
     /// Switches to `active`. The only other voter that is kept is the first, which is this node's
     /// own controller.
-    // RENAME turn_to switch_to
-    pub fn turn_to(&self, active: Voter) {
+    pub fn switch_to(&self, active: Voter) {
         let mut state = locked(&self.state);
         let is_own = state.voters.first().is_some_and(|own| own.id == active.id);
         state.voters.truncate(1);
         state.active = usize::from(!is_own);
-        state.asked_in_vain = 0;
+        state.failed_attempts = 0;
         if !is_own {
             state.voters.push(active);
         }
@@ -177,7 +168,7 @@ impl Controllers {
 
     /// Records that the current controller has responded as the active one.
     pub fn note_active(&self) {
-        locked(&self.state).asked_in_vain = 0;
+        locked(&self.state).failed_attempts = 0;
     }
 
     /// Closes the connections to all controllers but `active`, which has just responded as the active
@@ -204,20 +195,18 @@ impl Controllers {
 
     /// Returns the delay before retrying a request that did not reach the active controller. It is
     /// zero until every voter has been tried.
-    // RENAME pause retry_delay
-    pub fn pause(&self) -> Duration {
+    pub fn retry_delay(&self) -> Duration {
         let state = locked(&self.state);
-        if state.asked_in_vain.is_multiple_of(state.voters.len()) {
-            RETRY
+        if state.failed_attempts.is_multiple_of(state.voters.len()) {
+            RETRY_BACKOFF
         } else {
             Duration::ZERO
         }
     }
 
     /// Returns the timeout of [`Self::short_request_target`].
-    // RENAME patience short_timeout
-    pub fn patience(&self) -> Duration {
-        self.patience
+    pub fn short_timeout(&self) -> Duration {
+        self.short_timeout
     }
 
     /// Returns this broker's epoch, or `None` while it is not registered.
@@ -266,10 +255,10 @@ mod tests {
     #[test]
     fn leader_hint_redirects_to_unconfigured_controller() {
         let controllers = controllers(&[voter(-2, 1)]);
-        controllers.learn(voter(1, 1));
+        controllers.add_voter(voter(1, 1));
         assert_eq!(ids(&controllers), [1]);
-        controllers.learn(voter(2, 2));
-        controllers.not_active(BrokerId(1), Some(BrokerId(2)));
+        controllers.add_voter(voter(2, 2));
+        controllers.note_not_active(BrokerId(1), Some(BrokerId(2)));
         assert_eq!(controllers.active(), (BrokerId(2), voter(2, 2).endpoint));
     }
 
@@ -277,8 +266,8 @@ mod tests {
     fn only_connections_to_former_controllers_are_closed() {
         let controllers = controllers(&[voter(-2, 1), voter(2, 2)]);
         let mut out = Vec::new();
-        controllers.update_request();
-        controllers.learn(voter(1, 1));
+        controllers.update_request_target();
+        controllers.add_voter(voter(1, 1));
         controllers.disconnect_former(BrokerId(1), &mut out);
         assert!(out.is_empty(), "{out:?}");
         controllers.disconnect_former(BrokerId(2), &mut out);
@@ -293,7 +282,7 @@ mod tests {
         let controllers = controllers(&[voter(-2, 1)]);
         controllers.set_voters(vec![voter(1, 1), voter(2, 2)]);
         assert_eq!(ids(&controllers), [1, 2]);
-        controllers.not_active(BrokerId(1), Some(BrokerId(2)));
+        controllers.note_not_active(BrokerId(1), Some(BrokerId(2)));
         controllers.set_voters(vec![voter(3, 3)]);
         assert_eq!(ids(&controllers), [3, 2, -2]);
         assert_eq!(controllers.active().0, BrokerId(2));

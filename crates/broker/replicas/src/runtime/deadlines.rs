@@ -17,13 +17,11 @@ use crate::waiting::{FetchSession, PendingDelete, PendingMarkers, PendingProduce
 
 /// Obsolete entries are removed once the queue has grown to twice its size after the last sweep,
 /// plus this number.
-// RENAME SWEEP_FROM SWEEP_SLACK
-const SWEEP_FROM: usize = 64;
+const SWEEP_SLACK: usize = 64;
 
 /// The action to take when a deadline expires.
 #[derive(Clone, Debug)]
-// RENAME Due TimerEvent
-pub enum Due {
+pub enum TimerEvent {
     /// Completes a parked fetch with the available records. The number identifies the wait.
     Fetch(Weak<FetchSession>, u64),
     /// Sends a follower the new high watermark, even if there are no new records.
@@ -37,8 +35,7 @@ pub enum Due {
     /// Retries a verification with the transaction coordinator.
     Verification(u64),
     /// Resumes a follower's fetch session after a backoff.
-    // RENAME Following FetcherBackoff
-    Following(SessionId),
+    FetcherBackoff(SessionId),
     /// Completes a request that is waiting for metadata, using the current image.
     Metadata(u64),
     /// Removes the directories of deleted partitions.
@@ -46,7 +43,7 @@ pub enum Due {
     Task(Task),
 }
 
-impl Due {
+impl TimerEvent {
     /// Returns whether this is background work, which must not overlap with other background work.
     /// The rest completes requests, replicates records or sends heartbeats, and must never wait.
     pub fn is_background(&self) -> bool {
@@ -57,7 +54,7 @@ impl Due {
             | Self::Delete(_)
             | Self::Markers(_)
             | Self::Verification(_)
-            | Self::Following(_)
+            | Self::FetcherBackoff(_)
             | Self::Metadata(_)
             | Self::Task(
                 Task::Lifecycle
@@ -145,47 +142,46 @@ pub struct Deadlines {
 
 #[derive(Debug, Default)]
 struct Entries {
-    by_time: BTreeMap<(Instant, u64), Due>,
+    by_time: BTreeMap<(Instant, u64), TimerEvent>,
     next: u64,
-    // RENAME announced requested_wakeup
-    announced: Option<Instant>,
+    requested_wakeup: Option<Instant>,
     /// Number of entries that remained after the last sweep.
-    // RENAME swept len_after_sweep
-    swept: usize,
+    len_after_sweep: usize,
 }
 
 impl Deadlines {
     /// Schedules `due` for the time `at`, and notifies the driver if that is the earliest deadline.
-    // RENAME enter schedule
-    pub fn enter(&self, at: Instant, due: Due, out: &mut Vec<Output>) {
+    pub fn schedule(&self, at: Instant, due: TimerEvent, out: &mut Vec<Output>) {
         let mut entries = locked(&self.entries);
-        if entries.by_time.len() >= 2 * entries.swept + SWEEP_FROM {
+        if entries.by_time.len() >= 2 * entries.len_after_sweep + SWEEP_SLACK {
             entries.by_time.retain(|_, due| !due.is_obsolete());
-            entries.swept = entries.by_time.len();
+            entries.len_after_sweep = entries.by_time.len();
         }
         let number = entries.next;
         entries.next += 1;
         entries.by_time.insert((at, number), due);
-        if entries.announced.is_none_or(|announced| at < announced) {
-            entries.announced = Some(at);
+        if entries
+            .requested_wakeup
+            .is_none_or(|announced| at < announced)
+        {
+            entries.requested_wakeup = Some(at);
             out.push(Output::WakeAt(at));
         }
     }
 
     /// Removes and returns the events whose deadline is at or before `now`.
-    pub fn take_due(&self, now: Instant) -> Vec<Due> {
+    pub fn take_due(&self, now: Instant) -> Vec<TimerEvent> {
         let mut entries = locked(&self.entries);
         let later = entries
             .by_time
             .split_off(&(now + std::time::Duration::from_nanos(1), 0));
         let due = std::mem::replace(&mut entries.by_time, later);
-        entries.announced = None;
+        entries.requested_wakeup = None;
         due.into_values().collect()
     }
 
     /// Notifies the driver of the next deadline. Call this after handling the expired events.
-    // RENAME announce request_wakeup
-    pub fn announce(&self, out: &mut Vec<Output>) {
+    pub fn request_wakeup(&self, out: &mut Vec<Output>) {
         let mut entries = locked(&self.entries);
         while let Some(first) = entries.by_time.first_entry()
             && first.get().is_obsolete()
@@ -194,9 +190,9 @@ impl Deadlines {
         }
         let next = entries.by_time.keys().next().map(|(at, _)| *at);
         if let Some(at) = next
-            && entries.announced != Some(at)
+            && entries.requested_wakeup != Some(at)
         {
-            entries.announced = Some(at);
+            entries.requested_wakeup = Some(at);
             out.push(Output::WakeAt(at));
         }
     }
@@ -209,14 +205,14 @@ mod tests {
     #[test]
     fn timers_of_completed_requests_are_dropped_without_wakeup() {
         let (deadlines, mut out) = (Deadlines::default(), Vec::new());
-        deadlines.enter(Instant(50_000), Due::Task(Task::Lag), &mut out);
+        deadlines.schedule(Instant(50_000), TimerEvent::Task(Task::Lag), &mut out);
         for at in 1..10_000 {
-            deadlines.enter(Instant(at), Due::Produce(Weak::new()), &mut out);
-            deadlines.enter(Instant(at), Due::Fetch(Weak::new(), 1), &mut out);
+            deadlines.schedule(Instant(at), TimerEvent::Produce(Weak::new()), &mut out);
+            deadlines.schedule(Instant(at), TimerEvent::Fetch(Weak::new(), 1), &mut out);
         }
-        assert!(locked(&deadlines.entries).by_time.len() < 2 * SWEEP_FROM);
+        assert!(locked(&deadlines.entries).by_time.len() < 2 * SWEEP_SLACK);
         deadlines.take_due(Instant(1));
-        deadlines.announce(&mut out);
+        deadlines.request_wakeup(&mut out);
         assert!(matches!(out.last(), Some(Output::WakeAt(Instant(50_000)))));
     }
 }

@@ -18,10 +18,9 @@ type Task = Box<dyn FnOnce(&Replicas, &mut Context<'_>) + Send>;
 
 /// The tasks that wait for a thread. A leaf lock.
 #[derive(Default)]
-// RENAME Offloaded OffloadedTasks
-pub(crate) struct Offloaded(Mutex<BTreeMap<JobId, Task>>);
+pub(crate) struct OffloadedTasks(Mutex<BTreeMap<JobId, Task>>);
 
-impl fmt::Debug for Offloaded {
+impl fmt::Debug for OffloadedTasks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(locked(&self.0).keys()).finish()
     }

@@ -20,7 +20,7 @@ impl Shared {
         }
         for leader in endpoints {
             if let Ok(port) = u16::try_from(leader.port) {
-                self.controllers.learn(Voter {
+                self.controllers.add_voter(Voter {
                     id: BrokerId(leader.node_id),
                     endpoint: Endpoint {
                         host: leader.host.as_str().to_owned(),

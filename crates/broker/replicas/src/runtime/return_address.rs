@@ -23,7 +23,7 @@ impl ReturnAddress {
     /// client retries instead of waiting.
     pub fn reply<M: Message>(&self, response: &M) -> Reply {
         match encode_response(self.api, self.version, self.correlation_id, response) {
-            Ok(frame) => self.pass_on(frame),
+            Ok(frame) => self.reply_with_frame(frame),
             Err(error) => {
                 tracing::error!(
                     api = self.api.name(), version = self.version, %error,
@@ -39,8 +39,7 @@ impl ReturnAddress {
 
     /// Wraps an encoded response. The client is throttled for the time that the response specifies,
     /// which is raised to at least `throttle_time_ms`.
-    // RENAME pass_on reply_with_frame
-    pub fn pass_on(&self, mut frame: Frame) -> Reply {
+    pub fn reply_with_frame(&self, mut frame: Frame) -> Reply {
         let (api, version) = (self.api, self.version);
         let time = raise_throttle_time(&mut frame, api, version, self.throttle_time_ms);
         match time {
@@ -50,8 +49,7 @@ impl ReturnAddress {
     }
 
     /// Returns the reply for a request that expects no response. Throttling still applies.
-    // RENAME without_answer without_response
-    pub fn without_answer(&self) -> Reply {
+    pub fn without_response(&self) -> Reply {
         match self.throttle_time_ms {
             ..1 => Reply::Never,
             time => Reply::Throttled(None, milliseconds(time)),

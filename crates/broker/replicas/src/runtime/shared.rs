@@ -57,15 +57,14 @@ impl Shared {
         image: &Image,
         broker: BrokerId,
         lane: Lane,
-        // RENAME patience timeout
-        patience: Duration,
+        timeout: Duration,
     ) -> Option<Target> {
         Some(Target {
             node: broker,
             endpoint: self.replication_endpoint(image, broker)?,
             role: Role::Broker,
             lane,
-            patience,
+            timeout,
         })
     }
 
@@ -84,7 +83,7 @@ impl Shared {
 pub struct ImageView<'a>(pub &'a Image);
 
 impl BrokerView for ImageView<'_> {
-    fn eligible(&self, broker: BrokerId) -> Option<BrokerEpoch> {
+    fn eligible_epoch(&self, broker: BrokerId) -> Option<BrokerEpoch> {
         self.0
             .broker(broker)
             .filter(|known| known.is_active())

@@ -72,7 +72,7 @@ impl Shared {
         let limit = |rate: u32| (rate < i32::MAX.unsigned_abs()).then_some(f64::from(rate));
         let own = config.listener_connection_rates(self.dynamic_settings(image));
         let own = own.into_iter();
-        let addresses = AddressLimits::of(image.security_and_quotas());
+        let addresses = AddressLimits::from_metadata(image.security_and_quotas());
         out.push(Output::LimitConnectionRates(ConnectionRates {
             window_count: config.quotas.clients.count,
             window: config.quotas.clients.span,

@@ -33,13 +33,11 @@ pub enum TopicRef {
 
 /// The reason why a request does not continue its session.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME NotNext SessionMismatch
-pub enum NotNext {
+pub enum SessionMismatch {
     /// The request has an unexpected session epoch.
     Epoch,
     /// The session identifies topics by name and the request by ID, or vice versa.
-    // RENAME Names TopicIdUsage
-    Names,
+    TopicIdUsage,
 }
 
 /// Identifies a partition within a session.
@@ -67,8 +65,7 @@ pub struct SessionPartition {
 }
 
 /// The principal and client ID that a consumer's quotas are keyed by.
-// RENAME Consumer QuotaIdentity
-pub type Consumer = (Arc<Principal>, Option<Text>);
+pub type QuotaIdentity = (Arc<Principal>, Option<Text>);
 
 /// The request-level parameters of a fetch, kept while it waits.
 #[derive(Clone, Debug)]
@@ -79,7 +76,7 @@ pub struct ParkedFetch {
     /// The client's identity. It must stay authorized while the fetch waits.
     pub requester: Requester,
     /// `None` for a follower, or if no quotas are configured.
-    pub consumer: Option<Consumer>,
+    pub consumer: Option<QuotaIdentity>,
     /// The follower's ID and broker epoch, or `None` for a consumer.
     pub replica: Option<(BrokerId, BrokerEpoch)>,
     /// Whether a broker fetches records to repair its log.
@@ -101,14 +98,12 @@ pub struct ParkedFetch {
 
 /// The reason why a fetch could not be parked.
 #[derive(Debug)]
-// RENAME Unparked ParkError
-pub enum Unparked {
+pub enum ParkError {
     /// A partition changed after it was read, so the fetch must read again.
     Changed(Box<ParkedFetch>),
     /// A newer fetch has arrived or the session is closed. Nothing would wake this fetch, so it
     /// must complete now.
-    // RENAME Overtaken Superseded
-    Overtaken(Box<ParkedFetch>),
+    Superseded(Box<ParkedFetch>),
 }
 
 /// The partitions that one consumer or follower fetches, and its parked fetch.
@@ -127,19 +122,16 @@ pub struct FetchSession {
 struct State {
     /// Expected session epoch of the next request.
     epoch: i32,
-    partitions: BTreeMap<SessionKey, Followed>,
+    partitions: BTreeMap<SessionKey, SessionEntry>,
     /// The order in which partitions are read. A partition that returned records moves to the end,
     /// so that each one eventually comes first and may return a batch above the size limit.
     order: BTreeMap<u64, SessionKey>,
-    // RENAME next_place next_position
-    next_place: u64,
+    next_position: u64,
     /// Forgotten partitions that still notify this session, with their serial numbers. Consumers
     /// omit a partition while they have buffered records for it, and add it back later.
-    // RENAME left forgotten
-    left: BTreeMap<SessionKey, u64>,
+    forgotten: BTreeMap<SessionKey, u64>,
     dirty: BTreeSet<SessionKey>,
-    // RENAME marked changed_since_read
-    marked: bool,
+    changed_since_read: bool,
     parked: Option<ParkedFetch>,
     /// Sequence number of the latest fetch, which is the only one that may wait.
     sequence: u64,
@@ -148,12 +140,9 @@ struct State {
 }
 
 #[derive(Debug)]
-// RENAME Followed SessionEntry
-struct Followed {
-    // RENAME asked params
-    asked: SessionPartition,
-    // RENAME place position
-    place: u64,
+struct SessionEntry {
+    params: SessionPartition,
+    position: u64,
 }
 
 impl FetchSession {
@@ -172,47 +161,55 @@ impl FetchSession {
     }
 
     /// Adds or updates a partition, and marks it dirty.
-    // RENAME asked params
-    pub fn put(&self, key: SessionKey, asked: SessionPartition) {
+    pub fn put(&self, key: SessionKey, params: SessionPartition) {
         let mut state = locked(&self.state);
         state.dirty.insert(key.clone());
-        if let Some(Followed { asked: known, .. }) = state.partitions.get_mut(&key) {
-            let last_sent = asked.last_sent.or(known.last_sent);
+        if let Some(SessionEntry { params: known, .. }) = state.partitions.get_mut(&key) {
+            let last_sent = params.last_sent.or(known.last_sent);
             *known = SessionPartition {
                 last_sent,
                 watched: known.watched,
-                ..asked
+                ..params
             };
         } else {
-            let place = state.next_place;
-            state.next_place += 1;
+            let place = state.next_position;
+            state.next_position += 1;
             state.order.insert(place, key.clone());
-            let watched = state.left.remove(&key).unwrap_or(0);
-            let asked = SessionPartition { watched, ..asked };
-            state.partitions.insert(key, Followed { asked, place });
+            let watched = state.forgotten.remove(&key).unwrap_or(0);
+            let asked = SessionPartition { watched, ..params };
+            state.partitions.insert(
+                key,
+                SessionEntry {
+                    params: asked,
+                    position: place,
+                },
+            );
         }
     }
 
     /// Removes a partition from the session.
     pub fn forget(&self, key: &SessionKey) {
         let mut state = locked(&self.state);
-        if let Some(Followed { place, asked }) = state.partitions.remove(key) {
+        if let Some(SessionEntry {
+            position: place,
+            params: asked,
+        }) = state.partitions.remove(key)
+        {
             state.order.remove(&place);
             if asked.watched != 0 {
-                state.left.insert(key.clone(), asked.watched);
+                state.forgotten.insert(key.clone(), asked.watched);
             }
         }
         state.dirty.remove(key);
     }
 
     /// Marks a partition as changed. Returns whether a parked fetch must be woken.
-    // RENAME mark mark_changed
-    pub fn mark(&self, key: &SessionKey) -> bool {
+    pub fn mark_changed(&self, key: &SessionKey) -> bool {
         let mut state = locked(&self.state);
         if !state.partitions.contains_key(key) {
             return false;
         }
-        state.marked = true;
+        state.changed_since_read = true;
         state.dirty.insert(key.clone());
         state.parked.is_some()
     }
@@ -221,7 +218,7 @@ impl FetchSession {
     /// order.
     pub fn take_dirty(&self, all: bool) -> Vec<(SessionKey, SessionPartition)> {
         let mut state = locked(&self.state);
-        state.marked = false;
+        state.changed_since_read = false;
         let dirty = std::mem::take(&mut state.dirty);
         let keys = if all {
             state.order.values().cloned().collect()
@@ -229,7 +226,10 @@ impl FetchSession {
             dirty
         };
         let found = keys.into_iter().filter_map(|key| {
-            let Followed { asked, place } = state.partitions.get(&key)?;
+            let SessionEntry {
+                params: asked,
+                position: place,
+            } = state.partitions.get(&key)?;
             Some((*place, key, asked.clone()))
         });
         let mut found: Vec<_> = found.collect();
@@ -246,7 +246,7 @@ impl FetchSession {
     /// Records the serial number of the hosted partition that notifies this session for `key`.
     pub fn watch(&self, key: &SessionKey, serial: u64) {
         if let Some(known) = locked(&self.state).partitions.get_mut(key) {
-            known.asked.watched = serial;
+            known.params.watched = serial;
         }
     }
 
@@ -257,12 +257,12 @@ impl FetchSession {
         let Some(known) = state.partitions.get_mut(key) else {
             return;
         };
-        known.asked.last_sent = last_sent;
+        known.params.last_sent = last_sent;
         if served {
-            state.order.remove(&known.place);
-            known.place = state.next_place;
-            state.next_place += 1;
-            state.order.insert(known.place, key.clone());
+            state.order.remove(&known.position);
+            known.position = state.next_position;
+            state.next_position += 1;
+            state.order.insert(known.position, key.clone());
         }
     }
 
@@ -272,13 +272,13 @@ impl FetchSession {
     /// Fails if a partition has changed since [`FetchSession::take_dirty`], or if the fetch is no
     /// longer the latest. One thread may still be reading for a fetch while another accepts the
     /// next.
-    pub fn park(&self, mut fetch: ParkedFetch) -> Result<u64, Unparked> {
+    pub fn park(&self, mut fetch: ParkedFetch) -> Result<u64, ParkError> {
         let mut state = locked(&self.state);
         if state.sequence != fetch.sequence {
-            return Err(Unparked::Overtaken(Box::new(fetch)));
+            return Err(ParkError::Superseded(Box::new(fetch)));
         }
-        if state.marked {
-            return Err(Unparked::Changed(Box::new(fetch)));
+        if state.changed_since_read {
+            return Err(ParkError::Changed(Box::new(fetch)));
         }
         assert!(state.parked.is_none(), "another fetch is already parked");
         if fetch.wait == 0 {
@@ -329,15 +329,14 @@ impl FetchSession {
     ///
     /// Fails if `epoch` is unexpected or `by_id` does not match the session's topics. A rejected
     /// request does not advance the session epoch.
-    // RENAME next begin_request
-    pub fn next(&self, epoch: i32, by_id: bool) -> Result<(u64, bool), NotNext> {
+    pub fn begin_request(&self, epoch: i32, by_id: bool) -> Result<(u64, bool), SessionMismatch> {
         let mut state = locked(&self.state);
         if state.epoch != epoch {
-            return Err(NotNext::Epoch);
+            return Err(SessionMismatch::Epoch);
         }
         let first = state.partitions.keys().next();
         if first.is_some_and(|key| matches!(key.topic, TopicRef::Id(_)) != by_id) {
-            return Err(NotNext::Names);
+            return Err(SessionMismatch::TopicIdUsage);
         }
         state.epoch = if epoch == i32::MAX { 1 } else { epoch + 1 };
         state.sequence += 1;
@@ -352,8 +351,8 @@ impl FetchSession {
     pub fn watched(&self) -> Vec<SessionKey> {
         let state = locked(&self.state);
         let followed = state.partitions.iter();
-        let watched = followed.filter(|(_, known)| known.asked.watched != 0);
+        let watched = followed.filter(|(_, known)| known.params.watched != 0);
         let watched = watched.map(|(key, _)| key);
-        watched.chain(state.left.keys()).cloned().collect()
+        watched.chain(state.forgotten.keys()).cloned().collect()
     }
 }

@@ -3,20 +3,19 @@
 use protocol::ErrorCode;
 use protocol::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
-use super::pending::{Pending, Places, Slot};
+use super::pending::{PartitionResults, Pending, Slot};
 
-pub type PendingMarkers = Pending<Markers>;
+pub type PendingMarkers = Pending<MarkerResults>;
 
 /// A WriteTxnMarkers request and the result for each partition, in request order.
 /// [`Slot::partition`] is an index across all markers and topics.
 #[derive(Debug)]
-// RENAME Markers MarkerResults
-pub struct Markers {
+pub struct MarkerResults {
     request: WriteTxnMarkersRequest,
     outcomes: Vec<ErrorCode>,
 }
 
-impl Markers {
+impl MarkerResults {
     /// Creates the results with no error for any partition.
     #[must_use]
     pub fn new(request: WriteTxnMarkersRequest) -> Self {
@@ -30,8 +29,7 @@ impl Markers {
 
     /// Creates the results with `error` for every partition.
     #[must_use]
-    // RENAME refused rejected
-    pub fn refused(request: WriteTxnMarkersRequest, error: ErrorCode) -> Self {
+    pub fn rejected(request: WriteTxnMarkersRequest, error: ErrorCode) -> Self {
         let mut refused = Self::new(request);
         refused.outcomes.fill(error);
         refused
@@ -68,10 +66,10 @@ impl Markers {
     }
 }
 
-impl Places for Markers {
-    type Place = ErrorCode;
+impl PartitionResults for MarkerResults {
+    type Entry = ErrorCode;
 
-    fn place(&mut self, slot: Slot) -> Option<&mut ErrorCode> {
+    fn entry_mut(&mut self, slot: Slot) -> Option<&mut ErrorCode> {
         self.outcomes.get_mut(slot.partition)
     }
 

@@ -11,21 +11,21 @@ mod pending;
 
 use std::sync::Arc;
 
-use replica_core::AppendTerms;
+use replica_core::AckCondition;
 use types::{LeaderEpoch, Offset};
 
 pub use fetch_session::{
-    Consumer, FetchSession, NotNext, ParkedFetch, SessionKey, SessionPartition, TopicRef, Unparked,
+    FetchSession, ParkError, ParkedFetch, QuotaIdentity, SessionKey, SessionMismatch,
+    SessionPartition, TopicRef,
 };
-pub use markers::{Markers, PendingMarkers};
+pub use markers::{MarkerResults, PendingMarkers};
 pub use pending::{Pending, PendingDelete, PendingProduce, Slot};
 
 /// An append or record deletion that awaits acknowledgement.
 #[derive(Debug)]
 pub(crate) struct AckWait {
     pub(crate) until: Offset,
-    // RENAME terms condition
-    pub(crate) terms: AppendTerms,
+    pub(crate) condition: AckCondition,
     pub(crate) written_under: LeaderEpoch,
     pub(crate) waiter: Waiter,
 }
@@ -45,12 +45,11 @@ pub enum Waiter {
 
 impl Waiter {
     /// Returns whether the request has already been completed, for example by a timeout.
-    // RENAME is_gone is_completed
-    pub(crate) fn is_gone(&self) -> bool {
+    pub(crate) fn is_completed(&self) -> bool {
         match self {
-            Self::Produce(pending, _) => pending.is_answered(),
-            Self::Delete(pending, _) => pending.is_answered(),
-            Self::Markers(pending, _) => pending.is_answered(),
+            Self::Produce(pending, _) => pending.is_completed(),
+            Self::Delete(pending, _) => pending.is_completed(),
+            Self::Markers(pending, _) => pending.is_completed(),
             Self::Coordinator => false,
         }
     }

@@ -25,19 +25,16 @@ pub struct Slot {
 }
 
 /// A response that has one result per partition.
-// RENAME Places PartitionResults
-pub trait Places {
-    // RENAME Place Entry
-    type Place;
+pub trait PartitionResults {
+    type Entry;
 
-    // RENAME place entry_mut
-    fn place(&mut self, slot: Slot) -> Option<&mut Self::Place>;
+    fn entry_mut(&mut self, slot: Slot) -> Option<&mut Self::Entry>;
 
-    fn has_failed(place: &Self::Place) -> bool;
+    fn has_failed(place: &Self::Entry) -> bool;
 
     /// Merges the handler's provisional result into an earlier failure. Only the partition index is
     /// copied.
-    fn keep_failure(place: &mut Self::Place, noted: &Self::Place);
+    fn keep_failure(place: &mut Self::Entry, noted: &Self::Entry);
 }
 
 pub type PendingProduce = Pending<ProduceResponse>;
@@ -58,18 +55,17 @@ struct State<R> {
     response: Option<R>,
     open: Vec<Slot>,
     /// Whether the handler is still adding partitions.
-    // RENAME filling is_handler_running
-    filling: bool,
+    is_handler_running: bool,
 }
 
-impl<R: Places> Pending<R> {
+impl<R: PartitionResults> Pending<R> {
     /// Creates a request that is still being handled. `response` must have an entry for every
     /// partition.
     pub fn new(to: ReturnAddress, listener: &Arc<str>, response: R) -> Self {
         let state = State {
             response: Some(response),
             open: Vec::new(),
-            filling: true,
+            is_handler_running: true,
         };
         Self {
             to,
@@ -85,8 +81,7 @@ impl<R: Places> Pending<R> {
 
     /// Records the handler's result for a partition. If the partition `waits` and has already
     /// completed with an error, the error is kept.
-    // RENAME note record_result
-    pub fn note(&self, slot: Slot, result: R::Place, waits: bool) {
+    pub fn record_result(&self, slot: Slot, result: R::Entry, waits: bool) {
         let mut state = locked(&self.state);
         let settled = waits && !state.open.contains(&slot);
         state.put(slot, |place| {
@@ -99,17 +94,15 @@ impl<R: Places> Pending<R> {
     }
 
     /// Signals that the handler is done. Returns the response if no partition is waiting.
-    // RENAME filled finish_handling
-    pub fn filled(&self) -> Option<R> {
+    pub fn finish_handling(&self) -> Option<R> {
         let mut state = locked(&self.state);
-        state.filling = false;
+        state.is_handler_running = false;
         state.take_if_done()
     }
 
     /// Completes a partition, using `change` to finalize its result. Returns the response if
     /// nothing else is outstanding.
-    // RENAME settle complete
-    pub fn settle(&self, slot: Slot, change: impl FnOnce(&mut R::Place)) -> Option<R> {
+    pub fn complete(&self, slot: Slot, change: impl FnOnce(&mut R::Entry)) -> Option<R> {
         let mut state = locked(&self.state);
         let open = state.open.iter().position(|other| *other == slot)?;
         state.open.swap_remove(open);
@@ -119,7 +112,7 @@ impl<R: Places> Pending<R> {
 
     /// Times out the request by applying `change` to every waiting partition. Returns the response
     /// unless it was already returned or the handler is still running.
-    pub fn expire(&self, change: impl Fn(&mut R::Place)) -> Option<R> {
+    pub fn expire(&self, change: impl Fn(&mut R::Entry)) -> Option<R> {
         let mut state = locked(&self.state);
         for slot in std::mem::take(&mut state.open) {
             state.put(slot, &change);
@@ -127,8 +120,7 @@ impl<R: Places> Pending<R> {
         state.take_if_done()
     }
 
-    // RENAME is_answered is_completed
-    pub(crate) fn is_answered(&self) -> bool {
+    pub(crate) fn is_completed(&self) -> bool {
         locked(&self.state).response.is_none()
     }
 }
@@ -150,52 +142,52 @@ impl PendingProduce {
     }
 }
 
-impl<R: Places> State<R> {
-    fn put(&mut self, slot: Slot, change: impl FnOnce(&mut R::Place)) {
-        let place = self.response.as_mut().and_then(|it| it.place(slot));
+impl<R: PartitionResults> State<R> {
+    fn put(&mut self, slot: Slot, change: impl FnOnce(&mut R::Entry)) {
+        let place = self.response.as_mut().and_then(|it| it.entry_mut(slot));
         if let Some(place) = place {
             change(place);
         }
     }
 
     fn take_if_done(&mut self) -> Option<R> {
-        if self.filling || !self.open.is_empty() {
+        if self.is_handler_running || !self.open.is_empty() {
             return None;
         }
         self.response.take()
     }
 }
 
-impl Places for ProduceResponse {
-    type Place = PartitionProduceResponse;
+impl PartitionResults for ProduceResponse {
+    type Entry = PartitionProduceResponse;
 
-    fn place(&mut self, slot: Slot) -> Option<&mut Self::Place> {
+    fn entry_mut(&mut self, slot: Slot) -> Option<&mut Self::Entry> {
         let topic = self.responses.get_mut(slot.topic)?;
         topic.partition_responses.get_mut(slot.partition)
     }
 
-    fn has_failed(place: &Self::Place) -> bool {
+    fn has_failed(place: &Self::Entry) -> bool {
         place.error_code != 0
     }
 
-    fn keep_failure(place: &mut Self::Place, noted: &Self::Place) {
+    fn keep_failure(place: &mut Self::Entry, noted: &Self::Entry) {
         place.index = noted.index;
     }
 }
 
-impl Places for DeleteRecordsResponse {
-    type Place = DeleteRecordsPartitionResult;
+impl PartitionResults for DeleteRecordsResponse {
+    type Entry = DeleteRecordsPartitionResult;
 
-    fn place(&mut self, slot: Slot) -> Option<&mut Self::Place> {
+    fn entry_mut(&mut self, slot: Slot) -> Option<&mut Self::Entry> {
         let topic = self.topics.get_mut(slot.topic)?;
         topic.partitions.get_mut(slot.partition)
     }
 
-    fn has_failed(place: &Self::Place) -> bool {
+    fn has_failed(place: &Self::Entry) -> bool {
         place.error_code != 0
     }
 
-    fn keep_failure(place: &mut Self::Place, noted: &Self::Place) {
+    fn keep_failure(place: &mut Self::Entry, noted: &Self::Entry) {
         place.partition_index = noted.partition_index;
     }
 }
@@ -253,9 +245,9 @@ mod tests {
     fn completion_before_handler_finishes_keeps_result() {
         let pending = pending();
         pending.open(SLOT);
-        assert!(pending.settle(SLOT, |_| {}).is_none(), "still filling");
-        pending.note(SLOT, written(), true);
-        assert_eq!(only(pending.filled()), written());
+        assert!(pending.complete(SLOT, |_| {}).is_none(), "still filling");
+        pending.record_result(SLOT, written(), true);
+        assert_eq!(only(pending.finish_handling()), written());
     }
 
     #[test]
@@ -263,9 +255,9 @@ mod tests {
         let pending = pending();
         pending.open(SLOT);
         let failed = ErrorCode::NotLeaderOrFollower.code();
-        pending.settle(SLOT, |place| place.error_code = failed);
-        pending.note(SLOT, written(), true);
-        let answer = only(pending.filled());
+        pending.complete(SLOT, |place| place.error_code = failed);
+        pending.record_result(SLOT, written(), true);
+        let answer = only(pending.finish_handling());
         assert_eq!((answer.index, answer.error_code), (3, failed));
     }
 
@@ -273,9 +265,9 @@ mod tests {
     fn completing_last_partition_returns_response() {
         let pending = pending();
         pending.open(SLOT);
-        pending.note(SLOT, written(), true);
-        assert!(pending.filled().is_none());
-        assert_eq!(only(pending.settle(SLOT, |_| {})), written());
-        assert!(pending.is_answered());
+        pending.record_result(SLOT, written(), true);
+        assert!(pending.finish_handling().is_none());
+        assert_eq!(only(pending.complete(SLOT, |_| {})), written());
+        assert!(pending.is_completed());
     }
 }

@@ -18,15 +18,15 @@ fn open_transactions() -> Simulation {
             timeout_ms: 1000,
             expected: None,
         };
-        let ticket = simulation.ask(|shard, ticket, step| shard.init_producer(ticket, init, step));
-        let granted = simulation.answer(ticket).cloned().expect("a response");
+        let ticket = simulation.send(|shard, ticket, step| shard.init_producer(ticket, init, step));
+        let granted = simulation.response(ticket).cloned().expect("a response");
         let add = AddPartitions {
             id,
             producer: granted.expect("initialized").producer,
             partitions: vec![partition("t", 0)],
             version: simulation.version,
         };
-        simulation.ask(|shard, ticket, step| shard.add_partitions(ticket, add, step));
+        simulation.send(|shard, ticket, step| shard.add_partitions(ticket, add, step));
     }
     simulation
 }
@@ -39,7 +39,7 @@ fn states(simulation: &Simulation) -> Vec<State> {
 #[test]
 fn transactions_that_time_out_together_are_all_aborted() {
     let mut simulation = open_transactions();
-    simulation.pass(Duration::from_secs(10));
+    simulation.advance(Duration::from_secs(10));
     assert_eq!(states(&simulation), [State::CompleteAbort; COUNT]);
 }
 
@@ -48,7 +48,7 @@ fn transactions_whose_markers_are_acknowledged_together_all_complete() {
     let mut simulation = open_transactions();
     simulation.writes_markers = false;
     let limit = simulation.log.batch_records_max.take();
-    simulation.pass(Duration::from_secs(10));
+    simulation.advance(Duration::from_secs(10));
     simulation.log.batch_records_max = limit;
     let written = |marker: &Marker| MarkerResult {
         id: marker.id.clone(),
@@ -64,8 +64,8 @@ fn transactions_whose_markers_are_acknowledged_together_all_complete() {
 fn transactional_ids_that_expire_together_are_all_removed() {
     let mut simulation = open_transactions();
     let limit = simulation.log.batch_records_max.take();
-    simulation.pass(Duration::from_secs(10));
+    simulation.advance(Duration::from_secs(10));
     simulation.log.batch_records_max = limit;
-    simulation.pass(simulation.settings.expiration);
+    simulation.advance(simulation.settings.expiration);
     assert_eq!(states(&simulation), []);
 }

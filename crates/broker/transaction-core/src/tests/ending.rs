@@ -24,11 +24,11 @@ fn transaction_completes_once_all_markers_are_written() {
         partitions: vec![partition("t", index)],
         ..marker.clone()
     };
-    simulation.write(&only(0), MarkerOutcome::Written);
-    assert_eq!(simulation.known().state, State::PrepareCommit);
-    simulation.write(&only(1), MarkerOutcome::Written);
-    assert_eq!(simulation.known().state, State::CompleteCommit);
-    assert!(simulation.known().partitions.is_empty());
+    simulation.report_marker(&only(0), MarkerOutcome::Written);
+    assert_eq!(simulation.transaction().state, State::PrepareCommit);
+    simulation.report_marker(&only(1), MarkerOutcome::Written);
+    assert_eq!(simulation.transaction().state, State::CompleteCommit);
+    assert!(simulation.transaction().partitions.is_empty());
     assert_eq!(simulation.add(first, 0), Err(ProducerFenced));
     assert_eq!(simulation.add(second, 0), Ok(()));
 }
@@ -38,38 +38,37 @@ fn transaction_completes_once_all_markers_are_written() {
 #[test]
 fn end_txn_without_open_transaction_matches_kafka() {
     #[derive(Clone, Copy, PartialEq, Debug)]
-    // RENAME Before PreviousState
-    enum Before {
+    enum PreviousState {
         Empty,
         Aborted,
         Committed,
     }
     let raised = |epoch| Ok(producer(1000, epoch));
     for (before, commits, repeats, expected) in [
-        (Before::Empty, false, true, Err(ProducerFenced)),
-        (Before::Empty, false, false, raised(2)),
-        (Before::Empty, true, true, Err(ProducerFenced)),
-        (Before::Empty, true, false, Err(InvalidState)),
-        (Before::Aborted, false, true, raised(1)),
-        (Before::Aborted, false, false, raised(2)),
-        (Before::Aborted, true, true, Err(InvalidState)),
-        (Before::Aborted, true, false, Err(InvalidState)),
-        (Before::Committed, false, true, Err(InvalidState)),
-        (Before::Committed, false, false, raised(2)),
-        (Before::Committed, true, true, raised(1)),
-        (Before::Committed, true, false, Err(InvalidState)),
+        (PreviousState::Empty, false, true, Err(ProducerFenced)),
+        (PreviousState::Empty, false, false, raised(2)),
+        (PreviousState::Empty, true, true, Err(ProducerFenced)),
+        (PreviousState::Empty, true, false, Err(InvalidState)),
+        (PreviousState::Aborted, false, true, raised(1)),
+        (PreviousState::Aborted, false, false, raised(2)),
+        (PreviousState::Aborted, true, true, Err(InvalidState)),
+        (PreviousState::Aborted, true, false, Err(InvalidState)),
+        (PreviousState::Committed, false, true, Err(InvalidState)),
+        (PreviousState::Committed, false, false, raised(2)),
+        (PreviousState::Committed, true, true, raised(1)),
+        (PreviousState::Committed, true, false, Err(InvalidState)),
     ] {
         let mut simulation = Simulation::new();
         let first = simulation.init(None).expect("begins");
-        if before == Before::Empty {
+        if before == PreviousState::Empty {
             simulation.init(None).expect("begins");
         } else {
             simulation.add(first, 0).expect("added");
             simulation
-                .end(first, before == Before::Committed)
+                .end(first, before == PreviousState::Committed)
                 .expect("ends");
         }
-        assert_eq!(simulation.known().producer, producer(1000, 1));
+        assert_eq!(simulation.transaction().producer, producer(1000, 1));
         let asked = producer(1000, if repeats { 0 } else { 1 });
         let case = format!("{before:?}, commits: {commits}, repeats: {repeats}");
         assert_eq!(simulation.end(asked, commits), expected, "{case}");
@@ -105,18 +104,21 @@ fn requests_wait_briefly_for_previous_transaction_to_complete() {
     let first = simulation.init(None).expect("begins");
     simulation.add(first, 0).expect("added");
     let second = simulation.end(first, true).expect("ends");
-    let waits = simulation.ask_add(second, &[partition("t", 3)]);
-    assert_eq!(simulation.answer(waits), None);
+    let waits = simulation.send_add(second, &[partition("t", 3)]);
+    assert_eq!(simulation.response(waits), None);
     assert_eq!(simulation.end(second, true), Err(ConcurrentTransactions));
     let marker = simulation.markers.pop().expect("sent");
-    simulation.write(&marker, MarkerOutcome::Written);
-    assert!(simulation.answer(waits).expect("answered").is_ok());
-    assert_eq!(simulation.known().state, State::Ongoing);
+    simulation.report_marker(&marker, MarkerOutcome::Written);
+    assert!(simulation.response(waits).expect("answered").is_ok());
+    assert_eq!(simulation.transaction().state, State::Ongoing);
     simulation.end(second, false).expect("ends");
-    let waits = simulation.ask_init(None);
-    assert_eq!(simulation.answer(waits), None);
-    simulation.pass(std::time::Duration::from_millis(50));
-    assert_eq!(simulation.answer(waits), Some(&Err(ConcurrentTransactions)));
+    let waits = simulation.send_init(None);
+    assert_eq!(simulation.response(waits), None);
+    simulation.advance(std::time::Duration::from_millis(50));
+    assert_eq!(
+        simulation.response(waits),
+        Some(&Err(ConcurrentTransactions))
+    );
 }
 
 /// Several partition leaders add to the next transaction while the previous one is completing.
@@ -127,19 +129,19 @@ fn parked_partitions_are_all_added_to_next_transaction() {
     let first = simulation.init(None).expect("begins");
     simulation.add(first, 0).expect("added");
     let second = simulation.end(first, true).expect("ends");
-    let waiting = [1, 2, 3].map(|index| simulation.ask_add(second, &[partition("t", index)]));
-    let of_another = simulation.ask_add(producer(1000, 7), &[partition("t", 4)]);
+    let waiting = [1, 2, 3].map(|index| simulation.send_add(second, &[partition("t", index)]));
+    let of_another = simulation.send_add(producer(1000, 7), &[partition("t", 4)]);
     let marker = simulation.markers.pop().expect("sent");
-    simulation.write(&marker, MarkerOutcome::Written);
+    simulation.report_marker(&marker, MarkerOutcome::Written);
     for ticket in waiting {
-        assert!(simulation.answer(ticket).expect("answered").is_ok());
+        assert!(simulation.response(ticket).expect("answered").is_ok());
     }
     assert_eq!(
-        simulation.answer(of_another),
+        simulation.response(of_another),
         Some(&Err(ConcurrentTransactions))
     );
     let added = [1, 2, 3].map(|index| partition("t", index));
-    assert!(simulation.known().partitions.iter().eq(&added));
+    assert!(simulation.transaction().partitions.iter().eq(&added));
 }
 
 #[test]
@@ -149,12 +151,12 @@ fn only_first_of_two_parked_init_requests_succeeds() {
     let first = simulation.init(None).expect("begins");
     simulation.add(first, 0).expect("added");
     simulation.end(first, true).expect("ends");
-    let waiting = [simulation.ask_init(None), simulation.ask_init(None)];
+    let waiting = [simulation.send_init(None), simulation.send_init(None)];
     let marker = simulation.markers.pop().expect("sent");
-    simulation.write(&marker, MarkerOutcome::Written);
-    assert!(simulation.answer(waiting[0]).expect("answered").is_ok());
+    simulation.report_marker(&marker, MarkerOutcome::Written);
+    assert!(simulation.response(waiting[0]).expect("answered").is_ok());
     assert_eq!(
-        simulation.answer(waiting[1]),
+        simulation.response(waiting[1]),
         Some(&Err(ConcurrentTransactions))
     );
 }

@@ -22,7 +22,7 @@ fn new_coordinator_completes_prepared_transaction() {
             (marker.producer, marker.is_commit),
             (producer(1000, 1), commits)
         );
-        assert!(simulation.known().state.has_ended());
+        assert!(simulation.transaction().state.has_ended());
         assert_eq!(
             simulation.end(first, commits),
             Ok(producer(1000, 1)),
@@ -36,13 +36,13 @@ fn unreplicated_end_txn_is_lost_on_failover() {
     let mut simulation = Simulation::new();
     let first = simulation.init(None).expect("begins");
     simulation.add(first, 0).expect("added");
-    simulation.commits_at_once = false;
-    let end = simulation.ask_end(first, true);
-    assert_eq!(simulation.answer(end), None);
+    simulation.auto_commit = false;
+    let end = simulation.send_end(first, true);
+    assert_eq!(simulation.response(end), None);
     assert!(simulation.markers.is_empty());
     simulation.fail_over();
-    assert_eq!(simulation.answer(end), Some(&Err(NotCoordinator)));
-    assert_eq!(simulation.known().state, State::Ongoing);
+    assert_eq!(simulation.response(end), Some(&Err(NotCoordinator)));
+    assert_eq!(simulation.transaction().state, State::Ongoing);
     assert!(simulation.markers.is_empty());
 }
 
@@ -56,15 +56,22 @@ fn failed_marker_is_retried_with_backoff() {
     for pause in [20, 40, 80] {
         let marker = simulation.markers.pop().expect("sent");
         assert_eq!(marker.partitions, [partition("t", 0)]);
-        simulation.write(&marker, MarkerOutcome::Repeat);
-        assert_eq!(simulation.coordinator.shard().late_endings().partitions, 1);
-        simulation.pass(Duration::from_millis(pause - 1));
+        simulation.report_marker(&marker, MarkerOutcome::Retry);
+        assert_eq!(
+            simulation
+                .coordinator
+                .shard()
+                .completion_backlog()
+                .partitions,
+            1
+        );
+        simulation.advance(Duration::from_millis(pause - 1));
         assert!(simulation.markers.is_empty());
-        simulation.pass(Duration::from_millis(1));
+        simulation.advance(Duration::from_millis(1));
     }
     let marker = simulation.markers.pop().expect("sent");
-    simulation.write(&marker, MarkerOutcome::Written);
-    assert_eq!(simulation.known().state, State::CompleteCommit);
+    simulation.report_marker(&marker, MarkerOutcome::Written);
+    assert_eq!(simulation.transaction().state, State::CompleteCommit);
 }
 
 #[test]
@@ -74,24 +81,24 @@ fn failed_completion_record_is_retried() {
     let first = simulation.init(None).expect("begins");
     simulation.add(first, 0).expect("added");
     let second = simulation.end(first, true).expect("ends");
-    simulation.log.refuses = Some(coordinator_core::NotCommitted::NotAvailable);
+    simulation.log.append_error = Some(coordinator_core::WriteFailure::NotAvailable);
     let marker = simulation.markers.pop().expect("sent");
-    simulation.write(&marker, MarkerOutcome::Written);
-    assert_eq!(simulation.known().state, State::PrepareCommit);
+    simulation.report_marker(&marker, MarkerOutcome::Written);
+    assert_eq!(simulation.transaction().state, State::PrepareCommit);
     assert_eq!(simulation.end(second, true), Err(ConcurrentTransactions));
-    simulation.log.refuses = None;
-    simulation.pass(Duration::from_secs(1));
-    assert_eq!(simulation.known().state, State::CompleteCommit);
+    simulation.log.append_error = None;
+    simulation.advance(Duration::from_secs(1));
+    assert_eq!(simulation.transaction().state, State::CompleteCommit);
 }
 
 #[test]
 fn failed_append_leaves_state_unchanged() {
     let mut simulation = Simulation::new();
     let first = simulation.init(None).expect("begins");
-    simulation.log.refuses = Some(coordinator_core::NotCommitted::NotAvailable);
+    simulation.log.append_error = Some(coordinator_core::WriteFailure::NotAvailable);
     assert_eq!(simulation.add(first, 0), Err(NotAvailable));
     assert_eq!(simulation.init(None), Err(NotAvailable));
-    simulation.log.refuses = None;
-    assert_eq!(simulation.known().producer, first);
-    assert_eq!(simulation.known().state, State::Empty);
+    simulation.log.append_error = None;
+    assert_eq!(simulation.transaction().producer, first);
+    assert_eq!(simulation.transaction().state, State::Empty);
 }

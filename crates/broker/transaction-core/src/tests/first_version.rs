@@ -8,7 +8,7 @@ use crate::*;
 
 #[test]
 fn epoch_is_unchanged_and_retried_end_txn_succeeds() {
-    let mut simulation = Simulation::at(TransactionVersion::FIRST);
+    let mut simulation = Simulation::with_version(TransactionVersion::FIRST);
     let first = simulation.init(None).expect("begins");
     assert_eq!(simulation.end(first, false), Err(InvalidState));
     for commits in [true, false] {
@@ -39,26 +39,26 @@ fn fenced_producer_is_not_mistaken_for_retry_after_legacy_commit() {
     simulation.version = TransactionVersion::FIRST;
     simulation.add(current, 0).expect("added");
     simulation.end(current, true).expect("commits");
-    assert_eq!(simulation.known().producer, current);
-    simulation.version = TransactionVersion::RISING_EPOCH;
+    assert_eq!(simulation.transaction().producer, current);
+    simulation.version = TransactionVersion::EPOCH_BUMP;
     assert_eq!(simulation.end(fenced, true), Err(ProducerFenced));
 }
 
 #[test]
 fn parked_request_does_not_reopen_committing_transaction() {
-    let mut simulation = Simulation::at(TransactionVersion::FIRST);
+    let mut simulation = Simulation::with_version(TransactionVersion::FIRST);
     let producer = simulation.init(None).expect("initialized");
     simulation.add(producer, 0).expect("added");
     simulation.writes_markers = false;
     simulation.end(producer, true).expect("committed");
-    simulation.ask_add(producer, &[partition("t", 1)]);
+    simulation.send_add(producer, &[partition("t", 1)]);
     // The next transaction begins and ends before the completion of the first is replicated.
-    simulation.commits_at_once = false;
+    simulation.auto_commit = false;
     let marker = simulation.markers.pop().expect("sent");
-    simulation.write(&marker, MarkerOutcome::Written);
-    simulation.ask_add(producer, &[partition("t", 2)]);
-    simulation.ask_end(producer, true);
-    simulation.commits_at_once = true;
+    simulation.report_marker(&marker, MarkerOutcome::Written);
+    simulation.send_add(producer, &[partition("t", 2)]);
+    simulation.send_end(producer, true);
+    simulation.auto_commit = true;
     simulation.settle();
-    assert_eq!(simulation.known().state, State::PrepareCommit);
+    assert_eq!(simulation.transaction().state, State::PrepareCommit);
 }

@@ -11,7 +11,7 @@ fn write_after_ongoing(change: impl FnOnce(&mut Option<Transaction>)) {
     simulation.init(None).expect("initialized");
     let producer = simulation.init(None).expect("initialized");
     simulation.add(producer, 0).expect("added");
-    let mut value = Some(simulation.known().clone());
+    let mut value = Some(simulation.transaction().clone());
     change(&mut value);
     let record = TransactionRecord {
         id: ID.into(),

@@ -9,7 +9,7 @@ fn each_init_bumps_epoch_and_fences_previous_producer() {
     let mut simulation = Simulation::new();
     assert_eq!(simulation.init(None), Ok(producer(1000, 0)));
     assert_eq!(simulation.init(None), Ok(producer(1000, 1)));
-    assert_eq!(simulation.known().state, State::Empty);
+    assert_eq!(simulation.transaction().state, State::Empty);
     assert_eq!(simulation.add(producer(1000, 0), 0), Err(ProducerFenced));
     assert_eq!(simulation.add(producer(1000, 1), 0), Ok(()));
 }
@@ -32,12 +32,12 @@ fn producer_can_reinitialize_until_it_is_fenced() {
 
 #[test]
 fn init_aborts_open_transaction_and_requires_retry() {
-    for version in [TransactionVersion::FIRST, TransactionVersion::RISING_EPOCH] {
-        let mut simulation = Simulation::at(version);
+    for version in [TransactionVersion::FIRST, TransactionVersion::EPOCH_BUMP] {
+        let mut simulation = Simulation::with_version(version);
         let old = simulation.init(None).expect("begins");
         simulation.add(old, 0).expect("added");
         assert_eq!(simulation.init(None), Err(ConcurrentTransactions));
-        assert_eq!(simulation.known().state, State::CompleteAbort);
+        assert_eq!(simulation.transaction().state, State::CompleteAbort);
         let marker = simulation.markers.first().expect("sent");
         assert_eq!(
             (marker.producer, marker.is_commit),
@@ -86,7 +86,7 @@ fn invalid_transaction_timeout_is_rejected() {
         let mut answers =
             simulation
                 .coordinator
-                .act(simulation.now, &mut simulation.log, |shard, step| {
+                .execute(simulation.now, &mut simulation.log, |shard, step| {
                     shard.init_producer(coordinator_core::Ticket(1), request, step);
                 });
         assert_eq!(
@@ -99,16 +99,16 @@ fn invalid_transaction_timeout_is_rejected() {
 
 #[test]
 fn fenced_producer_cannot_abort_successors_transaction() {
-    for version in [TransactionVersion::FIRST, TransactionVersion::RISING_EPOCH] {
-        let mut simulation = Simulation::at(version);
+    for version in [TransactionVersion::FIRST, TransactionVersion::EPOCH_BUMP] {
+        let mut simulation = Simulation::with_version(version);
         let fenced = simulation.init(None).expect("initialized");
         let successor = simulation.init(None).expect("initialized");
         simulation.add(successor, 0).expect("added");
         assert_eq!(simulation.init(Some(fenced)), Err(ProducerFenced));
-        assert_eq!(simulation.known().state, State::Ongoing);
+        assert_eq!(simulation.transaction().state, State::Ongoing);
         // The current producer may still abort its own transaction this way.
         let own = simulation.init(Some(successor));
         assert_eq!(own, Err(ConcurrentTransactions));
-        assert_eq!(simulation.known().state, State::CompleteAbort);
+        assert_eq!(simulation.transaction().state, State::CompleteAbort);
     }
 }

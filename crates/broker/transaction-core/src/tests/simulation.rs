@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use coordinator_core::{Answers, Coordinator, Log, NotCommitted, Shard, Step, Ticket, Written};
+use coordinator_core::{
+    AppendedBatch, Coordinator, Log, Responses, Shard, Step, Ticket, WriteFailure,
+};
 use types::{
     Instant, Now, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName,
     TopicPartition,
@@ -14,15 +16,13 @@ use crate::*;
 pub(super) const ID: &str = "payments";
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-// RENAME Answer TransactionResult
-pub(super) type Answer = Result<Granted, TransactionError>;
+pub(super) type TransactionResult = Result<TransactionSuccess, TransactionError>;
 
 /// Hands out consecutive producer IDs.
 #[derive(Debug)]
-// RENAME Counted SequentialIds
-struct Counted(i64);
+struct SequentialIds(i64);
 
-impl ProducerIds for Counted {
+impl ProducerIds for SequentialIds {
     fn next(&mut self) -> Option<ProducerId> {
         self.0 += 1;
         Some(ProducerId(self.0 - 1))
@@ -32,25 +32,24 @@ impl ProducerIds for Counted {
 #[derive(Default)]
 pub(super) struct MemoryLog {
     pub(super) records: Vec<TransactionRecord>,
-    // RENAME refuses append_error
-    pub(super) refuses: Option<NotCommitted>,
+    pub(super) append_error: Option<WriteFailure>,
     /// Stands in for `max.message.bytes`.
     pub(super) batch_records_max: Option<usize>,
 }
 
 impl Log<Transactions> for MemoryLog {
-    fn append(&mut self, records: &[TransactionRecord]) -> Result<Written, NotCommitted> {
-        if let Some(why) = self.refuses {
+    fn append(&mut self, records: &[TransactionRecord]) -> Result<AppendedBatch, WriteFailure> {
+        if let Some(why) = self.append_error {
             return Err(why);
         }
         if self
             .batch_records_max
             .is_some_and(|max| records.len() > max)
         {
-            return Err(NotCommitted::Refused);
+            return Err(WriteFailure::Rejected);
         }
         self.records.extend_from_slice(records);
-        Ok(Written {
+        Ok(AppendedBatch {
             end: offset(self.records.len()),
             is_committed: false,
         })
@@ -81,22 +80,19 @@ pub(super) struct Simulation {
     pub(super) settings: TransactionSettings,
     pub(super) log: MemoryLog,
     pub(super) now: Now,
-    // RENAME commits_at_once auto_commit
-    pub(super) commits_at_once: bool,
+    pub(super) auto_commit: bool,
     /// Whether leaders write markers immediately.
     pub(super) writes_markers: bool,
     /// All markers sent so far.
     pub(super) markers: Vec<Marker>,
-    // RENAME answers responses
-    answers: BTreeMap<Ticket, Answer>,
+    responses: BTreeMap<Ticket, TransactionResult>,
     last_ticket: u64,
     committed: usize,
     next_id: i64,
 }
 
 impl Simulation {
-    // RENAME at with_version
-    pub(super) fn at(version: TransactionVersion) -> Self {
+    pub(super) fn with_version(version: TransactionVersion) -> Self {
         let settings = TransactionSettings::default();
         let mut simulation = Self {
             coordinator: Coordinator::new(shard(&settings, version, 1000), COMMIT_TIMEOUT),
@@ -107,66 +103,65 @@ impl Simulation {
                 instant: Instant(1_000_000_000),
                 wall: Timestamp(1_700_000_000_000),
             },
-            commits_at_once: true,
+            auto_commit: true,
             writes_markers: true,
             markers: Vec::new(),
-            answers: BTreeMap::new(),
+            responses: BTreeMap::new(),
             last_ticket: 0,
             committed: 0,
             next_id: 1000,
         };
-        simulation.run(Shard::loaded);
+        simulation.run(Shard::on_loaded);
         simulation
     }
 
     pub(super) fn new() -> Self {
-        Self::at(TransactionVersion::RISING_EPOCH)
+        Self::with_version(TransactionVersion::EPOCH_BUMP)
     }
 
-    // RENAME known transaction
-    pub(super) fn known(&self) -> &Transaction {
+    pub(super) fn transaction(&self) -> &Transaction {
         self.coordinator.shard().get(ID).expect("known")
     }
 
     pub(super) fn run(&mut self, act: impl FnOnce(&mut Transactions, &mut Step<'_, Transactions>)) {
-        let answers = self.coordinator.act(self.now, &mut self.log, act);
-        self.take(answers);
+        let answers = self.coordinator.execute(self.now, &mut self.log, act);
+        self.collect_responses(answers);
         self.settle();
     }
 
-    // RENAME take collect_responses
-    fn take(&mut self, answers: Answers<Transactions>) {
+    fn collect_responses(&mut self, answers: Responses<Transactions>) {
         for (ticket, answer) in answers {
-            let before = self.answers.insert(ticket, answer);
+            let before = self.responses.insert(ticket, answer);
             assert_eq!(before, None, "{ticket:?} got two responses");
         }
     }
 
     /// Commits records and writes markers, as far as `auto_commit` and `writes_markers` allow.
     pub(super) fn settle(&mut self) {
-        while self.commits_at_once && self.committed < self.log.records.len() {
+        while self.auto_commit && self.committed < self.log.records.len() {
             self.committed = self.log.records.len();
             let end = offset(self.committed);
-            let answers = self.coordinator.committed(self.now, end, &mut self.log);
-            self.take(answers);
+            let answers = self
+                .coordinator
+                .on_high_watermark(self.now, end, &mut self.log);
+            self.collect_responses(answers);
         }
         if self.coordinator.shard().has_markers() {
             let mut sent = Vec::new();
             let take = |shard: &mut Transactions, _: &mut Step<'_, _>| sent = shard.take_markers();
-            let answers = self.coordinator.act(self.now, &mut self.log, take);
-            self.take(answers);
+            let answers = self.coordinator.execute(self.now, &mut self.log, take);
+            self.collect_responses(answers);
             self.markers.extend(sent.iter().cloned());
             if self.writes_markers {
                 for marker in &sent {
-                    self.write(marker, MarkerOutcome::Written);
+                    self.report_marker(marker, MarkerOutcome::Written);
                 }
             }
         }
     }
 
     /// Reports the same outcome for every partition of a marker.
-    // RENAME write report_marker
-    pub(super) fn write(&mut self, marker: &Marker, outcome: MarkerOutcome) {
+    pub(super) fn report_marker(&mut self, marker: &Marker, outcome: MarkerOutcome) {
         let outcomes = marker.partitions.iter().map(|it| (it.clone(), outcome));
         let result = MarkerResult {
             id: marker.id.clone(),
@@ -191,21 +186,19 @@ impl Simulation {
         }
         let next = Coordinator::new(shard, COMMIT_TIMEOUT);
         let answers = std::mem::replace(&mut self.coordinator, next).resign(self.now);
-        self.take(answers);
-        self.run(Shard::loaded);
+        self.collect_responses(answers);
+        self.run(Shard::on_loaded);
     }
 
-    // RENAME pass advance
-    pub(super) fn pass(&mut self, time: Duration) {
+    pub(super) fn advance(&mut self, time: Duration) {
         self.now.instant = self.now.instant + time;
         self.now.wall.0 += i64::try_from(time.as_millis()).expect("short");
         let answers = self.coordinator.tick(self.now, &mut self.log);
-        self.take(answers);
+        self.collect_responses(answers);
         self.settle();
     }
 
-    // RENAME ask send
-    pub(super) fn ask(
+    pub(super) fn send(
         &mut self,
         act: impl FnOnce(&mut Transactions, Ticket, &mut Step<'_, Transactions>),
     ) -> Ticket {
@@ -215,51 +208,47 @@ impl Simulation {
         ticket
     }
 
-    // RENAME answer response
-    pub(super) fn answer(&self, ticket: Ticket) -> Option<&Answer> {
-        self.answers.get(&ticket)
+    pub(super) fn response(&self, ticket: Ticket) -> Option<&TransactionResult> {
+        self.responses.get(&ticket)
     }
 
-    // RENAME answered take_response
-    fn answered(&mut self, ticket: Ticket) -> Answer {
-        self.answers.remove(&ticket).expect("immediate response")
+    fn take_response(&mut self, ticket: Ticket) -> TransactionResult {
+        self.responses.remove(&ticket).expect("immediate response")
     }
 
-    // RENAME ask_init send_init
-    pub(super) fn ask_init(&mut self, expected: Option<Producer>) -> Ticket {
+    pub(super) fn send_init(&mut self, expected: Option<Producer>) -> Ticket {
         let request = InitProducer {
             id: ID.into(),
             timeout_ms: 60_000,
             expected,
         };
-        self.ask(|shard, ticket, step| shard.init_producer(ticket, request, step))
+        self.send(|shard, ticket, step| shard.init_producer(ticket, request, step))
     }
 
     pub(super) fn init(
         &mut self,
         expected: Option<Producer>,
     ) -> Result<Producer, TransactionError> {
-        let ticket = self.ask_init(expected);
-        self.answered(ticket).map(|granted| granted.producer)
+        let ticket = self.send_init(expected);
+        self.take_response(ticket).map(|granted| granted.producer)
     }
 
-    // RENAME ask_add send_add
-    pub(super) fn ask_add(&mut self, producer: Producer, partitions: &[TopicPartition]) -> Ticket {
+    pub(super) fn send_add(&mut self, producer: Producer, partitions: &[TopicPartition]) -> Ticket {
         let request = AddPartitions {
             id: ID.into(),
             producer,
             partitions: partitions.to_vec(),
             version: self.version,
         };
-        self.ask(|shard, ticket, step| shard.add_partitions(ticket, request, step))
+        self.send(|shard, ticket, step| shard.add_partitions(ticket, request, step))
     }
 
     pub(super) fn add(&mut self, producer: Producer, index: i32) -> Result<(), TransactionError> {
-        let ticket = self.ask_add(producer, &[partition("t", index)]);
-        self.answered(ticket).map(|_| ())
+        let ticket = self.send_add(producer, &[partition("t", index)]);
+        self.take_response(ticket).map(|_| ())
     }
 
-    pub(super) fn verify(&mut self, producer: Producer, indexes: &[i32]) -> Answer {
+    pub(super) fn verify(&mut self, producer: Producer, indexes: &[i32]) -> TransactionResult {
         let partitions = indexes.iter().map(|index| partition("t", *index));
         let request = VerifyPartitions {
             id: ID.into(),
@@ -267,19 +256,18 @@ impl Simulation {
             partitions: partitions.collect(),
         };
         let ticket =
-            self.ask(|shard, ticket, step| shard.verify_partitions(ticket, &request, step));
-        self.answered(ticket)
+            self.send(|shard, ticket, step| shard.verify_partitions(ticket, &request, step));
+        self.take_response(ticket)
     }
 
-    // RENAME ask_end send_end
-    pub(super) fn ask_end(&mut self, producer: Producer, is_commit: bool) -> Ticket {
+    pub(super) fn send_end(&mut self, producer: Producer, is_commit: bool) -> Ticket {
         let request = EndTransaction {
             id: ID.into(),
             producer,
             is_commit,
             version: self.version,
         };
-        self.ask(|shard, ticket, step| shard.end(ticket, &request, step))
+        self.send(|shard, ticket, step| shard.end(ticket, &request, step))
     }
 
     pub(super) fn end(
@@ -287,8 +275,8 @@ impl Simulation {
         producer: Producer,
         is_commit: bool,
     ) -> Result<Producer, TransactionError> {
-        let ticket = self.ask_end(producer, is_commit);
-        self.answered(ticket).map(|granted| granted.producer)
+        let ticket = self.send_end(producer, is_commit);
+        self.take_response(ticket).map(|granted| granted.producer)
     }
 }
 
@@ -297,7 +285,7 @@ fn shard(
     version: TransactionVersion,
     first_id: i64,
 ) -> Transactions {
-    let mut shard = Transactions::new(settings.clone(), Box::new(Counted(first_id)));
+    let mut shard = Transactions::new(settings.clone(), Box::new(SequentialIds(first_id)));
     shard.set_version(version);
     shard
 }

@@ -8,15 +8,15 @@ use crate::*;
 
 #[test]
 fn timed_out_transaction_is_aborted_and_producer_fenced() {
-    for version in [TransactionVersion::FIRST, TransactionVersion::RISING_EPOCH] {
-        let mut simulation = Simulation::at(version);
+    for version in [TransactionVersion::FIRST, TransactionVersion::EPOCH_BUMP] {
+        let mut simulation = Simulation::with_version(version);
         let first = simulation.init(None).expect("begins");
         simulation.add(first, 0).expect("added");
-        simulation.pass(Duration::from_secs(59));
-        assert_eq!(simulation.known().state, State::Ongoing);
-        simulation.pass(Duration::from_secs(10));
-        assert_eq!(simulation.known().state, State::CompleteAbort);
-        assert_eq!(simulation.known().producer, producer(1000, 1));
+        simulation.advance(Duration::from_secs(59));
+        assert_eq!(simulation.transaction().state, State::Ongoing);
+        simulation.advance(Duration::from_secs(10));
+        assert_eq!(simulation.transaction().state, State::CompleteAbort);
+        assert_eq!(simulation.transaction().producer, producer(1000, 1));
         assert_eq!(simulation.add(first, 0), Err(ProducerFenced));
     }
 }
@@ -26,12 +26,12 @@ fn timeout_abort_is_retried_after_failed_append() {
     let mut simulation = Simulation::new();
     let first = simulation.init(None).expect("begins");
     simulation.add(first, 0).expect("added");
-    simulation.log.refuses = Some(coordinator_core::NotCommitted::NotAvailable);
-    simulation.pass(Duration::from_secs(70));
-    assert_eq!(simulation.known().state, State::Ongoing);
-    simulation.log.refuses = None;
-    simulation.pass(Duration::from_secs(10));
-    assert_eq!(simulation.known().producer, producer(1000, 1));
+    simulation.log.append_error = Some(coordinator_core::WriteFailure::NotAvailable);
+    simulation.advance(Duration::from_secs(70));
+    assert_eq!(simulation.transaction().state, State::Ongoing);
+    simulation.log.append_error = None;
+    simulation.advance(Duration::from_secs(10));
+    assert_eq!(simulation.transaction().producer, producer(1000, 1));
 }
 
 #[test]
@@ -40,9 +40,9 @@ fn unused_transactional_id_expires() {
     simulation.settings.expiration = Duration::from_hours(5);
     simulation.fail_over();
     let first = simulation.init(None).expect("begins");
-    simulation.pass(Duration::from_hours(4));
-    assert_eq!(simulation.known().producer, first);
-    simulation.pass(Duration::from_hours(1));
+    simulation.advance(Duration::from_hours(4));
+    assert_eq!(simulation.transaction().producer, first);
+    simulation.advance(Duration::from_hours(1));
     assert!(
         simulation
             .coordinator

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use metadata::records::UnregisterControllerRecord;
-use metadata::{ControllerRegistration, Endpoint, FeatureRange, Level, METADATA_VERSION};
+use metadata::{ControllerRegistration, Endpoint, FeatureRange, METADATA_VERSION, MetadataVersion};
 use types::{BrokerId, IncarnationId};
 
 use crate::decision::Decision;
@@ -41,7 +41,7 @@ pub fn decide_register_controller(
     };
     let known = cluster.image.controllers().get(&id);
     if known.is_some_and(|known| **known == registration) {
-        return Decision::nothing(());
+        return Decision::no_change(());
     }
     Decision::atomic(vec![registration.to_record().into()], ())
 }
@@ -55,8 +55,8 @@ pub enum UnregisterControllerError {
     #[error("Controller ID {0} is not currently registered")]
     Unknown(BrokerId),
     /// The current `metadata.version` does not support the unregistration record.
-    #[error("{METADATA_VERSION} is {0}, and controllers can be unregistered from {needed} on. Run `kafka-features.sh --bootstrap-server HOST:PORT upgrade --feature {METADATA_VERSION}={needed}` when all nodes support it", needed = Level::CONTROLLER_REMOVAL)]
-    MetadataVersion(Level),
+    #[error("{METADATA_VERSION} is {0}, and controllers can be unregistered from {needed} on. Run `kafka-features.sh --bootstrap-server HOST:PORT upgrade --feature {METADATA_VERSION}={needed}` when all nodes support it", needed = MetadataVersion::CONTROLLER_REMOVAL)]
+    MetadataVersion(MetadataVersion),
 }
 
 /// Unregisters a standby controller. If it is still running, it registers again when the active
@@ -69,8 +69,8 @@ pub fn decide_unregister_controller(
     if controller == active {
         return Err(UnregisterControllerError::Active(controller));
     }
-    let level = Level(cluster.image.feature_level(METADATA_VERSION));
-    if level < Level::CONTROLLER_REMOVAL {
+    let level = MetadataVersion(cluster.image.feature_level(METADATA_VERSION));
+    if level < MetadataVersion::CONTROLLER_REMOVAL {
         return Err(UnregisterControllerError::MetadataVersion(level));
     }
     if !cluster.image.controllers().contains_key(&controller) {

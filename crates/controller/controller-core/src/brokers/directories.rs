@@ -43,7 +43,7 @@ pub fn decide_assign_replicas_to_directories(
     let mut answers = Vec::with_capacity(assignments.len());
     let mut found = BTreeMap::new();
     for assignment in assignments {
-        let answer = check(cluster, broker, assignment);
+        let answer = check_replica(cluster, broker, assignment);
         if answer.is_ok() {
             found.insert(
                 (assignment.topic, assignment.partition),
@@ -68,22 +68,21 @@ pub fn decide_assign_replicas_to_directories(
             !before.is_reserved() && !registration.has_online_directory(before)
         });
         if !registration.has_online_directory(directory) {
-            leave(&mut change, broker);
+            withdraw_replica(&mut change, broker);
             // `LOST_DIRECTORY` only withdraws the replica temporarily; its log is intact.
             if directory != metadata::LOST_DIRECTORY {
-                lose(&mut change, broker);
+                mark_data_lost(&mut change, broker);
             }
         } else if is_gone && before != Some(directory) {
             // The replica's old directory is gone, so this log was recreated from scratch.
-            lose(&mut change, broker);
+            mark_data_lost(&mut change, broker);
         }
         records.extend(change.build().map(Record::from));
     }
-    Ok(Decision::in_parts(records, answers))
+    Ok(Decision::splittable(records, answers))
 }
 
-// RENAME check check_replica
-fn check(
+fn check_replica(
     cluster: Cluster<'_>,
     broker: BrokerId,
     assignment: &DirectoryAssignment,
@@ -103,15 +102,13 @@ fn check(
     }
 }
 
-// RENAME leave withdraw_replica
-fn leave(change: &mut PartitionChange<'_>, broker: BrokerId) {
+fn withdraw_replica(change: &mut PartitionChange<'_>, broker: BrokerId) {
     change.in_sync.retain(|&member| member != broker);
-    change.not_leading.push(broker);
+    change.excluded_leaders.push(broker);
 }
 
 /// Removes a replica that may have lost acknowledged records from the ISR and the ELR.
-// RENAME lose mark_data_lost
-fn lose(change: &mut PartitionChange<'_>, broker: BrokerId) {
+fn mark_data_lost(change: &mut PartitionChange<'_>, broker: BrokerId) {
     change.in_sync.retain(|&member| member != broker);
     change.lost_data.push(broker);
 }
@@ -151,7 +148,7 @@ pub(super) fn fail_directories_into(
         {
             let policy = *policy.get_or_insert_with(|| cluster.topic_policy(topic));
             let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
-            lose(&mut change, broker.id);
+            mark_data_lost(&mut change, broker.id);
             records.extend(change.build().map(Record::from));
         }
     }

@@ -5,7 +5,7 @@ use metadata::records::BrokerRegistrationChangeRecord;
 use types::BrokerId;
 
 use crate::decision::Decision;
-use crate::partitions::leadership::{Passage, change_all};
+use crate::partitions::leadership::{BrokerTransition, update_affected_partitions};
 use crate::policy::Cluster;
 
 /// Values of the `fenced` field in `BrokerRegistrationChangeRecord`.
@@ -14,8 +14,7 @@ pub(crate) const UNFENCE: i8 = -1;
 
 /// The result of fencing brokers.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Fenced FenceOutcome
-pub struct Fenced {
+pub struct FenceOutcome {
     /// The newly fenced brokers.
     pub brokers: Vec<BrokerId>,
     /// Number of partitions that changed.
@@ -27,7 +26,7 @@ pub struct Fenced {
 ///
 /// The fencing records come last, so that a new controller repeats the decision if only a prefix
 /// was committed.
-pub fn decide_fence(cluster: Cluster<'_>, brokers: &[BrokerId]) -> Decision<Fenced> {
+pub fn decide_fence(cluster: Cluster<'_>, brokers: &[BrokerId]) -> Decision<FenceOutcome> {
     let unfenced = |id: &BrokerId| {
         cluster
             .image
@@ -40,9 +39,9 @@ pub fn decide_fence(cluster: Cluster<'_>, brokers: &[BrokerId]) -> Decision<Fenc
     let mut records = Vec::new();
     fence_into(cluster, &brokers, &mut records);
     let partitions = records.len() - brokers.len();
-    Decision::in_parts(
+    Decision::splittable(
         records,
-        Fenced {
+        FenceOutcome {
             brokers,
             partitions,
         },
@@ -54,7 +53,7 @@ pub(crate) fn fence_into(cluster: Cluster<'_>, brokers: &[BrokerId], records: &m
     if brokers.is_empty() {
         return;
     }
-    change_all(cluster, Passage::Leaves(brokers), records);
+    update_affected_partitions(cluster, BrokerTransition::Offline(brokers), records);
     for broker in brokers.iter().filter_map(|&id| cluster.image.broker(id)) {
         let fence = BrokerRegistrationChangeRecord {
             broker_id: broker.id.0,

@@ -10,7 +10,7 @@ use super::directories::fail_directories_into;
 use super::fence::{UNFENCE, fence_into};
 use super::{StaleBrokerEpoch, check_broker_epoch};
 use crate::decision::Decision;
-use crate::partitions::leadership::{Passage, change_all, leads_any};
+use crate::partitions::leadership::{BrokerTransition, leads_any, update_affected_partitions};
 use crate::policy::Cluster;
 
 /// Value of the `in_controlled_shutdown` field in `BrokerRegistrationChangeRecord`.
@@ -101,7 +101,7 @@ pub fn decide_heartbeat(
             state: before,
             is_caught_up,
         };
-        return Ok(Decision::in_parts(records, outcome));
+        return Ok(Decision::splittable(records, outcome));
     }
     let state = next_state(cluster, broker, heartbeat, liveness, is_caught_up);
     match (before, state) {
@@ -121,7 +121,11 @@ pub fn decide_heartbeat(
             records.push(registration_change(broker, |change| {
                 change.in_controlled_shutdown = IN_CONTROLLED_SHUTDOWN
             }));
-            change_all(cluster, Passage::Leaves(&[broker.id]), &mut records);
+            update_affected_partitions(
+                cluster,
+                BrokerTransition::Offline(&[broker.id]),
+                &mut records,
+            );
         }
         _ => {}
     }
@@ -132,7 +136,7 @@ pub fn decide_heartbeat(
             change.cordoned_log_dirs = Some(cordoned.clone())
         }));
     }
-    Ok(Decision::in_parts(
+    Ok(Decision::splittable(
         records,
         HeartbeatOutcome {
             before,
@@ -194,7 +198,7 @@ fn unfence_into(cluster: Cluster<'_>, broker: &Arc<BrokerRegistration>, records:
     records.push(registration_change(broker, |change| {
         change.fenced = UNFENCE
     }));
-    change_all(cluster, Passage::Returns(broker.id), records);
+    update_affected_partitions(cluster, BrokerTransition::Unfenced(broker.id), records);
 }
 
 /// Builds a `BrokerRegistrationChangeRecord` for the broker.

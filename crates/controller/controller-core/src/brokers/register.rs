@@ -7,7 +7,7 @@ use metadata::{BrokerRegistration, Endpoint, FeatureRange, UnsupportedLevels};
 use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Offset};
 
 use crate::decision::Decision;
-use crate::partitions::leadership::{Passage, change_all};
+use crate::partitions::leadership::{BrokerTransition, update_affected_partitions};
 use crate::policy::Cluster;
 
 /// The contents of a BrokerRegistration request.
@@ -34,20 +34,17 @@ pub struct BrokerRegistrationRequest {
 pub enum RegisteredProcess {
     /// The session is active, so the process may be running, even if it is paused, slow or
     /// disconnected.
-    // RENAME MayRun PossiblyRunning
-    MayRun,
+    PossiblyRunning,
     /// The session is active, but the process has exited: it was allowed to shut down, or its
     /// address refuses connections.
-    // RENAME HasEnded Exited
-    HasEnded,
+    Exited,
     /// The session has expired.
     WithoutSession,
 }
 
 /// Inputs for a registration that do not come from the metadata image.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME RegistrationTerms RegistrationContext
-pub struct RegistrationTerms {
+pub struct RegistrationContext {
     /// The new broker epoch, higher than all earlier ones. With a metadata log, it is the offset at
     /// which the decision will be written.
     pub epoch: BrokerEpoch,
@@ -60,8 +57,7 @@ pub struct RegistrationTerms {
 
 /// The result of a successful registration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Registered RegistrationOutcome
-pub struct Registered {
+pub struct RegistrationOutcome {
     /// The epoch that the broker must send with all further requests.
     pub epoch: BrokerEpoch,
     /// Whether the incarnation ID differs from the previous registration.
@@ -104,8 +100,8 @@ pub enum RegistrationError {
 pub fn decide_register_broker(
     cluster: Cluster<'_>,
     request: &BrokerRegistrationRequest,
-    terms: RegistrationTerms,
-) -> Result<Decision<Registered>, RegistrationError> {
+    terms: RegistrationContext,
+) -> Result<Decision<RegistrationOutcome>, RegistrationError> {
     let existing = cluster.image.broker(request.id);
     let same_run = existing.filter(|existing| existing.incarnation_id == request.incarnation_id);
     if cluster.settings.cluster_id != request.cluster_id {
@@ -121,7 +117,7 @@ pub fn decide_register_broker(
         return Err(RegistrationError::DuplicateBrokerRegistration(request.id));
     }
     check_directories(cluster, request)?;
-    if let Some(levels) = UnsupportedLevels::between(cluster.image, &request.features) {
+    if let Some(levels) = UnsupportedLevels::find(cluster.image, &request.features) {
         return Err(RegistrationError::UnsupportedFeatures(levels));
     }
     let mut registration = BrokerRegistration {
@@ -155,15 +151,15 @@ pub fn decide_register_broker(
         lost_data = may_have_lost && existing.is_some();
         let leaves = [request.id];
         let passage = if may_have_lost {
-            Passage::LostData(request.id)
+            BrokerTransition::LostData(request.id)
         } else {
-            Passage::Leaves(&leaves)
+            BrokerTransition::Offline(&leaves)
         };
-        change_all(cluster, passage, &mut records);
+        update_affected_partitions(cluster, passage, &mut records);
     }
     records.push(registration.to_record().into());
     let is_new_incarnation = same_run.is_none();
-    let outcome = Registered {
+    let outcome = RegistrationOutcome {
         epoch: registration.epoch,
         is_new_incarnation,
         lost_data,
@@ -180,8 +176,8 @@ fn may_replace(
     registered: RegisteredProcess,
 ) -> bool {
     match registered {
-        RegisteredProcess::MayRun => false,
-        RegisteredProcess::HasEnded => request.previous_broker_epoch == Some(existing.epoch),
+        RegisteredProcess::PossiblyRunning => false,
+        RegisteredProcess::Exited => request.previous_broker_epoch == Some(existing.epoch),
         RegisteredProcess::WithoutSession => true,
     }
 }

@@ -4,7 +4,7 @@ use metadata::records::UnregisterBrokerRecord;
 use types::BrokerId;
 
 use crate::decision::Decision;
-use crate::partitions::leadership::{Passage, change_all};
+use crate::partitions::leadership::{BrokerTransition, update_affected_partitions};
 use crate::policy::Cluster;
 
 /// The broker is not registered.
@@ -24,11 +24,11 @@ pub fn decide_unregister_broker(
 ) -> Result<Decision<()>, UnknownBroker> {
     let registration = cluster.image.broker(broker).ok_or(UnknownBroker(broker))?;
     let mut records = Vec::new();
-    change_all(cluster, Passage::Leaves(&[broker]), &mut records);
+    update_affected_partitions(cluster, BrokerTransition::Offline(&[broker]), &mut records);
     let unregister = UnregisterBrokerRecord {
         broker_id: broker.0,
         broker_epoch: registration.epoch.0,
     };
     records.push(unregister.into());
-    Ok(Decision::in_parts(records, ()))
+    Ok(Decision::splittable(records, ()))
 }

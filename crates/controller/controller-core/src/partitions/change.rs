@@ -11,7 +11,7 @@ use types::{BrokerId, DirectoryId, PartitionIndex, TopicId};
 
 use super::election::{Candidates, Election};
 use super::invariants::assert_valid_change;
-use super::reassignment::completed;
+use super::reassignment::completed_assignment;
 use crate::policy::{Cluster, TopicPolicy};
 
 /// The record's `leader` value for no change. Any other value, even the current leader, bumps the
@@ -33,8 +33,7 @@ pub(crate) struct PartitionChange<'a> {
     pub(crate) removing_replicas: Vec<BrokerId>,
     pub(crate) leader_recovery_state: LeaderRecoveryState,
     /// Brokers that must not be elected, regardless of the metadata image.
-    // RENAME not_leading excluded_leaders
-    pub(crate) not_leading: Vec<BrokerId>,
+    pub(crate) excluded_leaders: Vec<BrokerId>,
     /// Brokers that may have lost acknowledged records. They leave the ELR and cannot be elected.
     pub(crate) lost_data: Vec<BrokerId>,
     /// A broker that the same decision unfences.
@@ -69,7 +68,7 @@ impl<'a> PartitionChange<'a> {
             adding_replicas: before.adding_replicas.clone(),
             removing_replicas: before.removing_replicas.clone(),
             leader_recovery_state: before.leader_recovery_state,
-            not_leading: Vec::new(),
+            excluded_leaders: Vec::new(),
             lost_data: Vec::new(),
             returning: None,
             directories: BTreeMap::new(),
@@ -99,7 +98,7 @@ impl<'a> PartitionChange<'a> {
         {
             self.eligible_leaders.clear();
         }
-        self.set_sets(&mut record);
+        self.set_isr_and_elr(&mut record);
         self.set_last_known_leader(&mut record);
         self.set_assignment(&mut record);
         if self.leader_recovery_state != self.before.leader_recovery_state {
@@ -118,14 +117,14 @@ impl<'a> PartitionChange<'a> {
     }
 
     fn assert_invariants(&self, record: &PartitionChangeRecord) {
-        let after = self.before.changed(record);
+        let after = self.before.with_change(record);
         let after = after.expect("the change has a directory for each replica");
         let is_active = |broker| self.cluster.may_host_leader(broker, None, self.returning);
         assert_valid_change(self.before, &after, is_active, &self.lost_data);
     }
 
     fn complete_reassignment(&mut self) {
-        let done = completed(
+        let done = completed_assignment(
             &self.replicas,
             &self.adding_replicas,
             &self.removing_replicas,
@@ -184,7 +183,8 @@ impl<'a> PartitionChange<'a> {
 
     fn elect(&mut self, record: &mut PartitionChangeRecord) {
         let is_up = |replica| {
-            let barred = self.not_leading.contains(&replica) || self.lost_data.contains(&replica);
+            let barred =
+                self.excluded_leaders.contains(&replica) || self.lost_data.contains(&replica);
             !barred
                 && self
                     .cluster
@@ -223,16 +223,15 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    // RENAME set_sets set_isr_and_elr
-    fn set_sets(&self, record: &mut PartitionChangeRecord) {
+    fn set_isr_and_elr(&self, record: &mut PartitionChangeRecord) {
         let enabled = self.cluster.image.eligible_leader_replicas_enabled();
         if self.eligible_leaders != self.before.eligible_leaders {
-            record.eligible_leader_replicas = Some(numbers(&self.eligible_leaders));
+            record.eligible_leader_replicas = Some(raw_ids(&self.eligible_leaders));
         }
         // With ELR disabled, the last member must stay in the ISR, or no leader could ever be
         // elected.
         if self.in_sync != self.before.in_sync && (enabled || !self.in_sync.is_empty()) {
-            record.isr = Some(numbers(&self.in_sync));
+            record.isr = Some(raw_ids(&self.in_sync));
         }
     }
 
@@ -259,13 +258,13 @@ impl<'a> PartitionChange<'a> {
             record.directories = Some(directories);
         }
         if self.replicas != self.before.replicas {
-            record.replicas = Some(numbers(&self.replicas));
+            record.replicas = Some(raw_ids(&self.replicas));
         }
         if self.removing_replicas != self.before.removing_replicas {
-            record.removing_replicas = Some(numbers(&self.removing_replicas));
+            record.removing_replicas = Some(raw_ids(&self.removing_replicas));
         }
         if self.adding_replicas != self.before.adding_replicas {
-            record.adding_replicas = Some(numbers(&self.adding_replicas));
+            record.adding_replicas = Some(raw_ids(&self.adding_replicas));
         }
     }
 }
@@ -276,7 +275,6 @@ pub(crate) fn new_leader(record: &PartitionChangeRecord) -> Option<BrokerId> {
 }
 
 /// Converts broker IDs to their record representation.
-// RENAME numbers raw_ids
-pub(crate) fn numbers(ids: &[BrokerId]) -> Vec<i32> {
+pub(crate) fn raw_ids(ids: &[BrokerId]) -> Vec<i32> {
     ids.iter().map(|id| id.0).collect()
 }

@@ -32,8 +32,7 @@ pub struct Connectivity {
     /// Maps each broker with a recent heartbeat to the brokers that it cannot reach.
     pub reports: BTreeMap<BrokerId, BTreeMap<BrokerId, Suspicion>>,
     /// Leaders that an ELR member may replace, because the ELR lacks only recent records.
-    // RENAME yielding_to_elr replaceable_by_elr
-    pub yielding_to_elr: BTreeSet<BrokerId>,
+    pub replaceable_by_elr: BTreeSet<BrokerId>,
 }
 
 impl Connectivity {
@@ -46,8 +45,7 @@ impl Connectivity {
     }
 
     /// Returns whether `from` reports that it cannot reach `to`.
-    // RENAME is_cut is_unreachable
-    pub(super) fn is_cut(&self, from: BrokerId, to: BrokerId) -> bool {
+    pub(super) fn is_unreachable(&self, from: BrokerId, to: BrokerId) -> bool {
         self.suspicion(from, to).is_some()
     }
 
@@ -67,7 +65,7 @@ impl Connectivity {
     /// Returns the replicas that may replace the leader if they cannot reach it.
     fn candidates<'a>(&self, partition: &'a PartitionRegistration) -> &'a [BrokerId] {
         let leader = partition.leader;
-        match partition.in_sync == [leader] && self.yielding_to_elr.contains(&leader) {
+        match partition.in_sync == [leader] && self.replaceable_by_elr.contains(&leader) {
             true => &partition.eligible_leaders,
             false => &partition.in_sync,
         }
@@ -76,8 +74,7 @@ impl Connectivity {
 
 /// Counts of the partitions that a connectivity decision changed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-// RENAME Rerouted ConnectivityChanges
-pub struct Rerouted {
+pub struct ConnectivityChanges {
     /// Partitions whose ISR was shrunk.
     pub shrunk: usize,
     /// Partitions whose leadership was transferred.
@@ -97,12 +94,12 @@ pub fn decide_unreachable_leaders(
     cluster: Cluster<'_>,
     connectivity: &Connectivity,
     follower: BrokerId,
-) -> Decision<Rerouted> {
-    let (mut records, mut rerouted) = (Vec::new(), Rerouted::default());
+) -> Decision<ConnectivityChanges> {
+    let (mut records, mut rerouted) = (Vec::new(), ConnectivityChanges::default());
     for topic in cluster.image.topics().iter() {
         for (&index, partition) in topic.partitions.iter() {
             let leader = partition.leader;
-            let is_affected = connectivity.is_cut(follower, leader)
+            let is_affected = connectivity.is_unreachable(follower, leader)
                 && connectivity.is_alive(leader)
                 && connectivity.candidates(partition).contains(&follower);
             if !is_affected && !connectivity.is_unfit_coordinator(topic, leader) {
@@ -130,7 +127,7 @@ pub fn decide_unreachable_leaders(
                 None => continue,
             };
             let others = partition.replicas.iter().filter(|&&id| id != wanted);
-            change.not_leading.extend(others);
+            change.excluded_leaders.extend(others);
             let record = change.build();
             if let Some(record) = record.filter(|it| new_leader(it).unwrap_or(leader) == wanted) {
                 records.push(record.into());
@@ -138,7 +135,7 @@ pub fn decide_unreachable_leaders(
             }
         }
     }
-    Decision::in_parts(records, rerouted)
+    Decision::splittable(records, rerouted)
 }
 
 /// Returns whether a partition with a leader lacks `min.insync.replicas` usable replicas, and would
@@ -156,7 +153,7 @@ pub fn needs_silent_brokers(
                 return false;
             }
             let is_usable = |&id: &BrokerId| {
-                !connectivity.is_cut(id, partition.leader)
+                !connectivity.is_unreachable(id, partition.leader)
                     && cluster.may_host_leader(id, partition.directory(id), None)
             };
             let usable = replicas.filter(is_usable).count();
@@ -177,7 +174,8 @@ fn choose_remedy(
 ) -> Option<Remedy> {
     let leader = partition.leader;
     let candidates = connectivity.candidates(partition);
-    let is_cut_member = |id: &BrokerId| candidates.contains(id) && connectivity.is_cut(*id, leader);
+    let is_cut_member =
+        |id: &BrokerId| candidates.contains(id) && connectivity.is_unreachable(*id, leader);
     let cut: Vec<BrokerId> = partition
         .replicas
         .iter()
@@ -198,7 +196,7 @@ fn choose_remedy(
             .filter(|&&id| is_healthy(id) && is_connected(id));
         usable.count() >= min_isr
     };
-    let reaches_leader = |id| !connectivity.is_cut(id, leader);
+    let reaches_leader = |id| !connectivity.is_unreachable(id, leader);
     if are_enough(&partition.in_sync, &reaches_leader) {
         return Some(Remedy::RemoveFollowers(cut));
     }
@@ -207,8 +205,10 @@ fn choose_remedy(
         return None;
     }
     let can_take_over = |&successor: &BrokerId| {
-        let is_linked =
-            |id| !connectivity.is_cut(id, successor) && !connectivity.is_cut(successor, id);
+        let is_linked = |id| {
+            !connectivity.is_unreachable(id, successor)
+                && !connectivity.is_unreachable(successor, id)
+        };
         cluster.may_host_leader(successor, partition.directory(successor), None)
             && are_enough(&partition.replicas, &is_linked)
     };

@@ -32,8 +32,7 @@ pub struct ElectionTarget {
 pub enum PartitionsToElect {
     /// All partitions. The response omits those that need no election.
     All,
-    // RENAME These Listed
-    These(Vec<ElectionTarget>),
+    Listed(Vec<ElectionTarget>),
 }
 
 /// The reason why no leader was elected.
@@ -79,7 +78,7 @@ pub fn decide_elect_leaders(
                 }
             }
         }
-        PartitionsToElect::These(targets) => {
+        PartitionsToElect::Listed(targets) => {
             for target in targets {
                 // Skip duplicate partitions.
                 if !answers.contains_key(target) {
@@ -89,7 +88,7 @@ pub fn decide_elect_leaders(
             }
         }
     }
-    Decision::in_parts(records, answers)
+    Decision::splittable(records, answers)
 }
 
 fn elect_target(

@@ -31,8 +31,7 @@ pub(crate) struct Candidates<'a> {
 
 /// The result of an election.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Elected ElectionResult
-pub(crate) struct Elected {
+pub(crate) struct ElectionResult {
     /// The new leader, or [`BrokerId::NONE`] if no replica is electable.
     pub(crate) leader: BrokerId,
     /// Whether the leader may lack committed records.
@@ -46,12 +45,12 @@ impl Candidates<'_> {
     /// If both sets are empty and the last known leader is online, the election is unclean. It then
     /// waits for [`super::recovery`] to compare the logs, unless there is only one replica or
     /// unclean elections are allowed.
-    pub(crate) fn elect(&self, election: Election) -> Elected {
-        let clean = |leader| Elected {
+    pub(crate) fn elect(&self, election: Election) -> ElectionResult {
+        let clean = |leader| ElectionResult {
             leader,
             unclean: false,
         };
-        let unclean = |leader| Elected {
+        let unclean = |leader| ElectionResult {
             leader,
             unclean: true,
         };

@@ -48,16 +48,13 @@ pub enum AlterPartitionError {
         current: PartitionEpoch,
     },
     /// The ISR contains a duplicate or a broker that is not a replica.
-    // RENAME NotReplicas InvalidIsrMembers
-    NotReplicas,
+    InvalidIsrMembers,
     /// The ISR does not contain the leader.
-    // RENAME WithoutLeader LeaderNotInIsr
-    WithoutLeader,
+    LeaderNotInIsr,
     /// A recovering leader must be the only ISR member.
     RecoveringWithOthers,
     /// A recovered leader cannot return to the recovering state.
-    // RENAME RecoveryTakenBack RecoveryStateRegressed
-    RecoveryTakenBack,
+    RecoveryStateRegressed,
     /// A member is unregistered, fenced, shutting down or listed with a stale broker epoch. The
     /// proposal will never be applied.
     IneligibleReplicas(Vec<(BrokerId, &'static str)>),
@@ -83,14 +80,14 @@ impl fmt::Display for AlterPartitionError {
             Self::StalePartitionEpoch { current } => {
                 write!(f, "The current partition epoch is {current}.")
             }
-            Self::NotReplicas => {
+            Self::InvalidIsrMembers => {
                 f.write_str("The ISR contains duplicates or brokers that are not replicas.")
             }
-            Self::WithoutLeader => f.write_str("The ISR does not include the leader."),
+            Self::LeaderNotInIsr => f.write_str("The ISR does not include the leader."),
             Self::RecoveringWithOthers => f.write_str(
                 "The ISR has more than one replica while the leader is still recovering.",
             ),
-            Self::RecoveryTakenBack => {
+            Self::RecoveryStateRegressed => {
                 f.write_str("The leader recovery state cannot change from RECOVERED to RECOVERING.")
             }
             Self::IneligibleReplicas(replicas) => {
@@ -127,28 +124,26 @@ pub fn decide_alter_partitions(
     for proposal in proposals {
         let key = (proposal.topic, proposal.partition);
         let answer = decide_one(cluster, broker, proposal, changed.get(&key), &mut records);
-        if let Ok(Altered::To(after) | Altered::Away(after)) = &answer {
+        if let Ok(AppliedProposal::SameLeader(after) | AppliedProposal::NewLeader(after)) = &answer
+        {
             changed.insert(key, after.clone());
         }
         answers.push(match answer {
-            Ok(Altered::To(after)) => Ok(after),
-            Ok(Altered::Away(after)) => Err(AlterPartitionError::NewLeaderElected {
+            Ok(AppliedProposal::SameLeader(after)) => Ok(after),
+            Ok(AppliedProposal::NewLeader(after)) => Err(AlterPartitionError::NewLeaderElected {
                 leader: after.leader,
             }),
             Err(error) => Err(error),
         });
     }
-    Ok(Decision::in_parts(records, answers))
+    Ok(Decision::splittable(records, answers))
 }
 
-// RENAME Altered AppliedProposal
-enum Altered {
+enum AppliedProposal {
     /// The sender is still the leader.
-    // RENAME To SameLeader
-    To(PartitionRegistration),
+    SameLeader(PartitionRegistration),
     /// The change elected a different leader.
-    // RENAME Away NewLeader
-    Away(PartitionRegistration),
+    NewLeader(PartitionRegistration),
 }
 
 fn decide_one(
@@ -157,7 +152,7 @@ fn decide_one(
     proposal: &IsrProposal,
     changed: Option<&PartitionRegistration>,
     records: &mut Vec<Record>,
-) -> Result<Altered, AlterPartitionError> {
+) -> Result<AppliedProposal, AlterPartitionError> {
     let topic = cluster.image.topics().by_id(proposal.topic);
     let topic = topic.ok_or(AlterPartitionError::UnknownTopic(proposal.topic))?;
     let recorded = topic.partition(proposal.partition);
@@ -170,17 +165,17 @@ fn decide_one(
     change.in_sync = proposal.in_sync.iter().map(|&(member, _)| member).collect();
     change.leader_recovery_state = proposal.leader_recovery_state;
     let Some(record) = change.build() else {
-        return Ok(Altered::To(partition.clone()));
+        return Ok(AppliedProposal::SameLeader(partition.clone()));
     };
-    let after = partition.changed(&record).unwrap_or_else(|problem| {
+    let after = partition.with_change(&record).unwrap_or_else(|problem| {
         panic!("a change that was just decided does not apply: {problem:?}")
     });
     let moved = new_leader(&record).is_some_and(|leader| leader != broker);
     records.push(record.into());
     Ok(if moved {
-        Altered::Away(after)
+        AppliedProposal::NewLeader(after)
     } else {
-        Altered::To(after)
+        AppliedProposal::SameLeader(after)
     })
 }
 
@@ -231,10 +226,10 @@ fn check_members(
         .enumerate()
         .all(|(place, &(member, _))| known(place, member))
     {
-        return Err(AlterPartitionError::NotReplicas);
+        return Err(AlterPartitionError::InvalidIsrMembers);
     }
     if !members.iter().any(|&(member, _)| member == broker) {
-        return Err(AlterPartitionError::WithoutLeader);
+        return Err(AlterPartitionError::LeaderNotInIsr);
     }
     let recovering = LeaderRecoveryState::Recovering;
     if proposal.leader_recovery_state == recovering && members.len() > 1 {
@@ -242,11 +237,13 @@ fn check_members(
     }
     if proposal.leader_recovery_state == recovering && partition.leader_recovery_state != recovering
     {
-        return Err(AlterPartitionError::RecoveryTakenBack);
+        return Err(AlterPartitionError::RecoveryStateRegressed);
     }
     let ineligible: Vec<_> = members
         .iter()
-        .filter_map(|&(member, epoch)| Some((member, why_ineligible(cluster, member, epoch)?)))
+        .filter_map(|&(member, epoch)| {
+            Some((member, ineligibility_reason(cluster, member, epoch)?))
+        })
         .collect();
     if ineligible.is_empty() {
         Ok(())
@@ -255,8 +252,7 @@ fn check_members(
     }
 }
 
-// RENAME why_ineligible ineligibility_reason
-fn why_ineligible(
+fn ineligibility_reason(
     cluster: Cluster<'_>,
     member: BrokerId,
     epoch: BrokerEpoch,

@@ -8,30 +8,26 @@ use crate::policy::Cluster;
 
 /// A change in broker availability.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Passage BrokerTransition
-pub(crate) enum Passage<'a> {
+pub(crate) enum BrokerTransition<'a> {
     /// The brokers go offline with their data intact. They leave all ISRs.
-    // RENAME Leaves Offline
-    Leaves(&'a [BrokerId]),
+    Offline(&'a [BrokerId]),
     /// The broker restarted and may have lost acknowledged records. It leaves all ISRs and ELRs.
     LostData(BrokerId),
     /// The broker is being unfenced and can be elected for leaderless partitions.
-    // RENAME Returns Unfenced
-    Returns(BrokerId),
+    Unfenced(BrokerId),
 }
 
-impl Passage<'_> {
-    // RENAME concerns affects
-    fn concerns(self, partition: &PartitionRegistration) -> bool {
+impl BrokerTransition<'_> {
+    fn affects(self, partition: &PartitionRegistration) -> bool {
         match self {
-            Self::Leaves(brokers) => partition
+            Self::Offline(brokers) => partition
                 .in_sync
                 .iter()
                 .any(|member| brokers.contains(member)),
             Self::LostData(broker) => {
                 partition.in_sync.contains(&broker) || partition.eligible_leaders.contains(&broker)
             }
-            Self::Returns(broker) => {
+            Self::Unfenced(broker) => {
                 !partition.has_leader() && partition.replicas.contains(&broker)
             }
         }
@@ -39,14 +35,16 @@ impl Passage<'_> {
 }
 
 /// Appends the change records for all partitions that the transition affects.
-// RENAME change_all update_affected_partitions
-// RENAME passage transition
-pub(crate) fn change_all(cluster: Cluster<'_>, passage: Passage<'_>, records: &mut Vec<Record>) {
+pub(crate) fn update_affected_partitions(
+    cluster: Cluster<'_>,
+    transition: BrokerTransition<'_>,
+    records: &mut Vec<Record>,
+) {
     for topic in cluster.image.topics().iter() {
         let mut concerned = topic
             .partitions
             .iter()
-            .filter(|(_, partition)| passage.concerns(partition))
+            .filter(|(_, partition)| transition.affects(partition))
             .peekable();
         if concerned.peek().is_none() {
             continue;
@@ -54,16 +52,16 @@ pub(crate) fn change_all(cluster: Cluster<'_>, passage: Passage<'_>, records: &m
         let policy = cluster.topic_policy(topic);
         for (&index, partition) in concerned {
             let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
-            match passage {
-                Passage::Leaves(brokers) => {
+            match transition {
+                BrokerTransition::Offline(brokers) => {
                     change.in_sync.retain(|member| !brokers.contains(member));
-                    change.not_leading = brokers.to_vec();
+                    change.excluded_leaders = brokers.to_vec();
                 }
-                Passage::LostData(broker) => {
+                BrokerTransition::LostData(broker) => {
                     change.in_sync.retain(|&member| member != broker);
                     change.lost_data = vec![broker];
                 }
-                Passage::Returns(broker) => change.returning = Some(broker),
+                BrokerTransition::Unfenced(broker) => change.returning = Some(broker),
             }
             records.extend(change.build().map(Record::from));
         }

@@ -47,8 +47,7 @@ pub enum ReassignError {
 }
 
 /// One result per target, in request order.
-// RENAME ReassignAnswers ReassignResults
-pub type ReassignAnswers = Vec<Result<(), ReassignError>>;
+pub type ReassignResults = Vec<Result<(), ReassignError>>;
 
 /// Starts, changes or cancels reassignments. Unless `factor_may_change` is set, each target must
 /// keep the replication factor that the partition had before any ongoing reassignment.
@@ -56,7 +55,7 @@ pub fn decide_alter_reassignments(
     cluster: Cluster<'_>,
     targets: &[ReassignmentTarget],
     factor_may_change: bool,
-) -> Decision<ReassignAnswers> {
+) -> Decision<ReassignResults> {
     let mut records = Vec::new();
     let mut answers = Vec::with_capacity(targets.len());
     let mut seen = BTreeMap::new();
@@ -88,13 +87,13 @@ fn reassign(
     let partition =
         partition.ok_or_else(|| ReassignError::UnknownPartition(target.topic.clone(), index))?;
     match &target.replicas {
-        None => cancel(cluster, topic, index, partition),
+        None => cancel_reassignment(cluster, topic, index, partition),
         Some(replicas) => {
             let (from, to) = (factor_without_reassignment(partition), replicas.len());
             if !factor_may_change && from != to {
                 return Err(ReassignError::ReplicationFactorChanges { from, to });
             }
-            begin(cluster, topic, index, partition, replicas)
+            start_reassignment(cluster, topic, index, partition, replicas)
         }
     }
 }
@@ -108,8 +107,7 @@ fn factor_without_reassignment(partition: &PartitionRegistration) -> usize {
         .count()
 }
 
-// RENAME begin start_reassignment
-fn begin(
+fn start_reassignment(
     cluster: Cluster<'_>,
     topic: &Topic,
     index: PartitionIndex,
@@ -149,8 +147,7 @@ fn begin(
     Ok(change.build().map(Record::from))
 }
 
-// RENAME cancel cancel_reassignment
-fn cancel(
+fn cancel_reassignment(
     cluster: Cluster<'_>,
     topic: &Topic,
     index: PartitionIndex,
@@ -198,8 +195,7 @@ fn cancel(
 /// Returns the final replicas and ISR if the reassignment can complete, which requires all added
 /// replicas to be in sync. If the replication factor decreases or `waits_for_all` is set, all
 /// remaining replicas must be in sync.
-// RENAME completed completed_assignment
-pub(super) fn completed(
+pub(super) fn completed_assignment(
     replicas: &[BrokerId],
     adding: &[BrokerId],
     removing: &[BrokerId],

@@ -14,7 +14,7 @@ use types::{BrokerEpoch, BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex,
 
 use super::change::{PartitionChange, new_leader};
 use super::election::Election;
-use super::sweep::Swept;
+use super::sweep::SweepOutcome;
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
@@ -125,7 +125,7 @@ pub fn decide_recoveries(
     recoveries: &Recoveries,
     now: Instant,
     records_max: usize,
-) -> Decision<Swept> {
+) -> Decision<SweepOutcome> {
     let mut records: Vec<Record> = Vec::new();
     let (mut elected, mut more) = (0, false);
     for (&(topic_id, index), recovery) in &recoveries.partitions {
@@ -162,7 +162,7 @@ pub fn decide_recoveries(
         records.push(election.into());
         elected += 1;
     }
-    Decision::in_parts(records, Swept { elected, more })
+    Decision::splittable(records, SweepOutcome { elected, more })
 }
 
 impl Recovery {

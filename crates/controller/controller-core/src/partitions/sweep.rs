@@ -10,8 +10,7 @@ use crate::policy::Cluster;
 
 /// The result of one pass over all partitions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Swept SweepOutcome
-pub struct Swept {
+pub struct SweepOutcome {
     /// Number of leaders elected.
     pub elected: usize,
     /// Whether the pass stopped at its limit, so that more elections may be needed.
@@ -25,8 +24,12 @@ pub fn decide_preferred_leaders(
     cluster: Cluster<'_>,
     connectivity: &Connectivity,
     elections_max: usize,
-) -> Decision<Swept> {
-    sweep(cluster, elections_max, Need::PreferredLeader(connectivity))
+) -> Decision<SweepOutcome> {
+    sweep(
+        cluster,
+        elections_max,
+        SweepGoal::PreferredLeader(connectivity),
+    )
 }
 
 /// Elects leaders for at most `elections_max` leaderless partitions, as far as each topic's
@@ -35,68 +38,71 @@ pub fn decide_preferred_leaders(
 pub fn decide_leaders_for_leaderless(
     cluster: Cluster<'_>,
     elections_max: usize,
-) -> Decision<Swept> {
-    sweep(cluster, elections_max, Need::AnyLeader)
+) -> Decision<SweepOutcome> {
+    sweep(cluster, elections_max, SweepGoal::AnyLeader)
 }
 
 #[derive(Clone, Copy)]
-// RENAME Need SweepGoal
-enum Need<'a> {
+enum SweepGoal<'a> {
     PreferredLeader(&'a Connectivity),
     AnyLeader,
 }
 
-fn sweep(cluster: Cluster<'_>, elections_max: usize, need: Need<'_>) -> Decision<Swept> {
+fn sweep(
+    cluster: Cluster<'_>,
+    elections_max: usize,
+    need: SweepGoal<'_>,
+) -> Decision<SweepOutcome> {
     let mut records: Vec<Record> = Vec::new();
     for topic in cluster.image.topics().iter() {
         let mut policy = None;
         for (&index, partition) in topic.partitions.iter() {
             let concerned = match need {
-                Need::PreferredLeader(connectivity) => {
+                SweepGoal::PreferredLeader(connectivity) => {
                     let preferred = partition.preferred_leader();
                     partition.leader != preferred
                         && cluster.may_host_leader(preferred, partition.directory(preferred), None)
                         && !partition
                             .replicas
                             .iter()
-                            .any(|&id| connectivity.is_cut(id, preferred))
+                            .any(|&id| connectivity.is_unreachable(id, preferred))
                         && !connectivity.is_unfit_coordinator(topic, preferred)
                 }
-                Need::AnyLeader => !partition.has_leader(),
+                SweepGoal::AnyLeader => !partition.has_leader(),
             };
             if !concerned {
                 continue;
             }
             let policy = *policy.get_or_insert_with(|| cluster.topic_policy(topic));
             let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
-            if matches!(need, Need::PreferredLeader(_)) {
+            if matches!(need, SweepGoal::PreferredLeader(_)) {
                 change.election = Election::Preferred;
             }
             let Some(record) = change.build() else {
                 continue;
             };
             let wanted = match need {
-                Need::PreferredLeader(_) => {
+                SweepGoal::PreferredLeader(_) => {
                     new_leader(&record) == Some(partition.preferred_leader())
                 }
-                Need::AnyLeader => new_leader(&record).is_some(),
+                SweepGoal::AnyLeader => new_leader(&record).is_some(),
             };
             if !wanted {
                 continue;
             }
             if records.len() == elections_max {
-                let swept = Swept {
+                let swept = SweepOutcome {
                     elected: records.len(),
                     more: true,
                 };
-                return Decision::in_parts(records, swept);
+                return Decision::splittable(records, swept);
             }
             records.push(record.into());
         }
     }
-    let swept = Swept {
+    let swept = SweepOutcome {
         elected: records.len(),
         more: false,
     };
-    Decision::in_parts(records, swept)
+    Decision::splittable(records, swept)
 }

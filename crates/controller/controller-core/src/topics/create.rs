@@ -8,7 +8,7 @@ use metadata::{Config, ConfigResource, ConfigResourceType, PartitionRegistration
 use settings::validate_topic_all;
 use types::{BrokerId, PartitionIndex, TopicId, TopicName, TopicNameError};
 
-use super::place::{PlacementError, place};
+use super::place::{PlacementError, place_replicas};
 use super::{AssignmentError, check_assignment, new_partition, partition_records};
 use crate::decision::Decision;
 use crate::policy::{Cluster, MIN_IN_SYNC_REPLICAS, MIN_IN_SYNC_REPLICAS_DEFAULT};
@@ -19,10 +19,8 @@ pub const PARTITIONS_PER_REQUEST_MAX: usize = 10_000;
 /// Topics with at least this many replicas get their own `min.insync.replicas` if it is not set
 /// anywhere. They then tolerate one broker failure and never acknowledge a record that only one
 /// broker has.
-// RENAME FACTOR_WITH_SAFE_MINIMUM SAFE_MIN_ISR_REPLICATION_FACTOR
-const FACTOR_WITH_SAFE_MINIMUM: usize = 3;
-// RENAME SAFE_MINIMUM SAFE_MIN_ISR
-const SAFE_MINIMUM: &str = "2";
+const SAFE_MIN_ISR_REPLICATION_FACTOR: usize = 3;
+const SAFE_MIN_ISR: &str = "2";
 
 /// One topic of a CreateTopics request.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -65,19 +63,16 @@ pub enum CreateTopicError {
     AlreadyExists(String),
     /// The request lists the topic more than once.
     #[error("Duplicate topic name: '{0}' is in the request more than once.")]
-    // RENAME NamedTwice DuplicateTopic
-    NamedTwice(String),
+    DuplicateTopic(String),
     /// The request has both a manual assignment and the named count.
     #[error("A manual partition assignment was specified, but {0} was not set to -1.")]
-    // RENAME AssignmentsAndNumber AssignmentWithCount
-    AssignmentsAndNumber(&'static str),
+    AssignmentWithCount(&'static str),
     /// The assigned partitions are not numbered consecutively from zero.
     #[error("partitions should be a consecutive 0-based integer sequence")]
     PartitionsNotConsecutive,
     /// The partition is assigned more than once.
     #[error("Found multiple manual partition assignments for partition {0}")]
-    // RENAME PartitionTwice DuplicatePartition
-    PartitionTwice(PartitionIndex),
+    DuplicatePartition(PartitionIndex),
     #[error("{0}")]
     InvalidAssignment(AssignmentError),
     /// All brokers assigned to the partition are fenced or shutting down.
@@ -115,8 +110,7 @@ pub enum CreateTopicError {
 }
 
 /// One result per topic, in request order.
-// RENAME CreateTopicAnswers CreateTopicResults
-pub type CreateTopicAnswers = Vec<Result<CreatedTopic, CreateTopicError>>;
+pub type CreateTopicResults = Vec<Result<CreatedTopic, CreateTopicError>>;
 
 /// Handles CreateTopics. Each topic succeeds or fails independently. With `validate_only`, the
 /// results are the same but no records are written.
@@ -124,18 +118,18 @@ pub fn decide_create_topics(
     cluster: Cluster<'_>,
     topics: &[NewTopic],
     validate_only: bool,
-) -> Decision<CreateTopicAnswers> {
+) -> Decision<CreateTopicResults> {
     let wanted: usize = topics
         .iter()
-        .map(|topic| wanted_partitions(cluster, topic))
+        .map(|topic| requested_partitions(cluster, topic))
         .fold(0, usize::saturating_add);
     if wanted > PARTITIONS_PER_REQUEST_MAX {
         let refused = topics
             .iter()
             .map(|_| Err(CreateTopicError::TooManyPartitions(wanted)));
-        return Decision::nothing(refused.collect());
+        return Decision::no_change(refused.collect());
     }
-    let mut names = Names::new(cluster, topics);
+    let mut names = NameChecker::new(cluster, topics);
     let mut records = Vec::new();
     let mut answers = Vec::with_capacity(topics.len());
     for topic in topics {
@@ -155,8 +149,7 @@ pub fn decide_create_topics(
     Decision::atomic(records, answers)
 }
 
-// RENAME wanted_partitions requested_partitions
-fn wanted_partitions(cluster: Cluster<'_>, topic: &NewTopic) -> usize {
+fn requested_partitions(cluster: Cluster<'_>, topic: &NewTopic) -> usize {
     if topic.assignments.is_empty() {
         let count = topic
             .partition_count
@@ -168,15 +161,13 @@ fn wanted_partitions(cluster: Cluster<'_>, topic: &NewTopic) -> usize {
 }
 
 /// Detects duplicate and colliding topic names in a request.
-// RENAME Names NameChecker
-struct Names {
+struct NameChecker {
     /// Names in use, keyed by the name with dots replaced by underscores.
     taken: BTreeMap<String, String>,
-    // RENAME twice duplicates
-    twice: BTreeSet<String>,
+    duplicates: BTreeSet<String>,
 }
 
-impl Names {
+impl NameChecker {
     fn new(cluster: Cluster<'_>, topics: &[NewTopic]) -> Self {
         let may_collide = |name: &str| name.contains(['.', '_']);
         let mut taken = BTreeMap::new();
@@ -198,14 +189,14 @@ impl Names {
             .filter(|name| !seen.insert(name.clone()));
         Self {
             taken,
-            twice: twice.collect(),
+            duplicates: twice.collect(),
         }
     }
 
     fn check(&self, cluster: Cluster<'_>, topic: &NewTopic) -> Result<TopicName, CreateTopicError> {
         let text = topic.name.as_str();
-        if self.twice.contains(text) {
-            return Err(CreateTopicError::NamedTwice(topic.name.clone()));
+        if self.duplicates.contains(text) {
+            return Err(CreateTopicError::DuplicateTopic(topic.name.clone()));
         }
         let name = TopicName::new(text).map_err(CreateTopicError::InvalidName)?;
         if cluster.image.topic(text).is_some() {
@@ -229,18 +220,18 @@ fn create(
 ) -> Result<CreatedTopic, CreateTopicError> {
     let mut config = checked_config(topic)?;
     let partitions = if topic.assignments.is_empty() {
-        placed(cluster, topic)?
+        auto_placed_partitions(cluster, topic)?
     } else {
-        assigned(cluster, topic)?
+        manually_assigned_partitions(cluster, topic)?
     };
     let replication_factor = partitions
         .first()
         .map_or(0, |partition| partition.replicas.len());
-    if replication_factor >= FACTOR_WITH_SAFE_MINIMUM
+    if replication_factor >= SAFE_MIN_ISR_REPLICATION_FACTOR
         && !config.contains_key(MIN_IN_SYNC_REPLICAS)
-        && !cluster_sets_minimum(cluster)
+        && !has_cluster_min_isr(cluster)
     {
-        config.insert(MIN_IN_SYNC_REPLICAS.into(), SAFE_MINIMUM.into());
+        config.insert(MIN_IN_SYNC_REPLICAS.into(), SAFE_MIN_ISR.into());
     }
     let record = TopicRecord {
         name: name.as_str().into(),
@@ -268,8 +259,7 @@ fn create(
 
 /// Returns whether an operator has set `min.insync.replicas` for the whole cluster. The record
 /// written when ELR is enabled merely repeats the default and does not count.
-// RENAME cluster_sets_minimum has_cluster_min_isr
-fn cluster_sets_minimum(cluster: Cluster<'_>) -> bool {
+fn has_cluster_min_isr(cluster: Cluster<'_>) -> bool {
     let at_run_time = cluster.image.config(&ConfigResource::all_brokers());
     let at_run_time = at_run_time.and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
     let is_default = |value: &Arc<str>| value.trim().parse() == Ok(MIN_IN_SYNC_REPLICAS_DEFAULT);
@@ -297,22 +287,21 @@ fn checked_config(topic: &NewTopic) -> Result<Config, CreateTopicError> {
         .collect())
 }
 
-// RENAME assigned manually_assigned_partitions
-fn assigned(
+fn manually_assigned_partitions(
     cluster: Cluster<'_>,
     topic: &NewTopic,
 ) -> Result<Vec<PartitionRegistration>, CreateTopicError> {
     if topic.replication_factor.is_some() {
-        return Err(CreateTopicError::AssignmentsAndNumber("replication factor"));
+        return Err(CreateTopicError::AssignmentWithCount("replication factor"));
     }
     if topic.partition_count.is_some() {
-        return Err(CreateTopicError::AssignmentsAndNumber("numPartitions"));
+        return Err(CreateTopicError::AssignmentWithCount("numPartitions"));
     }
     let mut partitions = BTreeMap::new();
     let mut factor = None;
     for (index, replicas) in &topic.assignments {
         if partitions.contains_key(index) {
-            return Err(CreateTopicError::PartitionTwice(*index));
+            return Err(CreateTopicError::DuplicatePartition(*index));
         }
         check_assignment(cluster.image, replicas, factor)
             .map_err(CreateTopicError::InvalidAssignment)?;
@@ -333,8 +322,7 @@ fn assigned(
     Ok(partitions.into_values().collect())
 }
 
-// RENAME placed auto_placed_partitions
-fn placed(
+fn auto_placed_partitions(
     cluster: Cluster<'_>,
     topic: &NewTopic,
 ) -> Result<Vec<PartitionRegistration>, CreateTopicError> {
@@ -349,7 +337,7 @@ fn placed(
     let factor = positive_factor.ok_or(CreateTopicError::InvalidReplicationFactor(factor))?;
     let count = positive_count.ok_or(CreateTopicError::InvalidPartitionCount(count))?;
     let refuse = |reason| CreateTopicError::CannotPlace { factor, reason };
-    let placed = place(cluster.image, count, factor, topic.seed).map_err(refuse)?;
+    let placed = place_replicas(cluster.image, count, factor, topic.seed).map_err(refuse)?;
     let partitions = placed
         .iter()
         .map(|replicas| new_partition(cluster, replicas));

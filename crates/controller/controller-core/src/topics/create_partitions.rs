@@ -4,7 +4,7 @@ use metadata::{Record, Topic};
 use types::{BrokerId, PartitionIndex};
 
 use super::create::PARTITIONS_PER_REQUEST_MAX;
-use super::place::{PlacementError, place};
+use super::place::{PlacementError, place_replicas};
 use super::{AssignmentError, check_assignment, new_partition, partition_records};
 use crate::decision::Decision;
 use crate::policy::Cluster;
@@ -29,8 +29,7 @@ pub enum CreatePartitionsError {
     UnknownTopic(String),
     /// The request lists the topic more than once.
     #[error("Duplicate topic name.")]
-    // RENAME NamedTwice DuplicateTopic
-    NamedTwice(String),
+    DuplicateTopic(String),
     /// The topic already has the requested number of partitions.
     #[error("Topic already has {0} partition(s).")]
     NothingToAdd(usize),
@@ -95,9 +94,9 @@ pub fn decide_create_partitions(
             .count()
             > 1;
         let answer = if twice {
-            Err(CreatePartitionsError::NamedTwice(topic.topic.clone()))
+            Err(CreatePartitionsError::DuplicateTopic(topic.topic.clone()))
         } else {
-            add(cluster, topic, &mut budget, &mut records)
+            add_partitions(cluster, topic, &mut budget, &mut records)
         };
         answers.push(answer);
     }
@@ -139,8 +138,7 @@ fn check_size(
     }
 }
 
-// RENAME add add_partitions
-fn add(
+fn add_partitions(
     cluster: Cluster<'_>,
     wanted: &NewPartitions,
     budget: &mut usize,
@@ -179,7 +177,7 @@ fn add(
             }
             assignments.clone()
         }
-        None => place(cluster.image, added, factor, wanted.seed)
+        None => place_replicas(cluster.image, added, factor, wanted.seed)
             .map_err(|reason| CreatePartitionsError::CannotPlace { factor, reason })?,
     };
     check_size(cluster, topic, &assignments, count)?;

@@ -27,14 +27,12 @@ pub enum AssignmentError {
     Cordoned(BrokerId),
     /// The broker is listed more than once.
     #[error("The manual partition assignment includes the broker {0} more than once.")]
-    // RENAME Twice DuplicateBroker
-    Twice(BrokerId),
+    DuplicateBroker(BrokerId),
     /// The number of replicas differs from that of the topic's other partitions.
     #[error(
         "The manual partition assignment includes a partition with {given} replica(s), but this is not consistent with previous partitions, which have {others} replica(s)."
     )]
-    // RENAME OtherFactor InconsistentReplicationFactor
-    OtherFactor {
+    InconsistentReplicationFactor {
         given: usize,
         /// Replication factor of the other partitions.
         others: usize,
@@ -68,13 +66,15 @@ pub(crate) fn check_assignment(
         .zip(sorted.iter().skip(1))
         .find(|(left, right)| left == right);
     if let Some((&id, _)) = twice {
-        return Err(AssignmentError::Twice(id));
+        return Err(AssignmentError::DuplicateBroker(id));
     }
     match factor {
-        Some(others) if others != replicas.len() => Err(AssignmentError::OtherFactor {
-            given: replicas.len(),
-            others,
-        }),
+        Some(others) if others != replicas.len() => {
+            Err(AssignmentError::InconsistentReplicationFactor {
+                given: replicas.len(),
+                others,
+            })
+        }
         _ => Ok(()),
     }
 }

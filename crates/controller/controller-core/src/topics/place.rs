@@ -58,44 +58,40 @@ impl Shuffler {
 
 /// A rotation of brokers that yields each broker at most once per partition.
 #[derive(Default)]
-// RENAME Turns BrokerRotation
-struct Turns {
+struct BrokerRotation {
     brokers: Vec<BrokerId>,
     /// Random starting index of the rotation.
     offset: usize,
     /// Additional shift for the current partition.
-    // RENAME moved shift
-    moved: usize,
+    shift: usize,
     /// Number of brokers already used for the current partition.
     taken: usize,
 }
 
-impl Turns {
+impl BrokerRotation {
     fn next(&mut self) -> Option<BrokerId> {
         if self.taken == self.brokers.len() {
             return None;
         }
-        let place = (self.offset + self.moved + self.taken) % self.brokers.len();
+        let place = (self.offset + self.shift + self.taken) % self.brokers.len();
         self.taken += 1;
         self.brokers.get(place).copied()
     }
 
     fn begin_partition(&mut self, moved: usize) {
         self.taken = 0;
-        self.moved = moved;
+        self.shift = moved;
     }
 }
 
 #[derive(Default)]
 struct Rack {
-    // RENAME in_service unfenced
-    in_service: Turns,
-    fenced: Turns,
+    unfenced: BrokerRotation,
+    fenced: BrokerRotation,
 }
 
 /// Returns `factor` distinct brokers for each of `partitions` partitions.
-// RENAME place place_replicas
-pub(crate) fn place(
+pub(crate) fn place_replicas(
     image: &Image,
     partitions: usize,
     factor: usize,
@@ -115,7 +111,7 @@ pub(crate) fn place(
         let turns = if broker.fenced {
             &mut rack.fenced
         } else {
-            &mut rack.in_service
+            &mut rack.unfenced
         };
         turns.brokers.push(broker.id);
         brokers += 1;
@@ -130,7 +126,7 @@ pub(crate) fn place(
     let mut shuffler = Shuffler(seed);
     let mut racks: Vec<_> = racks.into_values().collect();
     for rack in &mut racks {
-        for turns in [&mut rack.in_service, &mut rack.fenced] {
+        for turns in [&mut rack.unfenced, &mut rack.fenced] {
             turns.offset = shuffler.below(turns.brokers.len());
         }
     }
@@ -142,7 +138,7 @@ pub(crate) fn place(
         if partition > 0 && in_service > 1 && partition % in_service == 0 {
             shuffler.shuffle(&mut racks);
             for rack in &mut racks {
-                shuffler.shuffle(&mut rack.in_service.brokers);
+                shuffler.shuffle(&mut rack.unfenced.brokers);
                 shuffler.shuffle(&mut rack.fenced.brokers);
             }
         }
@@ -150,7 +146,7 @@ pub(crate) fn place(
         let leading = (first_rack + within_round) % racks.len();
         for (place, rack) in racks.iter_mut().enumerate() {
             let moved = round + if place == leading { 0 } else { within_round };
-            rack.in_service.begin_partition(moved);
+            rack.unfenced.begin_partition(moved);
             rack.fenced.begin_partition(moved);
         }
         placed.push(place_one(&mut racks, leading, factor));
@@ -164,7 +160,7 @@ fn place_one(racks: &mut [Rack], leading: usize, factor: usize) -> Vec<BrokerId>
     let leads = (0..count)
         .map(|step| (leading + step) % count)
         .find_map(|place| {
-            let leader = racks.get_mut(place)?.in_service.next()?;
+            let leader = racks.get_mut(place)?.unfenced.next()?;
             Some((place, leader))
         });
     let Some((mut place, leader)) = leads else {
@@ -176,7 +172,7 @@ fn place_one(racks: &mut [Rack], leading: usize, factor: usize) -> Vec<BrokerId>
         place = (place + 1) % count;
         let next = racks
             .get_mut(place)
-            .and_then(|rack| rack.in_service.next().or_else(|| rack.fenced.next()));
+            .and_then(|rack| rack.unfenced.next().or_else(|| rack.fenced.next()));
         replicas.extend(next);
     }
     replicas

@@ -12,7 +12,7 @@ const UNCHANGED: &str = "leader 1 in sync [1,2,3] eligible []";
 
 fn three_replicas(min_isr: usize) -> Simulation {
     let mut simulation = Simulation::with_brokers(3);
-    simulation.topic("t", &[1, 2, 3], min_isr);
+    simulation.create_topic("t", &[1, 2, 3], min_isr);
     simulation
 }
 
@@ -71,8 +71,8 @@ fn partition_is_unchanged_unless_transfer_would_help() {
 #[test]
 fn new_leader_comes_from_isr_and_old_leader_joins_elr() {
     let mut simulation = Simulation::with_brokers(3);
-    simulation.topic("t", &[1, 3, 2], 2);
-    simulation.alter("t", &[1, 2]);
+    simulation.create_topic("t", &[1, 3, 2], 2);
+    simulation.alter_isr("t", &[1, 2]);
     let reports = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
     assert_eq!(
         decide(&mut simulation, &reports),
@@ -91,7 +91,7 @@ fn replica_in_lost_directory_does_not_take_over() {
     let (cluster, epoch) = (simulation.cluster(), simulation.epoch(2));
     let decision = decide_assign_replicas_to_directories(cluster, id(2), epoch, &[blocked]);
     simulation.apply(decision.expect("the current epoch"));
-    simulation.alter("t", &[1, 2, 3]);
+    simulation.alter_isr("t", &[1, 2, 3]);
     let reports = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
     assert_eq!(
         decide(&mut simulation, &reports),
@@ -104,7 +104,7 @@ fn unreachable_preferred_leader_is_not_restored() {
     let mut simulation = three_replicas(2);
     let reports = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
     decide(&mut simulation, &reports);
-    simulation.alter("t", &[1, 2, 3]);
+    simulation.alter_isr("t", &[1, 2, 3]);
     let elected = |reports| {
         decide_preferred_leaders(simulation.cluster(), reports, 10)
             .outcome
@@ -119,7 +119,7 @@ fn transaction_coordinator_moves_to_fully_connected_broker() {
     const TOPIC: &str = "__transaction_state";
     for (replicas, cut) in [([1, 3, 4], (2, 1)), ([2, 3, 4], (2, 1))] {
         let mut simulation = Simulation::with_brokers(4);
-        simulation.topic(TOPIC, &replicas, 2);
+        simulation.create_topic(TOPIC, &replicas, 2);
         let reports = connectivity(&[1, 2, 3, 4], &[cut]);
         simulation.apply(decide_unreachable_leaders(
             simulation.cluster(),

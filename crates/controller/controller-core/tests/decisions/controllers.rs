@@ -8,10 +8,10 @@ use controller_core::{
     decide_unregister_controller,
 };
 use metadata::records::FeatureLevelRecord;
-use metadata::{Level, METADATA_VERSION};
+use metadata::{METADATA_VERSION, MetadataVersion};
 use types::Uuid;
 
-fn set_level(simulation: &mut Simulation, Level(feature_level): Level) {
+fn set_level(simulation: &mut Simulation, MetadataVersion(feature_level): MetadataVersion) {
     let name = METADATA_VERSION.into();
     let record = FeatureLevelRecord {
         name,
@@ -43,7 +43,7 @@ fn only_standby_can_be_unregistered_at_supported_metadata_version() {
         let decision = decide_register_controller(simulation.cluster(), request);
         simulation.apply(decision);
     }
-    let before = Level(32);
+    let before = MetadataVersion(32);
     set_level(&mut simulation, before);
     let too_low = UnregisterControllerError::MetadataVersion(before);
     assert_eq!(unregister(&mut simulation, 2), Err(too_low));
@@ -52,7 +52,7 @@ fn only_standby_can_be_unregistered_at_supported_metadata_version() {
             .to_string()
             .contains("--feature metadata.version=33")
     );
-    set_level(&mut simulation, Level::CONTROLLER_REMOVAL);
+    set_level(&mut simulation, MetadataVersion::CONTROLLER_REMOVAL);
     let active = UnregisterControllerError::Active(id(1));
     assert_eq!(unregister(&mut simulation, 1), Err(active));
     assert_eq!(unregister(&mut simulation, 2), Ok(()));

@@ -6,7 +6,7 @@ use controller_core::{
     decide_update_features,
 };
 use metadata::records::{ConfigRecord, UserScramCredentialRecord};
-use metadata::{ConfigResource, ConfigResourceType, Image, Level, Record};
+use metadata::{ConfigResource, ConfigResourceType, Image, MetadataVersion, Record};
 
 const ELIGIBLE: &str = metadata::ELIGIBLE_LEADER_REPLICAS_VERSION;
 const TRANSACTIONS: &str = metadata::TRANSACTION_VERSION;
@@ -41,7 +41,7 @@ fn new_cluster_starts_at_formatted_feature_levels() {
             &[][..],
             &[
                 (ELIGIBLE, 1),
-                ("metadata.version", Level::LATEST.0),
+                ("metadata.version", MetadataVersion::LATEST.0),
                 (TRANSACTIONS, 2),
             ][..],
         ),
@@ -79,7 +79,7 @@ fn new_cluster_has_formatted_scram_users() {
         iterations: 4096,
         ..UserScramCredentialRecord::default()
     };
-    let simulation = Simulation::begun(ClusterSettings {
+    let simulation = Simulation::with_settings(ClusterSettings {
         formatted_users: vec![alice.clone()],
         ..settings()
     });
@@ -94,8 +94,8 @@ fn lossy_downgrade_is_rejected_even_if_unsafe() {
         let mut simulation = Simulation::formatted(&[("metadata.version", 30)]);
         let refused = update(&mut simulation, &[("metadata.version", 29)], upgrade_type);
         let expected = UpdateFeaturesError::LosesMetadata {
-            current: Level(30),
-            level: Level(29),
+            current: MetadataVersion(30),
+            level: MetadataVersion(29),
         };
         assert_eq!(refused, Err(expected));
         let mut simulation = Simulation::formatted(&[("metadata.version", 29)]);
@@ -154,7 +154,7 @@ fn unsupported_feature_level_is_rejected() {
         wanted("group.version", 1, UpgradeType::Upgrade),
         wanted(
             "metadata.version",
-            Level::LATEST.0 + 1,
+            MetadataVersion::LATEST.0 + 1,
             UpgradeType::Upgrade,
         ),
         wanted("metadata.version", 29, UpgradeType::Upgrade),

@@ -36,7 +36,7 @@ fn assignment(simulation: &Simulation) -> String {
 #[test]
 fn reassignment_adds_then_removes_replicas_and_moves_leader() {
     let mut simulation = Simulation::with_brokers(5);
-    simulation.topic("t", &[1, 2, 3], 1);
+    simulation.create_topic("t", &[1, 2, 3], 1);
     reassign(&mut simulation, Some(&[4, 5, 3])).expect("begun");
     assert_eq!(
         assignment(&simulation),
@@ -47,7 +47,7 @@ fn reassignment_adds_then_removes_replicas_and_moves_leader() {
         "leader 1 in sync [1,2,3] eligible []"
     );
     let epoch = simulation.partition("t").leader_epoch;
-    simulation.alter("t", &[1, 2, 3, 4]);
+    simulation.alter_isr("t", &[1, 2, 3, 4]);
     assert_eq!(
         assignment(&simulation),
         "[4,5,3,1,2] adding [4,5] removing [1,2]"
@@ -72,7 +72,7 @@ fn reassignment_adds_then_removes_replicas_and_moves_leader() {
 #[test]
 fn removing_replicas_bumps_leader_epoch() {
     let mut simulation = Simulation::with_brokers(3);
-    simulation.topic("t", &[1, 2, 3], 1);
+    simulation.create_topic("t", &[1, 2, 3], 1);
     let epoch = simulation.partition("t").leader_epoch;
     // All remaining replicas are in sync, so the reassignment completes immediately.
     reassign(&mut simulation, Some(&[1, 2])).expect("begun");
@@ -89,7 +89,7 @@ fn reassignment_waits_only_for_added_replicas() {
         (&[1, 2, 3, 4], &[1, 2, 4]),
     ] {
         let mut simulation = Simulation::with_brokers(4);
-        simulation.topic("t", &[1, 2, 3], 1);
+        simulation.create_topic("t", &[1, 2, 3], 1);
         simulation.fence(&[3]);
         reassign(&mut simulation, Some(target)).expect("begun");
         let proposal = simulation.proposal("t", in_sync);
@@ -109,18 +109,18 @@ fn reassignment_waits_if_shrinking_below_min_isr_or_in_zookeeper_mode() {
     ];
     for (replicas, target, in_sync, minimum) in cases {
         let mut simulation = Simulation::with_brokers(4);
-        simulation.topic("t", replicas, minimum);
+        simulation.create_topic("t", replicas, minimum);
         simulation.fence(&[3]);
         reassign(&mut simulation, Some(target)).expect("begun");
-        simulation.alter("t", in_sync);
+        simulation.alter_isr("t", in_sync);
         assert!(simulation.partition("t").is_reassigning(), "{target:?}");
     }
     let mut simulation = Simulation::with_brokers(4);
     simulation.settings.reassignment_waits_for_all = true;
-    simulation.topic("t", &[1, 2, 3], 1);
+    simulation.create_topic("t", &[1, 2, 3], 1);
     simulation.fence(&[3]);
     reassign(&mut simulation, Some(&[4, 2, 3])).expect("begun");
-    simulation.alter("t", &[1, 2, 4]);
+    simulation.alter_isr("t", &[1, 2, 4]);
     assert!(
         simulation.partition("t").is_reassigning(),
         "ZooKeeper mode waits for all replicas"
@@ -130,7 +130,7 @@ fn reassignment_waits_if_shrinking_below_min_isr_or_in_zookeeper_mode() {
 #[test]
 fn reordering_replicas_keeps_current_leader() {
     let mut simulation = Simulation::with_brokers(3);
-    simulation.topic("t", &[1, 2, 3], 1);
+    simulation.create_topic("t", &[1, 2, 3], 1);
     reassign(&mut simulation, Some(&[3, 1, 2])).expect("done");
     assert_eq!(assignment(&simulation), "[3,1,2] adding [] removing []");
     assert_eq!(
@@ -142,9 +142,9 @@ fn reordering_replicas_keeps_current_leader() {
 #[test]
 fn cancel_restores_original_replicas_after_target_changes() {
     let mut simulation = Simulation::with_brokers(6);
-    simulation.topic("t", &[1, 2, 3], 1);
+    simulation.create_topic("t", &[1, 2, 3], 1);
     reassign(&mut simulation, Some(&[4, 5, 3])).expect("begun");
-    simulation.alter("t", &[1, 2, 3, 4]);
+    simulation.alter_isr("t", &[1, 2, 3, 4]);
     reassign(&mut simulation, Some(&[6, 4])).expect("changed");
     assert_eq!(
         assignment(&simulation),
@@ -165,9 +165,9 @@ fn cancel_restores_original_replicas_after_target_changes() {
 #[test]
 fn cancel_is_rejected_if_only_new_replicas_are_in_sync() {
     let mut simulation = Simulation::with_brokers(4);
-    simulation.topic("t", &[1, 2], 1);
+    simulation.create_topic("t", &[1, 2], 1);
     reassign(&mut simulation, Some(&[3, 4])).expect("begun");
-    simulation.alter("t", &[1, 2, 3]);
+    simulation.alter_isr("t", &[1, 2, 3]);
     simulation.fence(&[1, 2]);
     assert_eq!(simulation.state("t"), "leader 3 in sync [3] eligible []");
     assert!(matches!(
@@ -181,9 +181,9 @@ fn cancel_is_rejected_if_only_new_replicas_are_in_sync() {
 fn reassignment_completes_after_any_single_broker_failure() {
     for dead in 1..=5 {
         let mut simulation = Simulation::with_brokers(5);
-        simulation.topic("t", &[1, 2, 3], 2);
+        simulation.create_topic("t", &[1, 2, 3], 2);
         reassign(&mut simulation, Some(&[3, 4, 5])).expect("begun");
-        simulation.alter("t", &[1, 2, 3, 4]);
+        simulation.alter_isr("t", &[1, 2, 3, 4]);
         simulation.fence(&[dead]);
         assert!(simulation.partition("t").has_leader());
         simulation.restart_uncleanly(dead);
@@ -210,8 +210,8 @@ fn reassignment_completes_after_any_single_broker_failure() {
 #[test]
 fn invalid_targets_are_rejected() {
     let mut simulation = Simulation::with_brokers(4);
-    simulation.topic("t", &[1, 2], 1);
-    let mut cordons = simulation.beat(4);
+    simulation.create_topic("t", &[1, 2], 1);
+    let mut cordons = simulation.heartbeat_request(4);
     let directories = simulation.image.broker(id(4)).map(|it| it.log_dirs.clone());
     cordons.cordoned_log_dirs = directories;
     simulation.heartbeat(&cordons, alive());
@@ -219,7 +219,7 @@ fn invalid_targets_are_rejected() {
         (&[][..], AssignmentError::Empty),
         (&[1, 4], AssignmentError::Cordoned(id(4))),
         (&[1, 9], AssignmentError::UnknownBroker(id(9))),
-        (&[1, 1], AssignmentError::Twice(id(1))),
+        (&[1, 1], AssignmentError::DuplicateBroker(id(1))),
     ] {
         assert_eq!(
             reassign(&mut simulation, Some(target)),
@@ -257,8 +257,8 @@ fn invalid_targets_are_rejected() {
 #[test]
 fn ongoing_reassignments_are_listed() {
     let mut simulation = Simulation::with_brokers(3);
-    simulation.topic("t", &[1], 1);
-    simulation.topic("other", &[1], 1);
+    simulation.create_topic("t", &[1], 1);
+    simulation.create_topic("other", &[1], 1);
     reassign(&mut simulation, Some(&[2])).expect("begun");
     let all = list_reassignments(simulation.cluster(), None);
     let [only] = all.as_slice() else {

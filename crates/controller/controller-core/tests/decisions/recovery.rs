@@ -25,7 +25,7 @@ impl Fixture {
     fn with(replicas: &[i32], unclean: &str) -> Self {
         let mut simulation = Simulation::with_brokers(3);
         let configs = [("unclean.leader.election.enable", unclean)];
-        simulation.topic_with("t", &[replicas], &configs);
+        simulation.create_topic_with("t", &[replicas], &configs);
         simulation.fence(&[1, 2, 3]);
         for broker in 1..=3 {
             simulation.start(broker, None);

@@ -2,7 +2,7 @@
 
 use crate::cluster::{Simulation, id};
 use controller_core::{
-    RegisteredProcess, RegistrationError, RegistrationTerms, decide_register_broker,
+    RegisteredProcess, RegistrationContext, RegistrationError, decide_register_broker,
 };
 use types::BrokerEpoch;
 
@@ -12,17 +12,17 @@ fn broker_id_is_reusable_only_after_session_expiry_or_proven_restart() {
     let same_directory = Some(simulation.epoch(1));
     let other_directory = Some(BrokerEpoch::NONE);
     let cases = [
-        (RegisteredProcess::MayRun, same_directory, false),
-        (RegisteredProcess::MayRun, other_directory, false),
-        (RegisteredProcess::HasEnded, same_directory, true),
-        (RegisteredProcess::HasEnded, other_directory, false),
-        (RegisteredProcess::HasEnded, None, false),
+        (RegisteredProcess::PossiblyRunning, same_directory, false),
+        (RegisteredProcess::PossiblyRunning, other_directory, false),
+        (RegisteredProcess::Exited, same_directory, true),
+        (RegisteredProcess::Exited, other_directory, false),
+        (RegisteredProcess::Exited, None, false),
         (RegisteredProcess::WithoutSession, other_directory, true),
     ];
     for (registered, previous_broker_epoch, is_registered) in cases {
-        let terms = RegistrationTerms {
+        let terms = RegistrationContext {
             registered,
-            ..simulation.terms()
+            ..simulation.registration_context()
         };
         let mut request = simulation.request(1);
         request.previous_broker_epoch = previous_broker_epoch;
@@ -54,7 +54,11 @@ fn invalid_registration_is_rejected_with_message() {
     let mut old = simulation.request(3);
     old.features.remove("metadata.version");
     for request in [foreign, without, stolen, old] {
-        let refused = decide_register_broker(simulation.cluster(), &request, simulation.terms());
+        let refused = decide_register_broker(
+            simulation.cluster(),
+            &request,
+            simulation.registration_context(),
+        );
         assert!(
             !refused
                 .expect_err("invalid registration")

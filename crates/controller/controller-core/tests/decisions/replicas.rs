@@ -14,7 +14,7 @@ use types::{BrokerEpoch, LeaderEpoch, Offset, PartitionEpoch, PartitionIndex, Uu
 fn fencing_leader_moves_all_its_partitions_in_one_decision() {
     let mut simulation = Simulation::with_brokers(3);
     let assignments: Vec<&[i32]> = vec![&[1, 2, 3], &[2, 3, 1], &[1, 3, 2], &[3, 1, 2]];
-    simulation.topic_with("t", &assignments, &[("min.insync.replicas", "1")]);
+    simulation.create_topic_with("t", &assignments, &[("min.insync.replicas", "1")]);
     let decision = decide_fence(simulation.cluster(), &ids(&[1]));
     assert_eq!(decision.outcome.partitions, 4);
     simulation.apply(decision);
@@ -40,7 +40,7 @@ fn fencing_leader_moves_all_its_partitions_in_one_decision() {
 #[test]
 fn two_brokers_are_fenced_in_one_decision() {
     let mut simulation = Simulation::with_brokers(3);
-    simulation.topic("t", &[1, 2, 3], 2);
+    simulation.create_topic("t", &[1, 2, 3], 2);
     simulation.fence(&[1, 2]);
     assert_eq!(simulation.state("t"), "leader 3 in sync [3] eligible [1,2]");
 }
@@ -48,19 +48,19 @@ fn two_brokers_are_fenced_in_one_decision() {
 #[test]
 fn replicas_leaving_below_min_isr_stay_in_elr_until_isr_recovers() {
     let mut simulation = Simulation::with_brokers(3);
-    simulation.topic("t", &[1, 2, 3], 2);
-    simulation.alter("t", &[1, 2]);
+    simulation.create_topic("t", &[1, 2, 3], 2);
+    simulation.alter_isr("t", &[1, 2]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1,2] eligible []");
-    simulation.alter("t", &[1]);
+    simulation.alter_isr("t", &[1]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
-    simulation.alter("t", &[1, 3]);
+    simulation.alter_isr("t", &[1, 3]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1,3] eligible []");
 }
 
 #[test]
 fn last_leader_is_not_elected_after_unclean_restart() {
     let mut simulation = Simulation::with_brokers(2);
-    simulation.topic("t", &[1, 2], 2);
+    simulation.create_topic("t", &[1, 2], 2);
     simulation.fence(&[2]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
     simulation.fence(&[1]);
@@ -79,8 +79,8 @@ fn last_leader_is_not_elected_after_unclean_restart() {
 #[test]
 fn elr_member_takes_over_when_last_isr_member_fails() {
     let mut simulation = Simulation::with_brokers(2);
-    simulation.topic("t", &[1, 2], 2);
-    simulation.alter("t", &[1]);
+    simulation.create_topic("t", &[1, 2], 2);
+    simulation.alter_isr("t", &[1]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
     simulation.fence(&[1]);
     assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
@@ -89,7 +89,7 @@ fn elr_member_takes_over_when_last_isr_member_fails() {
 #[test]
 fn unclean_restart_removes_replica_from_elr() {
     let mut simulation = Simulation::with_brokers(3);
-    simulation.topic("t", &[1, 2, 3], 3);
+    simulation.create_topic("t", &[1, 2, 3], 3);
     simulation.fence(&[2, 3]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
     // Broker 2 restarts cleanly and stays in the ELR. Broker 3 does not, and its registration
@@ -105,17 +105,21 @@ fn unclean_restart_removes_replica_from_elr() {
 #[test]
 fn new_incarnation_leaves_isr_before_its_registration_record() {
     let mut simulation = Simulation::with_brokers(3);
-    simulation.topic("t", &[1, 2, 3], 1);
+    simulation.create_topic("t", &[1, 2, 3], 1);
     let request = simulation.request(1);
-    let decision = decide_register_broker(simulation.cluster(), &request, simulation.terms())
-        .expect("no session");
+    let decision = decide_register_broker(
+        simulation.cluster(),
+        &request,
+        simulation.registration_context(),
+    )
+    .expect("no session");
     let kinds: Vec<_> = decision
         .records
         .iter()
         .map(metadata::Record::name)
         .collect();
     assert_eq!(kinds, ["PartitionChangeRecord", "RegisterBrokerRecord"]);
-    assert!(!decision.may_be_cut);
+    assert!(!decision.is_splittable);
     simulation.apply(decision);
     assert_eq!(simulation.state("t"), "leader 2 in sync [2,3] eligible []");
 }
@@ -123,7 +127,7 @@ fn new_incarnation_leaves_isr_before_its_registration_record() {
 #[test]
 fn same_incarnation_updates_registration_and_stays_in_isr() {
     let mut simulation = Simulation::with_brokers(2);
-    simulation.topic("t", &[1, 2], 1);
+    simulation.create_topic("t", &[1, 2], 1);
     let mut request = simulation.request(1);
     request.incarnation_id = simulation
         .image
@@ -142,9 +146,9 @@ fn same_incarnation_updates_registration_and_stays_in_isr() {
     assert_eq!(simulation.state("t"), "leader 1 in sync [1,2] eligible []");
     // If epochs identify store sessions, the same incarnation gets a new epoch and still stays in
     // the ISR.
-    let terms = controller_core::RegistrationTerms {
+    let terms = controller_core::RegistrationContext {
         renews_epoch: true,
-        ..simulation.terms()
+        ..simulation.registration_context()
     };
     let decision =
         decide_register_broker(simulation.cluster(), &request, terms).expect("the same run");
@@ -155,12 +159,12 @@ fn same_incarnation_updates_registration_and_stays_in_isr() {
 #[test]
 fn isr_proposal_with_fenced_or_stopping_replica_is_rejected() {
     let mut simulation = Simulation::with_brokers(3);
-    simulation.topic("t", &[1, 2, 3], 1);
-    simulation.alter("t", &[1]);
+    simulation.create_topic("t", &[1, 2, 3], 1);
+    simulation.alter_isr("t", &[1]);
     // After the leader saw them catch up, broker 2 is fenced and broker 3 starts to shut down.
     simulation.fence(&[2]);
-    simulation.topic("other", &[3, 1], 1);
-    let mut stop = simulation.beat(3);
+    simulation.create_topic("other", &[3, 1], 1);
+    let mut stop = simulation.heartbeat_request(3);
     stop.wants_shutdown = true;
     assert_eq!(
         simulation.heartbeat(&stop, alive()).state,
@@ -183,7 +187,7 @@ fn isr_proposal_with_fenced_or_stopping_replica_is_rejected() {
 #[test]
 fn isr_proposal_with_stale_broker_epoch_is_rejected() {
     let mut simulation = Simulation::with_brokers(2);
-    simulation.topic("t", &[1, 2], 1);
+    simulation.create_topic("t", &[1, 2], 1);
     let old = simulation.epoch(2);
     simulation.restart_uncleanly(2);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
@@ -203,7 +207,7 @@ fn isr_proposal_with_stale_broker_epoch_is_rejected() {
 #[test]
 fn invalid_isr_proposals_return_specific_errors() {
     let mut simulation = Simulation::with_brokers(3);
-    simulation.topic("t", &[1, 2, 3], 1);
+    simulation.create_topic("t", &[1, 2, 3], 1);
     simulation.fence(&[3]);
     let good = simulation.proposal("t", &[1]);
     let with = |change: &dyn Fn(&mut controller_core::IsrProposal)| {
@@ -253,17 +257,17 @@ fn invalid_isr_proposals_return_specific_errors() {
     let foreign = with(&|proposal| proposal.in_sync.push((id(9), BrokerEpoch::NONE)));
     assert_eq!(
         decide(&simulation, 1, foreign),
-        Err(AlterPartitionError::NotReplicas)
+        Err(AlterPartitionError::InvalidIsrMembers)
     );
     let without = with(&|proposal| proposal.in_sync = vec![(id(2), BrokerEpoch::NONE)]);
     assert_eq!(
         decide(&simulation, 1, without),
-        Err(AlterPartitionError::WithoutLeader)
+        Err(AlterPartitionError::LeaderNotInIsr)
     );
     let back = with(&|proposal| proposal.leader_recovery_state = LeaderRecoveryState::Recovering);
     assert_eq!(
         decide(&simulation, 1, back),
-        Err(AlterPartitionError::RecoveryTakenBack)
+        Err(AlterPartitionError::RecoveryStateRegressed)
     );
     let gone = with(&|proposal| proposal.partition = PartitionIndex(1));
     assert_eq!(
@@ -295,7 +299,7 @@ fn invalid_isr_proposals_return_specific_errors() {
 #[test]
 fn last_known_leader_is_elected_as_recovering_if_all_lost_data() {
     let mut simulation = Simulation::with_brokers(2);
-    simulation.topic("t", &[1, 2], 2);
+    simulation.create_topic("t", &[1, 2], 2);
     simulation.fence(&[1, 2]);
     assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [1,2]");
     assert_eq!(
@@ -327,7 +331,7 @@ fn last_known_leader_is_elected_as_recovering_if_all_lost_data() {
         simulation.propose("t", both),
         Err(AlterPartitionError::RecoveringWithOthers)
     );
-    simulation.alter("t", &[1, 2]);
+    simulation.alter_isr("t", &[1, 2]);
     assert_eq!(
         simulation.partition("t").leader_recovery_state,
         LeaderRecoveryState::Recovered
@@ -337,8 +341,8 @@ fn last_known_leader_is_elected_as_recovering_if_all_lost_data() {
 #[test]
 fn unclean_election_requires_topic_setting_or_admin_request() {
     let mut simulation = Simulation::with_brokers(2);
-    simulation.topic_with("safe", &[&[1, 2]], &[("min.insync.replicas", "1")]);
-    simulation.topic_with(
+    simulation.create_topic_with("safe", &[&[1, 2]], &[("min.insync.replicas", "1")]);
+    simulation.create_topic_with(
         "loose",
         &[&[1, 2]],
         &[
@@ -347,7 +351,7 @@ fn unclean_election_requires_topic_setting_or_admin_request() {
         ],
     );
     for topic in ["safe", "loose"] {
-        simulation.alter(topic, &[1]);
+        simulation.alter_isr(topic, &[1]);
     }
     simulation.fence(&[1]);
     assert_eq!(
@@ -372,7 +376,7 @@ fn unclean_election_requires_topic_setting_or_admin_request() {
         topic: "safe".into(),
         partition: PartitionIndex(0),
     };
-    let these = PartitionsToElect::These(vec![target.clone(), target.clone()]);
+    let these = PartitionsToElect::Listed(vec![target.clone(), target.clone()]);
     let decision = decide_elect_leaders(simulation.cluster(), ElectionType::Unclean, &these);
     assert_eq!(decision.records.len(), 1);
     assert_eq!(simulation.apply(decision).get(&target), Some(&Ok(())));
@@ -383,7 +387,7 @@ fn unclean_election_requires_topic_setting_or_admin_request() {
 fn sweep_restores_preferred_leaders_once_they_are_in_sync() {
     let mut simulation = Simulation::with_brokers(3);
     let assignments: Vec<&[i32]> = vec![&[1, 2, 3]; 5];
-    simulation.topic_with("t", &assignments, &[("min.insync.replicas", "1")]);
+    simulation.create_topic_with("t", &assignments, &[("min.insync.replicas", "1")]);
     simulation.fence(&[1]);
     assert_eq!(simulation.leaderships().get(&2), Some(&5));
     simulation.restart_cleanly(1);
@@ -427,7 +431,7 @@ fn sweep_restores_preferred_leaders_once_they_are_in_sync() {
 #[test]
 fn elr_member_is_not_elected_while_isr_is_non_empty() {
     let mut simulation = Simulation::with_brokers(2);
-    simulation.topic("t", &[1, 2], 2);
+    simulation.create_topic("t", &[1, 2], 2);
     simulation.fence(&[1]);
     simulation.restart_cleanly(1);
     assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
@@ -448,9 +452,9 @@ fn elr_member_is_not_elected_while_isr_is_non_empty() {
 fn controlled_shutdown_waits_until_peers_have_seen_new_leaders() {
     let mut simulation = Simulation::with_brokers(3);
     let assignments: Vec<&[i32]> = vec![&[1, 2, 3], &[2, 1, 3]];
-    simulation.topic_with("t", &assignments, &[("min.insync.replicas", "1")]);
+    simulation.create_topic_with("t", &assignments, &[("min.insync.replicas", "1")]);
     for broker in [1, 2] {
-        let mut stop = simulation.beat(broker);
+        let mut stop = simulation.heartbeat_request(broker);
         stop.wants_shutdown = true;
         assert_eq!(
             simulation.heartbeat(&stop, alive()).state,
@@ -459,7 +463,7 @@ fn controlled_shutdown_waits_until_peers_have_seen_new_leaders() {
     }
     assert_eq!(simulation.leaderships(), [(3, 2)].into());
     let moved = simulation.next_offset;
-    let mut stop = simulation.beat(1);
+    let mut stop = simulation.heartbeat_request(1);
     stop.wants_shutdown = true;
     let unseen = Liveness {
         may_unfence: true,
@@ -491,7 +495,7 @@ fn controlled_shutdown_waits_until_peers_have_seen_new_leaders() {
             .is_some_and(|broker| broker.fenced)
     );
     // The broker stays fenced until it registers again.
-    let beat = simulation.beat(1);
+    let beat = simulation.heartbeat_request(1);
     assert_eq!(
         simulation.heartbeat(&beat, alive()).state,
         BrokerState::Fenced
@@ -503,8 +507,8 @@ fn controlled_shutdown_waits_until_peers_have_seen_new_leaders() {
 #[test]
 fn broker_without_leaderships_shuts_down_immediately() {
     let mut simulation = Simulation::with_brokers(2);
-    simulation.topic("t", &[1, 2], 1);
-    let mut stop = simulation.beat(2);
+    simulation.create_topic("t", &[1, 2], 1);
+    let mut stop = simulation.heartbeat_request(2);
     stop.wants_shutdown = true;
     assert!(simulation.heartbeat(&stop, alive()).should_shut_down());
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
@@ -519,7 +523,7 @@ fn broker_is_unfenced_only_when_caught_up_willing_and_alive() {
         .broker(id(1))
         .expect("registered")
         .registered_at;
-    let mut beat = simulation.beat(1);
+    let mut beat = simulation.heartbeat_request(1);
     beat.metadata_offset = Offset(registered_at.0 - 1);
     let outcome = simulation.heartbeat(&beat, alive());
     assert!(outcome.is_fenced() && !outcome.is_caught_up);
@@ -550,8 +554,8 @@ fn directory_failure_affects_only_its_replicas() {
     request.log_dirs = vec![good, bad];
     simulation.register(&request);
     simulation.unfence(2);
-    simulation.topic("a", &[2, 1], 1);
-    simulation.topic("b", &[2, 1], 1);
+    simulation.create_topic("a", &[2, 1], 1);
+    simulation.create_topic("b", &[2, 1], 1);
     let places =
         [("a", good), ("b", bad)].map(|(topic, directory)| controller_core::DirectoryAssignment {
             directory,
@@ -572,7 +576,7 @@ fn directory_failure_affects_only_its_replicas() {
             .all(Result::is_ok)
     );
     assert_eq!(simulation.partition("b").directory(id(2)), Some(bad));
-    let mut beat = simulation.beat(2);
+    let mut beat = simulation.heartbeat_request(2);
     beat.offline_log_dirs = vec![bad];
     simulation.heartbeat(&beat, alive());
     assert_eq!(simulation.state("a"), "leader 2 in sync [2,1] eligible []");
@@ -599,7 +603,7 @@ fn with_two_directories(
     request.log_dirs = vec![good, bad];
     simulation.register(&request);
     simulation.unfence(broker);
-    simulation.topic("t", replicas, min);
+    simulation.create_topic("t", replicas, min);
     assign(simulation, broker, bad);
     (good, bad)
 }
@@ -639,7 +643,7 @@ fn leader_in_failed_directory_does_not_join_elr() {
     let (_, bad) = with_two_directories(&mut simulation, 2, &[2, 1], 2);
     simulation.fence(&[1]);
     assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
-    let mut beat = simulation.beat(2);
+    let mut beat = simulation.heartbeat_request(2);
     beat.offline_log_dirs = vec![bad];
     simulation.heartbeat(&beat, alive());
     assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [1]");
@@ -655,7 +659,7 @@ fn directory_failure_removes_replica_from_elr() {
     simulation.fence(&[2]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
     assert_eq!(simulation.epoch(2), epoch);
-    let mut beat = simulation.beat(2);
+    let mut beat = simulation.heartbeat_request(2);
     beat.offline_log_dirs = vec![bad];
     simulation.heartbeat(&beat, alive());
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
@@ -680,7 +684,7 @@ fn replica_recreated_in_another_directory_leaves_elr() {
 #[test]
 fn unregistered_broker_stays_in_elr_until_it_registers_again() {
     let mut simulation = Simulation::with_brokers(2);
-    simulation.topic("t", &[1, 2], 2);
+    simulation.create_topic("t", &[1, 2], 2);
     let decision = decide_unregister_broker(simulation.cluster(), id(1)).expect("it is registered");
     simulation.apply(decision);
     assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
@@ -698,14 +702,14 @@ fn disable_eligible_leaders(simulation: &mut Simulation) {
     let decision = controller_core::decide_update_features(simulation.cluster(), &[update], false)
         .expect("allowed");
     simulation.apply(decision);
-    simulation.checked = false;
+    simulation.checks_invariants = false;
 }
 
 #[test]
 fn elr_member_is_elected_if_feature_was_disabled_with_empty_isr() {
     for (returns, leads) in [(&[3, 2][..], 3), (&[1, 2], 2)] {
         let mut simulation = Simulation::with_brokers(3);
-        simulation.topic("t", &[1, 2, 3], 2);
+        simulation.create_topic("t", &[1, 2, 3], 2);
         simulation.fence(&[1]);
         simulation.fence(&[2]);
         simulation.fence(&[3]);
@@ -723,7 +727,7 @@ fn elr_member_is_elected_if_feature_was_disabled_with_empty_isr() {
 fn without_elr_last_isr_member_stays_and_leads_again() {
     let mut simulation = Simulation::with_brokers(2);
     disable_eligible_leaders(&mut simulation);
-    simulation.topic("t", &[1, 2], 1);
+    simulation.create_topic("t", &[1, 2], 1);
     simulation.fence(&[2]);
     simulation.fence(&[1]);
     assert_eq!(simulation.state("t"), "leader -1 in sync [1] eligible []");

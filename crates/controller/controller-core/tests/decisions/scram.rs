@@ -30,5 +30,5 @@ fn duplicate_user_gets_first_error() {
     assert_eq!(unknown, Err(AlterScramError::Unknown));
     assert_eq!(alter(std::slice::from_ref(&store)), Ok(()));
     let twice = alter(&[store.clone(), store.clone(), remove]);
-    assert_eq!(twice, Err(AlterScramError::Twice));
+    assert_eq!(twice, Err(AlterScramError::DuplicateUser));
 }

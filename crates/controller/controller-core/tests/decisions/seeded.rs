@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cluster::{Dice, Simulation, alive, id};
+use crate::cluster::{Random, Simulation, alive, id};
 use controller_core::{
     AlterOptions, ConfigAlteration, ConfigOperation, Connectivity, ElectionType, NewPartitions,
     NewTopic, PartitionsToElect, ReassignmentTarget, decide_alter_reassignments,
@@ -25,8 +25,7 @@ type Key = (Uuid, PartitionIndex);
 
 struct History {
     simulation: Simulation,
-    // RENAME dice random
-    dice: Dice,
+    random: Random,
     /// The replicas of each partition that hold every committed record.
     holders: BTreeMap<Key, BTreeSet<BrokerId>>,
     /// Number of unclean elections.
@@ -54,13 +53,13 @@ impl History {
     }
 
     /// Runs one step, then compares the model with the cluster state.
-    fn step(&mut self, step: impl FnOnce(&mut Simulation, &mut Dice)) {
+    fn step(&mut self, step: impl FnOnce(&mut Simulation, &mut Random)) {
         let before: BTreeMap<_, _> = self
             .partitions()
             .into_iter()
             .map(|(_, key, partition)| (key, partition))
             .collect();
-        step(&mut self.simulation, &mut self.dice);
+        step(&mut self.simulation, &mut self.random);
         for (name, key, after) in self.partitions() {
             let Some(before) = before.get(&key) else {
                 self.holders
@@ -130,9 +129,10 @@ impl History {
                 .clone();
             let enough = self
                 .simulation
-                .minimum(&topic)
+                .min_isr(&topic)
                 .min(partition.replicas.len());
-            if partition.has_leader() && partition.in_sync.len() >= enough && self.dice.one_in(2) {
+            if partition.has_leader() && partition.in_sync.len() >= enough && self.random.one_in(2)
+            {
                 self.holders
                     .insert(key, partition.in_sync.iter().copied().collect());
                 self.commits += 1;
@@ -147,14 +147,14 @@ impl History {
             .into_iter()
             .filter(|(_, _, partition)| partition.has_leader())
             .collect();
-        let Some((name, key, partition)) = self.dice.pick(&led).cloned() else {
+        let Some((name, key, partition)) = self.random.pick(&led).cloned() else {
             return;
         };
         let mut set = vec![partition.leader];
         for &replica in &partition.replicas {
             if replica != partition.leader
                 && self.simulation.image.is_active(replica)
-                && !self.dice.one_in(3)
+                && !self.random.one_in(3)
             {
                 // The replica is in sync or has caught up with the leader, which holds everything.
                 self.holders.get_mut(&key).expect("known").insert(replica);
@@ -194,14 +194,14 @@ impl History {
     }
 
     fn broker_event(&mut self) {
-        let broker = i32::try_from(self.dice.below(BROKERS as usize)).expect("small") + 1;
+        let broker = i32::try_from(self.random.below(BROKERS as usize)).expect("small") + 1;
         let registered = self.simulation.image.broker(id(broker)).cloned();
         let lost = |holders: &mut BTreeMap<Key, BTreeSet<BrokerId>>| {
             holders.values_mut().for_each(|holders| {
                 holders.remove(&id(broker));
             });
         };
-        match (registered, self.dice.below(6)) {
+        match (registered, self.random.below(6)) {
             (None, _) => {
                 lost(&mut self.holders);
                 self.step(|simulation, _| {
@@ -220,7 +220,7 @@ impl History {
                 });
             }),
             (Some(known), 2) if !known.fenced => self.step(|simulation, _| {
-                let mut stop = simulation.beat(broker);
+                let mut stop = simulation.heartbeat_request(broker);
                 stop.wants_shutdown = true;
                 simulation.heartbeat(&stop, alive());
             }),
@@ -236,14 +236,14 @@ impl History {
                     simulation.unfence(broker);
                 });
             }
-            (Some(_), 4) if self.dice.one_in(8) => self.step(|simulation, _| {
+            (Some(_), 4) if self.random.one_in(8) => self.step(|simulation, _| {
                 let decision =
                     controller_core::decide_unregister_broker(simulation.cluster(), id(broker));
                 simulation.apply(decision.expect("it is registered"));
             }),
             _ => self.step(|simulation, _| simulation.restart_cleanly(broker)),
         }
-        if self.dice.one_in(2) {
+        if self.random.one_in(2) {
             self.step(|simulation, _| simulation.time_out_recoveries());
         }
     }
@@ -256,7 +256,7 @@ impl History {
             .iter()
             .map(|topic| topic.name.to_string())
             .collect();
-        match self.dice.below(5) {
+        match self.random.below(5) {
             0 if names.len() < 6 => self.step(|simulation, dice| {
                 let topic = NewTopic {
                     name: format!("t{}", dice.below(8)),
@@ -273,7 +273,7 @@ impl History {
                 let decision = decide_create_topics(simulation.cluster(), &[topic], false);
                 simulation.apply(decision);
             }),
-            1 if self.dice.one_in(5) => self.step(|simulation, dice| {
+            1 if self.random.one_in(5) => self.step(|simulation, dice| {
                 let doomed = dice
                     .pick(&names)
                     .and_then(|name| simulation.image.topic(name))
@@ -306,7 +306,7 @@ impl History {
                     .into_iter()
                     .for_each(|answer| answer.expect("it may be set"));
             }),
-            3 if self.dice.one_in(4) => self.step(|simulation, dice| {
+            3 if self.random.one_in(4) => self.step(|simulation, dice| {
                 let Some(topic) = dice.pick(&names).cloned() else {
                     return;
                 };
@@ -352,7 +352,7 @@ impl History {
 
     fn reassign(&mut self) {
         let partitions = self.partitions();
-        let Some((topic, key, _)) = self.dice.pick(&partitions).cloned() else {
+        let Some((topic, key, _)) = self.random.pick(&partitions).cloned() else {
             return;
         };
         self.step(|simulation, dice| {
@@ -374,19 +374,19 @@ impl History {
 fn run(seed: u64) -> History {
     let simulation = Simulation::with_brokers(BROKERS);
     let holders = BTreeMap::new();
-    let dice = Dice(seed);
+    let dice = Random(seed);
     let mut history = History {
         simulation,
-        dice,
+        random: dice,
         holders,
         unclean: 0,
         elected_from_eligible: 0,
         commits: 0,
         reassigned: 0,
     };
-    history.step(|simulation, _| simulation.topic("first", &[1, 2, 3], 2));
+    history.step(|simulation, _| simulation.create_topic("first", &[1, 2, 3], 2));
     for _ in 0..STEPS {
-        match history.dice.below(10) {
+        match history.random.below(10) {
             0..3 => history.broker_event(),
             3..6 => history.propose(),
             6 => history.reassign(),

@@ -12,8 +12,7 @@ use controller_core::{
 use metadata::{ConfigResource, Record};
 use types::{BrokerEpoch, PartitionIndex, ProducerId};
 
-// RENAME wanted new_topic
-fn wanted(simulation: &mut Simulation, name: &str, partitions: i32, factor: i16) -> NewTopic {
+fn new_topic(simulation: &mut Simulation, name: &str, partitions: i32, factor: i16) -> NewTopic {
     NewTopic {
         name: name.into(),
         id: simulation.topic_id(),
@@ -35,7 +34,7 @@ fn create(
 #[test]
 fn topic_creation_writes_topic_config_and_partition_records_in_order() {
     let mut simulation = Simulation::with_brokers(3);
-    let mut topic = wanted(&mut simulation, "t", 2, 3);
+    let mut topic = new_topic(&mut simulation, "t", 2, 3);
     topic.configs = vec![("retention.ms".into(), Some("1000".into()))];
     let decision = decide_create_topics(simulation.cluster(), std::slice::from_ref(&topic), false);
     let kinds: Vec<_> = decision.records.iter().map(Record::name).collect();
@@ -83,13 +82,13 @@ fn safe_min_isr_applies_only_to_three_replicas_without_override() {
             .get("min.insync.replicas")
             .map(ToString::to_string)
     };
-    let two = wanted(&mut simulation, "two", 1, 2);
+    let two = new_topic(&mut simulation, "two", 1, 2);
     assert_eq!(minimum(create(&mut simulation, two)), None);
-    let mut own = wanted(&mut simulation, "own", 1, 3);
+    let mut own = new_topic(&mut simulation, "own", 1, 3);
     own.configs = vec![("min.insync.replicas".into(), Some("1".into()))];
     assert_eq!(minimum(create(&mut simulation, own)).as_deref(), Some("1"));
     simulation.settings.min_in_sync_replicas = Some(1);
-    let file = wanted(&mut simulation, "file", 1, 3);
+    let file = new_topic(&mut simulation, "file", 1, 3);
     assert_eq!(minimum(create(&mut simulation, file)), None);
     simulation.settings.min_in_sync_replicas = None;
     set(
@@ -99,16 +98,16 @@ fn safe_min_isr_applies_only_to_three_replicas_without_override() {
         "3",
     )
     .expect("it may be set");
-    let cluster = wanted(&mut simulation, "cluster", 1, 3);
+    let cluster = new_topic(&mut simulation, "cluster", 1, 3);
     assert_eq!(minimum(create(&mut simulation, cluster)), None);
 }
 
 #[test]
 fn names_counts_and_assignments_are_validated_per_topic() {
     let mut simulation = Simulation::with_brokers(2);
-    simulation.topic("a.b", &[1], 1);
+    simulation.create_topic("a.b", &[1], 1);
     let mut refused = |change: &dyn Fn(&mut NewTopic)| {
-        let mut topic = wanted(&mut simulation, "new", 1, 1);
+        let mut topic = new_topic(&mut simulation, "new", 1, 1);
         change(&mut topic);
         let decision = decide_create_topics(simulation.cluster(), &[topic], false);
         assert!(decision.records.is_empty());
@@ -177,7 +176,7 @@ fn names_counts_and_assignments_are_validated_per_topic() {
     ));
     assert!(matches!(
         refused(&|topic| topic.assignments = manual(&[(0, &[1])])),
-        CreateTopicError::AssignmentsAndNumber(_)
+        CreateTopicError::AssignmentWithCount(_)
     ));
     assert_eq!(
         refused(&|topic| by_hand(topic, &[(0, &[1]), (2, &[1])])),
@@ -185,33 +184,33 @@ fn names_counts_and_assignments_are_validated_per_topic() {
     );
     assert_eq!(
         refused(&|topic| by_hand(topic, &[(0, &[1]), (0, &[2])])),
-        CreateTopicError::PartitionTwice(PartitionIndex(0))
+        CreateTopicError::DuplicatePartition(PartitionIndex(0))
     );
     assert_eq!(
         refused(&|topic| by_hand(topic, &[(0, &[1]), (1, &[1, 2])])),
-        CreateTopicError::InvalidAssignment(AssignmentError::OtherFactor {
+        CreateTopicError::InvalidAssignment(AssignmentError::InconsistentReplicationFactor {
             given: 2,
             others: 1
         })
     );
     simulation.fence(&[2]);
-    let mut fenced = wanted(&mut simulation, "new", 1, 1);
+    let mut fenced = new_topic(&mut simulation, "new", 1, 1);
     by_hand(&mut fenced, &[(0, &[2])]);
     assert_eq!(
         create(&mut simulation, fenced),
         Err(CreateTopicError::AssignedBrokersFenced(PartitionIndex(0)))
     );
     let twice = [
-        wanted(&mut simulation, "x", 1, 1),
-        wanted(&mut simulation, "x", 1, 1),
-        wanted(&mut simulation, "y", 1, 1),
+        new_topic(&mut simulation, "x", 1, 1),
+        new_topic(&mut simulation, "x", 1, 1),
+        new_topic(&mut simulation, "y", 1, 1),
     ];
     let decision = decide_create_topics(simulation.cluster(), &twice, false);
     let created: Vec<_> = decision.outcome.iter().map(Result::is_ok).collect();
     assert_eq!(created, [false, false, true]);
     let alike = [
-        wanted(&mut simulation, "x.y", 1, 1),
-        wanted(&mut simulation, "x_y", 1, 1),
+        new_topic(&mut simulation, "x.y", 1, 1),
+        new_topic(&mut simulation, "x_y", 1, 1),
     ];
     let decision = decide_create_topics(simulation.cluster(), &alike, false);
     let created: Vec<_> = decision.outcome.iter().map(Result::is_ok).collect();
@@ -221,7 +220,7 @@ fn names_counts_and_assignments_are_validated_per_topic() {
 #[test]
 fn replicas_and_leaders_are_spread_evenly_over_brokers() {
     let mut simulation = Simulation::with_brokers(5);
-    let topic = wanted(&mut simulation, "t", 50, 3);
+    let topic = new_topic(&mut simulation, "t", 50, 3);
     create(&mut simulation, topic).expect("created");
     assert!(
         simulation.leaderships().values().all(|&led| led == 10),
@@ -248,7 +247,7 @@ fn placement_spans_all_racks_and_balances_leaders() {
     for broker in 1..=9 {
         simulation.start_in_rack(broker, ["a", "b", "c"][(broker as usize - 1) / 3]);
     }
-    let topic = wanted(&mut simulation, "t", 27, 3);
+    let topic = new_topic(&mut simulation, "t", 27, 3);
     create(&mut simulation, topic).expect("created");
     for index in 0..27 {
         let partition = simulation.partition_of("t", index);
@@ -271,7 +270,7 @@ fn placement_spans_all_racks_and_balances_leaders() {
 fn fenced_brokers_get_replicas_last_and_never_lead() {
     let mut simulation = Simulation::with_brokers(4);
     simulation.fence(&[1, 2]);
-    let two = wanted(&mut simulation, "two", 8, 2);
+    let two = new_topic(&mut simulation, "two", 8, 2);
     create(&mut simulation, two).expect("created");
     assert!((0..8).all(|index| {
         simulation
@@ -280,12 +279,12 @@ fn fenced_brokers_get_replicas_last_and_never_lead() {
             .iter()
             .all(|replica| replica.0 > 2)
     }));
-    let three = wanted(&mut simulation, "three", 8, 3);
+    let three = new_topic(&mut simulation, "three", 8, 3);
     create(&mut simulation, three).expect("created");
     assert!((0..8).all(|index| simulation.partition_of("three", index).leader.0 > 2));
     assert!((0..8).all(|index| simulation.partition_of("three", index).in_sync.len() == 2));
     simulation.fence(&[3, 4]);
-    let none = wanted(&mut simulation, "none", 1, 1);
+    let none = new_topic(&mut simulation, "none", 1, 1);
     let error = CreateTopicError::CannotPlace {
         factor: 1,
         reason: PlacementError::AllFenced,
@@ -296,7 +295,7 @@ fn fenced_brokers_get_replicas_last_and_never_lead() {
 #[test]
 fn partition_count_can_only_increase() {
     let mut simulation = Simulation::with_brokers(3);
-    simulation.topic_with("t", &[&[1, 2], &[2, 3]], &[]);
+    simulation.create_topic_with("t", &[&[1, 2], &[2, 3]], &[]);
     let more = |count, assignments: Option<&[&[i32]]>| NewPartitions {
         topic: "t".into(),
         count,
@@ -344,13 +343,13 @@ fn partition_count_can_only_increase() {
 #[test]
 fn topic_deletion_removes_config_and_frees_name() {
     let mut simulation = Simulation::with_brokers(1);
-    simulation.topic("t", &[1], 1);
+    simulation.create_topic("t", &[1], 1);
     let old = simulation.image.topic("t").expect("it exists").id;
     let decision = decide_delete_topics(simulation.cluster(), &[old, old]);
     let answers = simulation.apply(decision);
     assert!(matches!(answers.as_slice(), [Ok(_), Err(_)]));
     assert!(simulation.image.topic("t").is_none() && simulation.image.topic_config("t").is_none());
-    simulation.topic("t", &[1], 1);
+    simulation.create_topic("t", &[1], 1);
     assert_ne!(simulation.image.topic("t").expect("it exists").id, old);
 }
 
@@ -389,7 +388,7 @@ fn alter(
 #[test]
 fn incremental_alter_sets_deletes_appends_and_subtracts() {
     let mut simulation = Simulation::with_brokers(1);
-    simulation.topic("t", &[1], 1);
+    simulation.create_topic("t", &[1], 1);
     let topic = ConfigResource::topic("t");
     let value = |simulation: &Simulation, key: &str| {
         simulation
@@ -469,7 +468,7 @@ fn incremental_alter_sets_deletes_appends_and_subtracts() {
 #[test]
 fn alter_configs_replaces_whole_configuration() {
     let mut simulation = Simulation::with_brokers(1);
-    simulation.topic_with(
+    simulation.create_topic_with(
         "t",
         &[&[1]],
         &[("retention.ms", "5"), ("segment.ms", "100000")],
@@ -507,18 +506,18 @@ fn min_isr_changes_are_restricted_and_update_elr() {
     let mut simulation = Simulation::with_brokers(3);
     let key = "min.insync.replicas";
     let one = set(&mut simulation, ConfigResource::broker(id(1)), key, "2");
-    assert_eq!(one, Err(AlterConfigError::MinimumOfOneBroker));
+    assert_eq!(one, Err(AlterConfigError::BrokerLevelMinIsr));
     let gone = alter(
         &mut simulation,
         ConfigResource::all_brokers(),
         key,
         ConfigOperation::Delete,
     );
-    assert_eq!(gone, Err(AlterConfigError::MinimumOfClusterRemoved));
+    assert_eq!(gone, Err(AlterConfigError::ClusterMinIsrRemoved));
     // Raising the minimum changes nothing. Lowering it lets the leader commit alone, which clears
     // the ELR.
-    simulation.topic("t", &[1, 2, 3], 2);
-    simulation.alter("t", &[1]);
+    simulation.create_topic("t", &[1, 2, 3], 2);
+    simulation.alter_isr("t", &[1]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
     set(&mut simulation, ConfigResource::topic("t"), key, "3").expect("raised");
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
@@ -533,8 +532,8 @@ fn min_isr_changes_are_restricted_and_update_elr() {
         ConfigOperation::Delete,
     )
     .expect("deleted");
-    simulation.alter("t", &[1, 2]);
-    simulation.alter("t", &[1]);
+    simulation.alter_isr("t", &[1, 2]);
+    simulation.alter_isr("t", &[1]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
     set(&mut simulation, ConfigResource::all_brokers(), key, "1").expect("lowered");
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
@@ -582,7 +581,7 @@ fn random_topic_id_is_not_reserved_and_has_no_leading_dash() {
 fn assignment_exceeding_store_limit_is_rejected() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.settings.topic_bytes_max = Some(200);
-    let topic = wanted(&mut simulation, "t", 4, 3);
+    let topic = new_topic(&mut simulation, "t", 4, 3);
     let made = decide_create_topics(simulation.cluster(), &[topic], false);
     simulation.apply(made);
     let mut add = |count: i32| {

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use authorizer_core::{AclFilter, Operation, Origin, Requester, Resource};
-use environment::{LoginState, Reply};
+use environment::{AuthenticationState, Reply};
 use protocol::messages::begin_quorum_epoch::BeginQuorumEpochResponse;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatResponse;
 use protocol::messages::describe_acls::response::{AclDescription, DescribeAclsResource};
@@ -20,25 +20,25 @@ use protocol::messages::vote::VoteResponse;
 use protocol::{ApiKey, ErrorCode, Text};
 use types::Principal;
 
-use super::{Incoming, read};
+use super::{IncomingRequest, read};
 use crate::reply::ReplyTo;
 use crate::settings::ControllerStore;
 use crate::state::State;
 
 impl State {
     /// Returns the sender of a request for authorization. A node needs no permission for requests to itself.
-    pub(crate) fn requester(&self, incoming: &Incoming<'_>) -> Requester {
-        if self.authorizer().is_none() || incoming.from.login == LoginState::OwnProcess {
+    pub(crate) fn requester(&self, incoming: &IncomingRequest<'_>) -> Requester {
+        if self.authorizer().is_none() || incoming.from.login == AuthenticationState::OwnProcess {
             return Requester::Trusted;
         }
         Requester::client(self.origin(incoming))
     }
 
     /// Returns the sender of a request for the audit log. A node does not authenticate to itself, so it is named by its ID.
-    pub(crate) fn origin(&self, incoming: &Incoming<'_>) -> Origin {
+    pub(crate) fn origin(&self, incoming: &IncomingRequest<'_>) -> Origin {
         let from = incoming.from;
         let principal = match from.login {
-            LoginState::OwnProcess => &Arc::new(Principal {
+            AuthenticationState::OwnProcess => &Arc::new(Principal {
                 kind: "Node".into(),
                 ..Principal::user(&self.settings.node_id.to_string())
             }),
@@ -49,8 +49,7 @@ impl State {
 }
 
 /// Returns the cluster operation required by an API that is not authorized as a job.
-// RENAME operation required_operation
-fn operation(api: ApiKey) -> Option<Operation> {
+fn required_operation(api: ApiKey) -> Option<Operation> {
     match api {
         ApiKey::Fetch
         | ApiKey::FetchSnapshot
@@ -66,9 +65,11 @@ fn operation(api: ApiKey) -> Option<Operation> {
 }
 
 /// Returns the request if it is authorized, or else the error response.
-// RENAME check authorize
-pub(super) fn check<'a>(state: &mut State, incoming: Incoming<'a>) -> Result<Incoming<'a>, Reply> {
-    let Some(operation) = operation(incoming.to.api) else {
+pub(super) fn authorize<'a>(
+    state: &mut State,
+    incoming: IncomingRequest<'a>,
+) -> Result<IncomingRequest<'a>, Reply> {
+    let Some(operation) = required_operation(incoming.to.api) else {
         return Ok(incoming);
     };
     let requester = state.requester(&incoming);
@@ -78,24 +79,26 @@ pub(super) fn check<'a>(state: &mut State, incoming: Incoming<'a>) -> Result<Inc
     let is_zookeeper_standby =
         matches!(state.store, ControllerStore::Zookeeper(_)) && !state.is_active();
     if is_zookeeper_standby && !access.may(operation, Resource::CLUSTER) {
-        return Err(refuse(incoming.to, ErrorCode::NotController));
+        return Err(error_reply(incoming.to, ErrorCode::NotController));
     }
     if access.check(operation, Resource::CLUSTER).is_ok() {
         return Ok(incoming);
     }
     let client = incoming.from;
     let sender = (client.principal.clone(), client.host.clone());
-    if state.denials.is_news(sender, &(), incoming.now.instant) {
+    if state.denials.should_log(sender, &(), incoming.now.instant) {
         tracing::warn!(
             principal = %client.principal, host = &*client.host, api = incoming.to.api.name(),
             "rejected a request: {operation} on the cluster is not allowed. If another node sent it, add its principal to super.users"
         );
     }
-    Err(refuse(incoming.to, ErrorCode::ClusterAuthorizationFailed))
+    Err(error_reply(
+        incoming.to,
+        ErrorCode::ClusterAuthorizationFailed,
+    ))
 }
 
-// RENAME refuse error_reply
-fn refuse(to: ReplyTo, error: ErrorCode) -> Reply {
+fn error_reply(to: ReplyTo, error: ErrorCode) -> Reply {
     let error_code = error.code();
     macro_rules! answer {
         ($response:ident) => {
@@ -120,10 +123,9 @@ fn refuse(to: ReplyTo, error: ErrorCode) -> Reply {
     }
 }
 
-pub(super) fn describe_acls(state: &State, incoming: Incoming<'_>) -> Reply {
+pub(super) fn describe_acls(state: &State, incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
-    // RENAME asked request
-    let asked = match read::<DescribeAclsRequest>(incoming) {
+    let request = match read::<DescribeAclsRequest>(incoming) {
         Ok(asked) => asked,
         Err(reply) => return reply,
     };
@@ -136,19 +138,20 @@ pub(super) fn describe_acls(state: &State, incoming: Incoming<'_>) -> Reply {
         let why = "No authorizer is configured.".to_owned();
         return to.reply(&refused(ErrorCode::SecurityDisabled, why));
     }
-    let pattern = (asked.resource_type_filter, asked.pattern_type_filter);
-    let filter = match AclFilter::from_numbers(pattern, (asked.operation, asked.permission_type)) {
-        Ok(filter) => filter,
-        Err(error) => return to.reply(&refused(ErrorCode::InvalidRequest, error.to_string())),
-    };
+    let pattern = (request.resource_type_filter, request.pattern_type_filter);
+    let filter =
+        match AclFilter::from_numbers(pattern, (request.operation, request.permission_type)) {
+            Ok(filter) => filter,
+            Err(error) => return to.reply(&refused(ErrorCode::InvalidRequest, error.to_string())),
+        };
     let filter = AclFilter {
-        name: asked.resource_name_filter.as_deref(),
-        principal: asked.principal_filter.as_deref(),
-        host: asked.host_filter.as_deref(),
+        name: request.resource_name_filter.as_deref(),
+        principal: request.principal_filter.as_deref(),
+        host: request.host_filter.as_deref(),
         ..filter
     };
     let known = &state.image().security_and_quotas().access_control_entries;
-    let patterns = filter.patterns(known.values().map(|entry| &**entry));
+    let patterns = filter.group_by_pattern(known.values().map(|entry| &**entry));
     let resources = patterns
         .into_iter()
         .map(

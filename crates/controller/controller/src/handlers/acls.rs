@@ -15,16 +15,16 @@ use protocol::messages::delete_acls::{DeleteAclsRequest, DeleteAclsResponse};
 use protocol::{ErrorCode, Text};
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, DecisionContext, Needs, Outcome};
+use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
 
 const NO_AUTHORIZER: &str = "No Authorizer is configured.";
 
 impl Decide for CreateAclsRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::Alter);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<CreateAclsResponse> {
         if context.authorizer.is_none() {
-            return Outcome::answer(self.error_response(ErrorCode::SecurityDisabled));
+            return Outcome::without_records(self.error_response(ErrorCode::SecurityDisabled));
         }
         let entries = self.creations.iter().map(|asked| {
             let mut id = [0; 16];
@@ -44,7 +44,7 @@ impl Decide for CreateAclsRequest {
         let (mut records, outcome) = decide_create_acls(context.image, &entries);
         let refusals = entries.iter().zip(&outcome).map(|(entry, answer)| {
             let record = answer.is_ok().then(|| Record::from(entry.clone()))?;
-            context.store.cannot_store(&[record])
+            context.store.rejection_reason(&[record])
         });
         let refusals: Vec<Option<String>> = refusals.collect();
         let is_refused = |record: &Record| {
@@ -79,7 +79,7 @@ impl Decide for CreateAclsRequest {
     fn error_response(&self, error: ErrorCode) -> CreateAclsResponse {
         let refused = AclCreationResult {
             error_code: error.code(),
-            error_message: why(error),
+            error_message: error_message(error),
         };
         CreateAclsResponse {
             results: vec![refused; self.creations.len()],
@@ -88,25 +88,22 @@ impl Decide for CreateAclsRequest {
     }
 }
 
-// RENAME why error_message
-fn why(error: ErrorCode) -> Option<Text> {
+fn error_message(error: ErrorCode) -> Option<Text> {
     (error == ErrorCode::SecurityDisabled).then(|| NO_AUTHORIZER.into())
 }
 
-// RENAME asked request
-fn filter(asked: &DeleteAclsFilter) -> Result<AclFilter<'_>, UnknownFilter> {
-    let pattern = (asked.resource_type_filter, asked.pattern_type_filter);
-    let filter = AclFilter::from_numbers(pattern, (asked.operation, asked.permission_type))?;
+fn filter(request: &DeleteAclsFilter) -> Result<AclFilter<'_>, UnknownFilter> {
+    let pattern = (request.resource_type_filter, request.pattern_type_filter);
+    let filter = AclFilter::from_numbers(pattern, (request.operation, request.permission_type))?;
     Ok(AclFilter {
-        name: asked.resource_name_filter.as_deref(),
-        principal: asked.principal_filter.as_deref(),
-        host: asked.host_filter.as_deref(),
+        name: request.resource_name_filter.as_deref(),
+        principal: request.principal_filter.as_deref(),
+        host: request.host_filter.as_deref(),
         ..filter
     })
 }
 
-// RENAME deleted matching_acl
-fn deleted(entry: &Arc<AccessControlEntryRecord>) -> DeleteAclsMatchingAcl {
+fn matching_acl(entry: &Arc<AccessControlEntryRecord>) -> DeleteAclsMatchingAcl {
     DeleteAclsMatchingAcl {
         error_code: ErrorCode::None.code(),
         error_message: None,
@@ -121,11 +118,11 @@ fn deleted(entry: &Arc<AccessControlEntryRecord>) -> DeleteAclsMatchingAcl {
 }
 
 impl Decide for DeleteAclsRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::Alter);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<DeleteAclsResponse> {
         if context.authorizer.is_none() {
-            return Outcome::answer(self.error_response(ErrorCode::SecurityDisabled));
+            return Outcome::without_records(self.error_response(ErrorCode::SecurityDisabled));
         }
         let filters: Vec<_> = self.filters.iter().map(filter).collect();
         let known: Vec<_> = filters.iter().flatten().cloned().collect();
@@ -136,14 +133,14 @@ impl Decide for DeleteAclsRequest {
                 for result in &mut refused.filter_results {
                     result.error_message = Some(error.to_string().into());
                 }
-                return Outcome::answer(refused);
+                return Outcome::without_records(refused);
             }
         };
         let mut answers = outcome.into_iter();
         let filter_results = filters.iter().map(|filter| match filter {
             Ok(_) => DeleteAclsFilterResult {
                 error_message: None,
-                matching_acls: answers.next().iter().flatten().map(deleted).collect(),
+                matching_acls: answers.next().iter().flatten().map(matching_acl).collect(),
                 ..DeleteAclsFilterResult::default()
             },
             Err(error) => DeleteAclsFilterResult {
@@ -162,7 +159,7 @@ impl Decide for DeleteAclsRequest {
     fn error_response(&self, error: ErrorCode) -> DeleteAclsResponse {
         let refused = DeleteAclsFilterResult {
             error_code: error.code(),
-            error_message: why(error),
+            error_message: error_message(error),
             ..DeleteAclsFilterResult::default()
         };
         DeleteAclsResponse {

@@ -7,22 +7,20 @@ use protocol::messages::api_versions::{
 };
 use protocol::{ApiKey, ErrorCode};
 
-use super::{Incoming, SERVED, read};
+use super::{IncomingRequest, SERVED, read};
 use crate::reply::ReplyTo;
 use crate::state::State;
 
 /// First Fetch version with the last fetched epoch, which metadata log fetches need.
-// RENAME FETCH_LOWEST MIN_FETCH_VERSION
-const FETCH_LOWEST: i16 = 12;
+const MIN_FETCH_VERSION: i16 = 12;
 
-// RENAME served supported_apis
-fn served() -> Vec<ApiVersion> {
+fn supported_apis() -> Vec<ApiVersion> {
     let mut served = SERVED;
     served.sort_unstable();
     let version = |api: ApiKey| {
         let versions = api.versions();
         let lowest = if api == ApiKey::Fetch {
-            FETCH_LOWEST
+            MIN_FETCH_VERSION
         } else {
             versions.lowest
         };
@@ -35,7 +33,7 @@ fn served() -> Vec<ApiVersion> {
     served.into_iter().map(version).collect()
 }
 
-pub(super) fn handle(state: &mut State, incoming: Incoming<'_>) -> Reply {
+pub(super) fn handle(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
     match read::<ApiVersionsRequest>(incoming) {
         Ok(request) if request.is_valid(to.version) => {}
@@ -50,13 +48,12 @@ pub(super) fn handle(state: &mut State, incoming: Incoming<'_>) -> Reply {
     let image = state.image();
     let supported = supported_features();
     // Clients reject the range 0 to 0, and before version 4 they fail on a minimum level of 0.
-    // RENAME tells_zero allows_level_zero
-    let tells_zero = to.version >= 4;
+    let allows_level_zero = to.version >= 4;
     let supported = supported
         .iter()
-        .filter(|(_, range)| range.max > 0 && (range.min > 0 || tells_zero));
+        .filter(|(_, range)| range.max > 0 && (range.min > 0 || allows_level_zero));
     let response = ApiVersionsResponse {
-        api_keys: served(),
+        api_keys: supported_apis(),
         supported_features: supported
             .map(|(name, range)| SupportedFeatureKey {
                 name: (&**name).into(),

@@ -7,7 +7,7 @@ use authorizer_core::Operation;
 use controller_core::{
     BrokerRegistrationRequest as Registration, BrokerState,
     ControllerRegistrationRequest as OwnRegistration, DirectoryAssignment, Heartbeat, Liveness,
-    RegisteredProcess, RegistrationTerms, decide_allocate_producer_ids,
+    RegisteredProcess, RegistrationContext, decide_allocate_producer_ids,
     decide_assign_replicas_to_directories, decide_heartbeat, decide_register_broker,
     decide_register_controller, decide_unregister_broker, decide_unregister_controller,
 };
@@ -37,13 +37,15 @@ use protocol::messages::unregister_controller::{
 };
 use types::{BrokerEpoch, BrokerId, Offset, PartitionIndex};
 
-use super::{Incoming, read};
+use super::{IncomingRequest, read};
 use crate::error_map::ToErrorCode;
-use crate::job::{After, Decide, DecisionContext, Job, Needs, Outcome, QuotaClient, Requested};
+use crate::job::{
+    Decide, DecisionContext, FollowUp, Job, Outcome, QuotaClient, RequestJob, RequiredPermission,
+};
 use crate::state::State;
 
 impl Decide for BrokerRegistrationRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::ClusterAction);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::ClusterAction);
 
     fn decide(
         &self,
@@ -52,7 +54,7 @@ impl Decide for BrokerRegistrationRequest {
     ) -> Outcome<BrokerRegistrationResponse> {
         let broker = BrokerId(self.broker_id);
         if broker < BrokerId(0) {
-            return Outcome::answer(self.error_response(ErrorCode::InvalidRequest));
+            return Outcome::without_records(self.error_response(ErrorCode::InvalidRequest));
         }
         let request = Registration {
             id: broker,
@@ -84,9 +86,9 @@ impl Decide for BrokerRegistrationRequest {
             previous_broker_epoch: (version >= 3)
                 .then_some(BrokerEpoch(self.previous_broker_epoch)),
         };
-        let Some(terms) = terms(&request, context) else {
+        let Some(terms) = registration_terms(&request, context) else {
             tracing::debug!("broker {broker} is not registered: it has no ZooKeeper session yet");
-            return Outcome::answer(self.error_response(ErrorCode::BrokerNotAvailable));
+            return Outcome::without_records(self.error_response(ErrorCode::BrokerNotAvailable));
         };
         match decide_register_broker(context.cluster(), &request, terms) {
             Ok(decision) => {
@@ -95,7 +97,7 @@ impl Decide for BrokerRegistrationRequest {
                     broker_epoch,
                     ..BrokerRegistrationResponse::default()
                 };
-                let after = After::Registered(broker);
+                let after = FollowUp::Registered(broker);
                 Outcome {
                     records: decision.records,
                     response,
@@ -105,7 +107,7 @@ impl Decide for BrokerRegistrationRequest {
             Err(error) => Outcome {
                 records: Vec::new(),
                 response: self.error_response(error.error_code()),
-                after: After::RegistrationRefused(broker, error),
+                after: FollowUp::RegistrationRejected(broker, error),
             },
         }
     }
@@ -121,8 +123,10 @@ impl Decide for BrokerRegistrationRequest {
 
 /// Returns the broker epoch and liveness that a registration is decided on. `None` if the store
 /// tracks sessions and this broker has none.
-// RENAME terms registration_terms
-fn terms(request: &Registration, context: &DecisionContext<'_>) -> Option<RegistrationTerms> {
+fn registration_terms(
+    request: &Registration,
+    context: &DecisionContext<'_>,
+) -> Option<RegistrationContext> {
     let existing = context.image.broker(request.id);
     match context.store.session_epoch(request.id) {
         SessionEpoch::Offset => {
@@ -130,7 +134,7 @@ fn terms(request: &Registration, context: &DecisionContext<'_>) -> Option<Regist
             // A broker on the controller's own node shares its process, so its previous incarnation
             // has exited. Another process with the same ID would have different directories.
             let is_own = request.id == context.node_id
-                && !sessions.has_heard(request.id)
+                && !sessions.has_heartbeat(request.id)
                 && existing.is_some_and(|existing| {
                     let mut directories = request.log_dirs.iter();
                     directories.any(|directory| existing.log_dirs.contains(directory))
@@ -139,7 +143,7 @@ fn terms(request: &Registration, context: &DecisionContext<'_>) -> Option<Regist
                 true => RegisteredProcess::WithoutSession,
                 false => sessions.registered_process(request.id, context.now.instant),
             };
-            Some(RegistrationTerms {
+            Some(RegistrationContext {
                 epoch: BrokerEpoch(context.next_offset.0),
                 registered,
                 renews_epoch: false,
@@ -147,10 +151,10 @@ fn terms(request: &Registration, context: &DecisionContext<'_>) -> Option<Regist
         }
         // Each incarnation has its own session, so an unchanged epoch means that the registered
         // process may still be running.
-        SessionEpoch::Session(epoch) => Some(RegistrationTerms {
+        SessionEpoch::Session(epoch) => Some(RegistrationContext {
             epoch,
             registered: match existing.is_some_and(|existing| existing.epoch == epoch) {
-                true => RegisteredProcess::MayRun,
+                true => RegisteredProcess::PossiblyRunning,
                 false => RegisteredProcess::WithoutSession,
             },
             renews_epoch: true,
@@ -161,8 +165,7 @@ fn terms(request: &Registration, context: &DecisionContext<'_>) -> Option<Regist
 
 /// Returns whether `epoch` belongs to the broker's current store session, or `None` if it has no
 /// session.
-// RENAME is_of_session matches_store_session
-fn is_of_session(broker: BrokerId, epoch: BrokerEpoch, store: &dyn Store) -> Option<bool> {
+fn matches_store_session(broker: BrokerId, epoch: BrokerEpoch, store: &dyn Store) -> Option<bool> {
     match store.session_epoch(broker) {
         SessionEpoch::Offset => Some(true),
         SessionEpoch::Session(session) => Some(session == epoch),
@@ -172,7 +175,7 @@ fn is_of_session(broker: BrokerId, epoch: BrokerEpoch, store: &dyn Store) -> Opt
 
 /// Renews the session on arrival. A heartbeat that changes no metadata gets an immediate response,
 /// even while a commit is in flight.
-pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
+pub(super) fn heartbeat(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let (now, to, connection) = (incoming.now, incoming.to, incoming.from.id);
     let (requester, origin) = (state.requester(&incoming), state.origin(&incoming));
     let client = QuotaClient::of(&incoming);
@@ -186,8 +189,8 @@ pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
         .image()
         .broker(broker)
         .is_some_and(|known| known.epoch == epoch)
-        && is_of_session(broker, epoch, state.store.view()) != Some(false);
-    let job = Requested {
+        && matches_store_session(broker, epoch, state.store.as_store()) != Some(false);
+    let job = RequestJob {
         request,
         to,
         requester,
@@ -196,7 +199,7 @@ pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
     };
     if state.is_active() && known {
         let offset = Offset(job.request.current_metadata_offset);
-        state.heard_of(broker);
+        state.on_heartbeat(broker);
         state.store_log_reports(now, &job.request);
         let sessions = &mut state.sessions;
         sessions.touch(broker, epoch, offset, connection, now.instant);
@@ -204,7 +207,7 @@ pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
         let decided = job.decide(&state.context(now));
         if decided.records.is_empty() {
             let reached = state.image().position().offset;
-            state.remember(now, vec![(decided.after, reached)]);
+            state.apply_follow_ups(now, vec![(decided.after, reached)]);
             return decided.reply.unwrap_or(Reply::Never);
         }
     }
@@ -212,7 +215,7 @@ pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
 }
 
 impl Decide for BrokerHeartbeatRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::ClusterAction);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::ClusterAction);
 
     fn decide(
         &self,
@@ -220,12 +223,12 @@ impl Decide for BrokerHeartbeatRequest {
         context: &DecisionContext<'_>,
     ) -> Outcome<BrokerHeartbeatResponse> {
         let (broker, broker_epoch) = (BrokerId(self.broker_id), BrokerEpoch(self.broker_epoch));
-        let is_of_session = is_of_session(broker, broker_epoch, context.store);
+        let is_of_session = matches_store_session(broker, broker_epoch, context.store);
         if is_of_session == Some(false) {
             tracing::debug!(
                 "rejected a heartbeat of broker {broker}: it belongs to another session"
             );
-            return Outcome::answer(self.error_response(ErrorCode::StaleBrokerEpoch));
+            return Outcome::without_records(self.error_response(ErrorCode::StaleBrokerEpoch));
         }
         let heartbeat = Heartbeat {
             broker,
@@ -254,9 +257,9 @@ impl Decide for BrokerHeartbeatRequest {
                     && (outcome.before != outcome.state
                         || context.sessions.shutdown_offset(broker).is_none());
                 let after = match outcome.state {
-                    _ if begins => After::HandedOver(broker),
-                    BrokerState::ShutdownNow => After::MayStop(broker),
-                    _ => After::Nothing,
+                    _ if begins => FollowUp::LeadershipTransferred(broker),
+                    BrokerState::ShutdownNow => FollowUp::ShutdownApproved(broker),
+                    _ => FollowUp::Nothing,
                 };
                 Outcome {
                     records: decision.records,
@@ -266,7 +269,7 @@ impl Decide for BrokerHeartbeatRequest {
             }
             Err(error) => {
                 tracing::debug!("rejected a heartbeat of broker {broker}: {error}");
-                Outcome::answer(self.error_response(ErrorCode::StaleBrokerEpoch))
+                Outcome::without_records(self.error_response(ErrorCode::StaleBrokerEpoch))
             }
         }
     }
@@ -281,7 +284,7 @@ impl Decide for BrokerHeartbeatRequest {
 }
 
 impl Decide for UnregisterBrokerRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::Alter);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(
         &self,
@@ -290,7 +293,7 @@ impl Decide for UnregisterBrokerRequest {
     ) -> Outcome<UnregisterBrokerResponse> {
         match decide_unregister_broker(context.cluster(), BrokerId(self.broker_id)) {
             Ok(decision) => Outcome::new(decision.records, UnregisterBrokerResponse::default()),
-            Err(error) => Outcome::answer(UnregisterBrokerResponse {
+            Err(error) => Outcome::without_records(UnregisterBrokerResponse {
                 error_code: ErrorCode::BrokerIdNotRegistered.code(),
                 error_message: Some(error.to_string().into()),
                 ..UnregisterBrokerResponse::default()
@@ -307,7 +310,7 @@ impl Decide for UnregisterBrokerRequest {
 }
 
 impl Decide for UnregisterControllerRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::Alter);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(
         &self,
@@ -317,7 +320,7 @@ impl Decide for UnregisterControllerRequest {
         let (controller, active) = (BrokerId(self.controller_id), context.node_id);
         match decide_unregister_controller(context.cluster(), controller, active) {
             Ok(decision) => Outcome::new(decision.records, UnregisterControllerResponse::default()),
-            Err(error) => Outcome::answer(UnregisterControllerResponse {
+            Err(error) => Outcome::without_records(UnregisterControllerResponse {
                 error_code: error.error_code().code(),
                 error_message: Some(error.to_string().into()),
                 ..UnregisterControllerResponse::default()
@@ -334,7 +337,7 @@ impl Decide for UnregisterControllerRequest {
 }
 
 impl Decide for AllocateProducerIdsRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::ClusterAction);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::ClusterAction);
 
     fn decide(
         &self,
@@ -351,7 +354,7 @@ impl Decide for AllocateProducerIdsRequest {
                 };
                 Outcome::new(decision.records, response)
             }
-            Err(error) => Outcome::answer(self.error_response(error.error_code())),
+            Err(error) => Outcome::without_records(self.error_response(error.error_code())),
         }
     }
 
@@ -364,7 +367,7 @@ impl Decide for AllocateProducerIdsRequest {
 }
 
 impl Decide for ControllerRegistrationRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::ClusterAction);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::ClusterAction);
 
     fn decide(
         &self,
@@ -409,7 +412,7 @@ impl Decide for ControllerRegistrationRequest {
 }
 
 impl Decide for AssignReplicasToDirsRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::ClusterAction);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::ClusterAction);
 
     fn decide(
         &self,
@@ -440,10 +443,10 @@ impl Decide for AssignReplicasToDirsRequest {
                     Some(Err(error)) => error.error_code(),
                     _ => ErrorCode::None,
                 };
-                let response = self.answer(&mut next);
+                let response = self.build_response(&mut next);
                 Outcome::new(decision.records, response)
             }
-            Err(_) => Outcome::answer(self.error_response(ErrorCode::StaleBrokerEpoch)),
+            Err(_) => Outcome::without_records(self.error_response(ErrorCode::StaleBrokerEpoch)),
         }
     }
 
@@ -456,14 +459,12 @@ impl Decide for AssignReplicasToDirsRequest {
 }
 
 /// Builds a response with the same directories, topics and partitions as the request.
-// RENAME InShape BuildResponse
-trait InShape {
-    // RENAME answer build_response
-    fn answer(&self, next: &mut dyn FnMut() -> ErrorCode) -> AssignReplicasToDirsResponse;
+trait BuildResponse {
+    fn build_response(&self, next: &mut dyn FnMut() -> ErrorCode) -> AssignReplicasToDirsResponse;
 }
 
-impl InShape for AssignReplicasToDirsRequest {
-    fn answer(&self, next: &mut dyn FnMut() -> ErrorCode) -> AssignReplicasToDirsResponse {
+impl BuildResponse for AssignReplicasToDirsRequest {
+    fn build_response(&self, next: &mut dyn FnMut() -> ErrorCode) -> AssignReplicasToDirsResponse {
         let mut directories = Vec::new();
         for directory in &self.directories {
             let mut topics = Vec::new();

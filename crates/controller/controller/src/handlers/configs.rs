@@ -17,7 +17,7 @@ use protocol::{ErrorCode, Text};
 use types::TopicName;
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, DecisionContext, Needs, Outcome};
+use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
 
 fn resource(resource_type: i8, name: &Text) -> ConfigResource {
     ConfigResource::new(ConfigResourceType(resource_type), name.as_str())
@@ -25,8 +25,7 @@ fn resource(resource_type: i8, name: &Text) -> ConfigResource {
 
 /// Returns the error if the client may not alter the resource's settings. Broker and client metrics
 /// settings need permission on the cluster.
-// RENAME denied authorization_error
-fn denied(access: Access<'_>, resource_type: i8, name: &Text) -> Option<ErrorCode> {
+fn authorization_error(access: Access<'_>, resource_type: i8, name: &Text) -> Option<ErrorCode> {
     let (resource, error) = match ConfigResourceType(resource_type) {
         ConfigResourceType::TOPIC => (Resource::topic(name), ErrorCode::TopicAuthorizationFailed),
         ConfigResourceType::GROUP => (Resource::group(name), ErrorCode::GroupAuthorizationFailed),
@@ -64,7 +63,7 @@ fn options(validate_only: bool, context: &DecisionContext<'_>) -> AlterOptions {
 }
 
 impl Decide for IncrementalAlterConfigsRequest {
-    const NEEDS: Needs = Needs::EachResource;
+    const NEEDS: RequiredPermission = RequiredPermission::EachResource;
 
     fn decide(
         &self,
@@ -86,7 +85,8 @@ impl Decide for IncrementalAlterConfigsRequest {
                     Some((config.name.as_str().to_owned(), operation))
                 })
                 .collect();
-            let denied = denied(context.access, asked.resource_type, &asked.resource_name);
+            let denied =
+                authorization_error(context.access, asked.resource_type, &asked.resource_name);
             let keys = keys.filter(|_| denied.is_none());
             readable.push((keys.is_some(), denied));
             if let Some(keys) = keys {
@@ -150,7 +150,7 @@ impl Decide for IncrementalAlterConfigsRequest {
 }
 
 impl Decide for AlterConfigsRequest {
-    const NEEDS: Needs = Needs::EachResource;
+    const NEEDS: RequiredPermission = RequiredPermission::EachResource;
 
     fn decide(
         &self,
@@ -159,7 +159,7 @@ impl Decide for AlterConfigsRequest {
     ) -> Outcome<AlterConfigsResponse> {
         use alter_configs::response::AlterConfigsResourceResponse;
         let denied = |asked: &alter_configs::request::AlterConfigsResource| {
-            denied(context.access, asked.resource_type, &asked.resource_name)
+            authorization_error(context.access, asked.resource_type, &asked.resource_name)
         };
         let alterations: Vec<_> = self
             .resources
@@ -224,7 +224,7 @@ impl Decide for AlterConfigsRequest {
 }
 
 impl Decide for UpdateFeaturesRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::Alter);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(
         &self,
@@ -238,7 +238,11 @@ impl Decide for UpdateFeaturesRequest {
                 (0, _) | (_, 1) => UpgradeType::Upgrade,
                 (_, 2) => UpgradeType::SafeDowngrade,
                 (_, 3) => UpgradeType::UnsafeDowngrade,
-                _ => return Outcome::answer(self.error_response(ErrorCode::InvalidRequest)),
+                _ => {
+                    return Outcome::without_records(
+                        self.error_response(ErrorCode::InvalidRequest),
+                    );
+                }
             };
             updates.push(FeatureUpdate {
                 feature: update.feature.as_str().to_owned(),
@@ -260,7 +264,7 @@ impl Decide for UpdateFeaturesRequest {
                 };
                 Outcome::new(decision.records, response)
             }
-            Err(error) => Outcome::answer(UpdateFeaturesResponse {
+            Err(error) => Outcome::without_records(UpdateFeaturesResponse {
                 error_message: Some(error.to_string().into()),
                 ..self.error_response(error.error_code())
             }),

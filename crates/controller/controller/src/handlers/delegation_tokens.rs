@@ -20,9 +20,9 @@ use protocol::messages::renew_delegation_token::{
 use settings::DelegationTokensConfig;
 use types::{Principal, Uuid};
 
-use super::{Incoming, read, submit};
+use super::{IncomingRequest, read, submit};
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, DecisionContext, Needs, Outcome};
+use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
 use crate::state::State;
 
 /// The timestamp in error responses.
@@ -45,15 +45,14 @@ impl ToErrorCode for DelegationTokenError {
 
 /// Queues a token request if the client authenticated by something other than a token. For a
 /// forwarded request, the broker has already checked the connection.
-// RENAME submit_if_identified submit_if_authenticated
-pub(super) fn submit_if_identified<R: Decide + 'static>(
+pub(super) fn submit_if_authenticated<R: Decide + 'static>(
     state: &mut State,
-    incoming: Incoming<'_>,
+    incoming: IncomingRequest<'_>,
 ) -> Reply {
     let (to, from) = (incoming.to, incoming.from);
     let is_allowed = match to.envelope {
         Some(_) => !from.principal.token_authenticated,
-        None => from.may_ask_for_tokens(),
+        None => from.may_request_tokens(),
     };
     if is_allowed {
         return submit::<R>(state, incoming);
@@ -97,7 +96,7 @@ fn without_token(
 }
 
 impl Decide for CreateDelegationTokenRequest {
-    const NEEDS: Needs = Needs::EachResource;
+    const NEEDS: RequiredPermission = RequiredPermission::EachResource;
 
     fn decide(
         &self,
@@ -122,7 +121,7 @@ impl Decide for CreateDelegationTokenRequest {
                 .is_ok();
         if !is_allowed {
             let error = ErrorCode::DelegationTokenAuthorizationFailed;
-            return Outcome::answer(without_token(error, &owner, named_requester));
+            return Outcome::without_records(without_token(error, &owner, named_requester));
         }
         let renewers = self.renewers.iter();
         let asked = NewDelegationToken {
@@ -166,7 +165,7 @@ impl Decide for CreateDelegationTokenRequest {
 macro_rules! change {
     ($request:ident, $response:ident, $period:ident, $decide:ident) => {
         impl Decide for $request {
-            const NEEDS: Needs = Needs::EachResource;
+            const NEEDS: RequiredPermission = RequiredPermission::EachResource;
 
             fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<$response> {
                 let decision = $decide(

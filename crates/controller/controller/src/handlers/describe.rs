@@ -5,7 +5,7 @@ use protocol::ErrorCode;
 use protocol::messages::describe_cluster::response::DescribeClusterBroker;
 use protocol::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 
-use super::{Incoming, read};
+use super::{IncomingRequest, read};
 use crate::state::State;
 
 /// The endpoint type for controllers.
@@ -13,7 +13,7 @@ const CONTROLLERS: i8 = 2;
 /// Indicates that authorized operations were not requested.
 const NO_OPERATIONS: i32 = i32::MIN;
 
-pub(super) fn cluster(state: &mut State, incoming: Incoming<'_>) -> Reply {
+pub(super) fn cluster(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
     let request = match read::<DescribeClusterRequest>(incoming) {
         Ok(request) => request,

@@ -4,13 +4,13 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use environment::{ConnectionInfo, LoginState, Reply};
+use environment::{AuthenticationState, ConnectionInfo, Reply};
 use metadata_store::Effects;
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use protocol::{ApiKey, ErrorCode, decode_principal, decode_request_header};
 
-use super::{Incoming, read, route};
-use crate::reply::{ReplyTo, Wrapped};
+use super::{IncomingRequest, read, route};
+use crate::reply::{EnvelopeHeader, ReplyTo};
 use crate::state::State;
 
 /// Returns whether brokers may forward this API for their clients.
@@ -39,9 +39,13 @@ fn is_forwardable(api: ApiKey) -> bool {
     )
 }
 
-pub(super) fn handle(state: &mut State, incoming: Incoming<'_>, effects: &mut Effects) -> Reply {
+pub(super) fn handle(
+    state: &mut State,
+    incoming: IncomingRequest<'_>,
+    effects: &mut Effects,
+) -> Reply {
     let (now, from, to) = (incoming.now, incoming.from, incoming.to);
-    let envelope = Wrapped {
+    let envelope = EnvelopeHeader {
         version: to.version,
         correlation_id: to.correlation_id,
     };
@@ -71,7 +75,7 @@ pub(super) fn handle(state: &mut State, incoming: Incoming<'_>, effects: &mut Ef
                 privileged: false,
                 host: host.to_string().into(),
                 principal: Arc::new(principal),
-                login: LoginState::NotNeeded,
+                login: AuthenticationState::NotNeeded,
                 ..from.clone()
             }
         }
@@ -87,7 +91,7 @@ pub(super) fn handle(state: &mut State, incoming: Incoming<'_>, effects: &mut Ef
         envelope: Some(envelope),
         ..ReplyTo::new(to.request, api, &header)
     };
-    let inner = Incoming {
+    let inner = IncomingRequest {
         now,
         from: &client,
         header: &header,

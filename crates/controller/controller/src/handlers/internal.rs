@@ -14,7 +14,7 @@ use metadata_store::SessionEpoch;
 use protocol::ErrorCode;
 use types::BrokerId;
 
-use crate::job::{After, Decided, DecisionContext, Job, Sweep};
+use crate::job::{DecisionContext, FollowUp, Job, JobResult, Sweep};
 use crate::reply::ReplyTo;
 use crate::settings::ControllerSettings;
 
@@ -38,9 +38,9 @@ macro_rules! silent {
 pub(crate) struct Activation;
 
 impl Job for Activation {
-    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+    fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let decision = decide_activation(context.cluster());
-        Decided::silent(decision.records, After::Activated)
+        JobResult::without_reply(decision.records, FollowUp::Activated)
     }
 
     silent!();
@@ -69,9 +69,9 @@ impl OwnRegistration {
 }
 
 impl Job for OwnRegistration {
-    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+    fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let decision = decide_register_controller(context.cluster(), self.0.clone());
-        Decided::silent(decision.records, After::Nothing)
+        JobResult::without_reply(decision.records, FollowUp::Nothing)
     }
 
     silent!();
@@ -82,9 +82,9 @@ impl Job for OwnRegistration {
 pub(crate) struct Fencing(pub(crate) Vec<BrokerId>);
 
 impl Job for Fencing {
-    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+    fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let decision = decide_fence(context.cluster(), &self.0);
-        Decided::silent(decision.records, After::Fenced(self.0.clone()))
+        JobResult::without_reply(decision.records, FollowUp::Fenced(self.0.clone()))
     }
 
     silent!();
@@ -95,14 +95,14 @@ impl Job for Fencing {
 pub(crate) struct SessionEnded(pub(crate) BrokerId);
 
 impl Job for SessionEnded {
-    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+    fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let registered = context.image.broker(self.0).map(|broker| broker.epoch);
         let session = match context.store.session_epoch(self.0) {
             SessionEpoch::Session(epoch) => Some(epoch),
             SessionEpoch::Offset | SessionEpoch::None => None,
         };
         if registered.is_none() || registered == session {
-            return Decided::silent(Vec::new(), After::Nothing);
+            return JobResult::without_reply(Vec::new(), FollowUp::Nothing);
         }
         Fencing(vec![self.0]).decide(context)
     }
@@ -115,7 +115,7 @@ impl Job for SessionEnded {
 pub(crate) struct UnreachableLeaders(pub(crate) BrokerId);
 
 impl Job for UnreachableLeaders {
-    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+    fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let (follower, connectivity) = (self.0, context.connectivity());
         let decision = decide_unreachable_leaders(context.cluster(), &connectivity, follower);
         if !decision.records.is_empty() {
@@ -128,7 +128,7 @@ impl Job for UnreachableLeaders {
                 decision.outcome.shrunk, decision.outcome.transferred
             );
         }
-        Decided::silent(decision.records, After::Nothing)
+        JobResult::without_reply(decision.records, FollowUp::Nothing)
     }
 
     silent!();
@@ -138,13 +138,13 @@ impl Job for UnreachableLeaders {
 pub(crate) struct RemoveExpiredTokens;
 
 impl Job for RemoveExpiredTokens {
-    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+    fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let now = context.now.wall;
         let decision = decide_remove_expired_delegation_tokens(context.cluster(), now);
         if decision.outcome > 0 {
             tracing::info!("removing {} expired delegation tokens", decision.outcome);
         }
-        Decided::silent(decision.records, After::Nothing)
+        JobResult::without_reply(decision.records, FollowUp::Nothing)
     }
 
     silent!();
@@ -155,7 +155,7 @@ impl Job for RemoveExpiredTokens {
 pub(crate) struct SweepPartitions(pub(crate) Sweep);
 
 impl Job for SweepPartitions {
-    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+    fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let cluster = context.cluster();
         let decision = match self.0 {
             Sweep::Leaderless => decide_leaders_for_leaderless(cluster, ELECTIONS_PER_SWEEP),
@@ -174,11 +174,11 @@ impl Job for SweepPartitions {
             );
         }
         let after = if decision.outcome.more {
-            After::Again(self.0)
+            FollowUp::ContinueSweep(self.0)
         } else {
-            After::Nothing
+            FollowUp::Nothing
         };
-        Decided::silent(decision.records, after)
+        JobResult::without_reply(decision.records, after)
     }
 
     silent!();

@@ -5,14 +5,18 @@ use metadata_store::{Effects, wire};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
-use quorum_core::FetchAnswer;
+use quorum_core::FetchPlan;
 
-use super::{Incoming, read};
-use crate::publisher::Parked;
+use super::{IncomingRequest, read};
+use crate::publisher::ParkedFetch;
 use crate::settings::ControllerStore;
 use crate::state::State;
 
-pub(super) fn fetch(state: &mut State, incoming: Incoming<'_>, effects: &mut Effects) -> Reply {
+pub(super) fn fetch(
+    state: &mut State,
+    incoming: IncomingRequest<'_>,
+    effects: &mut Effects,
+) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
     let request = match read::<FetchRequest>(incoming) {
         Ok(request) => request,
@@ -26,11 +30,14 @@ pub(super) fn fetch(state: &mut State, incoming: Incoming<'_>, effects: &mut Eff
             ..FetchResponse::default()
         });
     };
-    let parked = Parked::new(to, asked, now.instant);
-    let fetched = state.store.port().fetch(now, &parked.asked.fetch, effects);
+    let parked = ParkedFetch::new(to, asked, now.instant);
+    let fetched = state
+        .store
+        .as_store_mut()
+        .fetch(now, &parked.request.fetch, effects);
     if state.publisher.is_due(&parked, &fetched, now.instant) || state.publisher.is_full() {
-        if matches!(fetched.answer, FetchAnswer::Refused(_)) {
-            state.look_after_silent_leader(now);
+        if matches!(fetched.outcome, FetchPlan::Rejected(_)) {
+            state.probe_active_controller(now);
         }
         let controllers = state.controllers();
         let response = state.publisher.respond(&parked, fetched, &controllers);
@@ -40,24 +47,24 @@ pub(super) fn fetch(state: &mut State, incoming: Incoming<'_>, effects: &mut Eff
     Reply::Later
 }
 
-pub(super) fn fetch_snapshot(state: &mut State, incoming: Incoming<'_>) -> Reply {
+pub(super) fn fetch_snapshot(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
     let request = match read::<FetchSnapshotRequest>(incoming) {
         Ok(request) => request,
         Err(reply) => return reply,
     };
     let Some((asked, bytes_max)) = wire::read_snapshot_request(&request) else {
-        return to.reply(&wire::snapshot_refused(ErrorCode::InvalidRequest));
+        return to.reply(&wire::snapshot_error_response(ErrorCode::InvalidRequest));
     };
     let (part, leader) = match &state.store {
         ControllerStore::Embedded(store) => {
-            (store.snapshot_part(&asked, bytes_max), store.leader())
+            (store.read_snapshot_chunk(&asked, bytes_max), store.leader())
         }
         ControllerStore::Zookeeper(store) => {
-            (store.snapshot_part(&asked, bytes_max), store.leader())
+            (store.read_snapshot_chunk(&asked, bytes_max), store.leader())
         }
         ControllerStore::Memory(_) => {
-            return to.reply(&wire::snapshot_refused(ErrorCode::SnapshotNotFound));
+            return to.reply(&wire::snapshot_error_response(ErrorCode::SnapshotNotFound));
         }
     };
     let controllers = state.controllers();

@@ -35,7 +35,7 @@ use protocol::messages::update_features::UpdateFeaturesRequest;
 use protocol::{ApiKey, HeaderError, RequestHeader, decode_request, decode_request_header};
 use types::Now;
 
-use crate::job::{Decide, QuotaClient, Requested};
+use crate::job::{Decide, QuotaClient, RequestJob};
 use crate::reply::ReplyTo;
 use crate::state::State;
 
@@ -80,8 +80,7 @@ pub(crate) const SERVED: [ApiKey; 36] = [
 ];
 
 /// A request whose header is decoded but whose body is not.
-// RENAME Incoming IncomingRequest
-pub(crate) struct Incoming<'a> {
+pub(crate) struct IncomingRequest<'a> {
     pub(crate) now: Now,
     pub(crate) from: &'a ConnectionInfo,
     pub(crate) header: &'a RequestHeader,
@@ -116,7 +115,7 @@ pub(crate) fn dispatch(
         return Reply::Close(format!("unknown API key {}", header.api_key));
     };
     let to = ReplyTo::new(id, api, &header);
-    let incoming = Incoming {
+    let incoming = IncomingRequest {
         now,
         from,
         header: &header,
@@ -128,8 +127,8 @@ pub(crate) fn dispatch(
 
 /// Calls the handler for the request's API. Forwarded requests also pass through here once
 /// unwrapped.
-fn route(state: &mut State, incoming: Incoming<'_>, effects: &mut Effects) -> Reply {
-    let incoming = match access::check(state, incoming) {
+fn route(state: &mut State, incoming: IncomingRequest<'_>, effects: &mut Effects) -> Reply {
+    let incoming = match access::authorize(state, incoming) {
         Ok(incoming) => incoming,
         Err(refusal) => return refusal,
     };
@@ -178,15 +177,15 @@ fn route(state: &mut State, incoming: Incoming<'_>, effects: &mut Effects) -> Re
         }
         ApiKey::CreateDelegationToken => {
             type Request = m::create_delegation_token::CreateDelegationTokenRequest;
-            delegation_tokens::submit_if_identified::<Request>(state, incoming)
+            delegation_tokens::submit_if_authenticated::<Request>(state, incoming)
         }
         ApiKey::RenewDelegationToken => {
             type Request = m::renew_delegation_token::RenewDelegationTokenRequest;
-            delegation_tokens::submit_if_identified::<Request>(state, incoming)
+            delegation_tokens::submit_if_authenticated::<Request>(state, incoming)
         }
         ApiKey::ExpireDelegationToken => {
             type Request = m::expire_delegation_token::ExpireDelegationTokenRequest;
-            delegation_tokens::submit_if_identified::<Request>(state, incoming)
+            delegation_tokens::submit_if_authenticated::<Request>(state, incoming)
         }
         ApiKey::SaslHandshake => sasl::handshake(incoming),
         ApiKey::SaslAuthenticate => sasl::authenticate(incoming),
@@ -201,20 +200,20 @@ fn not_supported(api: ApiKey) -> Reply {
 }
 
 /// Decodes the request body. The error closes the connection.
-fn read<R: protocol::Request>(incoming: Incoming<'_>) -> Result<R, Reply> {
+fn read<R: protocol::Request>(incoming: IncomingRequest<'_>) -> Result<R, Reply> {
     decode_request::<R>(incoming.header, incoming.reader)
         .map_err(|error| Reply::Close(format!("{} cannot be decoded: {error}", R::KEY.name())))
 }
 
 /// Decodes a request and queues it as a job.
-fn submit<R: Decide + 'static>(state: &mut State, incoming: Incoming<'_>) -> Reply {
+fn submit<R: Decide + 'static>(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
     let (requester, origin) = (state.requester(&incoming), state.origin(&incoming));
     let client = QuotaClient::of(&incoming);
     match read::<R>(incoming) {
         Ok(request) => state.submit(
             now,
-            Box::new(Requested {
+            Box::new(RequestJob {
                 request,
                 to,
                 requester,

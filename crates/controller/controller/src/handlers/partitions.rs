@@ -28,7 +28,7 @@ use protocol::messages::list_partition_reassignments::{
 use types::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId};
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, DecisionContext, Needs, Outcome};
+use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
 
 fn ids(brokers: &[BrokerId]) -> Vec<i32> {
     brokers.iter().map(|broker| broker.0).collect()
@@ -69,7 +69,7 @@ fn proposal(topic: TopicId, partition: &request::PartitionData, version: i16) ->
 }
 
 impl Decide for AlterPartitionRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::ClusterAction);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::ClusterAction);
 
     fn decide(
         &self,
@@ -84,7 +84,9 @@ impl Decide for AlterPartitionRequest {
         let (broker, epoch) = (BrokerId(self.broker_id), BrokerEpoch(self.broker_epoch));
         let decision = match decide_alter_partitions(context.cluster(), broker, epoch, &proposals) {
             Ok(decision) => decision,
-            Err(_) => return Outcome::answer(self.error_response(ErrorCode::StaleBrokerEpoch)),
+            Err(_) => {
+                return Outcome::without_records(self.error_response(ErrorCode::StaleBrokerEpoch));
+            }
         };
         let mut answers = decision.outcome.into_iter();
         let mut topics = Vec::with_capacity(self.topics.len());
@@ -136,13 +138,13 @@ impl Decide for AlterPartitionRequest {
 }
 
 impl Decide for ElectLeadersRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::Alter);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(&self, version: i16, context: &DecisionContext<'_>) -> Outcome<ElectLeadersResponse> {
         let election = match self.election_type {
             0 => ElectionType::Preferred,
             1 if version >= 1 => ElectionType::Unclean,
-            _ => return Outcome::answer(self.error_response(ErrorCode::InvalidRequest)),
+            _ => return Outcome::without_records(self.error_response(ErrorCode::InvalidRequest)),
         };
         let partitions = match &self.topic_partitions {
             None => PartitionsToElect::All,
@@ -157,7 +159,7 @@ impl Decide for ElectLeadersRequest {
                         .iter()
                         .map(|&it| target(topic.topic.as_str(), it))
                 });
-                PartitionsToElect::These(targets.collect())
+                PartitionsToElect::Listed(targets.collect())
             }
         };
         let decision = decide_elect_leaders(context.cluster(), election, &partitions);
@@ -214,7 +216,7 @@ impl Decide for ElectLeadersRequest {
 }
 
 impl Decide for AlterPartitionReassignmentsRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::Alter);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(
         &self,
@@ -286,7 +288,7 @@ impl Decide for AlterPartitionReassignmentsRequest {
 }
 
 impl Decide for ListPartitionReassignmentsRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::Describe);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Describe);
 
     fn decide(
         &self,
@@ -318,7 +320,7 @@ impl Decide for ListPartitionReassignmentsRequest {
                 }),
             }
         }
-        Outcome::answer(ListPartitionReassignmentsResponse {
+        Outcome::without_records(ListPartitionReassignmentsResponse {
             error_message: None,
             topics,
             ..ListPartitionReassignmentsResponse::default()

@@ -16,12 +16,16 @@ use protocol::messages::vote::{VoteRequest, VoteResponse};
 use quorum_core::ReplicaProgress;
 use types::{Instant, Now, Offset};
 
-use super::{Incoming, read};
+use super::{IncomingRequest, read};
 use crate::state::State;
 
 const UNKNOWN_PARTITION: &str = "This server does not host this topic-partition.";
 
-pub(super) fn vote(state: &mut State, incoming: Incoming<'_>, effects: &mut Effects) -> Reply {
+pub(super) fn vote(
+    state: &mut State,
+    incoming: IncomingRequest<'_>,
+    effects: &mut Effects,
+) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
     match (read::<VoteRequest>(incoming), state.store.embedded()) {
         (Err(reply), _) => reply,
@@ -38,7 +42,7 @@ pub(super) fn vote(state: &mut State, incoming: Incoming<'_>, effects: &mut Effe
 
 pub(super) fn begin_epoch(
     state: &mut State,
-    incoming: Incoming<'_>,
+    incoming: IncomingRequest<'_>,
     effects: &mut Effects,
 ) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
@@ -58,7 +62,11 @@ pub(super) fn begin_epoch(
     }
 }
 
-pub(super) fn end_epoch(state: &mut State, incoming: Incoming<'_>, effects: &mut Effects) -> Reply {
+pub(super) fn end_epoch(
+    state: &mut State,
+    incoming: IncomingRequest<'_>,
+    effects: &mut Effects,
+) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
     match (
         read::<EndQuorumEpochRequest>(incoming),
@@ -79,7 +87,7 @@ pub(super) fn end_epoch(state: &mut State, incoming: Incoming<'_>, effects: &mut
 /// First DescribeQuorum version that includes the voters' endpoints (KIP-853).
 const NODES_VERSION: i16 = 2;
 
-pub(super) fn describe(state: &mut State, incoming: Incoming<'_>) -> Reply {
+pub(super) fn describe(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
     let request = match read::<DescribeQuorumRequest>(incoming) {
         Ok(request) => request,
@@ -93,7 +101,7 @@ pub(super) fn describe(state: &mut State, incoming: Incoming<'_>) -> Reply {
                 .all(|partition| partition.partition_index == 0)
     });
     if !known || request.topics.len() != 1 {
-        return to.reply(&unknown(&request));
+        return to.reply(&unknown_partition_response(&request));
     }
     let (voters, listener) = (state.controllers(), state.settings.listener_name.clone());
     let (epoch, leader) = state.leader();
@@ -110,7 +118,7 @@ pub(super) fn describe(state: &mut State, incoming: Incoming<'_>) -> Reply {
             partition.leader_id = leader.map_or(-1, |leader| leader.0);
             partition.leader_epoch = description.epoch.0;
             partition.high_watermark = description.high_watermark.unwrap_or(Offset::NONE).0;
-            let replica = |progress: &ReplicaProgress| replica(progress, now);
+            let replica = |progress: &ReplicaProgress| replica_state(progress, now);
             partition.current_voters = description.voters.iter().map(replica).collect();
             partition.observers = description.observers.iter().map(replica).collect();
         }
@@ -120,11 +128,10 @@ pub(super) fn describe(state: &mut State, incoming: Incoming<'_>) -> Reply {
             partition.leader_epoch = epoch.0;
         }
     }
-    // RENAME tells_nodes includes_nodes
-    let tells_nodes = to.version >= NODES_VERSION;
+    let includes_nodes = to.version >= NODES_VERSION;
     let nodes = voters
         .iter()
-        .filter(|_| tells_nodes)
+        .filter(|_| includes_nodes)
         .map(|(id, endpoint)| Node {
             node_id: id.0,
             listeners: vec![Listener {
@@ -144,8 +151,7 @@ pub(super) fn describe(state: &mut State, incoming: Incoming<'_>) -> Reply {
 }
 
 /// Builds the error response for a request that names anything but the metadata partition.
-// RENAME unknown unknown_partition_response
-fn unknown(request: &DescribeQuorumRequest) -> DescribeQuorumResponse {
+fn unknown_partition_response(request: &DescribeQuorumRequest) -> DescribeQuorumResponse {
     let topics = request.topics.iter().map(|topic| TopicData {
         topic_name: topic.topic_name.clone(),
         partitions: topic
@@ -165,20 +171,18 @@ fn unknown(request: &DescribeQuorumRequest) -> DescribeQuorumResponse {
     }
 }
 
-// RENAME replica replica_state
-fn replica(progress: &ReplicaProgress, now: Now) -> ReplicaState {
+fn replica_state(progress: &ReplicaProgress, now: Now) -> ReplicaState {
     ReplicaState {
         replica_id: progress.replica.0,
         log_end_offset: progress.log_end_offset.unwrap_or(Offset::NONE).0,
-        last_fetch_timestamp: wall(progress.last_fetch, now),
-        last_caught_up_timestamp: wall(progress.last_caught_up, now),
+        last_fetch_timestamp: to_unix_ms(progress.last_fetch, now),
+        last_caught_up_timestamp: to_unix_ms(progress.last_caught_up, now),
         ..ReplicaState::default()
     }
 }
 
 /// Converts a past monotonic instant to Unix time in milliseconds, or -1 for `None`.
-// RENAME wall to_unix_ms
-fn wall(moment: Option<Instant>, now: Now) -> i64 {
+fn to_unix_ms(moment: Option<Instant>, now: Now) -> i64 {
     let Some(moment) = moment else { return -1 };
     let ago: Duration = now.instant.since(moment);
     now.wall

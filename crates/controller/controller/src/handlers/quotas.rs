@@ -13,7 +13,7 @@ use protocol::{ErrorCode, Text};
 use quota_core::{AlterQuotaError, QuotaAlteration, decide_alter_client_quotas};
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, DecisionContext, Needs, Outcome};
+use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
 
 impl ToErrorCode for AlterQuotaError {
     fn error_code(&self) -> ErrorCode {
@@ -25,9 +25,8 @@ impl ToErrorCode for AlterQuotaError {
 }
 
 /// As in Kafka, the last name wins if an entity type is repeated.
-// RENAME asked components
-fn entity(asked: &[EntityComponent]) -> QuotaEntity {
-    let parts = asked.iter().map(|part| {
+fn entity(components: &[EntityComponent]) -> QuotaEntity {
+    let parts = components.iter().map(|part| {
         let name = part.entity_name.as_deref().map(Into::into);
         (part.entity_type.as_str().into(), name)
     });
@@ -35,8 +34,7 @@ fn entity(asked: &[EntityComponent]) -> QuotaEntity {
     parts.into_iter().collect()
 }
 
-// RENAME answer result_entry
-fn answer(entity: &QuotaEntity, error: ErrorCode, why: Option<Text>) -> EntryData {
+fn result_entry(entity: &QuotaEntity, error: ErrorCode, why: Option<Text>) -> EntryData {
     let parts = entity.iter().map(|(kind, name)| EntityData {
         entity_type: (&**kind).into(),
         entity_name: name.as_deref().map(Text::from),
@@ -49,7 +47,7 @@ fn answer(entity: &QuotaEntity, error: ErrorCode, why: Option<Text>) -> EntryDat
 }
 
 impl Decide for AlterClientQuotasRequest {
-    const NEEDS: Needs = Needs::Cluster(Operation::AlterConfigs);
+    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::AlterConfigs);
 
     fn decide(
         &self,
@@ -71,8 +69,8 @@ impl Decide for AlterClientQuotasRequest {
             records.clear();
         }
         let entries = answers.iter().map(|(entity, outcome)| match outcome {
-            Ok(()) => answer(entity, ErrorCode::None, None),
-            Err(error) => answer(entity, error.error_code(), Some(error.to_string().into())),
+            Ok(()) => result_entry(entity, ErrorCode::None, None),
+            Err(error) => result_entry(entity, error.error_code(), Some(error.to_string().into())),
         });
         let response = AlterClientQuotasResponse {
             entries: entries.collect(),
@@ -82,19 +80,18 @@ impl Decide for AlterClientQuotasRequest {
     }
 
     fn error_response(&self, error: ErrorCode) -> AlterClientQuotasResponse {
-        refused(self, error, error.name())
+        reject_all_entries(self, error, error.name())
     }
 }
 
-// RENAME refused reject_all_entries
-fn refused(
-    // RENAME asked request
-    asked: &AlterClientQuotasRequest,
+fn reject_all_entries(
+    request: &AlterClientQuotasRequest,
     error: ErrorCode,
     why: &str,
 ) -> AlterClientQuotasResponse {
-    let entries = asked.entries.iter();
-    let entries = entries.map(|entry| answer(&entity(&entry.entity), error, Some(why.into())));
+    let entries = request.entries.iter();
+    let entries =
+        entries.map(|entry| result_entry(&entity(&entry.entity), error, Some(why.into())));
     AlterClientQuotasResponse {
         entries: entries.collect(),
         ..AlterClientQuotasResponse::default()

@@ -5,9 +5,9 @@ use protocol::ErrorCode;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 
-use super::{Incoming, read};
+use super::{IncomingRequest, read};
 
-pub(super) fn handshake(incoming: Incoming<'_>) -> Reply {
+pub(super) fn handshake(incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
     match read::<SaslHandshakeRequest>(incoming) {
         Ok(_) => to.reply(&SaslHandshakeResponse {
@@ -18,7 +18,7 @@ pub(super) fn handshake(incoming: Incoming<'_>) -> Reply {
     }
 }
 
-pub(super) fn authenticate(incoming: Incoming<'_>) -> Reply {
+pub(super) fn authenticate(incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
     match read::<SaslAuthenticateRequest>(incoming) {
         Ok(_) => to.reply(&SaslAuthenticateResponse {

@@ -15,9 +15,9 @@ use crate::job::{Decide, DecisionContext, Outcome};
 impl ToErrorCode for AlterScramError {
     fn error_code(&self) -> ErrorCode {
         match self {
-            Self::Twice => ErrorCode::DuplicateResource,
+            Self::DuplicateUser => ErrorCode::DuplicateResource,
             Self::MetadataVersion => ErrorCode::UnsupportedVersion,
-            Self::NoName | Self::TooFewIterations | Self::TooManyIterations => {
+            Self::EmptyUserName | Self::TooFewIterations | Self::TooManyIterations => {
                 ErrorCode::UnacceptableCredential
             }
             Self::UnknownMechanism => ErrorCode::UnsupportedSaslMechanism,

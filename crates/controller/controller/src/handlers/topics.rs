@@ -21,12 +21,11 @@ use settings::Source;
 use types::{BrokerId, PartitionIndex, TopicId};
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, DecisionContext, Needs, Outcome};
-use crate::mutations::RefusedTopics;
+use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
+use crate::mutations::ThrottledTopics;
 
 /// Counts the occurrences of each name.
-// RENAME counted count_names
-fn counted<'a>(names: impl Iterator<Item = &'a Text>) -> BTreeMap<&'a Text, usize> {
+fn count_names<'a>(names: impl Iterator<Item = &'a Text>) -> BTreeMap<&'a Text, usize> {
     let mut counts = BTreeMap::new();
     for name in names {
         *counts.entry(name).or_default() += 1;
@@ -34,8 +33,7 @@ fn counted<'a>(names: impl Iterator<Item = &'a Text>) -> BTreeMap<&'a Text, usiz
     counts
 }
 
-// RENAME not_created creation_error
-fn not_created(name: &Text, error: ErrorCode, why: Option<Text>) -> CreatableTopicResult {
+fn creation_error(name: &Text, error: ErrorCode, why: Option<Text>) -> CreatableTopicResult {
     CreatableTopicResult {
         name: name.clone(),
         error_code: error.code(),
@@ -48,31 +46,29 @@ fn not_created(name: &Text, error: ErrorCode, why: Option<Text>) -> CreatableTop
 }
 
 /// Builds the result for a created topic whose settings the client may not describe.
-// RENAME created_unseen created_without_configs
-fn created_unseen(name: &Text, topic_id: TopicId) -> CreatableTopicResult {
+fn created_without_configs(name: &Text, topic_id: TopicId) -> CreatableTopicResult {
     CreatableTopicResult {
         topic_id,
         topic_config_error_code: ErrorCode::TopicAuthorizationFailed.code(),
-        ..not_created(name, ErrorCode::None, None)
+        ..creation_error(name, ErrorCode::None, None)
     }
 }
 
-// RENAME asked topic
-fn new_topic(asked: &CreatableTopic, context: &DecisionContext<'_>) -> NewTopic {
+fn new_topic(topic: &CreatableTopic, context: &DecisionContext<'_>) -> NewTopic {
     let mut id = [0; 16];
     context.entropy.fill(&mut id);
     let brokers = |ids: &[i32]| ids.iter().copied().map(BrokerId).collect();
     NewTopic {
-        name: asked.name.as_str().to_owned(),
+        name: topic.name.as_str().to_owned(),
         id: random_topic_id(id),
-        partition_count: (asked.num_partitions != -1).then_some(asked.num_partitions),
-        replication_factor: (asked.replication_factor != -1).then_some(asked.replication_factor),
-        assignments: asked
+        partition_count: (topic.num_partitions != -1).then_some(topic.num_partitions),
+        replication_factor: (topic.replication_factor != -1).then_some(topic.replication_factor),
+        assignments: topic
             .assignments
             .iter()
             .map(|it| (PartitionIndex(it.partition_index), brokers(&it.broker_ids)))
             .collect(),
-        configs: asked
+        configs: topic
             .configs
             .iter()
             .map(|it| {
@@ -85,8 +81,10 @@ fn new_topic(asked: &CreatableTopic, context: &DecisionContext<'_>) -> NewTopic 
 }
 
 /// Returns a new topic's effective settings: its overrides, then broker settings, then defaults.
-// RENAME configs effective_configs
-fn configs(created: &CreatedTopic, context: &DecisionContext<'_>) -> Vec<CreatableTopicConfigs> {
+fn effective_configs(
+    created: &CreatedTopic,
+    context: &DecisionContext<'_>,
+) -> Vec<CreatableTopicConfigs> {
     let Some(node) = context.node else {
         return Vec::new();
     };
@@ -126,15 +124,15 @@ fn source(source: Source) -> i8 {
 }
 
 impl Decide for CreateTopicsRequest {
-    const NEEDS: Needs = Needs::EachResource;
-    const QUOTA_REFUSES_SINCE: Option<i16> = Some(6);
+    const NEEDS: RequiredPermission = RequiredPermission::EachResource;
+    const STRICT_QUOTA_VERSION: Option<i16> = Some(6);
 
-    fn note_quota(response: &mut CreateTopicsResponse, refused: &RefusedTopics, time: i32) {
+    fn add_quota_result(response: &mut CreateTopicsResponse, refused: &ThrottledTopics, time: i32) {
         response.throttle_time_ms = time;
         for topic in &mut response.topics {
             if let Some((_, why)) = refused.error(&topic.name) {
                 let error = ErrorCode::ThrottlingQuotaExceeded;
-                *topic = not_created(&topic.name, error, why);
+                *topic = creation_error(&topic.name, error, why);
             }
         }
     }
@@ -144,7 +142,7 @@ impl Decide for CreateTopicsRequest {
         _version: i16,
         context: &DecisionContext<'_>,
     ) -> Outcome<CreateTopicsResponse> {
-        let counts = counted(self.topics.iter().map(|topic| &topic.name));
+        let counts = count_names(self.topics.iter().map(|topic| &topic.name));
         let is_once = |topic: &&CreatableTopic| counts.get(&topic.name) == Some(&1);
         let may_be = |topic: &&CreatableTopic| topic.name.as_str() != CLUSTER_METADATA;
         let asked = self.topics.iter().filter(is_once).filter(may_be);
@@ -165,7 +163,7 @@ impl Decide for CreateTopicsRequest {
                 Ok(created)
                     if !access.may(Operation::DescribeConfigs, Resource::topic(&asked.name)) =>
                 {
-                    created_unseen(&asked.name, created.id)
+                    created_without_configs(&asked.name, created.id)
                 }
                 Ok(created) => CreatableTopicResult {
                     name: asked.name.clone(),
@@ -174,10 +172,10 @@ impl Decide for CreateTopicsRequest {
                     num_partitions: i32::try_from(created.partition_count).unwrap_or(i32::MAX),
                     replication_factor: i16::try_from(created.replication_factor)
                         .unwrap_or(i16::MAX),
-                    configs: Some(configs(&created, context)),
+                    configs: Some(effective_configs(&created, context)),
                     ..CreatableTopicResult::default()
                 },
-                Err(error) => not_created(
+                Err(error) => creation_error(
                     &asked.name,
                     error.error_code(),
                     Some(error.to_string().into()),
@@ -191,7 +189,7 @@ impl Decide for CreateTopicsRequest {
             } else {
                 return None;
             };
-            Some(not_created(
+            Some(creation_error(
                 name,
                 ErrorCode::InvalidRequest,
                 Some(why.into()),
@@ -199,7 +197,7 @@ impl Decide for CreateTopicsRequest {
         });
         let denied = denied.into_iter().map(|topic| {
             let error = ErrorCode::TopicAuthorizationFailed;
-            not_created(&topic.name, error, Some("Authorization failed.".into()))
+            creation_error(&topic.name, error, Some("Authorization failed.".into()))
         });
         let results = results.chain(refused).chain(denied);
         let topics = results.collect();
@@ -214,7 +212,7 @@ impl Decide for CreateTopicsRequest {
         let topics = self
             .topics
             .iter()
-            .map(|topic| not_created(&topic.name, error, None));
+            .map(|topic| creation_error(&topic.name, error, None));
         CreateTopicsResponse {
             topics: topics.collect(),
             ..CreateTopicsResponse::default()
@@ -223,11 +221,9 @@ impl Decide for CreateTopicsRequest {
 }
 
 /// A topic to delete, identified by name or by ID.
-// RENAME Named TopicRef
-type Named = (Option<Text>, TopicId);
+type TopicRef = (Option<Text>, TopicId);
 
-// RENAME named requested_topics
-fn named(request: &DeleteTopicsRequest, version: i16) -> Vec<Named> {
+fn requested_topics(request: &DeleteTopicsRequest, version: i16) -> Vec<TopicRef> {
     if version < 6 {
         let names = request.topic_names.iter().cloned();
         return names.map(|name| (Some(name), TopicId::ZERO)).collect();
@@ -238,8 +234,7 @@ fn named(request: &DeleteTopicsRequest, version: i16) -> Vec<Named> {
         .collect()
 }
 
-// RENAME not_deleted deletion_error
-fn not_deleted((name, topic_id): Named, error: ErrorCode, why: &str) -> DeletableTopicResult {
+fn deletion_error((name, topic_id): TopicRef, error: ErrorCode, why: &str) -> DeletableTopicResult {
     DeletableTopicResult {
         name,
         topic_id,
@@ -250,16 +245,14 @@ fn not_deleted((name, topic_id): Named, error: ErrorCode, why: &str) -> Deletabl
 
 /// Separates the topics that the request identifies unambiguously from the rest, which get errors.
 /// Each topic appears once in the result.
-// RENAME sorted_out validate_deletions
-fn sorted_out(
-    // RENAME asked topics
-    asked: Vec<Named>,
-    id_of: impl Fn(&Named) -> Option<TopicId>,
-) -> (Vec<Named>, Vec<DeletableTopicResult>) {
-    let invalid = |named, why| not_deleted(named, ErrorCode::InvalidRequest, why);
-    let mut counts: BTreeMap<Named, usize> = BTreeMap::new();
-    let mut order = Vec::with_capacity(asked.len());
-    for named in asked {
+fn validate_deletions(
+    topics: Vec<TopicRef>,
+    id_of: impl Fn(&TopicRef) -> Option<TopicId>,
+) -> (Vec<TopicRef>, Vec<DeletableTopicResult>) {
+    let invalid = |named, why| deletion_error(named, ErrorCode::InvalidRequest, why);
+    let mut counts: BTreeMap<TopicRef, usize> = BTreeMap::new();
+    let mut order = Vec::with_capacity(topics.len());
+    for named in topics {
         let count = counts.entry(named.clone()).or_default();
         *count += 1;
         if *count == 1 {
@@ -289,7 +282,7 @@ fn sorted_out(
         .filter(|(name, _)| name.is_none())
         .map(|(_, id)| *id)
         .collect();
-    let both: BTreeMap<TopicId, Named> = clear
+    let both: BTreeMap<TopicId, TopicRef> = clear
         .iter()
         .filter(|(name, _)| name.is_some())
         .filter_map(|named| Some((id_of(named).filter(|id| by_id.contains(id))?, named.clone())))
@@ -304,18 +297,16 @@ fn sorted_out(
 
 /// Separates the topics that the requester may delete from the rest, which get errors. The error
 /// for a topic ID omits the name unless the requester may describe the topic.
-// RENAME allowed_to_go authorize_deletions
-fn allowed_to_go(
+fn authorize_deletions(
     context: &DecisionContext<'_>,
-    // RENAME asked topics
-    asked: Vec<Named>,
-) -> (Vec<Named>, Vec<DeletableTopicResult>) {
+    topics: Vec<TopicRef>,
+) -> (Vec<TopicRef>, Vec<DeletableTopicResult>) {
     let access = context.access;
     if access.may(Operation::Delete, Resource::CLUSTER) {
-        return (asked, Vec::new());
+        return (topics, Vec::new());
     }
     let mut denied = Vec::new();
-    let allowed = asked.into_iter().filter(|(name, id)| {
+    let allowed = topics.into_iter().filter(|(name, id)| {
         let known = context.image.topics().by_id(*id);
         let known = known.map(|topic| topic.name.as_str());
         let Some(topic) = name.as_deref().or(known) else {
@@ -336,7 +327,7 @@ fn allowed_to_go(
         }
         let shown = name.clone().or_else(|| sees.then(|| topic.into()));
         let error = ErrorCode::TopicAuthorizationFailed;
-        denied.push(not_deleted(
+        denied.push(deletion_error(
             (shown, *id),
             error,
             "Topic authorization failed.",
@@ -353,18 +344,20 @@ fn deletion_disabled(request: &DeleteTopicsRequest, version: i16) -> DeleteTopic
         _ => ErrorCode::TopicDeletionDisabled,
     };
     let why = "Topic deletion is disabled: the controllers run with delete.topic.enable=false.";
-    let topics = named(request, version).into_iter();
+    let topics = requested_topics(request, version).into_iter();
     DeleteTopicsResponse {
-        responses: topics.map(|topic| not_deleted(topic, error, why)).collect(),
+        responses: topics
+            .map(|topic| deletion_error(topic, error, why))
+            .collect(),
         ..DeleteTopicsResponse::default()
     }
 }
 
 impl Decide for DeleteTopicsRequest {
-    const NEEDS: Needs = Needs::EachResource;
-    const QUOTA_REFUSES_SINCE: Option<i16> = Some(5);
+    const NEEDS: RequiredPermission = RequiredPermission::EachResource;
+    const STRICT_QUOTA_VERSION: Option<i16> = Some(5);
 
-    fn note_quota(response: &mut DeleteTopicsResponse, refused: &RefusedTopics, time: i32) {
+    fn add_quota_result(response: &mut DeleteTopicsResponse, refused: &ThrottledTopics, time: i32) {
         response.throttle_time_ms = time;
         for topic in &mut response.responses {
             let error = topic.name.as_deref().and_then(|name| refused.error(name));
@@ -376,15 +369,15 @@ impl Decide for DeleteTopicsRequest {
 
     fn decide(&self, version: i16, context: &DecisionContext<'_>) -> Outcome<DeleteTopicsResponse> {
         if !context.settings.delete_topics {
-            return Outcome::answer(deletion_disabled(self, version));
+            return Outcome::without_records(deletion_disabled(self, version));
         }
         let image = context.image;
-        let id_of = |topic: &Named| match topic {
+        let id_of = |topic: &TopicRef| match topic {
             (Some(name), _) => image.topics().id_of(name.as_str()),
             (None, id) => Some(*id),
         };
-        let (topics, mut responses) = sorted_out(named(self, version), id_of);
-        let (topics, denied) = allowed_to_go(context, topics);
+        let (topics, mut responses) = validate_deletions(requested_topics(self, version), id_of);
+        let (topics, denied) = authorize_deletions(context, topics);
         responses.extend(denied);
         let ids: Vec<_> = topics.iter().filter_map(id_of).collect();
         let decision = decide_delete_topics(context.cluster(), &ids);
@@ -399,12 +392,12 @@ impl Decide for DeleteTopicsRequest {
                     error_message: None,
                     ..DeletableTopicResult::default()
                 },
-                ((Some(name), _), ..) => not_deleted(
+                ((Some(name), _), ..) => deletion_error(
                     (Some(name), TopicId::ZERO),
                     ErrorCode::UnknownTopicOrPartition,
                     "This server does not host this topic-partition.",
                 ),
-                (named, ..) => not_deleted(
+                (named, ..) => deletion_error(
                     named,
                     ErrorCode::UnknownTopicId,
                     "This server does not host this topic ID.",
@@ -443,10 +436,14 @@ impl Decide for DeleteTopicsRequest {
 }
 
 impl Decide for CreatePartitionsRequest {
-    const NEEDS: Needs = Needs::EachResource;
-    const QUOTA_REFUSES_SINCE: Option<i16> = Some(3);
+    const NEEDS: RequiredPermission = RequiredPermission::EachResource;
+    const STRICT_QUOTA_VERSION: Option<i16> = Some(3);
 
-    fn note_quota(response: &mut CreatePartitionsResponse, refused: &RefusedTopics, time: i32) {
+    fn add_quota_result(
+        response: &mut CreatePartitionsResponse,
+        refused: &ThrottledTopics,
+        time: i32,
+    ) {
         response.throttle_time_ms = time;
         for topic in &mut response.results {
             if let Some(error) = refused.error(&topic.name) {
@@ -461,7 +458,7 @@ impl Decide for CreatePartitionsRequest {
         context: &DecisionContext<'_>,
     ) -> Outcome<CreatePartitionsResponse> {
         let brokers = |ids: &[i32]| ids.iter().copied().map(BrokerId).collect();
-        let counts = counted(self.topics.iter().map(|topic| &topic.name));
+        let counts = count_names(self.topics.iter().map(|topic| &topic.name));
         let once = self.topics.iter();
         let once = once.filter(|topic| counts.get(&topic.name) == Some(&1));
         let (asked, denied): (Vec<_>, Vec<_>) = once.partition(|topic| {

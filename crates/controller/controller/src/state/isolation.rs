@@ -14,12 +14,11 @@ use types::{Instant, Now};
 
 use super::State;
 use crate::handlers::internal::Fencing;
-use crate::sessions::Silence;
+use crate::sessions::HeartbeatGap;
 use crate::settings::ControllerStore;
 
 /// How long a controller stays out of elections after resigning.
-// RENAME CONTEST_AGAIN_AFTER ELECTION_BACKOFF
-const CONTEST_AGAIN_AFTER: Duration = Duration::from_secs(2);
+const ELECTION_BACKOFF: Duration = Duration::from_secs(2);
 /// Number of session timeouts for which a controller does not resign a second time.
 const SESSIONS_BETWEEN_RESIGNATIONS: u32 = 20;
 /// Number of session timeouts after which silent brokers are fenced even if none is left.
@@ -46,7 +45,7 @@ impl State {
         let was_withholding = std::mem::take(&mut self.isolation.is_withholding);
         match self
             .sessions
-            .silence(&self.image, self.settings.node_id, now.instant)
+            .heartbeat_gap(&self.image, self.settings.node_id, now.instant)
         {
             Some(silence) if self.should_resign(silence, now.instant) => {
                 tracing::warn!(
@@ -85,7 +84,7 @@ impl State {
         if self.isolation.review_at.is_none_or(|at| at > now.instant) {
             return;
         }
-        let mut silent = self.sessions.fenced_for_silence();
+        let mut silent = self.sessions.fenced_by_timeout();
         if let ControllerStore::Zookeeper(store) = &self.store {
             silent.retain(|id| store.address(*id).is_some());
         }
@@ -108,7 +107,7 @@ impl State {
         }
     }
 
-    fn should_resign(&self, silence: Silence, now: Instant) -> bool {
+    fn should_resign(&self, silence: HeartbeatGap, now: Instant) -> bool {
         // With KRaft, brokers that have never sent a heartbeat may simply not have started yet.
         let have_started =
             silence.had_contact || matches!(self.store, ControllerStore::Zookeeper(_));
@@ -126,7 +125,7 @@ impl State {
     }
 
     /// Fencing every broker elects no leader. It only makes metrics report the outage, which can wait.
-    fn should_withhold(&self, silence: Silence, now: Instant) -> bool {
+    fn should_withhold(&self, silence: HeartbeatGap, now: Instant) -> bool {
         let limit = self.sessions.timeout() * SESSIONS_WITHHELD_MAX;
         !self.image.is_active(self.settings.node_id) && now.since(silence.since) < limit
     }
@@ -137,10 +136,10 @@ impl State {
         self.isolation.resign_not_before = now.instant + timeout * SESSIONS_BETWEEN_RESIGNATIONS;
         // The store ends the term only when the commits in flight have completed.
         self.sessions.postpone_fencing(now.instant + timeout);
-        self.contest_at = now.instant + CONTEST_AGAIN_AFTER;
+        self.contest_at = now.instant + ELECTION_BACKOFF;
         if let Some(store) = self.store.zookeeper() {
             store.defer_elections(self.isolation.resign_not_before);
         }
-        self.store.port().resign(now, epoch, effects);
+        self.store.as_store_mut().resign(now, epoch, effects);
     }
 }

@@ -16,12 +16,11 @@ use super::{State, authorizer};
 use crate::handlers::internal::{
     Activation, Fencing, OwnRegistration, RemoveExpiredTokens, SweepPartitions, UnreachableLeaders,
 };
-use crate::job::{After, DecisionInputs, Sweep};
+use crate::job::{DecisionInputs, FollowUp, Sweep};
 use crate::sessions::BrokerReport;
 
 /// How long a request waits for an election before it fails with `NOT_CONTROLLER`.
-// RENAME REFUSE_AFTER ELECTION_WAIT_MAX
-pub(super) const REFUSE_AFTER: Duration = Duration::from_secs(2);
+pub(super) const ELECTION_WAIT_MAX: Duration = Duration::from_secs(2);
 
 impl State {
     pub(super) fn become_active(&mut self, now: Now, epoch: ControllerEpoch) {
@@ -40,11 +39,11 @@ impl State {
         // A broker that died earlier has no connection whose closing would trigger a probe.
         let brokers = self.image.brokers().values();
         let in_service: Vec<_> = brokers.filter(|it| !it.fenced).map(|it| it.id).collect();
-        if let Some((broker, epoch)) = self.probes.take_kept() {
-            self.take_proof_of_death(now, broker, epoch);
+        if let Some((broker, epoch)) = self.probes.take_dead_leader() {
+            self.fence_dead_broker(now, broker, epoch);
         }
         for broker in in_service {
-            self.look_for_proof_of_death(now, broker);
+            self.probe_if_disconnected(now, broker);
         }
         let own = OwnRegistration::of(&self.settings, self.endpoint_of(self.settings.node_id));
         self.driver.push_first(Box::new(own), now.instant);
@@ -61,41 +60,42 @@ impl State {
         self.next_leaderless = Instant::NEVER;
         self.next_preferred = Instant::NEVER;
         self.next_token_check = Instant::NEVER;
-        self.driver.refuse_all(ErrorCode::NotController, effects);
+        self.driver.reject_all(ErrorCode::NotController, effects);
     }
 
-    // RENAME remember apply_follow_ups
-    pub(crate) fn remember(&mut self, now: Now, done: Vec<(After, Offset)>) {
+    pub(crate) fn apply_follow_ups(&mut self, now: Now, done: Vec<(FollowUp, Offset)>) {
         for (after, last_offset) in done {
             match after {
-                After::Nothing => {}
-                After::Registered(broker) => {
+                FollowUp::Nothing => {}
+                FollowUp::Registered(broker) => {
                     if let Some(registered) = self.image.broker(broker) {
                         self.sessions
-                            .registered(broker, registered.epoch, now.instant);
+                            .on_registered(broker, registered.epoch, now.instant);
                     }
                 }
-                After::RegistrationRefused(broker, error) => {
-                    self.registration_refused(now, broker, error);
+                FollowUp::RegistrationRejected(broker, error) => {
+                    self.on_registration_rejected(now, broker, error);
                 }
-                After::MayStop(broker) => self.sessions.may_stop(broker),
-                After::HandedOver(broker) => self.sessions.handed_over(broker, last_offset),
-                After::Fenced(brokers) => {
+                FollowUp::ShutdownApproved(broker) => self.sessions.on_shutdown_approved(broker),
+                FollowUp::LeadershipTransferred(broker) => {
+                    self.sessions.set_shutdown_offset(broker, last_offset)
+                }
+                FollowUp::Fenced(brokers) => {
                     for broker in brokers {
                         tracing::warn!(
                             name: "a session ends",
                             "fenced broker {broker}, because its session ended: electing other leaders for its partitions"
                         );
-                        self.sessions.fenced(broker);
+                        self.sessions.on_fenced(broker);
                         self.probes.cancel(broker);
                     }
                     self.isolation.review_at = Some(now.instant);
                 }
-                After::Again(sweep) => {
+                FollowUp::ContinueSweep(sweep) => {
                     self.driver
                         .push(Box::new(SweepPartitions(sweep)), now.instant);
                 }
-                After::Activated => {
+                FollowUp::Activated => {
                     let sweep = SweepPartitions(Sweep::Leaderless);
                     self.driver.push(Box::new(sweep), now.instant);
                 }
@@ -103,13 +103,12 @@ impl State {
         }
     }
 
-    // RENAME do_what_is_due run_due_tasks
-    pub(super) fn do_what_is_due(&mut self, now: Now, effects: &mut Effects) {
+    pub(super) fn run_due_tasks(&mut self, now: Now, effects: &mut Effects) {
         self.probes.probe(now.instant, &mut effects.outputs);
         if self.active.is_none() {
-            let moment = now.instant - REFUSE_AFTER;
+            let moment = now.instant - ELECTION_WAIT_MAX;
             self.driver
-                .refuse_older(moment, ErrorCode::NotController, effects);
+                .reject_older_than(moment, ErrorCode::NotController, effects);
             return;
         }
         self.fence_expired_brokers(now, effects);
@@ -142,7 +141,7 @@ impl State {
 
     pub(super) fn drive(&mut self, now: Now, effects: &mut Effects) {
         let Some(epoch) = self.active else { return };
-        self.mutations.follow(&self.image);
+        self.mutations.update(&self.image);
         let quota = &mut self.mutations.quota;
         let inputs = DecisionInputs {
             image: &self.image,
@@ -155,16 +154,20 @@ impl State {
             now,
             node_id: self.settings.node_id,
         };
-        let done = self
-            .driver
-            .drive(now, epoch, self.store.port(), inputs, quota, effects);
-        self.remember(now, done);
+        let done = self.driver.drive(
+            now,
+            epoch,
+            self.store.as_store_mut(),
+            inputs,
+            quota,
+            effects,
+        );
+        self.apply_follow_ups(now, done);
     }
 
     /// Probes a broker if it has no heartbeat connection.
-    // RENAME look_for_proof_of_death probe_if_disconnected
-    pub(super) fn look_for_proof_of_death(&mut self, now: Now, broker: BrokerId) {
-        if self.active.is_some() && self.sessions.heeds_refusals(broker, now.instant) {
+    pub(super) fn probe_if_disconnected(&mut self, now: Now, broker: BrokerId) {
+        if self.active.is_some() && self.sessions.may_probe(broker, now.instant) {
             self.probe_broker(now, broker);
         }
     }
@@ -172,8 +175,7 @@ impl State {
     /// Probes the previous quorum leader when an election starts. If its endpoint refuses
     /// connections, the next leader fences its broker in the first commit. The refusal that
     /// triggered the election takes the place of a closed heartbeat connection.
-    // RENAME look_after_fallen_leader probe_previous_leader
-    pub(super) fn look_after_fallen_leader(&mut self, now: Now, leader: Option<BrokerId>) {
+    pub(super) fn probe_previous_leader(&mut self, now: Now, leader: Option<BrokerId>) {
         match (self.leader.1, leader) {
             (Some(fallen), None) => self.probe_broker(now, fallen),
             (_, Some(leader)) if leader != self.settings.node_id => self.probes.cancel_all(),
@@ -201,8 +203,7 @@ impl State {
             .begin(broker, registered.epoch, endpoint, now.instant);
     }
 
-    // RENAME probe_ended on_probe_result
-    pub(super) fn probe_ended(
+    pub(super) fn on_probe_result(
         &mut self,
         now: Now,
         call: CallId,
@@ -210,24 +211,23 @@ impl State {
         effects: &mut Effects,
     ) {
         if matches!(result, Err(CallError::Refused))
-            && let Some((broker, epoch)) = self.probes.probed(call)
+            && let Some((broker, epoch)) = self.probes.probe_target(call)
         {
-            self.sessions.refuses(broker, epoch);
+            self.sessions.on_probe_refused(broker, epoch);
         }
-        match self.probes.on_called(call, result, now.instant) {
+        match self.probes.on_probe_result(call, result, now.instant) {
             Some((broker, epoch)) if self.active.is_some() => {
-                self.take_proof_of_death(now, broker, epoch);
+                self.fence_dead_broker(now, broker, epoch);
             }
             Some((broker, epoch)) => {
-                self.probes.keep_for_the_next_controller(broker, epoch);
-                self.usurp(now, broker, epoch, effects);
+                self.probes.save_dead_leader(broker, epoch);
+                self.take_over(now, broker, epoch, effects);
             }
             None => {}
         }
     }
 
-    // RENAME take_proof_of_death fence_dead_broker
-    fn take_proof_of_death(&mut self, now: Now, broker: BrokerId, epoch: BrokerEpoch) {
+    fn fence_dead_broker(&mut self, now: Now, broker: BrokerId, epoch: BrokerEpoch) {
         let registered = self.image.broker(broker);
         let in_service = registered.is_some_and(|registered| !registered.fenced);
         if in_service && self.sessions.prove_dead(broker, epoch) {
@@ -242,12 +242,11 @@ impl State {
 
     /// Handles a rejected registration, such as a duplicate ID or an incompatible broker. The
     /// broker retries indefinitely, so the warning is rate-limited.
-    // RENAME registration_refused on_registration_rejected
-    fn registration_refused(&mut self, now: Now, broker: BrokerId, error: RegistrationError) {
+    fn on_registration_rejected(&mut self, now: Now, broker: BrokerId, error: RegistrationError) {
         if matches!(error, RegistrationError::DuplicateBrokerRegistration(_)) {
-            self.look_for_proof_of_death(now, broker);
+            self.probe_if_disconnected(now, broker);
         }
-        if self.refusals.is_news(broker, &error, now.instant) {
+        if self.refusals.should_log(broker, &error, now.instant) {
             tracing::warn!("rejected the registration of broker {broker}: {error}");
         }
     }
@@ -272,8 +271,7 @@ impl State {
     }
 
     /// Stops probing a broker that has sent a heartbeat.
-    // RENAME heard_of on_heartbeat
-    pub(crate) fn heard_of(&mut self, broker: BrokerId) {
+    pub(crate) fn on_heartbeat(&mut self, broker: BrokerId) {
         self.probes.cancel(broker);
     }
 }

@@ -24,22 +24,21 @@ use protocol::ErrorCode;
 use quorum_core::LogPosition;
 use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Principal, Timestamp};
 
-use crate::counting::Counters;
+use crate::controller_metrics::ElectionCounters;
 use crate::driver::StoreDriver;
 use crate::job::{DecisionContext, DecisionInputs, Job};
-use crate::mutations::Mutations;
+use crate::mutations::MutationQuotas;
 use crate::publisher::Publisher;
 use crate::refusal_probes::RefusalProbes;
 use crate::sessions::BrokerSessions;
 use crate::settings::{ControllerError, ControllerSettings, ControllerStore};
 use crate::state::isolation::Isolation;
-use crate::state::leading::REFUSE_AFTER;
-use crate::state::refusals::Refusals;
+use crate::state::leading::ELECTION_WAIT_MAX;
+use crate::state::refusals::RejectionLog;
 use crate::state::registration::Registration;
 
 /// The controller assumes that it has stalled if it is woken this much later than it requested.
-// RENAME HELD_UP_AFTER STALL_THRESHOLD
-const HELD_UP_AFTER: Duration = Duration::from_millis(300);
+const STALL_THRESHOLD: Duration = Duration::from_millis(300);
 /// Minimum remaining session time after a stall: two heartbeats at the default interval.
 const SESSION_AFTER_STALL: Duration = Duration::from_secs(1);
 
@@ -57,14 +56,14 @@ pub(crate) struct State {
     pub(crate) sessions: BrokerSessions,
     recoveries: Recoveries,
     driver: StoreDriver,
-    mutations: Mutations,
+    mutations: MutationQuotas,
     probes: RefusalProbes,
-    refusals: Refusals<BrokerId, RegistrationError>,
+    refusals: RejectionLog<BrokerId, RegistrationError>,
     /// Recently logged denials of cluster operations, by principal and host.
-    pub(crate) denials: Refusals<(Arc<Principal>, Arc<str>), ()>,
+    pub(crate) denials: RejectionLog<(Arc<Principal>, Arc<str>), ()>,
     registration: Registration,
     pub(crate) publisher: Publisher,
-    counters: Counters,
+    counters: ElectionCounters,
     next_leaderless: Instant,
     next_preferred: Instant,
     next_recovery_check: Instant,
@@ -74,8 +73,7 @@ pub(crate) struct State {
     contest_at: Instant,
     isolation: Isolation,
     /// The wake-up time that was last requested.
-    // RENAME asked_for requested_wakeup
-    asked_for: Instant,
+    requested_wakeup: Instant,
     /// The time of the latest call. Metrics use it, because a scrape has no clock.
     pub(crate) last_call: Option<Now>,
     /// During shutdown, the deadline for the leadership transfer.
@@ -111,7 +109,7 @@ impl State {
         let (voters, formatted) = match &store {
             ControllerStore::Embedded(store) => (
                 store.voters().keys().copied().collect(),
-                store.formatted().clone(),
+                store.bootstrap_metadata().clone(),
             ),
             ControllerStore::Zookeeper(_) | ControllerStore::Memory(_) => Default::default(),
         };
@@ -140,13 +138,13 @@ impl State {
             leader: (ControllerEpoch(0), None),
             recoveries: Recoveries::default(),
             driver: StoreDriver::default(),
-            mutations: Mutations::new(settings.node.as_deref()),
+            mutations: MutationQuotas::new(settings.node.as_deref()),
             probes: RefusalProbes::default(),
-            refusals: Refusals::default(),
-            denials: Refusals::default(),
+            refusals: RejectionLog::default(),
+            denials: RejectionLog::default(),
             registration: Registration::default(),
             publisher: Publisher::default(),
-            counters: Counters::default(),
+            counters: ElectionCounters::default(),
             next_leaderless: Instant::NEVER,
             next_preferred: Instant::NEVER,
             next_recovery_check: Instant::NEVER,
@@ -154,7 +152,7 @@ impl State {
             next_snapshot: Instant::NEVER,
             contest_at: Instant(0),
             isolation: Isolation::default(),
-            asked_for: Instant::NEVER,
+            requested_wakeup: Instant::NEVER,
             last_call: None,
             stopping: None,
             settings,
@@ -169,7 +167,7 @@ impl State {
     ) -> Result<(), ControllerError> {
         self.next_snapshot = now.instant + self.settings.snapshot_after;
         for event in std::mem::take(&mut effects.events) {
-            self.take_event(now, event, &mut effects);
+            self.handle_store_event(now, event, &mut effects);
         }
         out.append(&mut effects.outputs);
         Ok(())
@@ -179,12 +177,12 @@ impl State {
     /// there a driver to carry out their effects.
     fn begin_call(&mut self, now: Now, effects: &mut Effects) {
         self.last_call = Some(now);
-        if now.instant.since(self.asked_for) > HELD_UP_AFTER {
-            self.sessions.grant(SESSION_AFTER_STALL, now.instant);
+        if now.instant.since(self.requested_wakeup) > STALL_THRESHOLD {
+            self.sessions.extend_all(SESSION_AFTER_STALL, now.instant);
         }
         if self.contest_at <= now.instant {
             self.contest_at = Instant::NEVER;
-            self.store.port().contest(now, effects);
+            self.store.as_store_mut().campaign(now, effects);
         }
     }
 
@@ -206,7 +204,7 @@ impl State {
         self.active.is_some()
     }
 
-    pub(crate) fn counters(&self) -> Counters {
+    pub(crate) fn counters(&self) -> ElectionCounters {
         self.counters
     }
 
@@ -249,26 +247,30 @@ impl State {
         let mut effects = Effects::default();
         self.begin_call(now, &mut effects);
         match event {
-            Event::Called(call, result) => {
-                let port = self.store.port();
-                if !port.on_called(now, call, &result, &mut effects) {
-                    self.probe_ended(now, call, &result, &mut effects);
-                    self.registration_ended(now, call, &result);
+            Event::CallCompleted(call, result) => {
+                let port = self.store.as_store_mut();
+                if !port.on_call_completed(now, call, &result, &mut effects) {
+                    self.on_probe_result(now, call, &result, &mut effects);
+                    self.on_registration_result(now, call, &result);
                 }
             }
-            Event::Ran(job, result) => {
-                self.store.port().on_ran(now, job, &result, &mut effects);
+            Event::JobCompleted(job, result) => {
+                self.store
+                    .as_store_mut()
+                    .on_job_completed(now, job, &result, &mut effects);
                 // The job may have found a corrupt file, which a new snapshot replaces.
-                self.keep_snapshot_when_due(now, &mut effects);
+                self.write_snapshot_if_due(now, &mut effects);
             }
             Event::Disconnected(connection) => {
                 self.publisher.disconnected(connection);
                 if let Some(broker) = self.sessions.disconnected(connection) {
-                    self.look_for_proof_of_death(now, broker);
+                    self.probe_if_disconnected(now, broker);
                 }
             }
-            Event::Ensemble(event) => {
-                self.store.port().on_ensemble(now, event, &mut effects);
+            Event::Zookeeper(event) => {
+                self.store
+                    .as_store_mut()
+                    .on_zookeeper_event(now, event, &mut effects);
             }
             Event::Stop => self.begin_stop(now, &mut effects),
         }
@@ -278,9 +280,9 @@ impl State {
     pub(crate) fn tick(&mut self, now: Now, out: &mut Vec<Output>) {
         let mut effects = Effects::default();
         self.begin_call(now, &mut effects);
-        self.store.port().tick(now, &mut effects);
-        if self.store.port().wants_snapshot() {
-            self.keep_snapshot_when_due(now, &mut effects);
+        self.store.as_store_mut().tick(now, &mut effects);
+        if self.store.as_store_mut().needs_snapshot() {
+            self.write_snapshot_if_due(now, &mut effects);
         }
         self.settle(now, effects, out);
     }
@@ -303,7 +305,7 @@ impl State {
 
     /// Returns a decision context for the committed metadata.
     pub(crate) fn context(&self, now: Now) -> DecisionContext<'_> {
-        let store = self.store.view();
+        let store = self.store.as_store();
         let inputs = DecisionInputs {
             image: &self.image,
             settings: &self.cluster_settings,
@@ -323,9 +325,9 @@ impl State {
     fn settle(&mut self, now: Now, mut effects: Effects, out: &mut Vec<Output>) {
         loop {
             for event in std::mem::take(&mut effects.events) {
-                self.take_event(now, event, &mut effects);
+                self.handle_store_event(now, event, &mut effects);
             }
-            self.do_what_is_due(now, &mut effects);
+            self.run_due_tasks(now, &mut effects);
             self.drive(now, &mut effects);
             let more = self.active.is_some() && self.driver.is_ready();
             if effects.events.is_empty() && !more {
@@ -339,14 +341,13 @@ impl State {
         out.append(&mut effects.outputs);
         self.finish_stop(now, out);
         let deadline = self.next_deadline();
-        self.asked_for = deadline;
+        self.requested_wakeup = deadline;
         if deadline < Instant::NEVER {
             out.push(Output::WakeAt(deadline));
         }
     }
 
-    // RENAME take_event handle_store_event
-    fn take_event(&mut self, now: Now, event: StoreEvent, effects: &mut Effects) {
+    fn handle_store_event(&mut self, now: Now, event: StoreEvent, effects: &mut Effects) {
         match event {
             StoreEvent::Batch(batch) => self.replay(now, batch, effects),
             StoreEvent::Snapshot {
@@ -365,11 +366,11 @@ impl State {
                 self.next_recovery_check = now.instant;
             }
             // Elected again during shutdown, so resign again.
-            StoreEvent::Won { epoch } if self.stopping.is_some() => {
-                self.store.port().resign(now, epoch, effects);
+            StoreEvent::Elected { epoch } if self.stopping.is_some() => {
+                self.store.as_store_mut().resign(now, epoch, effects);
             }
-            StoreEvent::Won { epoch } => self.become_active(now, epoch),
-            StoreEvent::Lost { epoch } => {
+            StoreEvent::Elected { epoch } => self.become_active(now, epoch),
+            StoreEvent::LeadershipLost { epoch } => {
                 if self.active == Some(epoch) {
                     self.become_standby(effects);
                 }
@@ -379,29 +380,33 @@ impl State {
                 last_offset,
             } => {
                 let done = self.driver.on_committed(ticket, last_offset, effects);
-                self.remember(now, done);
+                self.apply_follow_ups(now, done);
             }
-            StoreEvent::Cut { ticket, records } => {
+            StoreEvent::PartiallyCommitted { ticket, records } => {
                 let last_offset = self.image.position().offset;
-                let done = self.driver.on_cut(ticket, records, last_offset, effects);
-                self.remember(now, done);
+                let done = self
+                    .driver
+                    .on_partial_commit(ticket, records, last_offset, effects);
+                self.apply_follow_ups(now, done);
             }
-            StoreEvent::Unknown { ticket } => self.driver.on_unknown(ticket, effects),
+            StoreEvent::OutcomeUnknown { ticket } => {
+                self.driver.on_unknown_outcome(ticket, effects)
+            }
             StoreEvent::Session { broker, up } => self.session_changed(now, broker, up),
             StoreEvent::LeaderChanged { epoch, leader } => {
-                self.look_after_fallen_leader(now, leader);
+                self.probe_previous_leader(now, leader);
                 self.leader = (epoch, leader);
-                self.publisher.forget();
-                self.registration.due(now.instant);
+                self.publisher.reset_high_watermarks();
+                self.registration.schedule(now.instant);
                 if leader.is_some_and(|leader| leader != self.settings.node_id) {
-                    self.driver.refuse_all(ErrorCode::NotController, effects);
+                    self.driver.reject_all(ErrorCode::NotController, effects);
                 }
             }
         }
     }
 
     fn replay(&mut self, now: Now, batch: CommittedBatch, effects: &mut Effects) {
-        let foreseen = self.driver.foreseen(&batch);
+        let foreseen = self.driver.take_expected_image(&batch);
         let before = self.image.clone();
         if let Some(image) = foreseen {
             self.image = image;
@@ -410,17 +415,18 @@ impl State {
                 epoch: batch.epoch,
                 offset: batch.last_offset,
             };
-            self.image = self.image.passed(position);
+            self.image = self.image.advanced_to(position);
         } else {
             match replay(&self.image, batch.base_offset, batch.epoch, &batch.records) {
                 Ok((image, _)) => self.image = image,
                 Err(error) => return self.exit(&error, effects),
             }
         }
-        self.counters.replayed(&before, &self.image, &batch.records);
+        self.counters
+            .count_elections(&before, &self.image, &batch.records);
         self.check_recoveries_after(now, &batch.records);
         self.written_at = batch.written_at;
-        self.keep_snapshot_when_due(now, effects);
+        self.write_snapshot_if_due(now, effects);
     }
 
     /// Stops the process because the committed metadata is inconsistent. Continuing would spread
@@ -440,10 +446,10 @@ impl State {
         }
         let controllers = self.controllers();
         for (_, parked) in self.publisher.take_all() {
-            let fetched = self
-                .store
-                .port()
-                .fetch_again(now, &parked.asked.fetch, effects);
+            let fetched =
+                self.store
+                    .as_store_mut()
+                    .retry_fetch(now, &parked.request.fetch, effects);
             if self.publisher.is_due(&parked, &fetched, now.instant) {
                 let response = self.publisher.respond(&parked, fetched, &controllers);
                 effects
@@ -455,11 +461,10 @@ impl State {
         }
     }
 
-    // RENAME keep_snapshot_when_due write_snapshot_if_due
-    fn keep_snapshot_when_due(&mut self, now: Now, effects: &mut Effects) {
-        let store = self.store.port();
+    fn write_snapshot_if_due(&mut self, now: Now, effects: &mut Effects) {
+        let store = self.store.as_store_mut();
         let bytes = store.bytes_since_snapshot();
-        let due = store.wants_snapshot()
+        let due = store.needs_snapshot()
             || bytes >= self.settings.snapshot_after_bytes
             || bytes > 0 && self.next_snapshot <= now.instant;
         if !due || self.image.open_transaction().is_some() {
@@ -472,10 +477,13 @@ impl State {
             offset: position.offset,
         };
         let mut records = self.image.records();
-        let kept =
-            self.store
-                .port()
-                .keep_snapshot(now, last, self.written_at, &mut records, effects);
+        let kept = self.store.as_store_mut().save_snapshot(
+            now,
+            last,
+            self.written_at,
+            &mut records,
+            effects,
+        );
         if let Err(error) = kept {
             tracing::error!(
                 "cannot write a snapshot of the cluster's metadata: {error}. The metadata log keeps its records until a later attempt \
@@ -487,7 +495,7 @@ impl State {
     fn next_deadline(&mut self) -> Instant {
         let mut deadline = self
             .store
-            .port()
+            .as_store_mut()
             .next_deadline()
             .min(self.contest_at)
             .min(self.publisher.next_deadline())
@@ -503,7 +511,7 @@ impl State {
         } else {
             deadline = deadline.min(self.registration.next_deadline());
             if let Some(oldest) = self.driver.oldest() {
-                deadline = deadline.min(oldest + REFUSE_AFTER);
+                deadline = deadline.min(oldest + ELECTION_WAIT_MAX);
             }
         }
         deadline

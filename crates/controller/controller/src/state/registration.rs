@@ -13,10 +13,8 @@ use types::{Instant, Now};
 use super::State;
 use controller_core::supported_features;
 
-// RENAME AGAIN_AFTER RETRY_BACKOFF
-const AGAIN_AFTER: Duration = Duration::from_millis(500);
-// RENAME PATIENCE REQUEST_TIMEOUT
-const PATIENCE: Duration = Duration::from_secs(1);
+const RETRY_BACKOFF: Duration = Duration::from_millis(500);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// First call ID for registrations: above the store's and the broker's, which start at zero, and
 /// below the probes'.
 pub(crate) const FIRST_CALL: u64 = 1 << 61;
@@ -25,8 +23,7 @@ pub(crate) const FIRST_CALL: u64 = 1 << 61;
 #[derive(Debug)]
 pub(crate) struct Registration {
     next_at: Instant,
-    // RENAME under_way in_flight
-    under_way: Option<CallId>,
+    in_flight: Option<CallId>,
     calls: u64,
 }
 
@@ -34,7 +31,7 @@ impl Default for Registration {
     fn default() -> Self {
         Self {
             next_at: Instant::NEVER,
-            under_way: None,
+            in_flight: None,
             calls: 0,
         }
     }
@@ -42,14 +39,13 @@ impl Default for Registration {
 
 impl Registration {
     /// Schedules a registration, because a new active controller may not know this node.
-    // RENAME due schedule
-    pub(crate) fn due(&mut self, now: Instant) {
+    pub(crate) fn schedule(&mut self, now: Instant) {
         self.next_at = now;
-        self.under_way = None;
+        self.in_flight = None;
     }
 
     pub(crate) fn next_deadline(&self) -> Instant {
-        if self.under_way.is_some() {
+        if self.in_flight.is_some() {
             Instant::NEVER
         } else {
             self.next_at
@@ -77,16 +73,16 @@ impl State {
         let id = CallId(FIRST_CALL + self.registration.calls);
         self.registration.calls += 1;
         let level = self.image.finalized_level();
-        let question = peers::question(self.own_registration(), "controller", level);
-        self.registration.under_way = Some(id);
-        let deadline = now.instant + PATIENCE;
+        let question = peers::negotiated_request(self.own_registration(), "controller", level);
+        self.registration.in_flight = Some(id);
+        let deadline = now.instant + REQUEST_TIMEOUT;
         let call = Call {
             id,
             peer: leader,
             endpoint,
             role: environment::Role::Controller,
             lane: Lane::ControllerRegistration,
-            question,
+            request: question,
             deadline,
         };
         effects.outputs.push(Output::Call(call));
@@ -116,22 +112,21 @@ impl State {
         }
     }
 
-    // RENAME registration_ended on_registration_result
-    pub(super) fn registration_ended(
+    pub(super) fn on_registration_result(
         &mut self,
         now: Now,
         call: CallId,
         result: &Result<Response, CallError>,
     ) {
-        if self.registration.under_way != Some(call) {
+        if self.registration.in_flight != Some(call) {
             return;
         }
-        self.registration.under_way = None;
+        self.registration.in_flight = None;
         let accepted = result.as_ref().is_ok_and(|answer| {
-            let response = peers::read_answer::<ControllerRegistrationRequest>(answer.clone());
+            let response = peers::parse_response::<ControllerRegistrationRequest>(answer.clone());
             response.is_ok_and(|response| response.error_code == ErrorCode::None.code())
         });
-        let again = now.instant + AGAIN_AFTER;
+        let again = now.instant + RETRY_BACKOFF;
         self.registration.next_at = if accepted { Instant::NEVER } else { again };
     }
 }

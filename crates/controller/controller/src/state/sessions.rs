@@ -47,8 +47,7 @@ impl State {
 
     /// Returns whether a broker with a session uses `listener` as its inter-broker listener, which
     /// is the first that it advertises.
-    // RENAME is_for_brokers is_inter_broker_listener
-    pub(crate) fn is_for_brokers(&self, listener: &str) -> bool {
+    pub(crate) fn is_inter_broker_listener(&self, listener: &str) -> bool {
         let ControllerStore::Zookeeper(store) = &self.store else {
             return false;
         };
@@ -81,7 +80,7 @@ impl State {
             replica,
             log_end_offset: match replica == self.settings.node_id {
                 true => Some(end),
-                false => self.sessions.applied(replica).map(Offset::next),
+                false => self.sessions.applied_offset(replica).map(Offset::next),
             },
             last_fetch: None,
             last_caught_up: None,
@@ -106,8 +105,7 @@ impl State {
 
     /// Probes the active controller when a broker fetches from this standby instead. The active
     /// controller may have died, and its ZooKeeper session would expire much later.
-    // RENAME look_after_silent_leader probe_active_controller
-    pub(crate) fn look_after_silent_leader(&mut self, now: Now) {
+    pub(crate) fn probe_active_controller(&mut self, now: Now) {
         let ControllerStore::Zookeeper(store) = &self.store else {
             return;
         };
@@ -124,8 +122,7 @@ impl State {
     }
 
     /// Tries to take over from an active controller that is proven dead.
-    // RENAME usurp take_over
-    pub(super) fn usurp(
+    pub(super) fn take_over(
         &mut self,
         now: Now,
         dead: BrokerId,
@@ -133,7 +130,7 @@ impl State {
         effects: &mut Effects,
     ) {
         if let Some(store) = self.store.zookeeper() {
-            store.usurp(now, dead, session, effects);
+            store.replace_dead_controller(now, dead, session, effects);
         }
     }
 }

@@ -18,7 +18,7 @@ impl State {
         self.stopping = Some(now.instant + TRANSFER_MAX);
         self.contest_at = Instant::NEVER;
         if let Some(epoch) = self.active {
-            self.store.port().resign(now, epoch, effects);
+            self.store.as_store_mut().resign(now, epoch, effects);
         }
     }
 

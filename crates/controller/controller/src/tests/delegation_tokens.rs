@@ -10,23 +10,21 @@ use super::*;
 const SETTINGS: &str = "delegation.token.secret.key=hunter2\ndelegation.token.max.lifetime.ms=100000\n\
                         delegation.token.expiry.time.ms=40000\ndelegation.token.expiry.check.interval.ms=60000\n";
 
-impl Bench {
+impl Fixture {
     /// Sends a request as a broker would forward it for an authenticated user.
-    // RENAME ask_as call_as
-    fn ask_as<R: Request>(&mut self, user: &str, version: i16, request: &R) -> R::Response {
+    fn call_as<R: Request>(&mut self, user: &str, version: i16, request: &R) -> R::Response {
         let frame = encode_request(version, 9, Some("test"), request).expect("a request");
         let envelope = EnvelopeRequest {
             request_data: frame.into_bytes().expect("in memory"),
             request_principal: Some(encode_principal(&Principal::user(user)).expect("short")),
             client_host_address: Bytes::from_static(&[127, 0, 0, 1]),
         };
-        let answer = self.ask(0, &envelope);
+        let answer = self.call(0, &envelope);
         let data = answer.response_data.expect("an answer inside");
         decode_response::<R>(version, data).expect("a response").1
     }
 
-    // RENAME pass_on_the_wall advance_wall_clock
-    fn pass_on_the_wall(&mut self, ms: i64) {
+    fn advance_wall_clock(&mut self, ms: i64) {
         self.now.wall.0 += ms;
     }
 }
@@ -37,52 +35,52 @@ fn token_is_renewable_up_to_max_lifetime_and_then_removed() {
     let properties = Properties::parse(SETTINGS).expect("properties");
     let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");
     let set = |settings: &mut ControllerSettings| settings.node = Some(Arc::new(config));
-    let mut bench = Bench::start_with(directory.path(), 0, set);
+    let mut bench = Fixture::start_with(directory.path(), 0, set);
     let begun = bench.now.wall.0;
     let create = CreateDelegationTokenRequest {
         max_lifetime_ms: -1,
         ..CreateDelegationTokenRequest::default()
     };
-    let refused = bench.ask(3, &create);
+    let refused = bench.call(3, &create);
     let not_allowed = ErrorCode::DelegationTokenRequestNotAllowed.code();
     assert_eq!(
         refused.error_code, not_allowed,
         "the client is not authenticated"
     );
-    let token = bench.ask_as("alice", 3, &create);
+    let token = bench.call_as("alice", 3, &create);
     assert_eq!(token.error_code, 0);
     assert_eq!(token.principal_name.as_str(), "alice");
     let times = (token.expiry_timestamp_ms, token.max_timestamp_ms);
     assert_eq!(times, (begun + 40_000, begun + 100_000));
 
-    bench.pass_on_the_wall(30_000);
+    bench.advance_wall_clock(30_000);
     let renew = RenewDelegationTokenRequest {
         hmac: token.hmac.clone(),
         renew_period_ms: -1,
     };
-    let stranger = bench.ask_as("bob", 2, &renew);
+    let stranger = bench.call_as("bob", 2, &renew);
     let mismatch = ErrorCode::DelegationTokenOwnerMismatch.code();
     assert_eq!(stranger.error_code, mismatch);
-    let renewed = bench.ask_as("alice", 2, &renew);
+    let renewed = bench.call_as("alice", 2, &renew);
     assert_eq!(renewed.expiry_timestamp_ms, begun + 70_000);
-    bench.pass_on_the_wall(39_000);
-    let renewed = bench.ask_as("alice", 2, &renew);
+    bench.advance_wall_clock(39_000);
+    let renewed = bench.call_as("alice", 2, &renew);
     assert_eq!(renewed.expiry_timestamp_ms, begun + 100_000, "the limit");
 
-    bench.pass_on_the_wall(32_000);
+    bench.advance_wall_clock(32_000);
     let expired = ErrorCode::DelegationTokenExpired.code();
-    assert_eq!(bench.ask_as("alice", 2, &renew).error_code, expired);
-    let known = |bench: &Bench| {
+    assert_eq!(bench.call_as("alice", 2, &renew).error_code, expired);
+    let known = |bench: &Fixture| {
         let image = bench.controller.image();
         image.security_and_quotas().delegation_tokens.len()
     };
     assert_eq!(known(&bench), 1);
-    bench.pass(Duration::from_secs(60));
+    bench.advance(Duration::from_secs(60));
     assert_eq!(known(&bench), 0);
     let expire = ExpireDelegationTokenRequest {
         hmac: token.hmac,
         expiry_time_period_ms: -1,
     };
     let unknown = ErrorCode::DelegationTokenNotFound.code();
-    assert_eq!(bench.ask_as("alice", 2, &expire).error_code, unknown);
+    assert_eq!(bench.call_as("alice", 2, &expire).error_code, unknown);
 }

@@ -8,17 +8,17 @@ use super::*;
 #[test]
 fn disconnected_broker_keeps_its_id_until_session_expires() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Bench::start(directory.path(), 0);
+    let mut bench = Fixture::start(directory.path(), 0);
     let epoch = bench.register(3).broker_epoch;
     bench.heartbeat(epoch);
     let duplicate = ErrorCode::DuplicateBrokerRegistration.code();
     assert_eq!(bench.register(4).error_code, duplicate);
     let ended = Event::Disconnected(ConnectionId(1));
     bench.controller.on(bench.now, ended, &mut bench.out);
-    bench.carry_out();
-    bench.pass(Duration::from_millis(2_999));
+    bench.process_outputs();
+    bench.advance(Duration::from_millis(2_999));
     assert_eq!(bench.register(4).error_code, duplicate);
-    bench.pass(Duration::from_millis(1));
+    bench.advance(Duration::from_millis(1));
     assert_eq!(bench.register(4).error_code, 0);
 }
 
@@ -26,7 +26,7 @@ fn disconnected_broker_keeps_its_id_until_session_expires() {
 fn delete_topics_fails_when_deletion_is_disabled() {
     let directory = tempfile::tempdir().expect("a directory");
     let disable = |settings: &mut ControllerSettings| settings.delete_topics = false;
-    let mut bench = Bench::start_with(directory.path(), 0, disable);
+    let mut bench = Fixture::start_with(directory.path(), 0, disable);
     let epoch = bench.register(3).broker_epoch;
     bench.heartbeat(epoch);
     let topic_id = bench.create("orders").topics[0].topic_id;
@@ -50,7 +50,7 @@ fn delete_topics_fails_when_deletion_is_disabled() {
         (6, &state(Some("orders"), Uuid::ZERO), disabled),
         (6, &state(None, topic_id), disabled),
     ] {
-        let answer = bench.ask(version, request);
+        let answer = bench.call(version, request);
         let codes: Vec<_> = answer.responses.iter().map(|it| it.error_code).collect();
         assert_eq!(codes, [error.code()], "version {version}");
     }

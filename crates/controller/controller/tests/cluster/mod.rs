@@ -12,7 +12,7 @@ use environment::{
     Output, Reply, RequestId,
 };
 use environment_sim::{
-    Crash, NodeSpec, Ports, ProcessId, SimListener, Simulation, SimulationSettings,
+    Crash, NodeSpec, ProcessId, SimEnvironment, SimListener, Simulation, SimulationSettings,
 };
 use partition_log::{ClusterIdentity, FileCache, LogConfig, LogDirectory};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
@@ -44,13 +44,12 @@ fn endpoint(node: BrokerId) -> Endpoint {
 }
 
 /// A controller together with its locked log directory.
-// RENAME Held ControllerNode
-struct Held {
+struct ControllerNode {
     controller: Arc<Controller>,
     _directory: LogDirectory,
 }
 
-impl Node for Held {
+impl Node for ControllerNode {
     fn handle(
         &self,
         now: Now,
@@ -71,7 +70,7 @@ impl Node for Held {
     }
 }
 
-fn controller(id: BrokerId, ports: &Ports) -> Held {
+fn controller(id: BrokerId, ports: &SimEnvironment) -> ControllerNode {
     let disk: Arc<dyn Disk> = Arc::new(ports.disk.clone());
     let now = ports.clock.now();
     let files = Arc::new(FileCache::new(Arc::clone(&disk), 100));
@@ -107,23 +106,21 @@ fn controller(id: BrokerId, ports: &Ports) -> Held {
     let mut out = Vec::new();
     let controller = Controller::embedded(settings, disk, entropy, log, now, &mut out);
     assert!(out.is_empty(), "nothing happens before the first tick");
-    Held {
+    ControllerNode {
         controller: Arc::new(controller.expect("a controller")),
         _directory: directory,
     }
 }
 
 #[derive(Clone, Debug)]
-// RENAME Asked PendingRequest
-enum Asked {
+enum PendingRequest {
     Registration,
     Heartbeat,
     Topic(String),
 }
 
 /// A stateless broker that registers, sends heartbeats and creates one topic after another.
-// RENAME Stub StubBroker
-pub(crate) struct Stub {
+pub(crate) struct StubBroker {
     id: BrokerId,
     state: Mutex<StubState>,
 }
@@ -133,12 +130,10 @@ struct StubState {
     epoch: Option<i64>,
     target: usize,
     cluster_id: Option<String>,
-    calls: BTreeMap<CallId, (usize, Asked)>,
+    calls: BTreeMap<CallId, (usize, PendingRequest)>,
     next_call: u64,
-    // RENAME wanted topics_created
-    wanted: u64,
-    // RENAME wants_topics creates_topics
-    wants_topics: bool,
+    topics_created: u64,
+    creates_topics: bool,
     shared: Arc<Mutex<Shared>>,
 }
 
@@ -149,14 +144,14 @@ pub(crate) struct Shared {
     pub(crate) cluster_id: Option<String>,
 }
 
-impl Stub {
+impl StubBroker {
     fn call<R: Request>(
         &self,
         state: &mut StubState,
         now: Now,
         version: i16,
         request: &R,
-        asked: Asked,
+        asked: PendingRequest,
         out: &mut Vec<Output>,
     ) {
         let id = CallId(state.next_call);
@@ -170,22 +165,28 @@ impl Stub {
             endpoint: endpoint(peer),
             role: environment::Role::Controller,
             lane: environment::Lane::Client(0),
-            question: Arc::new(
+            request: Arc::new(
                 encode_request(version, correlation, None, request).expect("a request"),
             ),
             deadline: now.instant + Duration::from_millis(1_000),
         }));
     }
 
-    // RENAME report register_or_heartbeat
-    fn report(&self, state: &mut StubState, now: Now, out: &mut Vec<Output>) {
+    fn register_or_heartbeat(&self, state: &mut StubState, now: Now, out: &mut Vec<Output>) {
         let Some(cluster_id) = state.cluster_id.clone() else {
             return;
         };
         match state.epoch {
             None => {
                 let request = registration(self.id, state.incarnation, &cluster_id);
-                self.call(state, now, REGISTRATION, &request, Asked::Registration, out);
+                self.call(
+                    state,
+                    now,
+                    REGISTRATION,
+                    &request,
+                    PendingRequest::Registration,
+                    out,
+                );
             }
             Some(broker_epoch) => {
                 let request = BrokerHeartbeatRequest {
@@ -194,14 +195,23 @@ impl Stub {
                     current_metadata_offset: 1 << 40,
                     ..BrokerHeartbeatRequest::default()
                 };
-                self.call(state, now, HEARTBEAT, &request, Asked::Heartbeat, out);
+                self.call(
+                    state,
+                    now,
+                    HEARTBEAT,
+                    &request,
+                    PendingRequest::Heartbeat,
+                    out,
+                );
             }
         }
     }
 
-    // RENAME want create_topic
-    fn want(&self, state: &mut StubState, now: Now, out: &mut Vec<Output>) {
-        let name = format!("t-{}-{}-{}", self.id, state.incarnation, state.wanted);
+    fn create_topic(&self, state: &mut StubState, now: Now, out: &mut Vec<Output>) {
+        let name = format!(
+            "t-{}-{}-{}",
+            self.id, state.incarnation, state.topics_created
+        );
         let topic = CreatableTopic {
             name: name.as_str().into(),
             num_partitions: 2,
@@ -212,14 +222,20 @@ impl Stub {
             topics: vec![topic],
             ..CreateTopicsRequest::default()
         };
-        self.call(state, now, CREATE, &request, Asked::Topic(name), out);
+        self.call(
+            state,
+            now,
+            CREATE,
+            &request,
+            PendingRequest::Topic(name),
+            out,
+        );
     }
 
-    // RENAME answered handle_response
-    fn answered(&self, state: &mut StubState, asked: &Asked, bytes: Bytes) {
+    fn handle_response(&self, state: &mut StubState, asked: &PendingRequest, bytes: Bytes) {
         let not_controller = ErrorCode::NotController.code();
         match asked {
-            Asked::Registration => {
+            PendingRequest::Registration => {
                 let answer = decode_response::<BrokerRegistrationRequest>(REGISTRATION, bytes);
                 let (_, answer) = answer.expect("a response");
                 match answer.error_code {
@@ -228,7 +244,7 @@ impl Stub {
                     _ => {}
                 }
             }
-            Asked::Heartbeat => {
+            PendingRequest::Heartbeat => {
                 let answer = decode_response::<BrokerHeartbeatRequest>(HEARTBEAT, bytes);
                 let (_, answer) = answer.expect("a response");
                 if answer.error_code == not_controller {
@@ -237,7 +253,7 @@ impl Stub {
                     state.epoch = None;
                 }
             }
-            Asked::Topic(name) => {
+            PendingRequest::Topic(name) => {
                 let answer = decode_response::<CreateTopicsRequest>(CREATE, bytes);
                 let (_, answer) = answer.expect("a response");
                 let code = answer.topics[0].error_code;
@@ -248,7 +264,7 @@ impl Stub {
                         .expect("sound")
                         .acknowledged
                         .insert(name.clone());
-                    state.wanted += 1;
+                    state.topics_created += 1;
                 }
             }
         }
@@ -272,7 +288,7 @@ fn registration(id: BrokerId, incarnation_id: Uuid, cluster_id: &str) -> BrokerR
             security_protocol: 0,
         }],
         features: vec![
-            feature("metadata.version", 7, metadata::Level::LATEST.0),
+            feature("metadata.version", 7, metadata::MetadataVersion::LATEST.0),
             feature("eligible.leader.replicas.version", 0, 1),
             feature("transaction.version", 0, 2),
         ],
@@ -282,7 +298,7 @@ fn registration(id: BrokerId, incarnation_id: Uuid, cluster_id: &str) -> BrokerR
     }
 }
 
-impl Node for Stub {
+impl Node for StubBroker {
     fn handle(
         &self,
         _: Now,
@@ -297,14 +313,14 @@ impl Node for Stub {
 
     fn on(&self, _: Now, event: Event, _: &mut Vec<Output>) {
         let mut state = self.state.lock().expect("sound");
-        let Event::Called(call, result) = event else {
+        let Event::CallCompleted(call, result) = event else {
             return;
         };
         let Some((target, asked)) = state.calls.remove(&call) else {
             return;
         };
         match result {
-            Ok(answer) => self.answered(&mut state, &asked, answer.frame),
+            Ok(answer) => self.handle_response(&mut state, &asked, answer.frame),
             Err(
                 CallError::Refused
                 | CallError::Disconnected
@@ -325,16 +341,16 @@ impl Node for Stub {
         let reports = state
             .calls
             .values()
-            .any(|(_, asked)| !matches!(asked, Asked::Topic(_)));
+            .any(|(_, asked)| !matches!(asked, PendingRequest::Topic(_)));
         if !reports {
-            self.report(&mut state, now, out);
+            self.register_or_heartbeat(&mut state, now, out);
         }
         let wants = state
             .calls
             .values()
-            .any(|(_, asked)| matches!(asked, Asked::Topic(_)));
-        if state.wants_topics && state.epoch.is_some() && !wants {
-            self.want(&mut state, now, out);
+            .any(|(_, asked)| matches!(asked, PendingRequest::Topic(_)));
+        if state.creates_topics && state.epoch.is_some() && !wants {
+            self.create_topic(&mut state, now, out);
         }
         out.push(Output::WakeAt(now.instant + REPORT_EVERY));
     }
@@ -371,7 +387,7 @@ impl Cluster {
 
     pub(crate) fn start(&mut self, id: BrokerId) {
         let process = self.process(id);
-        let ports = self.simulation.ports(process);
+        let ports = self.simulation.environment(process);
         let listener = SimListener {
             name: "CONTROLLER".into(),
             endpoint: endpoint(id),
@@ -392,11 +408,11 @@ impl Cluster {
                 cluster_id: None,
                 calls: BTreeMap::new(),
                 next_call: 0,
-                wanted: 0,
-                wants_topics: id == broker_ids()[0],
+                topics_created: 0,
+                creates_topics: id == broker_ids()[0],
                 shared: Arc::clone(&self.shared),
             };
-            Arc::new(Stub {
+            Arc::new(StubBroker {
                 id,
                 state: Mutex::new(state),
             })
@@ -404,7 +420,7 @@ impl Cluster {
         let spec = NodeSpec {
             name: "node",
             node,
-            first: Vec::new(),
+            initial_outputs: Vec::new(),
             listeners: vec![listener],
         };
         self.simulation.start(process, vec![spec]);
@@ -447,13 +463,12 @@ impl Cluster {
         let end = self.simulation.now() + time;
         while self.simulation.now() < end {
             self.simulation.run_for(Duration::from_millis(5));
-            self.look();
+            self.check_processes();
         }
     }
 
     /// Checks that no process has exited, and passes the cluster ID to the brokers.
-    // RENAME look check_processes
-    fn look(&mut self) {
+    fn check_processes(&mut self) {
         for (id, process) in &self.processes {
             assert_eq!(self.simulation.exited(*process), None, "{id} has ended");
         }
@@ -481,7 +496,7 @@ impl Cluster {
                 self.describe()
             );
             self.simulation.run_for(Duration::from_millis(1));
-            self.look();
+            self.check_processes();
         }
         self.simulation.now().since(began)
     }
@@ -502,8 +517,7 @@ impl Cluster {
     }
 
     /// Returns whether all controllers have the same image and it has every acknowledged topic.
-    // RENAME agrees has_converged
-    pub(crate) fn agrees(&self) -> bool {
+    pub(crate) fn has_converged(&self) -> bool {
         let shared = self.shared.lock().expect("sound");
         let images: Vec<_> = self.controllers.values().map(|it| it.image()).collect();
         let complete = images.iter().all(|image| {

@@ -20,8 +20,7 @@ use super::voter_records::VoterRecords;
 use crate::{decode_batch, encode_batch};
 
 const SUFFIX: &str = ".checkpoint";
-// RENAME PART PART_SUFFIX
-const PART: &str = ".part";
+const PART_SUFFIX: &str = ".part";
 /// Maximum number of records per snapshot batch.
 const RECORDS_PER_BATCH: usize = 1_000;
 
@@ -30,8 +29,7 @@ const RECORDS_PER_BATCH: usize = 1_000;
 pub(crate) struct Checkpoints {
     directory: PathBuf,
     /// Sorted by ascending offset.
-    // RENAME found snapshots
-    found: Vec<LogPosition>,
+    snapshots: Vec<LogPosition>,
 }
 
 /// Makes a written snapshot durable under its final name.
@@ -60,13 +58,11 @@ impl Job for SnapshotCommit {
     }
 }
 
-// RENAME name file_name
-fn name(snapshot: LogPosition) -> String {
+fn file_name(snapshot: LogPosition) -> String {
     format!("{:020}-{:010}{SUFFIX}", snapshot.offset.0, snapshot.epoch.0)
 }
 
-// RENAME parse parse_file_name
-fn parse(name: &str) -> Option<LogPosition> {
+fn parse_file_name(name: &str) -> Option<LogPosition> {
     let (offset, epoch) = name.strip_suffix(SUFFIX)?.split_once('-')?;
     if offset.len() != 20 || epoch.len() != 10 {
         return None;
@@ -77,8 +73,7 @@ fn parse(name: &str) -> Option<LogPosition> {
     })
 }
 
-// RENAME control control_batch
-fn control(
+fn control_batch(
     at: Offset,
     epoch: LeaderEpoch,
     now: Timestamp,
@@ -105,10 +100,16 @@ pub(crate) fn snapshot_batches(
     };
     let header = header.to_bytes(0).map_err(io::Error::other)?;
     let kind = ControlRecordType::SnapshotHeader;
-    append(&control(Offset::ZERO, epoch, written_at, kind, &header))?;
+    append(&control_batch(
+        Offset::ZERO,
+        epoch,
+        written_at,
+        kind,
+        &header,
+    ))?;
     let mut next = Offset::ZERO.next();
     for (kind, value) in voters {
-        append(&control(next, epoch, written_at, *kind, value))?;
+        append(&control_batch(next, epoch, written_at, *kind, value))?;
         next = next.next();
     }
     loop {
@@ -127,7 +128,7 @@ pub(crate) fn snapshot_batches(
     let footer = SnapshotFooterRecord::default();
     let footer = footer.to_bytes(0).map_err(io::Error::other)?;
     let kind = ControlRecordType::SnapshotFooter;
-    append(&control(next, epoch, written_at, kind, &footer))
+    append(&control_batch(next, epoch, written_at, kind, &footer))
 }
 
 impl Checkpoints {
@@ -140,44 +141,44 @@ impl Checkpoints {
         };
         let mut found = Vec::new();
         for entry in entries {
-            if entry.name.ends_with(PART) {
+            if entry.name.ends_with(PART_SUFFIX) {
                 disk.remove_file(&directory.join(&entry.name))?;
-            } else if let Some(snapshot) = parse(&entry.name) {
+            } else if let Some(snapshot) = parse_file_name(&entry.name) {
                 found.push(snapshot);
             }
         }
         found.sort_by_key(|snapshot| snapshot.offset);
         Ok(Self {
             directory: directory.to_owned(),
-            found,
+            snapshots: found,
         })
     }
 
     /// Returns the latest snapshot. The file for offset 0, written by `kafka-storage.sh format`,
     /// does not count; see [`read_bootstrap_metadata`].
     pub(crate) fn latest(&self) -> Option<LogPosition> {
-        let latest = self.found.last().copied();
+        let latest = self.snapshots.last().copied();
         latest.filter(|latest| latest.offset > Offset::ZERO)
     }
 
     /// Reads the voter records from the newest file, even if `kafka-storage.sh format` wrote it.
     pub(crate) fn voter_records(&self, disk: &dyn Disk) -> io::Result<VoterRecords> {
         let mut voters = VoterRecords::default();
-        if let Some(newest) = self.found.last() {
-            for batch in batches(disk, &self.path(*newest))? {
-                voters.read(&batch, Offset::ZERO);
+        if let Some(newest) = self.snapshots.last() {
+            for batch in read_batches(disk, &self.path(*newest))? {
+                voters.collect_from(&batch, Offset::ZERO);
             }
         }
         Ok(voters)
     }
 
     fn path(&self, snapshot: LogPosition) -> PathBuf {
-        self.directory.join(name(snapshot))
+        self.directory.join(file_name(snapshot))
     }
 
-    // RENAME part part_path
-    fn part(&self, snapshot: LogPosition) -> PathBuf {
-        self.directory.join(format!("{}{PART}", name(snapshot)))
+    fn part_path(&self, snapshot: LogPosition) -> PathBuf {
+        self.directory
+            .join(format!("{}{PART_SUFFIX}", file_name(snapshot)))
     }
 
     /// Opens a snapshot, or returns `None` if it does not exist.
@@ -186,14 +187,14 @@ impl Checkpoints {
         disk: &dyn Disk,
         snapshot: LogPosition,
     ) -> io::Result<Option<Arc<dyn File>>> {
-        if !self.found.contains(&snapshot) {
+        if !self.snapshots.contains(&snapshot) {
             return Ok(None);
         }
         disk.open(&self.path(snapshot), OpenMode::Read).map(Some)
     }
 
     pub(crate) fn read(&self, disk: &dyn Disk, snapshot: LogPosition) -> io::Result<Vec<Record>> {
-        records_at(disk, &self.path(snapshot))
+        read_records(disk, &self.path(snapshot))
     }
 
     /// Writes a snapshot under a temporary name, without flushing it.
@@ -205,14 +206,14 @@ impl Checkpoints {
         voters: &[(ControlRecordType, Bytes)],
         records: &mut dyn Iterator<Item = Record>,
     ) -> io::Result<SnapshotCommit> {
-        let file = disk.open(&self.part(snapshot), OpenMode::Truncate)?;
+        let file = disk.open(&self.part_path(snapshot), OpenMode::Truncate)?;
         let mut position = 0;
         snapshot_batches(snapshot.epoch, written_at, voters, records, &mut |batch| {
             file.write_all_at(&[batch], position)?;
             position += batch.len() as u64;
             Ok(())
         })?;
-        Ok(self.commit(disk, snapshot, file))
+        Ok(self.commit_job(disk, snapshot, file))
     }
 
     /// Writes one chunk of a snapshot that is being fetched.
@@ -228,7 +229,7 @@ impl Checkpoints {
         } else {
             OpenMode::ReadWrite
         };
-        disk.open(&self.part(snapshot), mode)?
+        disk.open(&self.part_path(snapshot), mode)?
             .write_all_at(&[bytes], position)
     }
 
@@ -238,14 +239,13 @@ impl Checkpoints {
         disk: &Arc<dyn Disk>,
         snapshot: LogPosition,
     ) -> io::Result<()> {
-        let file = disk.open(&self.part(snapshot), OpenMode::ReadWrite)?;
-        self.commit(disk, snapshot, file).run()?;
+        let file = disk.open(&self.part_path(snapshot), OpenMode::ReadWrite)?;
+        self.commit_job(disk, snapshot, file).run()?;
         self.add(snapshot);
         Ok(())
     }
 
-    // RENAME commit commit_job
-    fn commit(
+    fn commit_job(
         &self,
         disk: &Arc<dyn Disk>,
         snapshot: LogPosition,
@@ -255,51 +255,50 @@ impl Checkpoints {
             disk: Arc::clone(disk),
             file,
             directory: self.directory.clone(),
-            part: self.part(snapshot),
+            part: self.part_path(snapshot),
             path: self.path(snapshot),
         }
     }
 
     /// Registers a snapshot that is durable.
     pub(crate) fn add(&mut self, snapshot: LogPosition) {
-        self.found.retain(|found| *found != snapshot);
-        self.found.push(snapshot);
-        self.found.sort_by_key(|snapshot| snapshot.offset);
+        self.snapshots.retain(|found| *found != snapshot);
+        self.snapshots.push(snapshot);
+        self.snapshots.sort_by_key(|snapshot| snapshot.offset);
     }
 
     /// Removes all but the newest snapshot.
     pub(crate) fn remove_older(&mut self, disk: &dyn Disk) -> io::Result<()> {
-        while self.found.len() > 1 {
-            let oldest = self.found.remove(0);
+        while self.snapshots.len() > 1 {
+            let oldest = self.snapshots.remove(0);
             disk.remove_file(&self.path(oldest))?;
         }
         Ok(())
     }
 }
 
-// RENAME invalid invalid_data
-fn invalid(path: &Path, reason: &dyn std::fmt::Display) -> io::Error {
+fn invalid_data(path: &Path, reason: &dyn std::fmt::Display) -> io::Error {
     let message = format!("{}: {reason}", path.display());
     io::Error::new(io::ErrorKind::InvalidData, message)
 }
 
 /// Reads the batches of a file and verifies their checksums.
-// RENAME batches read_batches
-fn batches(disk: &dyn Disk, path: &Path) -> io::Result<Vec<Batch>> {
+fn read_batches(disk: &dyn Disk, path: &Path) -> io::Result<Vec<Batch>> {
     let batches = Batch::split(Bytes::from(disk.read(path)?));
     let checked = batches.map(|batch| {
-        let batch = batch.map_err(|error| invalid(path, &error))?;
-        batch.verify_crc().map_err(|error| invalid(path, &error))?;
+        let batch = batch.map_err(|error| invalid_data(path, &error))?;
+        batch
+            .verify_crc()
+            .map_err(|error| invalid_data(path, &error))?;
         Ok(batch)
     });
     checked.collect()
 }
 
-// RENAME records_at read_records
-fn records_at(disk: &dyn Disk, path: &Path) -> io::Result<Vec<Record>> {
+fn read_records(disk: &dyn Disk, path: &Path) -> io::Result<Vec<Record>> {
     let mut records = Vec::new();
-    for batch in batches(disk, path)? {
-        let batch = decode_batch(&batch).map_err(|error| invalid(path, &error))?;
+    for batch in read_batches(disk, path)? {
+        let batch = decode_batch(&batch).map_err(|error| invalid_data(path, &error))?;
         records.extend(batch.records);
     }
     Ok(records)
@@ -308,8 +307,7 @@ fn records_at(disk: &dyn Disk, path: &Path) -> io::Result<Vec<Record>> {
 /// Initial metadata that `kafka-storage.sh format` wrote for a new cluster. Empty if the tool was
 /// not used.
 #[derive(Clone, PartialEq, Debug, Default)]
-// RENAME Formatted BootstrapMetadata
-pub struct Formatted {
+pub struct BootstrapMetadata {
     /// Initial feature levels, by name.
     pub features: BTreeMap<String, i16>,
     /// Initial SCRAM credentials, from `--add-scram`.
@@ -318,22 +316,24 @@ pub struct Formatted {
 
 /// Reads the output of `kafka-storage.sh format`. Up to Kafka 4.3 it is in `bootstrap.checkpoint`
 /// next to the log directory; later releases write it to the snapshot file for offset 0.
-// RENAME formatted read_bootstrap_metadata
-pub(crate) fn formatted(disk: &dyn Disk, directory: &Path) -> io::Result<Formatted> {
+pub(crate) fn read_bootstrap_metadata(
+    disk: &dyn Disk,
+    directory: &Path,
+) -> io::Result<BootstrapMetadata> {
     let first = LogPosition {
         offset: Offset::ZERO,
         epoch: LeaderEpoch(0),
     };
     let places = [
         directory.parent().map(|it| it.join("bootstrap.checkpoint")),
-        Some(directory.join(name(first))),
+        Some(directory.join(file_name(first))),
     ];
-    let mut formatted = Formatted::default();
+    let mut formatted = BootstrapMetadata::default();
     for path in places.into_iter().flatten() {
         if !formatted.features.is_empty() {
             break;
         }
-        let records = match records_at(disk, &path) {
+        let records = match read_records(disk, &path) {
             Ok(records) => records,
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             Err(error) => return Err(error),
@@ -362,9 +362,12 @@ mod tests {
             offset: Offset(1234),
             epoch: LeaderEpoch(7),
         };
-        assert_eq!(name(snapshot), "00000000000000001234-0000000007.checkpoint");
-        assert_eq!(parse(&name(snapshot)), Some(snapshot));
-        assert_eq!(parse("bootstrap.checkpoint"), None);
+        assert_eq!(
+            file_name(snapshot),
+            "00000000000000001234-0000000007.checkpoint"
+        );
+        assert_eq!(parse_file_name(&file_name(snapshot)), Some(snapshot));
+        assert_eq!(parse_file_name("bootstrap.checkpoint"), None);
     }
 
     fn feature(name: &str, feature_level: i16) -> Record {
@@ -376,8 +379,7 @@ mod tests {
     }
 
     /// Encodes a snapshot file with the given voter records and metadata records.
-    // RENAME content encode_snapshot
-    fn content(voters: &[(ControlRecordType, Bytes)], records: &[Record]) -> Vec<u8> {
+    fn encode_snapshot(voters: &[(ControlRecordType, Bytes)], records: &[Record]) -> Vec<u8> {
         let mut content = Vec::new();
         let mut records = records.iter().cloned();
         let append = &mut |batch: &Bytes| {
@@ -401,14 +403,17 @@ mod tests {
             offset: Offset(offset),
             epoch: LeaderEpoch(0),
         };
-        disk.write_atomically(&directory.join(name(at(0))), &content(&voters, &[]))
-            .expect("written");
+        disk.write_atomically(
+            &directory.join(file_name(at(0))),
+            &encode_snapshot(&voters, &[]),
+        )
+        .expect("written");
         let mut checkpoints = Checkpoints::find(&disk, directory).expect("readable");
         assert_eq!(checkpoints.latest(), None);
         let known = checkpoints.voter_records(&disk).expect("readable");
-        assert_eq!(known.below(Offset(9)), voters);
+        assert_eq!(known.latest_before(Offset(9)), voters);
         let mut records = [feature("metadata.version", 30)].into_iter();
-        let kept = known.below(Offset(9));
+        let kept = known.latest_before(Offset(9));
         let shared: Arc<dyn Disk> = Arc::new(disk.clone());
         let commit = checkpoints.write(&shared, at(9), Timestamp(8), &kept, &mut records);
         commit.and_then(|commit| commit.run()).expect("written");
@@ -416,7 +421,7 @@ mod tests {
         checkpoints.remove_older(&disk).expect("removed");
         assert_eq!(checkpoints.latest(), Some(at(9)));
         let known = checkpoints.voter_records(&disk).expect("readable");
-        assert_eq!(known.below(Offset(10)), voters);
+        assert_eq!(known.latest_before(Offset(10)), voters);
         assert_eq!(checkpoints.read(&disk, at(9)).expect("readable").len(), 1);
     }
 
@@ -439,21 +444,24 @@ mod tests {
         ] {
             let (disk, directory) = (environment_sim::SimDisk::new(), Path::new("/data/log"));
             disk.create_dir_all(directory).expect("a directory");
-            let read = || formatted(&disk, directory).expect("readable");
-            assert_eq!(read(), Formatted::default());
-            disk.write_atomically(Path::new(place), &content(&[], &records))
+            let read = || read_bootstrap_metadata(&disk, directory).expect("readable");
+            assert_eq!(read(), BootstrapMetadata::default());
+            disk.write_atomically(Path::new(place), &encode_snapshot(&[], &records))
                 .expect("written");
             let found = [("group.version", 1), ("metadata.version", 27)];
-            let expected = Formatted {
+            let expected = BootstrapMetadata {
                 features: found.map(|(name, level)| (name.to_owned(), level)).into(),
                 scram_users: vec![alice.clone()],
             };
             assert_eq!(read(), expected);
-            let mut damaged = content(&[], &records);
+            let mut damaged = encode_snapshot(&[], &records);
             damaged[100] ^= 1;
             disk.write_atomically(Path::new(place), &damaged)
                 .expect("written");
-            assert!(formatted(&disk, directory).is_err(), "{place}");
+            assert!(
+                read_bootstrap_metadata(&disk, directory).is_err(),
+                "{place}"
+            );
         }
     }
 }

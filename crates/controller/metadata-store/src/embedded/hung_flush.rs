@@ -1,6 +1,6 @@
 //! Handles a leader whose own flush takes longer than the fetch timeout.
 
-use quorum_core::{Action, LogFacts, QuorumDescription};
+use quorum_core::{Action, LogView, QuorumDescription};
 use types::{Now, Offset};
 
 use super::Embedded;
@@ -36,7 +36,7 @@ impl Embedded {
         let mut voters = description.voters.iter_mut();
         let own = voters.find(|it| it.replica == self.settings.node);
         if let (Some(own), Some(_)) = (own, self.overdue_flush(now)) {
-            own.log_end_offset = Some(LogFacts::flushed_end(&self.log));
+            own.log_end_offset = Some(LogView::flushed_end(&self.log));
             own.last_caught_up = Some(self.flush_began_at);
         }
     }

@@ -11,11 +11,11 @@ use codec::{Message as _, Records};
 use environment::Disk;
 use metadata::Record;
 use partition_log::{
-    Flush, FlushScope, LeaderBatch, LogError, PartitionLog, ReadRequest, Scrub, ScrubPlace,
-    Scrubbed,
+    Flush, FlushScope, LeaderBatch, LogError, PartitionLog, ReadRequest, Scrub, ScrubOutcome,
+    ScrubPosition,
 };
 use protocol::records::control::{LeaderChangeMessage, leader_change_message};
-use quorum_core::{LogFacts, LogPosition};
+use quorum_core::{LogPosition, LogView};
 use records::{Batch, BatchBuilder, ControlRecordType};
 use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Timestamp};
 
@@ -25,8 +25,7 @@ use super::voter_records::VoterRecords;
 use crate::{CommittedBatch, decode_batch, encode_batch};
 
 /// Maximum number of bytes per read while the log is loaded at startup.
-// RENAME LOAD_BYTES LOAD_BYTES_MAX
-const LOAD_BYTES: u64 = 1 << 20;
+const LOAD_BYTES_MAX: u64 = 1 << 20;
 
 /// The end position and records of a snapshot.
 pub(crate) type Snapshot = (LogPosition, Vec<Record>);
@@ -43,13 +42,12 @@ pub(crate) struct MetadataLog {
     uncommitted: VecDeque<CommittedBatch>,
     voters: VoterRecords,
     pub(crate) bytes_since_snapshot: u64,
-    // RENAME snapshot_is_damaged snapshot_is_corrupt
-    snapshot_is_damaged: bool,
+    snapshot_is_corrupt: bool,
     /// Time at which the next files of deleted segments are due for removal.
     pub(crate) removal_due: Instant,
 }
 
-impl LogFacts for MetadataLog {
+impl LogView for MetadataLog {
     fn start(&self) -> Offset {
         self.log.log_start_offset()
     }
@@ -96,7 +94,10 @@ impl MetadataLog {
         let snapshot = match checkpoints.latest() {
             Some(at) => {
                 let read = checkpoints.read(&*disk, at);
-                Some((at, read.map_err(|error| beyond_repair(&directory, &error))?))
+                Some((
+                    at,
+                    read.map_err(|error| unrecoverable_corruption(&directory, &error))?,
+                ))
             }
             None => None,
         };
@@ -107,7 +108,7 @@ impl MetadataLog {
             log.truncate_fully_and_start_at(covered, now)?;
         }
         if log.log_start_offset() > covered {
-            return Err(EmbeddedError::Incomplete {
+            return Err(EmbeddedError::MissingSnapshot {
                 directory,
                 log_start: log.log_start_offset(),
                 snapshot_end: covered,
@@ -127,12 +128,12 @@ impl MetadataLog {
             end,
             uncommitted: VecDeque::new(),
             bytes_since_snapshot: 0,
-            snapshot_is_damaged: false,
+            snapshot_is_corrupt: false,
             removal_due: now.instant,
         };
         loaded.scan(covered).map_err(|error| match error {
-            EmbeddedError::Log(error @ LogError::Damaged { .. }) => {
-                beyond_repair(&directory, &error)
+            EmbeddedError::Log(error @ LogError::Corrupt { .. }) => {
+                unrecoverable_corruption(&directory, &error)
             }
             other => other,
         })?;
@@ -153,20 +154,20 @@ impl MetadataLog {
             let request = ReadRequest {
                 from,
                 up_to: self.end,
-                bytes_max: LOAD_BYTES,
+                bytes_max: LOAD_BYTES_MAX,
                 at_least_one: true,
             };
             let read = self.log.read(&request)?;
             let bytes = read.records.into_bytes()?;
             for batch in Batch::split(bytes) {
-                let batch = batch.map_err(|error| EmbeddedError::Damaged(error.to_string()))?;
-                self.note_epoch(batch.header().leader_epoch, batch.header().base_offset);
-                self.voters.read(&batch, batch.header().base_offset);
+                let batch = batch.map_err(|error| EmbeddedError::Corrupt(error.to_string()))?;
+                self.track_epoch(batch.header().leader_epoch, batch.header().base_offset);
+                self.voters.collect_from(&batch, batch.header().base_offset);
                 if batch.header().base_offset >= covered {
                     self.bytes_since_snapshot += batch.bytes().len() as u64;
                     let decoded = decode_batch(&batch);
                     let decoded =
-                        decoded.map_err(|error| EmbeddedError::Damaged(error.to_string()))?;
+                        decoded.map_err(|error| EmbeddedError::Corrupt(error.to_string()))?;
                     self.uncommitted.push_back(decoded);
                 }
             }
@@ -178,8 +179,7 @@ impl MetadataLog {
         Ok(())
     }
 
-    // RENAME note_epoch track_epoch
-    fn note_epoch(&mut self, epoch: LeaderEpoch, start: Offset) {
+    fn track_epoch(&mut self, epoch: LeaderEpoch, start: Offset) {
         if self.epochs.last().is_none_or(|(last, _)| *last < epoch) {
             self.epochs.push((epoch, start));
         }
@@ -191,8 +191,7 @@ impl MetadataLog {
     }
 
     /// Creates the log's directory, which would otherwise not exist until the first append.
-    // RENAME make_directory create_directory
-    pub(crate) fn make_directory(&self, directory: &Path) -> io::Result<()> {
+    pub(crate) fn create_directory(&self, directory: &Path) -> io::Result<()> {
         self.disk.create_dir_all(directory)?;
         directory
             .parent()
@@ -204,17 +203,15 @@ impl MetadataLog {
         self.end == Offset::ZERO && self.checkpoints.latest().is_none()
     }
 
-    // RENAME appended track_appended_batch
-    fn appended(&mut self, batch: &Batch, decoded: CommittedBatch) {
-        self.note_epoch(batch.header().leader_epoch, batch.header().base_offset);
-        self.voters.read(batch, batch.header().base_offset);
+    fn track_appended_batch(&mut self, batch: &Batch, decoded: CommittedBatch) {
+        self.track_epoch(batch.header().leader_epoch, batch.header().base_offset);
+        self.voters.collect_from(batch, batch.header().base_offset);
         self.end = batch.header().next_offset();
         self.bytes_since_snapshot += batch.bytes().len() as u64;
         self.uncommitted.push_back(decoded);
     }
 
-    // RENAME append_own append_as_leader
-    fn append_own(
+    fn append_as_leader(
         &mut self,
         bytes: &Bytes,
         epoch: LeaderEpoch,
@@ -222,7 +219,7 @@ impl MetadataLog {
         now: Now,
     ) -> Result<Offset, EmbeddedError> {
         let batch =
-            Batch::first(bytes).map_err(|error| EmbeddedError::Damaged(error.to_string()))?;
+            Batch::first(bytes).map_err(|error| EmbeddedError::Corrupt(error.to_string()))?;
         let header = *batch.header();
         self.log
             .append_as_leader(&[LeaderBatch::trusted(&batch)], epoch, now)?;
@@ -233,7 +230,7 @@ impl MetadataLog {
             written_at: now.wall,
             records,
         };
-        self.appended(&batch, decoded);
+        self.track_appended_batch(&batch, decoded);
         assert_eq!(self.end, self.log.log_end_offset(), "all of it is appended");
         Ok(header.last_offset())
     }
@@ -246,7 +243,7 @@ impl MetadataLog {
         now: Now,
     ) -> Result<Offset, EmbeddedError> {
         let batch = encode_batch(self.end, ControllerEpoch(epoch.0), now.wall, &records);
-        self.append_own(&batch, epoch, records, now)
+        self.append_as_leader(&batch, epoch, records, now)
     }
 
     /// Appends the `LeaderChange` control record that starts an epoch.
@@ -270,7 +267,7 @@ impl MetadataLog {
         };
         let value = message
             .to_bytes(0)
-            .map_err(|error| EmbeddedError::Damaged(error.to_string()))?;
+            .map_err(|error| EmbeddedError::Corrupt(error.to_string()))?;
         let mut builder = BatchBuilder::new(self.end).leader_epoch(epoch).control();
         builder.append(
             now.wall,
@@ -278,14 +275,14 @@ impl MetadataLog {
             Some(&value),
             &[],
         );
-        self.append_own(&builder.build(), epoch, Vec::new(), now)?;
+        self.append_as_leader(&builder.build(), epoch, Vec::new(), now)?;
         Ok(())
     }
 
     /// Appends batches fetched from the leader. Appends nothing if any batch is corrupt or does not
     /// continue the log.
     pub(crate) fn append_fetched(&mut self, bytes: Bytes, now: Now) -> Result<(), EmbeddedError> {
-        let damaged = |reason: String| EmbeddedError::BadRecords(reason);
+        let damaged = |reason: String| EmbeddedError::InvalidRecords(reason);
         let mut batches = Vec::new();
         let mut next = self.end;
         for batch in Batch::split_lenient(bytes) {
@@ -309,7 +306,7 @@ impl MetadataLog {
         }
         self.log.append_as_follower(&whole, now)?;
         for (batch, decoded) in batches {
-            self.appended(&batch, decoded);
+            self.track_appended_batch(&batch, decoded);
         }
         assert_eq!(self.end, self.log.log_end_offset(), "all of it is appended");
         Ok(())
@@ -331,8 +328,7 @@ impl MetadataLog {
 
     /// Installs a fully fetched snapshot, restarts the log at its end offset, and returns its
     /// records.
-    // RENAME begin_behind install_snapshot
-    pub(crate) fn begin_behind(
+    pub(crate) fn install_snapshot(
         &mut self,
         snapshot: LogPosition,
         now: Now,
@@ -347,7 +343,7 @@ impl MetadataLog {
         self.epochs = vec![(snapshot.epoch, snapshot.offset)];
         self.uncommitted.clear();
         self.bytes_since_snapshot = 0;
-        self.snapshot_is_damaged = false;
+        self.snapshot_is_corrupt = false;
         self.checkpoints.remove_older(&*disk)?;
         Ok(records)
     }
@@ -376,9 +372,8 @@ impl MetadataLog {
     }
 
     /// Returns whether corruption has been found in the log or its snapshot.
-    // RENAME is_damaged is_corrupt
-    pub(crate) fn is_damaged(&self) -> bool {
-        self.snapshot_is_damaged || !self.log.damaged().is_empty()
+    pub(crate) fn is_corrupt(&self) -> bool {
+        self.snapshot_is_corrupt || !self.log.corrupt_ranges().is_empty()
     }
 
     /// Verifies the latest snapshot, and returns a description of the problem if it is corrupt or
@@ -392,7 +387,7 @@ impl MetadataLog {
         };
         match error.kind() {
             io::ErrorKind::InvalidData | io::ErrorKind::NotFound => {
-                self.snapshot_is_damaged = true;
+                self.snapshot_is_corrupt = true;
                 Ok(Some(error.to_string()))
             }
             _ => Err(error),
@@ -402,7 +397,7 @@ impl MetadataLog {
     /// Returns the job that scrubs the next slice of the log.
     pub(crate) fn begin_scrub(
         &mut self,
-        from: Option<ScrubPlace>,
+        from: Option<ScrubPosition>,
         bytes_max: u64,
     ) -> Result<Option<Scrub>, LogError> {
         self.log.begin_scrub(from, bytes_max)
@@ -410,7 +405,7 @@ impl MetadataLog {
 
     /// Applies the result of a scrub job. After corruption the log is rolled, so that the next
     /// snapshot can delete the corrupt segment.
-    pub(crate) fn finish_scrub(&mut self, scrub: &Scrub) -> Result<Scrubbed, LogError> {
+    pub(crate) fn finish_scrub(&mut self, scrub: &Scrub) -> Result<ScrubOutcome, LogError> {
         let scrubbed = self.log.finish_scrub(scrub)?;
         if scrubbed.found.is_some() {
             self.log.roll_before_next_append();
@@ -438,11 +433,11 @@ impl MetadataLog {
         records: &mut dyn Iterator<Item = Record>,
     ) -> io::Result<Option<SnapshotCommit>> {
         let latest = self.checkpoints.latest().map(|latest| latest.offset);
-        let replaces = self.snapshot_is_damaged && latest == Some(snapshot.offset);
+        let replaces = self.snapshot_is_corrupt && latest == Some(snapshot.offset);
         if latest >= Some(snapshot.offset) && !replaces {
             return Ok(None);
         }
-        let voters = self.voters.below(snapshot.offset);
+        let voters = self.voters.latest_before(snapshot.offset);
         self.checkpoints
             .write(&self.disk, snapshot, written_at, &voters, records)
             .map(Some)
@@ -462,7 +457,7 @@ impl MetadataLog {
             return self.checkpoints.remove_older(&*disk);
         }
         self.bytes_since_snapshot = self.bytes_since_snapshot.saturating_sub(bytes);
-        self.snapshot_is_damaged = false;
+        self.snapshot_is_corrupt = false;
         self.log
             .advance_log_start(snapshot.offset, now)
             .map_err(io::Error::other)?;
@@ -475,8 +470,7 @@ impl MetadataLog {
     }
 
     /// Removes the files of deleted segments once their delay has expired.
-    // RENAME remove_dropped remove_deleted_segments
-    pub(crate) fn remove_dropped(&mut self, now: Instant) -> Result<(), LogError> {
+    pub(crate) fn remove_deleted_segments(&mut self, now: Instant) -> Result<(), LogError> {
         if self.removal_due <= now {
             self.removal_due = self.log.take_removal(now).run()?.unwrap_or(Instant::NEVER);
         }
@@ -490,9 +484,8 @@ impl MetadataLog {
 
 /// Builds the error for corruption found at startup, when there is no in-memory state to repair it
 /// from.
-// RENAME beyond_repair unrecoverable_corruption
-fn beyond_repair(directory: &Path, error: &dyn fmt::Display) -> EmbeddedError {
-    EmbeddedError::Damaged(format!(
+fn unrecoverable_corruption(directory: &Path, error: &dyn fmt::Display) -> EmbeddedError {
+    EmbeddedError::Corrupt(format!(
         "{}: {error}. Move the directory away: this controller then copies the metadata log from the others. If there are no others, \
          restore the directory from a backup",
         directory.display()

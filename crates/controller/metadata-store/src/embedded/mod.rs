@@ -6,19 +6,16 @@
 //! a majority of the voters has flushed it. A leader becomes the active controller when the first
 //! batch of its epoch is committed.
 
+mod actions;
 mod checkpoint;
-// RENAME drive actions
-mod drive;
 mod hung_flush;
 mod log;
-// RENAME missing missing_voters
-mod missing;
+mod missing_voters;
 mod scrubbing;
 mod serve;
 mod snapshotting;
 mod state;
-// RENAME storing state_writer
-mod storing;
+mod state_writer;
 mod voter_records;
 pub mod wire;
 
@@ -30,7 +27,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use environment::{CallError, CallId, Disk, Endpoint, JobId, Response};
-use metadata::{Level, Record};
+use metadata::{MetadataVersion, Record};
 use partition_log::{LogError, PartitionLog};
 use quorum_core::{
     ElectionState, LogPosition, Membership, Quorum, QuorumDescription, QuorumSettings, RequestTag,
@@ -39,15 +36,15 @@ use quorum_core::{
 use types::{BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
 
 use crate::{Effects, FetchedLog, LogFetch, Store, StoreEvent, Ticket};
-pub use checkpoint::Formatted;
+pub use checkpoint::BootstrapMetadata;
 pub(crate) use checkpoint::snapshot_batches;
 use log::MetadataLog;
-use missing::{MissingVoters, QuorumStatus};
-use scrubbing::Scrubbing;
+use missing_voters::{MissingVoters, QuorumStatus};
+use scrubbing::ScrubState;
 pub use serve::SnapshotPart;
 use snapshotting::PendingSnapshot;
 use state::StateFiles;
-use storing::Storing;
+use state_writer::StateWriter;
 pub use voter_records::stored_voters;
 
 /// Configuration of a quorum member.
@@ -76,8 +73,7 @@ pub struct EmbeddedSettings {
     pub directory: PathBuf,
     /// Directory of any topic partition on this node. If one exists, the cluster is not new, so an
     /// empty metadata log indicates data loss.
-    // RENAME partition existing_partition_dir
-    pub partition: Option<PathBuf>,
+    pub existing_partition_dir: Option<PathBuf>,
     /// `highwater.scrub.interval.ms`: the period within which the whole log is verified. `None`
     /// disables scrubbing.
     pub scrub_interval: Option<Duration>,
@@ -96,8 +92,7 @@ pub enum EmbeddedError {
     Io(io::Error),
     /// The log contains unreadable data.
     #[error("the metadata log: {0}")]
-    // RENAME Damaged Corrupt
-    Damaged(String),
+    Corrupt(String),
     /// There is a gap between the latest snapshot and the log start offset.
     #[error(
         "{} lacks a snapshot: its log begins at offset {log_start}, but its newest snapshot ends \
@@ -105,8 +100,7 @@ pub enum EmbeddedError {
          away, so that this controller copies the metadata from the others",
         directory.display()
     )]
-    // RENAME Incomplete MissingSnapshot
-    Incomplete {
+    MissingSnapshot {
         directory: PathBuf,
         log_start: Offset,
         /// End offset of the latest snapshot.
@@ -121,8 +115,7 @@ pub enum EmbeddedError {
         directory.display(),
         partition.display()
     )]
-    // RENAME Lost LogLost
-    Lost {
+    LogLost {
         directory: PathBuf,
         /// A partition directory, which shows that the cluster is not new.
         partition: PathBuf,
@@ -133,8 +126,7 @@ pub enum EmbeddedError {
          metadata.log.dir (or log.dirs)",
         directory.display()
     )]
-    // RENAME OtherCluster ClusterIdMismatch
-    OtherCluster {
+    ClusterIdMismatch {
         directory: PathBuf,
         /// Cluster ID stored in the directory.
         found: String,
@@ -143,8 +135,7 @@ pub enum EmbeddedError {
     },
     /// The leader sent records that are corrupt or do not continue the log.
     #[error("the metadata log: {0}")]
-    // RENAME BadRecords InvalidRecords
-    BadRecords(String),
+    InvalidRecords(String),
 }
 
 impl From<LogError> for EmbeddedError {
@@ -161,11 +152,9 @@ impl From<io::Error> for EmbeddedError {
 
 /// An in-flight request to another voter.
 #[derive(Clone, Copy, Debug)]
-// RENAME Asked PendingRequest
-pub(crate) struct Asked {
+pub(crate) struct PendingRequest {
     pub(crate) tag: RequestTag,
-    // RENAME what api
-    pub(crate) what: wire::Api,
+    pub(crate) api: wire::Api,
 }
 
 /// A [`Store`] backed by one member of a KRaft quorum.
@@ -174,15 +163,13 @@ pub struct Embedded {
     pub(crate) settings: EmbeddedSettings,
     pub(crate) quorum: Quorum,
     pub(crate) log: MetadataLog,
-    // RENAME formatted bootstrap_metadata
-    formatted: Formatted,
+    bootstrap_metadata: BootstrapMetadata,
     /// Latest `metadata.version` that this member knows to be committed.
-    pub(crate) level: Option<Level>,
+    pub(crate) level: Option<MetadataVersion>,
     pub(crate) files: StateFiles,
     /// In-flight commits, each with the offset of its last record.
     pub(crate) pending: VecDeque<(Ticket, Offset)>,
-    // RENAME storing state_writer
-    storing: Storing,
+    state_writer: StateWriter,
     pending_snapshot: Option<PendingSnapshot>,
     /// Earliest time at which a failed snapshot may be retried.
     snapshot_retry_at: Instant,
@@ -191,17 +178,15 @@ pub struct Embedded {
     pub(crate) flush: Option<(JobId, Offset)>,
     flush_began_at: Instant,
     pub(crate) next_job: u64,
-    pub(crate) scrubbing: Scrubbing,
+    pub(crate) scrubbing: ScrubState,
     missing: MissingVoters,
-    pub(crate) calls: BTreeMap<CallId, Asked>,
+    pub(crate) calls: BTreeMap<CallId, PendingRequest>,
     pub(crate) next_call: u64,
     /// Records or snapshot bytes of the response that is being handled.
     pub(crate) payload: Option<Bytes>,
     /// Epoch reported in [`StoreEvent::Elected`], until leadership is lost.
-    // RENAME won elected_epoch
-    pub(crate) won: Option<ControllerEpoch>,
-    // RENAME contesting campaigning
-    contesting: bool,
+    pub(crate) elected_epoch: Option<ControllerEpoch>,
+    campaigning: bool,
     pub(crate) failed: bool,
 }
 
@@ -214,7 +199,7 @@ fn quorum_settings(settings: &EmbeddedSettings, may_found: bool) -> QuorumSettin
         fetch_timeout: settings.fetch_timeout,
         retry_backoff: settings.retry_backoff,
         proposed_cluster_id: settings.proposed_cluster_id.clone(),
-        may_found,
+        may_bootstrap: may_found,
         seed: settings.seed,
     }
 }
@@ -234,17 +219,17 @@ impl Embedded {
         let files = StateFiles::new(directory.clone());
         let election = files.load_election(&*disk)?;
         let membership = files.load_membership(&*disk)?;
-        let formatted = checkpoint::formatted(&*disk, &directory)?;
+        let formatted = checkpoint::read_bootstrap_metadata(&*disk, &directory)?;
         let (log, snapshot) = MetadataLog::load(disk, log, directory.clone(), now)?;
-        let may_found = !log.is_blank() || settings.partition.is_none();
+        let may_found = !log.is_blank() || settings.existing_partition_dir.is_none();
         if !may_found {
-            reported_of_loss(&settings)?;
+            handle_lost_log(&settings)?;
         }
         if election.is_none() {
-            log.make_directory(&directory)?;
+            log.create_directory(&directory)?;
         }
         let mut election = election.unwrap_or_default();
-        let written = quorum_core::LogFacts::end(&log).epoch;
+        let written = quorum_core::LogView::end(&log).epoch;
         if election.epoch < written {
             // The log has a newer epoch than the state file, so the file was lost. That epoch has
             // already had a leader.
@@ -254,22 +239,22 @@ impl Embedded {
                 voted: None,
             };
         }
-        let mut membership = known_membership(membership, &settings, &election, &log)?;
-        membership.full &= may_found;
+        let mut membership = recover_membership(membership, &settings, &election, &log)?;
+        membership.has_voting_rights &= may_found;
         let quorum_settings = quorum_settings(&settings, may_found);
         let durable_epoch = election.epoch;
         let quorum = Quorum::new(quorum_settings, election, membership, now.instant);
-        let scrubbing = Scrubbing::new(settings.scrub_interval, now.instant);
+        let scrubbing = ScrubState::new(settings.scrub_interval, now.instant);
         let mut member = Self {
             level: None,
             settings,
             scrubbing,
             quorum,
             log,
-            formatted,
+            bootstrap_metadata: formatted,
             files,
             pending: VecDeque::new(),
-            storing: Storing::new(durable_epoch),
+            state_writer: StateWriter::new(durable_epoch),
             pending_snapshot: None,
             snapshot_retry_at: now.instant,
             flush: None,
@@ -279,12 +264,12 @@ impl Embedded {
             calls: BTreeMap::new(),
             next_call: 0,
             payload: None,
-            won: None,
-            contesting: false,
+            elected_epoch: None,
+            campaigning: false,
             failed: false,
         };
         if let Some((at, records)) = snapshot {
-            member.note_level(&records);
+            member.update_metadata_version(&records);
             effects.events.push(snapshot_event(at, records));
         }
         Ok(member)
@@ -296,7 +281,7 @@ impl Embedded {
     pub fn cluster_id(&self) -> Option<&str> {
         let membership = self.quorum.membership();
         let id = membership.cluster_id.as_deref();
-        id.filter(|_| membership.settled)
+        id.filter(|_| membership.is_cluster_id_committed)
     }
 
     #[must_use]
@@ -309,7 +294,7 @@ impl Embedded {
     #[must_use]
     pub fn leader(&self) -> (ControllerEpoch, Option<BrokerId>) {
         let leader = self.quorum.leader().filter(|_| self.is_epoch_durable());
-        (ControllerEpoch(self.storing.durable_epoch.0), leader)
+        (ControllerEpoch(self.state_writer.durable_epoch.0), leader)
     }
 
     /// Returns the state of the quorum, or `None` if this member is not the leader.
@@ -328,28 +313,26 @@ impl Embedded {
 
     /// Returns the metadata with which a new cluster is initialized.
     #[must_use]
-    // RENAME formatted bootstrap_metadata
-    pub fn formatted(&self) -> &Formatted {
-        &self.formatted
+    pub fn bootstrap_metadata(&self) -> &BootstrapMetadata {
+        &self.bootstrap_metadata
     }
 
     /// Returns whether this member has resigned and is still notifying the other voters.
     #[must_use]
     pub fn is_handing_over(&self) -> bool {
         let mut calls = self.calls.values();
-        calls.any(|pending| pending.what == wire::Api::EndQuorumEpoch)
-            || self.storing.holds_end_epoch()
+        calls.any(|pending| pending.api == wire::Api::EndQuorumEpoch)
+            || self.state_writer.holds_end_epoch()
     }
 
     /// Logs which voters are unreachable while the quorum has no leader.
-    // RENAME name_missing_voters log_missing_voters
-    fn name_missing_voters(&mut self, now: Now) {
+    fn log_missing_voters(&mut self, now: Now) {
         let status = QuorumStatus {
             has_leader: self.quorum.has_leader() || self.failed,
-            is_log_empty: quorum_core::LogFacts::end(&self.log).offset == Offset::ZERO,
+            is_log_empty: quorum_core::LogView::end(&self.log).offset == Offset::ZERO,
         };
         let voters = &self.settings.voters;
-        if let Some(line) = self.missing.look(now.instant, status, voters) {
+        if let Some(line) = self.missing.poll_warning(now.instant, status, voters) {
             tracing::warn!("{line}");
         }
     }
@@ -365,12 +348,11 @@ impl Embedded {
 
 /// Handles an empty metadata log on a node that has partitions. Fails if there is no other voter to
 /// copy the log from, because starting would create a new cluster.
-// RENAME reported_of_loss handle_lost_log
-fn reported_of_loss(settings: &EmbeddedSettings) -> Result<(), EmbeddedError> {
+fn handle_lost_log(settings: &EmbeddedSettings) -> Result<(), EmbeddedError> {
     let directory = settings.directory.clone();
-    let partition = settings.partition.clone().unwrap_or_default();
+    let partition = settings.existing_partition_dir.clone().unwrap_or_default();
     if settings.voters.keys().all(|voter| *voter == settings.node) {
-        return Err(EmbeddedError::Lost {
+        return Err(EmbeddedError::LogLost {
             directory,
             partition,
         });
@@ -384,8 +366,7 @@ fn reported_of_loss(settings: &EmbeddedSettings) -> Result<(), EmbeddedError> {
 }
 
 /// Recovers the membership from the state file, the log and the node's settings.
-// RENAME known_membership recover_membership
-fn known_membership(
+fn recover_membership(
     stored: Option<Membership>,
     settings: &EmbeddedSettings,
     election: &ElectionState,
@@ -395,16 +376,16 @@ fn known_membership(
     // still remembers its votes.
     let full = !log.is_blank() || election.voted.is_some();
     let mut membership = stored.unwrap_or(Membership {
-        full,
+        has_voting_rights: full,
         ..Membership::default()
     });
-    membership.full |= election.voted.is_some();
+    membership.has_voting_rights |= election.voted.is_some();
     let Some(expected) = settings.cluster_id.clone() else {
         return Ok(membership);
     };
     match membership.cluster_id {
-        Some(found) if membership.settled && found != expected => {
-            Err(EmbeddedError::OtherCluster {
+        Some(found) if membership.is_cluster_id_committed && found != expected => {
+            Err(EmbeddedError::ClusterIdMismatch {
                 directory: settings.directory.clone(),
                 found,
                 expected,
@@ -412,8 +393,8 @@ fn known_membership(
         }
         _ => Ok(Membership {
             cluster_id: Some(expected),
-            settled: true,
-            full: membership.full,
+            is_cluster_id_committed: true,
+            has_voting_rights: membership.has_voting_rights,
         }),
     }
 }
@@ -427,8 +408,8 @@ pub(crate) fn snapshot_event(at: LogPosition, records: Vec<Record>) -> StoreEven
 }
 
 impl Store for Embedded {
-    fn contest(&mut self, now: Now, effects: &mut Effects) {
-        self.contesting = true;
+    fn campaign(&mut self, now: Now, effects: &mut Effects) {
+        self.campaigning = true;
         self.tick(now, effects);
     }
 
@@ -440,9 +421,14 @@ impl Store for Embedded {
         records: Vec<Record>,
         effects: &mut Effects,
     ) {
-        let leading = self.quorum.won_epoch().map(|won| ControllerEpoch(won.0));
+        let leading = self
+            .quorum
+            .established_epoch()
+            .map(|won| ControllerEpoch(won.0));
         if leading != Some(epoch) || self.failed {
-            effects.events.push(StoreEvent::Cut { ticket, records: 0 });
+            effects
+                .events
+                .push(StoreEvent::PartiallyCommitted { ticket, records: 0 });
             return;
         }
         if records.is_empty() {
@@ -459,10 +445,10 @@ impl Store for Embedded {
                 let mut actions = Vec::new();
                 self.quorum
                     .on_appended(now.instant, &self.log, &mut actions);
-                self.carry_out(now, actions, effects);
+                self.execute_actions(now, actions, effects);
             }
             Err(error) => {
-                effects.events.push(StoreEvent::Unknown { ticket });
+                effects.events.push(StoreEvent::OutcomeUnknown { ticket });
                 self.fail(&error, effects);
             }
         }
@@ -472,12 +458,12 @@ impl Store for Embedded {
         if self.quorum.epoch().0 == epoch.0 {
             let mut actions = Vec::new();
             self.quorum.resign(now.instant, &mut actions);
-            self.carry_out(now, actions, effects);
+            self.execute_actions(now, actions, effects);
         }
     }
 
     fn next_offset(&self) -> Offset {
-        quorum_core::LogFacts::end(&self.log).offset
+        quorum_core::LogView::end(&self.log).offset
     }
 
     fn fetch(&mut self, now: Now, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
@@ -486,16 +472,16 @@ impl Store for Embedded {
             let quorum = &mut self.quorum;
             quorum.on_fetch(now.instant, &fetch.request, &self.log, &mut actions);
             self.resign_if_flush_hangs(now, &mut actions);
-            self.carry_out(now, actions, effects);
+            self.execute_actions(now, actions, effects);
         }
-        self.answer_fetch(fetch, effects)
+        self.handle_fetch(fetch, effects)
     }
 
-    fn fetch_again(&mut self, _now: Now, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
-        self.answer_fetch(fetch, effects)
+    fn retry_fetch(&mut self, _now: Now, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
+        self.handle_fetch(fetch, effects)
     }
 
-    fn keep_snapshot(
+    fn save_snapshot(
         &mut self,
         now: Now,
         last: LogPosition,
@@ -514,11 +500,11 @@ impl Store for Embedded {
         self.log.bytes_since_snapshot
     }
 
-    fn wants_snapshot(&self) -> bool {
-        self.log.is_damaged() && self.pending_snapshot.is_none()
+    fn needs_snapshot(&self) -> bool {
+        self.log.is_corrupt() && self.pending_snapshot.is_none()
     }
 
-    fn on_ran(
+    fn on_job_completed(
         &mut self,
         now: Now,
         job: JobId,
@@ -541,11 +527,11 @@ impl Store for Embedded {
         self.log.finish_flush(up_to);
         let mut actions = Vec::new();
         self.quorum.on_flushed(now.instant, &self.log, &mut actions);
-        self.carry_out(now, actions, effects);
+        self.execute_actions(now, actions, effects);
         true
     }
 
-    fn on_called(
+    fn on_call_completed(
         &mut self,
         now: Now,
         call: CallId,
@@ -555,33 +541,33 @@ impl Store for Embedded {
         let Some(pending) = self.calls.remove(&call) else {
             return false;
         };
-        if let Some(voter) = self.quorum.asked_voter(pending.tag) {
-            self.missing.called(voter, result.as_ref().err());
+        if let Some(voter) = self.quorum.request_destination(pending.tag) {
+            self.missing.record_result(voter, result.as_ref().err());
         }
-        self.take_answer(now, pending, result, effects);
-        self.name_missing_voters(now);
+        self.handle_response(now, pending, result, effects);
+        self.log_missing_voters(now);
         true
     }
 
     fn tick(&mut self, now: Now, effects: &mut Effects) {
-        if !self.contesting || self.failed {
+        if !self.campaigning || self.failed {
             return;
         }
-        if let Err(error) = self.log.remove_dropped(now.instant) {
+        if let Err(error) = self.log.remove_deleted_segments(now.instant) {
             return self.fail(&error, effects);
         }
-        self.scrub_when_due(now, effects);
+        self.maybe_scrub(now, effects);
         if self.suspends_timeouts() {
             return;
         }
         let mut actions = Vec::new();
         self.quorum.tick(now.instant, &self.log, &mut actions);
-        self.carry_out(now, actions, effects);
-        self.name_missing_voters(now);
+        self.execute_actions(now, actions, effects);
+        self.log_missing_voters(now);
     }
 
     fn next_deadline(&self) -> Instant {
-        if self.contesting && !self.failed {
+        if self.campaigning && !self.failed {
             let deadline = self.log.removal_due.min(self.scrubbing.due);
             match self.suspends_timeouts() {
                 true => deadline,

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{JobId, Output};
-use partition_log::{Scrub, ScrubPlace};
+use partition_log::{Scrub, ScrubPosition};
 use types::{Instant, Now};
 
 use super::{Embedded, EmbeddedError};
@@ -18,48 +18,40 @@ use crate::Effects;
 /// Number of bytes verified per job.
 const SLICE_BYTES: u64 = 1 << 20;
 /// Pause between two slices of a pass.
-// RENAME PAUSE SLICE_INTERVAL
-const PAUSE: Duration = Duration::from_secs(1);
+const SLICE_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum delay between startup and the first pass.
-// RENAME FIRST_MAX INITIAL_DELAY_MAX
-const FIRST_MAX: Duration = Duration::from_secs(3600);
+const INITIAL_DELAY_MAX: Duration = Duration::from_secs(3600);
 
 /// Progress of the current scrub pass.
 #[derive(Debug)]
-// RENAME Scrubbing ScrubState
-pub(crate) struct Scrubbing {
+pub(crate) struct ScrubState {
     /// Pause between passes, or `None` if periodic scrubbing is disabled.
-    // RENAME every pass_interval
-    every: Option<Duration>,
+    pass_interval: Option<Duration>,
     /// Time at which the next slice is due.
     pub(crate) due: Instant,
-    // RENAME place position
-    place: Option<ScrubPlace>,
-    // RENAME under_way in_flight
-    under_way: Option<(JobId, Arc<Scrub>)>,
+    position: Option<ScrubPosition>,
+    in_flight: Option<(JobId, Arc<Scrub>)>,
     /// Whether a read has hit corruption since the last pass. Repeated hits trigger only one pass.
-    // RENAME suspected corruption_suspected
-    suspected: bool,
+    corruption_suspected: bool,
 }
 
-impl Scrubbing {
+impl ScrubState {
     /// Schedules passes at half of `interval`, so that all data is verified within the interval.
     pub(crate) fn new(interval: Option<Duration>, now: Instant) -> Self {
         let every = interval.map(|interval| interval / 2);
         Self {
-            every,
-            due: every.map_or(Instant::NEVER, |every| now + every.min(FIRST_MAX)),
-            place: None,
-            under_way: None,
-            suspected: false,
+            pass_interval: every,
+            due: every.map_or(Instant::NEVER, |every| now + every.min(INITIAL_DELAY_MAX)),
+            position: None,
+            in_flight: None,
+            corruption_suspected: false,
         }
     }
 
     /// Schedules an immediate pass because a read hit corruption, unless one was already requested.
-    // RENAME suspect request_pass
-    pub(crate) fn suspect(&mut self) {
-        if !self.suspected {
-            self.suspected = true;
+    pub(crate) fn request_pass(&mut self) {
+        if !self.corruption_suspected {
+            self.corruption_suspected = true;
             self.due = Instant(0);
         }
     }
@@ -67,16 +59,15 @@ impl Scrubbing {
 
 impl Embedded {
     /// Starts scrubbing the next slice if it is due.
-    // RENAME scrub_when_due maybe_scrub
-    pub(crate) fn scrub_when_due(&mut self, now: Now, effects: &mut Effects) {
-        if self.scrubbing.due > now.instant || self.scrubbing.under_way.is_some() {
+    pub(crate) fn maybe_scrub(&mut self, now: Now, effects: &mut Effects) {
+        if self.scrubbing.due > now.instant || self.scrubbing.in_flight.is_some() {
             return;
         }
-        match self.log.begin_scrub(self.scrubbing.place, SLICE_BYTES) {
+        match self.log.begin_scrub(self.scrubbing.position, SLICE_BYTES) {
             Ok(Some(scrub)) => {
-                let (job, scrub) = (self.new_job(), Arc::new(scrub));
+                let (job, scrub) = (self.next_job_id(), Arc::new(scrub));
                 self.scrubbing.due = Instant::NEVER;
-                self.scrubbing.under_way = Some((job, Arc::clone(&scrub)));
+                self.scrubbing.in_flight = Some((job, Arc::clone(&scrub)));
                 effects.outputs.push(Output::Run(job, scrub));
             }
             Ok(None) => self.end_pass(now, effects),
@@ -96,10 +87,10 @@ impl Embedded {
             }
             Err(error) => self.fail(&EmbeddedError::Io(error), effects),
         }
-        self.scrubbing.place = None;
-        let every = self.scrubbing.every;
+        self.scrubbing.position = None;
+        let every = self.scrubbing.pass_interval;
         self.scrubbing.due = every.map_or(Instant::NEVER, |every| now.instant + every);
-        self.scrubbing.suspected = false;
+        self.scrubbing.corruption_suspected = false;
     }
 
     /// Handles the completion of a job, and returns whether it was a scrub job.
@@ -110,7 +101,7 @@ impl Embedded {
         result: &io::Result<()>,
         effects: &mut Effects,
     ) -> bool {
-        let under_way = &mut self.scrubbing.under_way;
+        let under_way = &mut self.scrubbing.in_flight;
         let Some((_, scrub)) = under_way.take_if(|(pending, _)| *pending == job) else {
             return false;
         };
@@ -127,8 +118,8 @@ impl Embedded {
                         "records of the metadata log are corrupt on disk: replacing them with a snapshot"
                     );
                 }
-                self.scrubbing.place = scrubbed.next;
-                self.scrubbing.due = now.instant + PAUSE;
+                self.scrubbing.position = scrubbed.next;
+                self.scrubbing.due = now.instant + SLICE_INTERVAL;
                 if scrubbed.next.is_none() {
                     self.end_pass(now, effects);
                 }

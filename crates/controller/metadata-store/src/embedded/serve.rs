@@ -4,7 +4,7 @@
 use codec::{FileRange, Piece, Records};
 use partition_log::LogError;
 use protocol::messages::{begin_quorum_epoch, end_quorum_epoch, vote};
-use quorum_core::{EpochRefusal, FetchAnswer, LogPosition, SnapshotRequest};
+use quorum_core::{FetchPlan, LogPosition, QuorumError, SnapshotRequest};
 use types::{ControllerEpoch, Now};
 
 use super::{Embedded, wire};
@@ -27,82 +27,79 @@ impl Embedded {
         replayed.epoch == self.leader().0 && committed.is_some_and(|end| replayed.offset + 1 >= end)
     }
 
-    // RENAME answer_fetch handle_fetch
-    pub(crate) fn answer_fetch(&mut self, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
+    pub(crate) fn handle_fetch(&mut self, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
         if self.failed || !self.is_epoch_durable() {
-            return self.nothing_fetched();
+            return self.not_leader_response();
         }
-        let answer = self.quorum.answer_fetch(&fetch.request, &self.log);
+        let answer = self.quorum.plan_fetch_response(&fetch.request, &self.log);
         let from = fetch.request.log_end.offset;
         let mut records = Records::default();
-        if let FetchAnswer::Read { until } = answer
+        if let FetchPlan::Read { until } = answer
             && until > from
         {
             match self.log.read(from, until, fetch.bytes_max) {
                 Ok(read) => records = read,
                 // Respond without records. A later fetch gets the snapshot that replaces them.
-                Err(LogError::Damaged { .. }) => self.scrubbing.suspect(),
+                Err(LogError::Corrupt { .. }) => self.scrubbing.request_pass(),
                 Err(error) => self.fail(&error, effects),
             }
         }
         FetchedLog {
-            answer,
+            outcome: answer,
             epoch: ControllerEpoch(self.quorum.epoch().0),
             leader: self.quorum.leader(),
             high_watermark: self.quorum.high_watermark(),
-            log_start_offset: quorum_core::LogFacts::start(&self.log),
+            log_start_offset: quorum_core::LogView::start(&self.log),
             records,
         }
     }
 
     /// Returns the fetch response of a member that has failed, or whose epoch is not durable yet.
-    // RENAME nothing_fetched not_leader_response
-    fn nothing_fetched(&self) -> FetchedLog {
+    fn not_leader_response(&self) -> FetchedLog {
         FetchedLog {
-            answer: FetchAnswer::Refused(EpochRefusal::NotLeader),
+            outcome: FetchPlan::Rejected(QuorumError::NotLeader),
             epoch: self.leader().0,
             leader: None,
             high_watermark: None,
-            log_start_offset: quorum_core::LogFacts::start(&self.log),
+            log_start_offset: quorum_core::LogView::start(&self.log),
             records: Records::default(),
         }
     }
 
     /// Reads one chunk of a snapshot, or returns the error for the response.
-    // RENAME snapshot_part read_snapshot_chunk
-    pub fn snapshot_part(
+    pub fn read_snapshot_chunk(
         &self,
         request: &SnapshotRequest,
         bytes_max: u64,
-    ) -> Result<SnapshotPart, EpochRefusal> {
+    ) -> Result<SnapshotPart, QuorumError> {
         if request.cluster_id.is_some() && request.cluster_id != self.quorum.membership().cluster_id
         {
-            return Err(EpochRefusal::ClusterId);
+            return Err(QuorumError::ClusterId);
         }
         let epoch = self.quorum.epoch();
         if request.leader_epoch < epoch {
-            return Err(EpochRefusal::Fenced);
+            return Err(QuorumError::Fenced);
         }
         if request.leader_epoch > epoch {
-            return Err(EpochRefusal::Unknown);
+            return Err(QuorumError::Unknown);
         }
         if self.quorum.state() != quorum_core::State::Leader {
-            return Err(EpochRefusal::NotLeader);
+            return Err(QuorumError::NotLeader);
         }
         let open = |snapshot: LogPosition| self.log.checkpoints.open(&*self.log.disk, snapshot);
         let source = match open(request.snapshot) {
             Ok(Some(source)) => source,
-            Ok(None) => return Err(EpochRefusal::NoSnapshot),
+            Ok(None) => return Err(QuorumError::NoSnapshot),
             Err(error) => {
                 tracing::error!(
                     "cannot open a snapshot of the metadata log, which another controller or a broker needs: {error}"
                 );
-                return Err(EpochRefusal::NoSnapshot);
+                return Err(QuorumError::NoSnapshot);
             }
         };
-        let size = source.len().map_err(|_| EpochRefusal::NoSnapshot)?;
+        let size = source.len().map_err(|_| QuorumError::NoSnapshot)?;
         if request.position >= size {
-            return Err(EpochRefusal::Position);
+            return Err(QuorumError::Position);
         }
         let len = (size - request.position).min(bytes_max.max(1));
         let position = request.position;
@@ -126,18 +123,19 @@ impl Embedded {
         request: &vote::VoteRequest,
         effects: &mut Effects,
     ) -> vote::VoteResponse {
-        let Some(parsed) = wire::read_vote(request, self.settings.node).filter(|_| !self.failed)
+        let Some(parsed) =
+            wire::read_vote_request(request, self.settings.node).filter(|_| !self.failed)
         else {
-            return wire::vote_invalid();
+            return wire::invalid_vote_response();
         };
         let mut actions = Vec::new();
         let answer = self
             .quorum
             .on_vote(now.instant, &parsed, &self.log, &mut actions);
-        self.carry_out(now, actions, effects);
+        self.execute_actions(now, actions, effects);
         if self.failed {
             // Never grant a vote that could not be persisted.
-            return wire::vote_invalid();
+            return wire::invalid_vote_response();
         }
         wire::vote_response(&answer, &self.settings.voters)
     }
@@ -149,13 +147,13 @@ impl Embedded {
         request: &begin_quorum_epoch::BeginQuorumEpochRequest,
         effects: &mut Effects,
     ) -> begin_quorum_epoch::BeginQuorumEpochResponse {
-        let Some(parsed) = wire::read_begin(request).filter(|_| !self.failed) else {
-            return wire::begin_invalid();
+        let Some(parsed) = wire::read_begin_request(request).filter(|_| !self.failed) else {
+            return wire::invalid_begin_response();
         };
         let mut actions = Vec::new();
         let quorum = &mut self.quorum;
         let answer = quorum.on_begin_quorum_epoch(now.instant, &parsed, &self.log, &mut actions);
-        self.carry_out(now, actions, effects);
+        self.execute_actions(now, actions, effects);
         wire::begin_response(answer, &self.settings.voters)
     }
 
@@ -166,13 +164,13 @@ impl Embedded {
         request: &end_quorum_epoch::EndQuorumEpochRequest,
         effects: &mut Effects,
     ) -> end_quorum_epoch::EndQuorumEpochResponse {
-        let Some(parsed) = wire::read_end(request).filter(|_| !self.failed) else {
-            return wire::end_invalid();
+        let Some(parsed) = wire::read_end_request(request).filter(|_| !self.failed) else {
+            return wire::invalid_end_response();
         };
         let mut actions = Vec::new();
         let quorum = &mut self.quorum;
         let answer = quorum.on_end_quorum_epoch(now.instant, &parsed, &self.log, &mut actions);
-        self.carry_out(now, actions, effects);
+        self.execute_actions(now, actions, effects);
         wire::end_response(answer, &self.settings.voters)
     }
 }

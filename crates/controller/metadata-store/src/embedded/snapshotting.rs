@@ -40,7 +40,7 @@ impl Embedded {
             return Ok(());
         }
         if let Some(commit) = self.log.write_snapshot(snapshot, written_at, records)? {
-            let job = self.new_job();
+            let job = self.next_job_id();
             self.pending_snapshot = Some(PendingSnapshot {
                 job,
                 snapshot,

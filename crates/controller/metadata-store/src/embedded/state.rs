@@ -17,8 +17,7 @@ pub(crate) struct StateFiles {
     directory: PathBuf,
 }
 
-// RENAME damaged corrupt_file_error
-fn damaged(path: &Path, reason: &str) -> io::Error {
+fn corrupt_file_error(path: &Path, reason: &str) -> io::Error {
     let message = format!(
         "{} is corrupt: {reason}. A controller that votes twice could elect two leaders, so this one does not start. Restore the \
          file, or move the whole directory away: this controller then copies the metadata log from the others",
@@ -40,7 +39,7 @@ impl StateFiles {
             Err(error) => return Err(error),
         };
         let value = serde_json::from_slice(&content);
-        let value = value.map_err(|error| damaged(&path, &error.to_string()))?;
+        let value = value.map_err(|error| corrupt_file_error(&path, &error.to_string()))?;
         Ok(Some((path, value)))
     }
 
@@ -56,7 +55,8 @@ impl StateFiles {
                     .as_i64()
                     .and_then(|number| i32::try_from(number).ok()),
             };
-            number.ok_or_else(|| damaged(&path, &format!("it has no number \"{field}\"")))
+            number
+                .ok_or_else(|| corrupt_file_error(&path, &format!("it has no number \"{field}\"")))
         };
         let node = |id: i32| (id >= 0).then_some(BrokerId(id));
         Ok(Some(ElectionState {
@@ -95,15 +95,15 @@ impl StateFiles {
         };
         let flag = |field: &str| {
             let flag = value.get(field).and_then(Value::as_bool);
-            flag.ok_or_else(|| damaged(&path, &format!("it has no flag \"{field}\"")))
+            flag.ok_or_else(|| corrupt_file_error(&path, &format!("it has no flag \"{field}\"")))
         };
         Ok(Some(Membership {
             cluster_id: value
                 .get("clusterId")
                 .and_then(Value::as_str)
                 .map(str::to_owned),
-            settled: flag("settled")?,
-            full: flag("full")?,
+            is_cluster_id_committed: flag("settled")?,
+            has_voting_rights: flag("full")?,
         }))
     }
 
@@ -116,8 +116,8 @@ impl StateFiles {
         let content = json!({
             "version": 1,
             "clusterId": membership.cluster_id,
-            "settled": membership.settled,
-            "full": membership.full,
+            "settled": membership.is_cluster_id_committed,
+            "full": membership.has_voting_rights,
         });
         disk.write_atomically(
             &self.directory.join(VOTER_STATE),

@@ -20,8 +20,7 @@ pub(crate) struct VoterRecords(Vec<(Offset, ControlRecordType, Bytes)>);
 
 impl VoterRecords {
     /// Collects the voter records of `batch`, if any, under the offset `at`.
-    // RENAME read collect_from
-    pub(crate) fn read(&mut self, batch: &Batch, at: Offset) {
+    pub(crate) fn collect_from(&mut self, batch: &Batch, at: Offset) {
         if !batch.header().is_control() {
             return;
         }
@@ -48,8 +47,7 @@ impl VoterRecords {
 
     /// Returns the records that a snapshot ending at `end` must contain: the latest version record,
     /// then the latest voters record.
-    // RENAME below latest_before
-    pub(crate) fn below(&self, end: Offset) -> Vec<(ControlRecordType, Bytes)> {
+    pub(crate) fn latest_before(&self, end: Offset) -> Vec<(ControlRecordType, Bytes)> {
         let kinds = [
             ControlRecordType::KRaftVersion,
             ControlRecordType::KRaftVoters,
@@ -82,10 +80,10 @@ pub fn stored_voters(disk: &dyn Disk, directory: &Path) -> io::Result<VotersReco
         // The log may end with a torn write. Recovery handles that when the log is opened.
         let batches = Batch::split_lenient(content).map_while(Result::ok);
         for batch in batches.take_while(|batch| batch.verify_crc().is_ok()) {
-            found.read(&batch, Offset::ZERO);
+            found.collect_from(&batch, Offset::ZERO);
         }
     }
-    let newest = found.below(Offset::MAX).into_iter();
+    let newest = found.latest_before(Offset::MAX).into_iter();
     let mut newest = newest.filter(|(kind, _)| *kind == ControlRecordType::KRaftVoters);
     let Some((_, value)) = newest.next() else {
         return Ok(VotersRecord::default());

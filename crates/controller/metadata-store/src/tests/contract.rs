@@ -11,12 +11,9 @@ use metadata_store::{CommittedBatch, StoreEvent, Ticket};
 use types::{BrokerId, ControllerEpoch, Offset, Uuid};
 
 /// A test cluster with several instances of one store, which records the events that each receives.
-// RENAME Cluster TestCluster
-pub(crate) trait Cluster {
-    // RENAME instances instance_count
-    fn instances(&self) -> usize;
-    // RENAME contest campaign
-    fn contest(&mut self, instance: usize);
+pub(crate) trait TestCluster {
+    fn instance_count(&self) -> usize;
+    fn campaign(&mut self, instance: usize);
     fn commit(
         &mut self,
         instance: usize,
@@ -27,43 +24,33 @@ pub(crate) trait Cluster {
     /// Removes the active controller, in a way that depends on the store.
     fn depose(&mut self, instance: usize, epoch: ControllerEpoch);
     /// Advances time, which also completes a pending [`TestCluster::depose`].
-    // RENAME pass advance
-    fn pass(&mut self, time: Duration);
-    // RENAME reported events
-    fn reported(&self, instance: usize) -> &[StoreEvent];
+    fn advance(&mut self, time: Duration);
+    fn events(&self, instance: usize) -> &[StoreEvent];
     /// Ensures that every instance learns all committed records. Needed for stores in which only a
     /// newly elected controller does.
-    // RENAME notify_all catch_up_all
-    fn notify_all(&mut self) {}
+    fn catch_up_all(&mut self) {}
 }
 
 /// The state derived from one instance's events. Building it checks the store's invariants.
 #[derive(Default)]
-// RENAME Account InstanceView
-pub(crate) struct Account {
+pub(crate) struct InstanceView {
     pub(crate) log: Vec<(Offset, ControllerEpoch, String)>,
     /// Names of all topics received in batches or snapshots.
-    // RENAME content topics
-    content: BTreeSet<String>,
-    // RENAME ends outcomes
-    pub(crate) ends: BTreeMap<Ticket, StoreEvent>,
-    // RENAME won elected_epochs
-    won: Vec<ControllerEpoch>,
-    // RENAME holds active_epoch
-    pub(crate) holds: Option<ControllerEpoch>,
+    topics: BTreeSet<String>,
+    pub(crate) outcomes: BTreeMap<Ticket, StoreEvent>,
+    elected_epochs: Vec<ControllerEpoch>,
+    pub(crate) active_epoch: Option<ControllerEpoch>,
 }
 
-// RENAME name topic_name
-pub(crate) fn name(record: &Record) -> String {
+pub(crate) fn topic_name(record: &Record) -> String {
     match record {
         Record::Topic(topic) => topic.name.to_string(),
         other => panic!("unexpected {}", other.name()),
     }
 }
 
-impl Account {
-    // RENAME of from_events
-    fn of(reported: &[StoreEvent]) -> Self {
+impl InstanceView {
+    fn from_events(reported: &[StoreEvent]) -> Self {
         let mut account = Self::default();
         let mut next = Offset::ZERO;
         for event in reported {
@@ -71,29 +58,32 @@ impl Account {
                 StoreEvent::Batch(batch) => {
                     assert_eq!(batch.base_offset, next, "offsets are contiguous");
                     next = batch.last_offset.next();
-                    account.take(batch);
+                    account.apply_batch(batch);
                 }
-                StoreEvent::Won { epoch } => {
-                    assert!(account.won.last() < Some(epoch), "epochs increase");
-                    account.won.push(*epoch);
-                    account.holds = Some(*epoch);
+                StoreEvent::Elected { epoch } => {
+                    assert!(
+                        account.elected_epochs.last() < Some(epoch),
+                        "epochs increase"
+                    );
+                    account.elected_epochs.push(*epoch);
+                    account.active_epoch = Some(*epoch);
                 }
-                StoreEvent::Lost { epoch } => {
+                StoreEvent::LeadershipLost { epoch } => {
                     assert_eq!(
-                        account.holds.take(),
+                        account.active_epoch.take(),
                         Some(*epoch),
                         "only the active epoch can be lost"
                     );
                 }
                 StoreEvent::Committed { ticket, .. }
-                | StoreEvent::Cut { ticket, .. }
-                | StoreEvent::Unknown { ticket } => {
-                    let other = account.ends.insert(*ticket, event.clone());
+                | StoreEvent::PartiallyCommitted { ticket, .. }
+                | StoreEvent::OutcomeUnknown { ticket } => {
+                    let other = account.outcomes.insert(*ticket, event.clone());
                     assert!(
                         other.is_none(),
                         "a commit has one outcome: {other:?} and {event:?}"
                     );
-                    account.check_end(*ticket, event, next);
+                    account.check_outcome(*ticket, event, next);
                 }
                 StoreEvent::Session { .. } | StoreEvent::LeaderChanged { .. } => {}
                 StoreEvent::Snapshot {
@@ -101,13 +91,13 @@ impl Account {
                     records,
                     ..
                 } => {
-                    let content = records.iter().map(name).collect();
+                    let content = records.iter().map(topic_name).collect();
                     assert!(
-                        account.content.is_subset(&content),
+                        account.topics.is_subset(&content),
                         "a snapshot contains all reported records"
                     );
                     assert!(*last_offset >= Offset(next.0 - 1), "offsets increase");
-                    account.content = content;
+                    account.topics = content;
                     next = last_offset.next();
                 }
             }
@@ -115,12 +105,11 @@ impl Account {
         account
     }
 
-    // RENAME take apply_batch
-    fn take(&mut self, batch: &CommittedBatch) {
+    fn apply_batch(&mut self, batch: &CommittedBatch) {
         for (at, record) in (batch.base_offset.0..).zip(&batch.records) {
-            self.log.push((Offset(at), batch.epoch, name(record)));
+            self.log.push((Offset(at), batch.epoch, topic_name(record)));
             assert!(
-                self.content.insert(name(record)),
+                self.topics.insert(topic_name(record)),
                 "nothing is reported twice"
             );
         }
@@ -134,13 +123,12 @@ impl Account {
     pub(crate) fn count(&self, ticket: Ticket) -> usize {
         let prefix = format!("{}-", ticket.0);
         let of_ticket = |name: &&String| name.starts_with(&prefix);
-        self.content.iter().filter(of_ticket).count()
+        self.topics.iter().filter(of_ticket).count()
     }
 
     /// Asserts that both instances received the same records.
-    // RENAME check_agrees assert_agrees_with
-    fn check_agrees(&self, other: &Self) {
-        assert_eq!(self.content, other.content);
+    fn assert_agrees_with(&self, other: &Self) {
+        assert_eq!(self.topics, other.topics);
         let theirs: BTreeMap<_, _> = other
             .log
             .iter()
@@ -155,8 +143,7 @@ impl Account {
     }
 
     /// Asserts that a commit's outcome is already true when it is reported.
-    // RENAME check_end check_outcome
-    fn check_end(&self, ticket: Ticket, end: &StoreEvent, next: Offset) {
+    fn check_outcome(&self, ticket: Ticket, end: &StoreEvent, next: Offset) {
         match end {
             StoreEvent::Committed { last_offset, .. } => {
                 assert!(
@@ -165,7 +152,9 @@ impl Account {
                 );
                 assert!(self.count(ticket) > 0, "{ticket:?} is not in the log");
             }
-            StoreEvent::Cut { records, .. } => assert_eq!(self.count(ticket), *records),
+            StoreEvent::PartiallyCommitted { records, .. } => {
+                assert_eq!(self.count(ticket), *records)
+            }
             _ => {}
         }
     }
@@ -183,28 +172,25 @@ pub(crate) fn records(ticket: Ticket, count: usize) -> Vec<Record> {
     (0..count).map(record).collect()
 }
 
-// RENAME account view_of
-pub(crate) fn account(cluster: &dyn Cluster, instance: usize) -> Account {
-    Account::of(cluster.reported(instance))
+pub(crate) fn view_of(cluster: &dyn TestCluster, instance: usize) -> InstanceView {
+    InstanceView::from_events(cluster.events(instance))
 }
 
-// RENAME contest_all campaign_all
-pub(crate) fn contest_all(cluster: &mut dyn Cluster) {
-    for instance in 0..cluster.instances() {
-        cluster.contest(instance);
+pub(crate) fn campaign_all(cluster: &mut dyn TestCluster) {
+    for instance in 0..cluster.instance_count() {
+        cluster.campaign(instance);
     }
 }
 
 /// Advances time until the closure returns a value. Gives up after 20 seconds.
-// RENAME look_until poll_until
-pub(crate) fn look_until<T>(
-    cluster: &mut dyn Cluster,
-    mut look: impl FnMut(&dyn Cluster) -> Option<T>,
+pub(crate) fn poll_until<T>(
+    cluster: &mut dyn TestCluster,
+    mut look: impl FnMut(&dyn TestCluster) -> Option<T>,
 ) -> Option<T> {
     let mut looked_at = None;
     for _ in 0..20_000 {
-        let reported: Vec<_> = (0..cluster.instances())
-            .map(|instance| cluster.reported(instance).len())
+        let reported: Vec<_> = (0..cluster.instance_count())
+            .map(|instance| cluster.events(instance).len())
             .collect();
         if looked_at.as_ref() != Some(&reported) {
             if let Some(found) = look(cluster) {
@@ -212,17 +198,16 @@ pub(crate) fn look_until<T>(
             }
             looked_at = Some(reported);
         }
-        cluster.pass(Duration::from_millis(1));
+        cluster.advance(Duration::from_millis(1));
     }
     None
 }
 
 /// Advances time until a controller is elected, and returns its instance and epoch.
-// RENAME winner wait_for_leader
-pub(crate) fn winner(cluster: &mut dyn Cluster) -> (usize, ControllerEpoch) {
-    let found = look_until(cluster, |cluster| {
-        let held = (0..cluster.instances())
-            .filter_map(|instance| Some((account(cluster, instance).holds?, instance)));
+pub(crate) fn wait_for_leader(cluster: &mut dyn TestCluster) -> (usize, ControllerEpoch) {
+    let found = poll_until(cluster, |cluster| {
+        let held = (0..cluster.instance_count())
+            .filter_map(|instance| Some((view_of(cluster, instance).active_epoch?, instance)));
         // A deposed controller may not know it yet, so use the highest epoch.
         held.max()
     });
@@ -232,82 +217,83 @@ pub(crate) fn winner(cluster: &mut dyn Cluster) -> (usize, ControllerEpoch) {
     }
 }
 
-pub(crate) fn wait_for(cluster: &mut dyn Cluster, what: &str, done: impl Fn(&dyn Cluster) -> bool) {
-    let found = look_until(cluster, |cluster| done(cluster).then_some(()));
+pub(crate) fn wait_for(
+    cluster: &mut dyn TestCluster,
+    what: &str,
+    done: impl Fn(&dyn TestCluster) -> bool,
+) {
+    let found = poll_until(cluster, |cluster| done(cluster).then_some(()));
     assert!(found.is_some(), "timed out waiting until {what}");
 }
 
-// RENAME commits_are_reported_in_order_and_to_everybody check_commit_order
-pub(crate) fn commits_are_reported_in_order_and_to_everybody(cluster: &mut dyn Cluster) {
-    contest_all(cluster);
-    let (instance, epoch) = winner(cluster);
+pub(crate) fn check_commit_order(cluster: &mut dyn TestCluster) {
+    campaign_all(cluster);
+    let (instance, epoch) = wait_for_leader(cluster);
     for ticket in 1..=5 {
         cluster.commit(instance, epoch, Ticket(ticket), records(Ticket(ticket), 3));
     }
     wait_for(cluster, "all commits complete", |cluster| {
-        account(cluster, instance).ends.len() == 5
+        view_of(cluster, instance).outcomes.len() == 5
     });
-    cluster.notify_all();
+    cluster.catch_up_all();
     wait_for(cluster, "all instances have the records", |cluster| {
-        (0..cluster.instances()).all(|instance| account(cluster, instance).content.len() == 15)
+        (0..cluster.instance_count()).all(|instance| view_of(cluster, instance).topics.len() == 15)
     });
-    let reported = account(cluster, instance);
+    let reported = view_of(cluster, instance);
     let names: Vec<_> = reported
         .log
         .iter()
         .map(|(_, _, name)| name.as_str())
         .collect();
     assert_eq!(names[..4], ["1-0", "1-1", "1-2", "2-0"]);
-    for other in 0..cluster.instances() {
-        reported.check_agrees(&account(cluster, other));
+    for other in 0..cluster.instance_count() {
+        reported.assert_agrees_with(&view_of(cluster, other));
     }
 }
 
-// RENAME an_epoch_that_has_ended_commits_nothing check_stale_epoch_is_fenced
-pub(crate) fn an_epoch_that_has_ended_commits_nothing(cluster: &mut dyn Cluster) {
-    contest_all(cluster);
-    let (instance, epoch) = winner(cluster);
+pub(crate) fn check_stale_epoch_is_fenced(cluster: &mut dyn TestCluster) {
+    campaign_all(cluster);
+    let (instance, epoch) = wait_for_leader(cluster);
     cluster.commit(instance, epoch, Ticket(1), records(Ticket(1), 1));
     wait_for(cluster, "the first commit completes", |cluster| {
-        account(cluster, instance).ends.contains_key(&Ticket(1))
+        view_of(cluster, instance).outcomes.contains_key(&Ticket(1))
     });
     cluster.depose(instance, epoch);
     wait_for(cluster, "a new controller is elected", |cluster| {
-        (0..cluster.instances())
-            .any(|instance| account(cluster, instance).won.last() > Some(&epoch))
+        (0..cluster.instance_count())
+            .any(|instance| view_of(cluster, instance).elected_epochs.last() > Some(&epoch))
     });
     // The instance may not know that it was deposed. Its commit must fail anyway.
     cluster.commit(instance, epoch, Ticket(2), records(Ticket(2), 1));
     wait_for(cluster, "the stale commit completes", |cluster| {
-        account(cluster, instance).ends.contains_key(&Ticket(2))
+        view_of(cluster, instance).outcomes.contains_key(&Ticket(2))
     });
-    let (instance, newer) = winner(cluster);
+    let (instance, newer) = wait_for_leader(cluster);
     assert!(newer > epoch);
     cluster.commit(instance, newer, Ticket(3), records(Ticket(3), 1));
     wait_for(
         cluster,
         "the commit of the new epoch completes",
-        |cluster| account(cluster, instance).ends.contains_key(&Ticket(3)),
+        |cluster| view_of(cluster, instance).outcomes.contains_key(&Ticket(3)),
     );
-    cluster.notify_all();
+    cluster.catch_up_all();
     wait_for(
         cluster,
         "all instances have the commit of the new epoch",
         |cluster| {
-            (0..cluster.instances())
-                .all(|instance| account(cluster, instance).count(Ticket(3)) == 1)
+            (0..cluster.instance_count())
+                .all(|instance| view_of(cluster, instance).count(Ticket(3)) == 1)
         },
     );
-    for instance in 0..cluster.instances() {
-        assert_eq!(account(cluster, instance).count(Ticket(2)), 0);
-        assert_eq!(account(cluster, instance).count(Ticket(1)), 1);
+    for instance in 0..cluster.instance_count() {
+        assert_eq!(view_of(cluster, instance).count(Ticket(2)), 0);
+        assert_eq!(view_of(cluster, instance).count(Ticket(1)), 1);
     }
 }
 
 /// Commits across random controller failovers, and checks that each outcome matches the records
 /// that all instances receive.
-// RENAME ends_agree_with_the_log check_outcomes_match_log
-pub(crate) fn ends_agree_with_the_log(cluster: &mut dyn Cluster, seed: u64, rounds: u64) {
+pub(crate) fn check_outcomes_match_log(cluster: &mut dyn TestCluster, seed: u64, rounds: u64) {
     let mut random = seed;
     let mut below = |limit: u64| {
         random = random
@@ -315,28 +301,28 @@ pub(crate) fn ends_agree_with_the_log(cluster: &mut dyn Cluster, seed: u64, roun
             .wrapping_add(99);
         (random >> 33) % limit
     };
-    contest_all(cluster);
+    campaign_all(cluster);
     let mut asked = Vec::new();
     for round in 0..rounds {
-        let (instance, epoch) = winner(cluster);
+        let (instance, epoch) = wait_for_leader(cluster);
         for one in 0..=below(3) {
             let ticket = Ticket(round * 10 + one);
             let count = usize::try_from(1 + below(4)).expect("small");
             asked.push((instance, ticket, count));
             cluster.commit(instance, epoch, ticket, records(ticket, count));
-            cluster.pass(Duration::from_millis(below(4)));
+            cluster.advance(Duration::from_millis(below(4)));
         }
         if below(4) == 0 {
             cluster.depose(instance, epoch);
         }
-        cluster.pass(Duration::from_millis(below(20)));
+        cluster.advance(Duration::from_millis(below(20)));
     }
     wait_for(cluster, "every commit completes", |cluster| {
         asked
             .iter()
-            .all(|(instance, ticket, _)| account(cluster, *instance).ends.contains_key(ticket))
+            .all(|(instance, ticket, _)| view_of(cluster, *instance).outcomes.contains_key(ticket))
     });
-    let (instance, epoch) = winner(cluster);
+    let (instance, epoch) = wait_for_leader(cluster);
     cluster.commit(
         instance,
         epoch,
@@ -344,27 +330,27 @@ pub(crate) fn ends_agree_with_the_log(cluster: &mut dyn Cluster, seed: u64, roun
         records(Ticket(1_000_000), 1),
     );
     wait_for(cluster, "the last commit completes", |cluster| {
-        account(cluster, instance)
-            .ends
+        view_of(cluster, instance)
+            .outcomes
             .contains_key(&Ticket(1_000_000))
     });
-    cluster.notify_all();
+    cluster.catch_up_all();
     wait_for(cluster, "all instances have caught up", |cluster| {
         let counts =
-            (0..cluster.instances()).map(|instance| account(cluster, instance).content.len());
+            (0..cluster.instance_count()).map(|instance| view_of(cluster, instance).topics.len());
         let most = counts.max();
-        (0..cluster.instances())
-            .all(|instance| Some(account(cluster, instance).content.len()) == most)
+        (0..cluster.instance_count())
+            .all(|instance| Some(view_of(cluster, instance).topics.len()) == most)
     });
-    let reported = account(cluster, 0);
-    for other in 1..cluster.instances() {
-        reported.check_agrees(&account(cluster, other));
+    let reported = view_of(cluster, 0);
+    for other in 1..cluster.instance_count() {
+        reported.assert_agrees_with(&view_of(cluster, other));
     }
     for (instance, ticket, count) in asked {
-        let kept = account(cluster, 0).count(ticket);
-        match account(cluster, instance).ends[&ticket] {
+        let kept = view_of(cluster, 0).count(ticket);
+        match view_of(cluster, instance).outcomes[&ticket] {
             StoreEvent::Committed { .. } => assert_eq!(kept, count),
-            StoreEvent::Cut { records, .. } => assert_eq!(kept, records),
+            StoreEvent::PartiallyCommitted { records, .. } => assert_eq!(kept, records),
             _ => assert!(kept == 0 || kept == count),
         }
     }

@@ -1,8 +1,7 @@
 //! Runs the contract tests on quorums of one and three voters, with simulated disks and a network
 //! that can delay messages and isolate nodes.
 
-// RENAME damage corruption
-mod damage;
+mod corruption;
 mod durability;
 mod slow;
 mod snapshots;
@@ -25,73 +24,57 @@ use protocol::messages::{begin_quorum_epoch, end_quorum_epoch, fetch, fetch_snap
 use protocol::{
     ApiKey, Message, RequestHeader, decode_request, decode_request_header, encode_response,
 };
-use quorum_core::{FetchAnswer, LogPosition};
+use quorum_core::{FetchPlan, LogPosition};
 use types::{
     ControllerEpoch, Instant, Now, Offset, PartitionIndex, Timestamp, TopicName, TopicPartition,
     Uuid,
 };
 
 use super::{
-    Cluster, account, an_epoch_that_has_ended_commits_nothing,
-    commits_are_reported_in_order_and_to_everybody, contest_all, ends_agree_with_the_log, node,
-    records, wait_for, winner,
+    TestCluster, campaign_all, check_commit_order, check_outcomes_match_log,
+    check_stale_epoch_is_fenced, node, records, view_of, wait_for, wait_for_leader,
 };
-use crate::wire::{self, AskedLog};
+use crate::wire::{self, MetadataFetchRequest};
 use crate::{Effects, Embedded, EmbeddedSettings, Store, StoreEvent, Ticket};
 
-// RENAME WAY NETWORK_DELAY
-const WAY: Duration = Duration::from_micros(300);
-// RENAME FLUSH FLUSH_TIME
-const FLUSH: Duration = Duration::from_micros(900);
-// RENAME SCRUBBED_WITHIN SCRUB_INTERVAL
-const SCRUBBED_WITHIN: Duration = Duration::from_secs(20);
+const NETWORK_DELAY: Duration = Duration::from_micros(300);
+const FLUSH_TIME: Duration = Duration::from_micros(900);
+const SCRUB_INTERVAL: Duration = Duration::from_secs(20);
 
-// RENAME Happening SimEvent
-enum Happening {
+enum SimEvent {
     Flush(usize, JobId, Vec<Arc<dyn File>>),
     Run(usize, JobId, Arc<dyn Job>),
     Request(usize, usize, Call),
-    // RENAME Answer Response
-    Answer(usize, CallId, Result<Response, CallError>),
+    Response(usize, CallId, Result<Response, CallError>),
 }
 
-// RENAME Parked DelayedFetch
-struct Parked {
+struct DelayedFetch {
     from: usize,
     call: CallId,
     header: RequestHeader,
-    // RENAME asked request
-    asked: AskedLog,
+    request: MetadataFetchRequest,
     deadline: Instant,
-    // RENAME reported initial_high_watermark
-    reported: Option<Offset>,
+    initial_high_watermark: Option<Offset>,
 }
 
 struct Member {
     store: Embedded,
-    // RENAME reported events
-    reported: Vec<StoreEvent>,
-    // RENAME parked delayed_fetches
-    parked: Vec<Parked>,
+    events: Vec<StoreEvent>,
+    delayed_fetches: Vec<DelayedFetch>,
     disk: SimDisk,
     /// Holds the directory's lock.
     _directory: LogDirectory,
 }
 
-// RENAME Quorum TestQuorum
-struct Quorum {
+struct TestQuorum {
     now: Now,
     members: Vec<Member>,
-    // RENAME happenings queue
-    happenings: BTreeMap<(Instant, u64), Happening>,
-    // RENAME order sequence
-    order: u64,
+    queue: BTreeMap<(Instant, u64), SimEvent>,
+    sequence: u64,
     /// Members that are partitioned from the network, with the time at which each partition heals.
-    // RENAME cut isolated_until
-    cut: BTreeMap<usize, Instant>,
+    isolated_until: BTreeMap<usize, Instant>,
     /// API version of each response that has not been sent yet.
-    // RENAME held response_versions
-    held: BTreeMap<RequestId, i16>,
+    response_versions: BTreeMap<RequestId, i16>,
 }
 
 fn directory() -> PathBuf {
@@ -144,15 +127,15 @@ fn open(
         fetch_snapshot_bytes_max: 1 << 20,
         retry_backoff: Duration::from_millis(20),
         directory: directory(),
-        partition: None,
-        scrub_interval: Some(SCRUBBED_WITHIN),
+        existing_partition_dir: None,
+        scrub_interval: Some(SCRUB_INTERVAL),
         seed: seed * 10 + instance as u64,
     };
     let store = Embedded::open(settings, disk, log, now, effects).expect("a store");
     (store, opened)
 }
 
-impl Quorum {
+impl TestQuorum {
     fn new(count: usize, seed: u64) -> Self {
         let now = Now {
             instant: Instant(1),
@@ -164,8 +147,8 @@ impl Quorum {
             let (store, directory) = open(&disk, instance, count, seed, now, &mut effects);
             Member {
                 store,
-                reported: effects.events,
-                parked: Vec::new(),
+                events: effects.events,
+                delayed_fetches: Vec::new(),
                 disk,
                 _directory: directory,
             }
@@ -174,44 +157,42 @@ impl Quorum {
         Self {
             now,
             members,
-            happenings: BTreeMap::new(),
-            order: 0,
-            cut: BTreeMap::new(),
-            held: BTreeMap::new(),
+            queue: BTreeMap::new(),
+            sequence: 0,
+            isolated_until: BTreeMap::new(),
+            response_versions: BTreeMap::new(),
         }
     }
 
-    fn schedule(&mut self, after: Duration, event: Happening) {
-        self.order += 1;
-        self.happenings
-            .insert((self.now.instant + after, self.order), event);
+    fn schedule(&mut self, after: Duration, event: SimEvent) {
+        self.sequence += 1;
+        self.queue
+            .insert((self.now.instant + after, self.sequence), event);
     }
 
-    // RENAME with with_store
-    fn with<T>(
+    fn with_store<T>(
         &mut self,
         instance: usize,
         call: impl FnOnce(&mut Embedded, Now, &mut Effects) -> T,
     ) -> T {
         let mut effects = Effects::default();
         let answer = call(&mut self.members[instance].store, self.now, &mut effects);
-        self.take(instance, effects);
-        self.serve_parked(instance);
+        self.apply_effects(instance, effects);
+        self.serve_delayed_fetches(instance);
         answer
     }
 
-    // RENAME take apply_effects
-    fn take(&mut self, instance: usize, mut effects: Effects) {
-        self.members[instance].reported.append(&mut effects.events);
+    fn apply_effects(&mut self, instance: usize, mut effects: Effects) {
+        self.members[instance].events.append(&mut effects.events);
         for output in effects.outputs {
             match output {
                 Output::Flush(id, files) => {
-                    self.schedule(FLUSH, Happening::Flush(instance, id, files));
+                    self.schedule(FLUSH_TIME, SimEvent::Flush(instance, id, files));
                 }
-                Output::Run(id, job) => self.schedule(FLUSH, Happening::Run(instance, id, job)),
+                Output::Run(id, job) => self.schedule(FLUSH_TIME, SimEvent::Run(instance, id, job)),
                 Output::Call(call) => {
                     let to = usize::try_from(call.peer.0 - 1).expect("a member");
-                    self.schedule(WAY, Happening::Request(to, instance, call));
+                    self.schedule(NETWORK_DELAY, SimEvent::Request(to, instance, call));
                 }
                 Output::Reply(request, reply) => self.send_reply(request, reply),
                 other => panic!("unexpected output: {other:?}"),
@@ -219,43 +200,40 @@ impl Quorum {
         }
     }
 
-    // RENAME is_cut is_isolated
-    fn is_cut(&self, instance: usize) -> bool {
-        self.cut
+    fn is_isolated(&self, instance: usize) -> bool {
+        self.isolated_until
             .get(&instance)
             .is_some_and(|until| *until > self.now.instant)
     }
 
-    // RENAME ran complete_job
-    fn ran(&mut self, instance: usize, id: JobId, result: &io::Result<()>) {
-        let ours = self.with(instance, |store, now, effects| {
-            store.on_ran(now, id, result, effects)
+    fn complete_job(&mut self, instance: usize, id: JobId, result: &io::Result<()>) {
+        let ours = self.with_store(instance, |store, now, effects| {
+            store.on_job_completed(now, id, result, effects)
         });
         assert!(ours);
     }
 
-    // RENAME happen dispatch
-    fn happen(&mut self, event: Happening) {
+    fn dispatch(&mut self, event: SimEvent) {
         match event {
-            Happening::Flush(instance, id, files) => {
-                self.ran(
+            SimEvent::Flush(instance, id, files) => {
+                self.complete_job(
                     instance,
                     id,
                     &files.iter().try_for_each(|file| file.sync_data()),
                 );
             }
-            Happening::Run(instance, id, job) => self.ran(instance, id, &job.run()),
-            Happening::Request(to, from, call) if self.is_cut(to) || self.is_cut(from) => {
+            SimEvent::Run(instance, id, job) => self.complete_job(instance, id, &job.run()),
+            SimEvent::Request(to, from, call) if self.is_isolated(to) || self.is_isolated(from) => {
                 let after = call.deadline.since(self.now.instant);
                 self.schedule(
                     after,
-                    Happening::Answer(from, call.id, Err(CallError::TimedOut)),
+                    SimEvent::Response(from, call.id, Err(CallError::TimedOut)),
                 );
             }
-            Happening::Request(to, from, call) => self.serve(to, from, call),
-            Happening::Answer(instance, call, result) => {
-                self.with(instance, |store, now, effects| {
-                    store.on_called(now, call, &result, effects)
+            SimEvent::Request(to, from, call) => self.serve(to, from, call),
+            SimEvent::Response(instance, call, result) => {
+                self.with_store(instance, |store, now, effects| {
+                    store.on_call_completed(now, call, &result, effects)
                 });
             }
         }
@@ -299,42 +277,44 @@ impl Quorum {
             connection: ConnectionId(to as u64),
             sequence: call.0,
         };
-        self.held.insert(request, header.api_version);
+        self.response_versions.insert(request, header.api_version);
         (request, Reply::Now(frame.expect("a response")))
     }
 
     fn send_reply(&mut self, request: RequestId, reply: Reply) {
         let Reply::Now(frame) = reply else { return };
         let answer = Response {
-            version: self.held.remove(&request).expect("an open request"),
+            version: self
+                .response_versions
+                .remove(&request)
+                .expect("an open request"),
             frame: frame.into_bytes().expect("readable"),
         };
         let to = usize::try_from(request.connection.0).expect("a member");
         self.schedule(
-            WAY,
-            Happening::Answer(to, CallId(request.sequence), Ok(answer)),
+            NETWORK_DELAY,
+            SimEvent::Response(to, CallId(request.sequence), Ok(answer)),
         );
     }
 
     /// Takes a snapshot and waits until it is durable.
-    // RENAME keep_snapshot save_snapshot
-    fn keep_snapshot(&mut self, instance: usize, last: LogPosition, content: &[Record]) {
-        let kept = self.with(instance, |store, now, effects| {
+    fn save_snapshot(&mut self, instance: usize, last: LogPosition, content: &[Record]) {
+        let kept = self.with_store(instance, |store, now, effects| {
             let mut records = content.iter().cloned();
-            store.keep_snapshot(now, last, Timestamp(5), &mut records, effects)
+            store.save_snapshot(now, last, Timestamp(5), &mut records, effects)
         });
         kept.expect("a snapshot");
-        self.pass(FLUSH);
+        self.advance(FLUSH_TIME);
     }
 
     fn serve(&mut self, instance: usize, from: usize, call: Call) {
-        let frame = call.question.encode(call.question.versions().highest(), 1);
+        let frame = call.request.encode(call.request.versions().highest(), 1);
         let bytes = frame.expect("it fits").into_bytes().expect("in memory");
         let (header, reader) = decode_request_header(bytes).expect("a request");
         match ApiKey::from_code(header.api_key) {
             Some(ApiKey::Vote) => {
                 let request = decode_request::<vote::VoteRequest>(&header, reader).expect("a vote");
-                let answer = self.with(instance, |store, now, effects| {
+                let answer = self.with_store(instance, |store, now, effects| {
                     store.on_vote(now, &request, effects)
                 });
                 self.respond_when_stored(instance, (from, call.id), &header, &answer);
@@ -342,7 +322,7 @@ impl Quorum {
             Some(ApiKey::BeginQuorumEpoch) => {
                 type Request = begin_quorum_epoch::BeginQuorumEpochRequest;
                 let request = decode_request::<Request>(&header, reader).expect("a request");
-                let answer = self.with(instance, |store, now, effects| {
+                let answer = self.with_store(instance, |store, now, effects| {
                     store.on_begin_quorum_epoch(now, &request, effects)
                 });
                 self.respond_when_stored(instance, (from, call.id), &header, &answer);
@@ -350,7 +330,7 @@ impl Quorum {
             Some(ApiKey::EndQuorumEpoch) => {
                 type Request = end_quorum_epoch::EndQuorumEpochRequest;
                 let request = decode_request::<Request>(&header, reader).expect("a request");
-                let answer = self.with(instance, |store, now, effects| {
+                let answer = self.with_store(instance, |store, now, effects| {
                     store.on_end_quorum_epoch(now, &request, effects)
                 });
                 self.respond_when_stored(instance, (from, call.id), &header, &answer);
@@ -360,7 +340,7 @@ impl Quorum {
                 let request = decode_request::<Request>(&header, reader).expect("a request");
                 let (asked, _) = wire::read_snapshot_request(&request).expect("the metadata log");
                 let store = &self.members[instance].store;
-                let part = store.snapshot_part(&asked, 100);
+                let part = store.read_snapshot_chunk(&asked, 100);
                 let answer = wire::snapshot_response(&asked, part, store.leader(), store.voters());
                 self.respond(from, call.id, &header, &answer);
             }
@@ -370,48 +350,47 @@ impl Quorum {
                 let asked = wire::read_fetch_request(&request, header.api_version);
                 let asked = asked.expect("the metadata log");
                 let fetch = asked.fetch.clone();
-                self.with(instance, |store, now, effects| {
+                self.with_store(instance, |store, now, effects| {
                     store.fetch(now, &fetch, effects)
                 });
-                let deadline = self.now.instant + asked.wait;
-                let parked = Parked {
+                let deadline = self.now.instant + asked.max_wait;
+                let parked = DelayedFetch {
                     from,
                     call: call.id,
                     header,
-                    asked,
+                    request: asked,
                     deadline,
-                    reported: None,
+                    initial_high_watermark: None,
                 };
-                self.members[instance].parked.push(parked);
-                self.serve_parked(instance);
+                self.members[instance].delayed_fetches.push(parked);
+                self.serve_delayed_fetches(instance);
             }
             other => panic!("unexpected request: {other:?}"),
         }
     }
 
-    // RENAME serve_parked serve_delayed_fetches
-    fn serve_parked(&mut self, instance: usize) {
-        for mut parked in std::mem::take(&mut self.members[instance].parked) {
+    fn serve_delayed_fetches(&mut self, instance: usize) {
+        for mut parked in std::mem::take(&mut self.members[instance].delayed_fetches) {
             let mut effects = Effects::default();
-            let fetch = &parked.asked.fetch;
+            let fetch = &parked.request.fetch;
             let fetched = self.members[instance]
                 .store
-                .fetch_again(self.now, fetch, &mut effects);
-            self.take(instance, effects);
-            let first = parked.reported.is_none();
+                .retry_fetch(self.now, fetch, &mut effects);
+            self.apply_effects(instance, effects);
+            let first = parked.initial_high_watermark.is_none();
             let reported = parked
-                .reported
+                .initial_high_watermark
                 .get_or_insert(fetched.high_watermark.unwrap_or(Offset::NONE));
             let news = !first && fetched.high_watermark.is_some_and(|mark| mark > *reported);
-            let waits = matches!(fetched.answer, FetchAnswer::Read { .. })
+            let waits = matches!(fetched.outcome, FetchPlan::Read { .. })
                 && fetched.records.is_empty()
                 && parked.deadline > self.now.instant
                 && !news;
             if waits {
-                self.members[instance].parked.push(parked);
+                self.members[instance].delayed_fetches.push(parked);
             } else {
                 let voters = self.members[instance].store.voters().clone();
-                let answer = wire::fetch_response(&parked.asked, fetched, &voters);
+                let answer = wire::fetch_response(&parked.request, fetched, &voters);
                 self.respond(parked.from, parked.call, &parked.header, &answer);
             }
         }
@@ -423,11 +402,11 @@ impl Quorum {
         let member = self.members.remove(instance);
         let disk = member.disk.clone();
         drop(member);
-        self.happenings.retain(|_, event| match event {
-            Happening::Flush(of, ..) | Happening::Run(of, ..) | Happening::Answer(of, ..) => {
+        self.queue.retain(|_, event| match event {
+            SimEvent::Flush(of, ..) | SimEvent::Run(of, ..) | SimEvent::Response(of, ..) => {
                 *of != instance
             }
-            Happening::Request(to, from, _) => *to != instance && *from != instance,
+            SimEvent::Request(to, from, _) => *to != instance && *from != instance,
         });
         let mut effects = Effects::default();
         let count = self.members.len() + 1;
@@ -435,8 +414,8 @@ impl Quorum {
         let reported = effects.events;
         let member = Member {
             store,
-            reported,
-            parked: Vec::new(),
+            events: reported,
+            delayed_fetches: Vec::new(),
             disk,
             _directory: directory,
         };
@@ -444,13 +423,13 @@ impl Quorum {
     }
 }
 
-impl Cluster for Quorum {
-    fn instances(&self) -> usize {
+impl TestCluster for TestQuorum {
+    fn instance_count(&self) -> usize {
         self.members.len()
     }
 
-    fn contest(&mut self, instance: usize) {
-        self.with(instance, |store, now, effects| store.contest(now, effects));
+    fn campaign(&mut self, instance: usize) {
+        self.with_store(instance, |store, now, effects| store.campaign(now, effects));
     }
 
     fn commit(
@@ -460,27 +439,31 @@ impl Cluster for Quorum {
         ticket: Ticket,
         records: Vec<Record>,
     ) {
-        self.with(instance, |store, now, effects| {
+        self.with_store(instance, |store, now, effects| {
             store.commit(now, epoch, ticket, records, effects)
         });
     }
 
     fn depose(&mut self, instance: usize, epoch: ControllerEpoch) {
-        if self.instances() == 1 {
-            return self.with(instance, |store, now, effects| {
+        if self.instance_count() == 1 {
+            return self.with_store(instance, |store, now, effects| {
                 store.resign(now, epoch, effects)
             });
         }
-        self.cut
+        self.isolated_until
             .insert(instance, self.now.instant + Duration::from_secs(4));
     }
 
-    fn pass(&mut self, time: Duration) {
+    fn advance(&mut self, time: Duration) {
         let end = self.now.instant + time;
         loop {
-            let due = (0..self.instances()).map(|instance| {
+            let due = (0..self.instance_count()).map(|instance| {
                 let member = &self.members[instance];
-                let parked = member.parked.iter().map(|parked| parked.deadline).min();
+                let parked = member
+                    .delayed_fetches
+                    .iter()
+                    .map(|parked| parked.deadline)
+                    .min();
                 let deadline = member
                     .store
                     .next_deadline()
@@ -488,7 +471,7 @@ impl Cluster for Quorum {
                 (deadline.max(self.now.instant), instance)
             });
             let tick = due.min().expect("a member");
-            let next = self.happenings.keys().next().copied();
+            let next = self.queue.keys().next().copied();
             let next_at = next.map_or(Instant::NEVER, |(at, _)| at);
             if tick.0.min(next_at) > end {
                 break;
@@ -496,47 +479,47 @@ impl Cluster for Quorum {
             let passed = tick.0.min(next_at).since(self.now.instant);
             self.now.instant = self.now.instant + passed;
             if next_at <= tick.0 {
-                let event = next.and_then(|key| self.happenings.remove(&key));
-                self.happen(event.expect("it is there"));
+                let event = next.and_then(|key| self.queue.remove(&key));
+                self.dispatch(event.expect("it is there"));
             } else {
-                self.with(tick.1, |store, now, effects| store.tick(now, effects));
+                self.with_store(tick.1, |store, now, effects| store.tick(now, effects));
             }
         }
         self.now.instant = end;
         self.now.wall = Timestamp(1_000 + i64::try_from(end.0 / 1_000_000).expect("small"));
     }
 
-    fn reported(&self, instance: usize) -> &[StoreEvent] {
-        &self.members[instance].reported
+    fn events(&self, instance: usize) -> &[StoreEvent] {
+        &self.members[instance].events
     }
 }
 
 #[test]
 fn commits_are_reported_in_order() {
-    commits_are_reported_in_order_and_to_everybody(&mut Quorum::new(1, 1));
-    commits_are_reported_in_order_and_to_everybody(&mut Quorum::new(3, 2));
+    check_commit_order(&mut TestQuorum::new(1, 1));
+    check_commit_order(&mut TestQuorum::new(3, 2));
 }
 
 #[test]
 fn stale_epoch_commits_nothing() {
-    an_epoch_that_has_ended_commits_nothing(&mut Quorum::new(1, 3));
-    an_epoch_that_has_ended_commits_nothing(&mut Quorum::new(3, 4));
+    check_stale_epoch_is_fenced(&mut TestQuorum::new(1, 3));
+    check_stale_epoch_is_fenced(&mut TestQuorum::new(3, 4));
 }
 
 #[test]
 fn commit_outcomes_match_log_when_leaders_are_isolated() {
     for seed in 0..6 {
-        ends_agree_with_the_log(&mut Quorum::new(1, seed), seed, 20);
-        ends_agree_with_the_log(&mut Quorum::new(3, seed), seed, 20);
+        check_outcomes_match_log(&mut TestQuorum::new(1, seed), seed, 20);
+        check_outcomes_match_log(&mut TestQuorum::new(3, seed), seed, 20);
     }
 }
 
 #[test]
 fn new_quorum_adopts_cluster_id_of_first_leader() {
-    let mut quorum = Quorum::new(3, 7);
-    contest_all(&mut quorum);
-    winner(&mut quorum);
-    quorum.pass(Duration::from_secs(1));
+    let mut quorum = TestQuorum::new(3, 7);
+    campaign_all(&mut quorum);
+    wait_for_leader(&mut quorum);
+    quorum.advance(Duration::from_secs(1));
     let ids: BTreeSet<_> = quorum
         .members
         .iter()

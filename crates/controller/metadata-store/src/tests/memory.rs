@@ -6,20 +6,18 @@ use metadata::Record;
 use types::{ControllerEpoch, Instant, Now, Timestamp};
 
 use super::{
-    Cluster, an_epoch_that_has_ended_commits_nothing,
-    commits_are_reported_in_order_and_to_everybody, ends_agree_with_the_log, node, records,
+    TestCluster, check_commit_order, check_outcomes_match_log, check_stale_epoch_is_fenced, node,
+    records,
 };
 use crate::{Effects, Memory, MemoryFaults, Store, StoreEvent, Ticket};
 
-// RENAME Instances MemoryCluster
-struct Instances {
+struct MemoryCluster {
     now: Now,
     instances: Vec<Memory>,
-    // RENAME reported events
-    reported: Vec<Vec<StoreEvent>>,
+    events: Vec<Vec<StoreEvent>>,
 }
 
-impl Instances {
+impl MemoryCluster {
     fn new(count: usize, faults: MemoryFaults, seed: u64) -> Self {
         let members: Vec<_> = (0..count).map(node).collect();
         let now = Now {
@@ -29,26 +27,25 @@ impl Instances {
         Self {
             now,
             instances: Memory::cluster(&members, faults, seed),
-            reported: vec![Vec::new(); count],
+            events: vec![Vec::new(); count],
         }
     }
 
-    // RENAME with with_store
-    fn with(&mut self, instance: usize, call: impl FnOnce(&mut Memory, Now, &mut Effects)) {
+    fn with_store(&mut self, instance: usize, call: impl FnOnce(&mut Memory, Now, &mut Effects)) {
         let mut effects = Effects::default();
         call(&mut self.instances[instance], self.now, &mut effects);
         assert!(effects.outputs.is_empty(), "the memory store does no I/O");
-        self.reported[instance].append(&mut effects.events);
+        self.events[instance].append(&mut effects.events);
     }
 }
 
-impl Cluster for Instances {
-    fn instances(&self) -> usize {
+impl TestCluster for MemoryCluster {
+    fn instance_count(&self) -> usize {
         self.instances.len()
     }
 
-    fn contest(&mut self, instance: usize) {
-        self.with(instance, |store, now, effects| store.contest(now, effects));
+    fn campaign(&mut self, instance: usize) {
+        self.with_store(instance, |store, now, effects| store.campaign(now, effects));
     }
 
     fn commit(
@@ -58,7 +55,7 @@ impl Cluster for Instances {
         ticket: Ticket,
         records: Vec<Record>,
     ) {
-        self.with(instance, |store, now, effects| {
+        self.with_store(instance, |store, now, effects| {
             store.commit(now, epoch, ticket, records, effects)
         });
     }
@@ -67,31 +64,27 @@ impl Cluster for Instances {
         self.instances[instance].depose(self.now.instant);
     }
 
-    fn pass(&mut self, time: Duration) {
+    fn advance(&mut self, time: Duration) {
         self.now.instant = self.now.instant + time;
-        for instance in 0..self.instances() {
-            self.with(instance, |store, now, effects| store.tick(now, effects));
+        for instance in 0..self.instance_count() {
+            self.with_store(instance, |store, now, effects| store.tick(now, effects));
         }
     }
 
-    fn reported(&self, instance: usize) -> &[StoreEvent] {
-        &self.reported[instance]
+    fn events(&self, instance: usize) -> &[StoreEvent] {
+        &self.events[instance]
     }
 }
 
 #[test]
 fn commits_are_reported_in_order() {
-    commits_are_reported_in_order_and_to_everybody(&mut Instances::new(
-        3,
-        MemoryFaults::default(),
-        1,
-    ));
+    check_commit_order(&mut MemoryCluster::new(3, MemoryFaults::default(), 1));
 }
 
 #[test]
 fn stale_epoch_commits_nothing() {
-    an_epoch_that_has_ended_commits_nothing(&mut Instances::new(3, MemoryFaults::default(), 2));
-    an_epoch_that_has_ended_commits_nothing(&mut Instances::new(1, MemoryFaults::default(), 2));
+    check_stale_epoch_is_fenced(&mut MemoryCluster::new(3, MemoryFaults::default(), 2));
+    check_stale_epoch_is_fenced(&mut MemoryCluster::new(1, MemoryFaults::default(), 2));
 }
 
 #[test]
@@ -99,28 +92,29 @@ fn commit_outcomes_match_log_under_fault_injection() {
     for seed in 0..60 {
         let faults = MemoryFaults {
             delay_max: Duration::from_millis(seed % 30),
-            cut_one_in: seed % 5,
+            partial_one_in: seed % 5,
             unknown_one_in: seed % 7,
         };
-        ends_agree_with_the_log(&mut Instances::new(3, faults, seed), seed, 40);
+        check_outcomes_match_log(&mut MemoryCluster::new(3, faults, seed), seed, 40);
     }
 }
 
 #[test]
 fn restarted_member_loses_leadership_and_receives_whole_log() {
-    let mut instances = Instances::new(2, MemoryFaults::default(), 3);
+    let mut instances = MemoryCluster::new(2, MemoryFaults::default(), 3);
     for instance in 0..2 {
-        instances.contest(instance);
+        instances.campaign(instance);
     }
     let epoch = ControllerEpoch(1);
     instances.commit(0, epoch, Ticket(1), records(Ticket(1), 1));
     instances.instances[0].leave(instances.now.instant);
     instances.commit(0, epoch, Ticket(2), records(Ticket(2), 1));
     // The leader gets the events first.
-    instances.pass(Duration::from_millis(1));
-    instances.pass(Duration::from_millis(1));
-    let reported = std::mem::take(&mut instances.reported[0]);
-    let is_cut = |event: &StoreEvent| matches!(event, StoreEvent::Cut { records: 0, .. });
+    instances.advance(Duration::from_millis(1));
+    instances.advance(Duration::from_millis(1));
+    let reported = std::mem::take(&mut instances.events[0]);
+    let is_cut =
+        |event: &StoreEvent| matches!(event, StoreEvent::PartiallyCommitted { records: 0, .. });
     assert!(reported.iter().any(is_cut), "{reported:?}");
     let batches = |events: &[StoreEvent]| {
         let batch = |event: &&StoreEvent| matches!(event, StoreEvent::Batch(_));
@@ -131,6 +125,6 @@ fn restarted_member_loses_leadership_and_receives_whole_log() {
         2,
         "first batch, before and after the restart"
     );
-    let won = |event: &StoreEvent| matches!(event, StoreEvent::Won { epoch } if epoch.0 == 2);
-    assert!(instances.reported[1].iter().any(won));
+    let won = |event: &StoreEvent| matches!(event, StoreEvent::Elected { epoch } if epoch.0 == 2);
+    assert!(instances.events[1].iter().any(won));
 }

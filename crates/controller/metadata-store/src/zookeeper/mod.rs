@@ -9,46 +9,38 @@
 //! log that starts at offset `epoch << 32` with a snapshot of the znodes, followed by the batches
 //! committed since.
 
-// RENAME asking operations
-mod asking;
-// RENAME committing commits
-mod committing;
-// RENAME electing election
-mod electing;
-// RENAME following standby
-mod following;
+mod commits;
+mod election;
+mod external_changes;
+mod id_conflict;
 mod import;
-// RENAME lead leader_state
-mod lead;
+mod leader_state;
 mod notifications;
-// RENAME outside external_changes
-mod outside;
-// RENAME ownership id_conflict
-mod ownership;
-// RENAME served served_log
-mod served;
+mod operations;
+mod served_log;
 mod sessions;
+mod standby;
 pub(crate) mod znodes;
 
 use std::collections::BTreeMap;
 use std::io;
 
 use environment::{
-    CallError, CallId, EnsembleEvent, EnsembleRequest, EnsembleSettings, OperationId, Output,
-    Response, SessionNumber,
+    CallError, CallId, OperationId, Output, Response, SessionNumber, ZookeeperClientSettings,
+    ZookeeperEvent, ZookeeperRequest,
 };
 use metadata::Record;
 use quorum_core::LogPosition;
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
 
 use crate::{Effects, FetchedLog, LogFetch, SessionEpoch, Store, StoreEvent, Ticket};
-use asking::Asked;
-pub use import::{LeftBehind, Obstacle, Survey, Tree, survey};
-pub use lead::TOPIC_BYTES_MAX;
-use lead::{Lead, Term};
-use ownership::{IdOwner, SessionFiles};
+use id_conflict::{IdOwner, SessionFiles};
+pub use import::{ImportBlocker, ImportPlan, SkippedZnodes, ZnodeTree, plan_import};
+pub use leader_state::TOPIC_BYTES_MAX;
+use leader_state::{LeaderState, Term};
+use operations::Purpose;
 use sessions::BrokerSession;
-use znodes::Picture;
+use znodes::ZnodeCache;
 pub use znodes::paths::secure_access;
 pub use znodes::registrations::BrokerAddress;
 
@@ -57,8 +49,7 @@ pub use znodes::registrations::BrokerAddress;
 pub struct ZookeeperSettings {
     pub node: BrokerId,
     /// ZooKeeper connection settings.
-    // RENAME ensemble connection
-    pub ensemble: EnsembleSettings,
+    pub connection: ZookeeperClientSettings,
     /// Root path of the cluster's znodes, without a trailing slash. Empty for the ZooKeeper root.
     pub chroot: String,
     /// Endpoints and rack of this node's broker.
@@ -68,54 +59,44 @@ pub struct ZookeeperSettings {
     /// ID to assign if the cluster has none yet.
     pub proposed_cluster_id: String,
     /// Highest controller epoch that this node saw before it restarted.
-    // RENAME epoch_seen highest_seen_epoch
-    pub epoch_seen: ControllerEpoch,
+    pub highest_seen_epoch: ControllerEpoch,
 }
 
 #[derive(Debug)]
 enum Role {
     Standby,
     /// Elected, but still loading the metadata.
-    // RENAME Winning Loading
-    Winning(Term),
-    Active(Box<Lead>),
+    Loading(Term),
+    Active(Box<LeaderState>),
 }
 
 /// A [`Store`] backed by ZooKeeper.
 #[derive(Debug)]
 pub struct Zookeeper {
     settings: ZookeeperSettings,
-    // RENAME contesting campaigning
-    contesting: bool,
+    campaigning: bool,
     /// Set after a fatal error or `close`. The store then ignores all events.
     failed: bool,
-    // RENAME number session_number
-    number: SessionNumber,
+    session_number: SessionNumber,
     /// ID and negotiated timeout of the current session.
     session: Option<(i64, std::time::Duration)>,
     connected: bool,
     /// While disconnected, the earliest time at which the session may have expired.
-    // RENAME may_end_at session_deadline
-    may_end_at: Instant,
+    session_deadline: Instant,
     next_operation: u64,
-    // RENAME asked pending_operations
-    asked: BTreeMap<OperationId, Asked>,
+    pending_operations: BTreeMap<OperationId, Purpose>,
     cluster_id: Option<String>,
     /// Highest controller epoch that this node has seen.
-    // RENAME epoch_seen highest_seen_epoch
-    epoch_seen: ControllerEpoch,
+    highest_seen_epoch: ControllerEpoch,
     /// Last read value and version of `/controller_epoch`.
     epoch: Option<(ControllerEpoch, i32)>,
     /// Last read owner of `/controller` (broker and session ID). `Some(None)` if the znode does not
     /// exist, `None` if unknown.
-    // RENAME holder controller_owner
-    holder: Option<Option<(BrokerId, i64)>>,
+    controller_owner: Option<Option<(BrokerId, i64)>>,
     /// A controller that is known to be dead, with its epoch.
-    // RENAME dead dead_controller
-    dead: Option<(ControllerEpoch, BrokerId)>,
+    dead_controller: Option<(ControllerEpoch, BrokerId)>,
     /// Epoch and `/controller_epoch` version that the in-flight election would produce.
-    // RENAME attempt pending_election
-    attempt: Option<(ControllerEpoch, i32)>,
+    pending_election: Option<(ControllerEpoch, i32)>,
     /// Earliest time of the next election attempt.
     elect_at: Instant,
     /// Until this time, other nodes get a head start in elections.
@@ -123,8 +104,7 @@ pub struct Zookeeper {
     /// Whether `/controller` was absent when last read.
     was_vacant: bool,
     /// Time at which to re-read the controller znodes after an invalid epoch was found.
-    // RENAME look_at reread_controller_at
-    look_at: Instant,
+    reread_controller_at: Instant,
     reported_leader: (ControllerEpoch, Option<BrokerId>),
     brokers: BTreeMap<BrokerId, BrokerSession>,
     /// Whether this session owns the node's `/brokers/ids/N` znode.
@@ -132,22 +112,16 @@ pub struct Zookeeper {
     /// Files that record the session ID across restarts.
     session_files: Option<SessionFiles>,
     /// Another session that owns this node's broker ID.
-    // RENAME owner id_owner
-    owner: Option<IdOwner>,
+    id_owner: Option<IdOwner>,
     /// Time after which that session must belong to a running process, because it has not expired.
-    // RENAME give_up_at id_conflict_deadline
-    give_up_at: Instant,
+    id_conflict_deadline: Instant,
     /// Number of probes sent to other processes. Used to generate call IDs.
-    // RENAME calls probe_count
-    calls: u64,
-    // RENAME picture cache
-    picture: Picture,
+    probe_count: u64,
+    cache: ZnodeCache,
     /// Number of in-flight reads for the cache.
-    // RENAME reading pending_reads
-    reading: usize,
+    pending_reads: usize,
     /// Error that prevents the cache from being completed.
-    // RENAME unreadable read_error
-    unreadable: Option<String>,
+    read_error: Option<String>,
     /// Whether a sync after the election has completed, so that all earlier writes are visible.
     synced: bool,
     role: Role,
@@ -158,34 +132,34 @@ impl Zookeeper {
     #[must_use]
     pub fn new(settings: ZookeeperSettings) -> Self {
         Self {
-            contesting: false,
+            campaigning: false,
             failed: false,
-            number: SessionNumber(0),
+            session_number: SessionNumber(0),
             session: None,
             connected: false,
-            may_end_at: Instant::NEVER,
+            session_deadline: Instant::NEVER,
             next_operation: 0,
-            asked: BTreeMap::new(),
+            pending_operations: BTreeMap::new(),
             cluster_id: None,
-            epoch_seen: settings.epoch_seen,
+            highest_seen_epoch: settings.highest_seen_epoch,
             epoch: None,
-            holder: None,
-            dead: None,
-            attempt: None,
+            controller_owner: None,
+            dead_controller: None,
+            pending_election: None,
             elect_at: Instant(0),
             defers_until: Instant(0),
             was_vacant: false,
-            look_at: Instant::NEVER,
+            reread_controller_at: Instant::NEVER,
             reported_leader: (ControllerEpoch(0), None),
             brokers: BTreeMap::new(),
             is_registered: false,
             session_files: None,
-            owner: None,
-            give_up_at: Instant::NEVER,
-            calls: 0,
-            picture: Picture::new(),
-            reading: 0,
-            unreadable: None,
+            id_owner: None,
+            id_conflict_deadline: Instant::NEVER,
+            probe_count: 0,
+            cache: ZnodeCache::new(),
+            pending_reads: 0,
+            read_error: None,
             synced: false,
             role: Role::Standby,
             settings,
@@ -235,17 +209,17 @@ impl Zookeeper {
     pub fn is_handing_over(&self) -> bool {
         !matches!(self.role, Role::Standby)
             || self
-                .asked
+                .pending_operations
                 .values()
-                .any(|asked| matches!(asked, Asked::Resigned))
+                .any(|asked| matches!(asked, Purpose::Resignation))
     }
 
     /// Closes the session, which deletes the node's ephemeral znodes. The store ignores all later
     /// events.
     pub fn close(&mut self, effects: &mut Effects) {
         self.failed = true;
-        let close = EnsembleRequest::Close(self.number);
-        effects.outputs.push(Output::Ensemble(close));
+        let close = ZookeeperRequest::Close(self.session_number);
+        effects.outputs.push(Output::Zookeeper(close));
     }
 
     /// Logs a fatal error and asks the process to exit.
@@ -256,23 +230,23 @@ impl Zookeeper {
     }
 
     fn open_session(&mut self, effects: &mut Effects) {
-        self.number = SessionNumber(self.number.0 + 1);
+        self.session_number = SessionNumber(self.session_number.0 + 1);
         self.session = None;
-        self.forget_connection();
+        self.reset_connection_state();
         self.is_registered = false;
-        self.attempt = None;
-        let open = EnsembleRequest::Open(self.number, self.settings.ensemble.clone());
-        effects.outputs.push(Output::Ensemble(open));
+        self.pending_election = None;
+        let open = ZookeeperRequest::Open(self.session_number, self.settings.connection.clone());
+        effects.outputs.push(Output::Zookeeper(open));
     }
 }
 
 impl Store for Zookeeper {
-    fn contest(&mut self, now: Now, effects: &mut Effects) {
-        self.contesting = true;
-        if self.number == SessionNumber(0) {
+    fn campaign(&mut self, now: Now, effects: &mut Effects) {
+        self.campaigning = true;
+        if self.session_number == SessionNumber(0) {
             self.open_session(effects);
         }
-        self.consider(now, effects);
+        self.maybe_start_election(now, effects);
     }
 
     fn commit(
@@ -284,21 +258,25 @@ impl Store for Zookeeper {
         effects: &mut Effects,
     ) {
         match &mut self.role {
-            Role::Active(lead) if lead.term.epoch == epoch && !lead.ending && !self.failed => {
-                lead.push(ticket, records, effects);
-                self.pump(now, effects);
+            Role::Active(lead)
+                if lead.term.epoch == epoch && !lead.is_stepping_down && !self.failed =>
+            {
+                lead.queue_commit(ticket, records, effects);
+                self.send_queued_writes(now, effects);
             }
-            _ => effects.events.push(StoreEvent::Cut { ticket, records: 0 }),
+            _ => effects
+                .events
+                .push(StoreEvent::PartiallyCommitted { ticket, records: 0 }),
         }
     }
 
     fn resign(&mut self, now: Now, epoch: ControllerEpoch, effects: &mut Effects) {
         match &mut self.role {
             Role::Active(lead) if lead.term.epoch == epoch => {
-                self.contesting = false;
-                lead.ending = true;
-                lead.resigns = true;
-                self.end_when_answered(now, effects);
+                self.campaigning = false;
+                lead.is_stepping_down = true;
+                lead.is_resigning = true;
+                self.maybe_step_down(now, effects);
             }
             _ => {}
         }
@@ -307,19 +285,19 @@ impl Store for Zookeeper {
     fn next_offset(&self) -> Offset {
         match &self.role {
             Role::Active(lead) => lead.next_offset,
-            _ => lead::log_start(self.reported_leader.0),
+            _ => leader_state::log_start(self.reported_leader.0),
         }
     }
 
     fn fetch(&mut self, _now: Now, fetch: &LogFetch, _effects: &mut Effects) -> FetchedLog {
-        self.answer_fetch(fetch)
+        self.handle_fetch(fetch)
     }
 
-    fn fetch_again(&mut self, _now: Now, fetch: &LogFetch, _effects: &mut Effects) -> FetchedLog {
-        self.answer_fetch(fetch)
+    fn retry_fetch(&mut self, _now: Now, fetch: &LogFetch, _effects: &mut Effects) -> FetchedLog {
+        self.handle_fetch(fetch)
     }
 
-    fn keep_snapshot(
+    fn save_snapshot(
         &mut self,
         _now: Now,
         last: LogPosition,
@@ -329,7 +307,7 @@ impl Store for Zookeeper {
     ) -> io::Result<()> {
         if let Role::Active(lead) = &mut self.role {
             lead.log
-                .keep_snapshot(last.offset.next(), written_at, records);
+                .save_snapshot(last.offset.next(), written_at, records);
         }
         Ok(())
     }
@@ -341,47 +319,47 @@ impl Store for Zookeeper {
         }
     }
 
-    fn on_called(
+    fn on_call_completed(
         &mut self,
         now: Now,
         call: CallId,
         result: &Result<Response, CallError>,
         effects: &mut Effects,
     ) -> bool {
-        self.on_owner_asked(now, call, result, effects)
+        self.on_probe_completed(now, call, result, effects)
     }
 
-    fn on_ensemble(&mut self, now: Now, event: EnsembleEvent, effects: &mut Effects) {
+    fn on_zookeeper_event(&mut self, now: Now, event: ZookeeperEvent, effects: &mut Effects) {
         if self.failed {
             return;
         }
         match event {
-            EnsembleEvent::Session(number, state) if number == self.number => {
+            ZookeeperEvent::Session(number, state) if number == self.session_number => {
                 self.on_session(now, state, effects);
             }
-            EnsembleEvent::Done(operation, result) => {
-                if let Some(asked) = self.asked.remove(&operation) {
-                    self.on_done(now, asked, result, effects);
+            ZookeeperEvent::Done(operation, result) => {
+                if let Some(asked) = self.pending_operations.remove(&operation) {
+                    self.on_operation_completed(now, asked, result, effects);
                 }
             }
-            EnsembleEvent::Changed(number, path, change) if number == self.number => {
+            ZookeeperEvent::Changed(number, path, change) if number == self.session_number => {
                 self.on_changed(now, &path, change, effects);
             }
             // The event belongs to an earlier session.
-            EnsembleEvent::Session(..) | EnsembleEvent::Changed(..) => {}
+            ZookeeperEvent::Session(..) | ZookeeperEvent::Changed(..) => {}
         }
     }
 
-    fn cannot_store(&self, records: &[Record]) -> Option<String> {
+    fn rejection_reason(&self, records: &[Record]) -> Option<String> {
         match &self.role {
-            Role::Active(lead) => lead.refusal(records),
+            Role::Active(lead) => lead.rejection_reason(records),
             _ => None,
         }
     }
 
     fn session_epoch(&self, broker: BrokerId) -> SessionEpoch {
         match self.brokers.get(&broker) {
-            Some(session) => SessionEpoch::Session(BrokerEpoch(session.created)),
+            Some(session) => SessionEpoch::Session(BrokerEpoch(session.creation_zxid)),
             None => SessionEpoch::None,
         }
     }
@@ -390,18 +368,18 @@ impl Store for Zookeeper {
         if self.failed {
             return;
         }
-        if !self.connected && self.may_end_at <= now.instant {
+        if !self.connected && self.session_deadline <= now.instant {
             // Only ZooKeeper knows whether the session has expired. A node that cannot reach it
             // must assume so.
-            self.may_end_at = Instant::NEVER;
-            self.lose(now, effects);
+            self.session_deadline = Instant::NEVER;
+            self.step_down(now, effects);
         }
-        self.give_up_when_due(now, effects);
-        if self.look_at <= now.instant {
-            self.look_at_controller(effects);
+        self.check_id_conflict_deadline(now, effects);
+        if self.reread_controller_at <= now.instant {
+            self.refresh_controller(effects);
         }
         if self.elect_at <= now.instant {
-            self.consider(now, effects);
+            self.maybe_start_election(now, effects);
         }
         if self.connected {
             self.delete_old_notifications(now, effects);
@@ -419,13 +397,16 @@ impl Store for Zookeeper {
         };
         let may_end_at = match self.connected {
             true => Instant::NEVER,
-            false => self.may_end_at,
+            false => self.session_deadline,
         };
         let old_notifications = match &self.role {
-            Role::Active(lead) if self.connected => lead.old_notifications.look_at,
+            Role::Active(lead) if self.connected => lead.old_notifications.next_scan_at,
             _ => Instant::NEVER,
         };
-        let waits = self.look_at.min(self.give_up_at).min(old_notifications);
+        let waits = self
+            .reread_controller_at
+            .min(self.id_conflict_deadline)
+            .min(old_notifications);
         elect_at.min(may_end_at).min(waits)
     }
 }

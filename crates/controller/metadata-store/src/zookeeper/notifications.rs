@@ -3,37 +3,33 @@
 
 use std::time::Duration;
 
-use environment::{Answer, EnsembleError, Operation, Write};
+use environment::{Operation, OperationResponse, Write, ZookeeperError};
 use types::{Instant, Now};
 
-use super::asking::Asked;
+use super::operations::Purpose;
 use super::znodes::paths;
 use super::{Role, Zookeeper};
 use crate::Effects;
 
 /// Minimum time for which a notification is retained.
-// RENAME KEPT_FOR RETENTION
-const KEPT_FOR: Duration = Duration::from_secs(15 * 60);
+const RETENTION: Duration = Duration::from_secs(15 * 60);
 /// Maximum number of notifications deleted per round under each parent.
-// RENAME DELETED_AT_ONCE DELETIONS_PER_ROUND_MAX
-const DELETED_AT_ONCE: usize = 1_000;
+const DELETIONS_PER_ROUND_MAX: usize = 1_000;
 /// Name prefixes of notification znodes.
 const PREFIXES: [&str; 2] = ["acl_changes_", "config_change_"];
 
 /// Notifications found by the last scan, which the next scan deletes.
 #[derive(Debug)]
 pub(super) struct OldNotifications {
-    // RENAME look_at next_scan_at
-    pub(super) look_at: Instant,
-    // RENAME seen paths
-    seen: Vec<String>,
+    pub(super) next_scan_at: Instant,
+    paths: Vec<String>,
 }
 
 impl OldNotifications {
     pub(super) fn new(now: Instant) -> Self {
         Self {
-            look_at: now + KEPT_FOR,
-            seen: Vec::new(),
+            next_scan_at: now + RETENTION,
+            paths: Vec::new(),
         }
     }
 }
@@ -45,29 +41,35 @@ impl Zookeeper {
             return;
         };
         let old = &mut lead.old_notifications;
-        if old.look_at > now.instant {
+        if old.next_scan_at > now.instant {
             return;
         }
-        old.look_at = now.instant + KEPT_FOR;
-        for path in std::mem::take(&mut old.seen) {
+        old.next_scan_at = now.instant + RETENTION;
+        for path in std::mem::take(&mut old.paths) {
             let version = None;
             let delete = Operation::Write(vec![Write::Delete { path, version }]);
             // Another process may already have deleted the znode.
-            self.ask(Asked::Deletion, delete, effects);
+            self.submit(Purpose::Deletion, delete, effects);
         }
         for parent in paths::NOTIFICATIONS {
-            let purpose = Asked::Notifications(parent);
-            self.ask(purpose, Operation::Children(parent.to_owned()), effects);
+            let purpose = Purpose::Notifications(parent);
+            self.submit(purpose, Operation::Children(parent.to_owned()), effects);
         }
     }
 
-    pub(super) fn on_notifications(&mut self, parent: &str, result: Result<Answer, EnsembleError>) {
-        if let (Role::Active(lead), Ok(Answer::Children(names))) = (&mut self.role, result) {
+    pub(super) fn on_notifications(
+        &mut self,
+        parent: &str,
+        result: Result<OperationResponse, ZookeeperError>,
+    ) {
+        if let (Role::Active(lead), Ok(OperationResponse::Children(names))) =
+            (&mut self.role, result)
+        {
             let is_one = |name: &String| PREFIXES.iter().any(|prefix| name.starts_with(prefix));
             let names = names.iter().filter(|name| is_one(name));
-            let paths = names.take(DELETED_AT_ONCE);
+            let paths = names.take(DELETIONS_PER_ROUND_MAX);
             let paths = paths.map(|name| format!("{parent}/{name}"));
-            lead.old_notifications.seen.extend(paths);
+            lead.old_notifications.paths.extend(paths);
         }
     }
 }

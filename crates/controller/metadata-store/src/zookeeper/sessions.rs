@@ -1,10 +1,10 @@
 //! Tracks broker sessions. `/brokers/ids/N` is ephemeral, and the ID of the ZooKeeper transaction
 //! that created it is the broker epoch (KIP-380).
 
-use environment::{Answer, Change, EnsembleError, Operation, Stat, Write};
+use environment::{Change, Operation, OperationResponse, Stat, Write, ZookeeperError};
 use types::{BrokerId, Instant, Now};
 
-use super::asking::Asked;
+use super::operations::Purpose;
 use super::znodes::paths;
 use super::znodes::registrations::{self, BrokerAddress};
 use super::{Role, Zookeeper};
@@ -14,37 +14,39 @@ use crate::{Effects, StoreEvent};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct BrokerSession {
     /// ID of the transaction that created the broker's znode.
-    // RENAME created creation_zxid
-    pub(super) created: i64,
+    pub(super) creation_zxid: i64,
     pub(super) address: BrokerAddress,
 }
 
-type Result = std::result::Result<Answer, EnsembleError>;
+type Result = std::result::Result<OperationResponse, ZookeeperError>;
 
 impl Zookeeper {
     /// Creates this node's broker znode.
     pub(super) fn register(&mut self, now: Now, effects: &mut Effects) {
-        self.note_session();
-        let create = self.own_znode(now);
-        self.ask(Asked::Registration, Operation::Write(vec![create]), effects);
+        self.save_session_id();
+        let create = self.broker_znode_write(now);
+        self.submit(
+            Purpose::Registration,
+            Operation::Write(vec![create]),
+            effects,
+        );
     }
 
-    // RENAME own_znode broker_znode_write
-    pub(super) fn own_znode(&self, now: Now) -> Write {
+    pub(super) fn broker_znode_write(&self, now: Now) -> Write {
         Write::Create {
             path: paths::broker_id(self.settings.node),
-            data: registrations::broker_id(&self.settings.address, now.wall.0),
+            data: registrations::broker_address(&self.settings.address, now.wall.0),
             ephemeral: true,
         }
     }
 
     pub(super) fn on_registration(&mut self, now: Now, result: Result, effects: &mut Effects) {
         match result {
-            Ok(_) => self.registered(now, effects),
-            Err(EnsembleError::Refused { .. }) => {
+            Ok(_) => self.on_registered(now, effects),
+            Err(ZookeeperError::WriteFailed { .. }) => {
                 // The znode already exists. Check which session owns it.
                 let path = paths::broker_id(self.settings.node);
-                self.get(Asked::OwnRegistration, &path, effects);
+                self.get(Purpose::RegistrationOwner, &path, effects);
             }
             Err(error) => tracing::error!("cannot register this broker in ZooKeeper: {error}"),
         }
@@ -52,31 +54,36 @@ impl Zookeeper {
 
     /// Completes the registration. The node may run for controller only after it owns its broker
     /// ID.
-    // RENAME registered on_registered
-    fn registered(&mut self, now: Now, effects: &mut Effects) {
+    fn on_registered(&mut self, now: Now, effects: &mut Effects) {
         self.is_registered = true;
-        self.owner = None;
-        self.give_up_at = Instant::NEVER;
-        self.consider(now, effects);
+        self.id_owner = None;
+        self.id_conflict_deadline = Instant::NEVER;
+        self.maybe_start_election(now, effects);
     }
 
-    // RENAME on_own_registration on_registration_owner
-    pub(super) fn on_own_registration(&mut self, now: Now, result: Result, effects: &mut Effects) {
+    pub(super) fn on_registration_owner(
+        &mut self,
+        now: Now,
+        result: Result,
+        effects: &mut Effects,
+    ) {
         let own = self.session.map(|(id, _)| id);
         match result {
-            Ok(Answer::Node(_, stat)) if Some(stat.owner) == own => self.registered(now, effects),
-            Ok(Answer::Node(..)) if self.is_registered => {
-                self.fail_as_second("in another ZooKeeper session", effects);
+            Ok(OperationResponse::Node(_, stat)) if Some(stat.owner) == own => {
+                self.on_registered(now, effects)
             }
-            Ok(Answer::Node(data, stat)) => self.on_id_taken(now, &data, stat, effects),
+            Ok(OperationResponse::Node(..)) if self.is_registered => {
+                self.fail_duplicate_id("in another ZooKeeper session", effects);
+            }
+            Ok(OperationResponse::Node(data, stat)) => self.on_id_taken(now, &data, stat, effects),
             // The znode has just been deleted.
-            Err(EnsembleError::NoNode) => self.register(now, effects),
+            Err(ZookeeperError::NoNode) => self.register(now, effects),
             _ => {}
         }
     }
 
     pub(super) fn on_broker_ids(&mut self, result: Result, effects: &mut Effects) {
-        let Ok(Answer::Children(names)) = result else {
+        let Ok(OperationResponse::Children(names)) = result else {
             return;
         };
         let ids: Vec<_> = names
@@ -90,30 +97,31 @@ impl Zookeeper {
             .copied()
             .collect();
         for broker in gone {
-            self.broker_ended(broker, effects);
+            self.on_broker_down(broker, effects);
         }
         for broker in ids {
-            self.get(Asked::Broker(broker), &paths::broker_id(broker), effects);
+            self.get(Purpose::Broker(broker), &paths::broker_id(broker), effects);
         }
     }
 
     pub(super) fn on_broker(&mut self, broker: BrokerId, result: Result, effects: &mut Effects) {
         match result {
-            Ok(Answer::Node(data, stat)) => match registrations::read_broker_id(&data) {
-                Ok(address) => self.broker_lives(broker, stat, address, effects),
-                Err(reason) => tracing::error!(
-                    "the znode {} cannot be used: {reason}. Nothing was changed; broker {broker} counts as not running until the znode is \
+            Ok(OperationResponse::Node(data, stat)) => {
+                match registrations::read_broker_address(&data) {
+                    Ok(address) => self.on_broker_up(broker, stat, address, effects),
+                    Err(reason) => tracing::error!(
+                        "the znode {} cannot be used: {reason}. Nothing was changed; broker {broker} counts as not running until the znode is \
                      repaired",
-                    paths::broker_id(broker)
-                ),
-            },
-            Err(EnsembleError::NoNode) => self.broker_ended(broker, effects),
+                        paths::broker_id(broker)
+                    ),
+                }
+            }
+            Err(ZookeeperError::NoNode) => self.on_broker_down(broker, effects),
             _ => {}
         }
     }
 
-    // RENAME broker_lives on_broker_up
-    fn broker_lives(
+    fn on_broker_up(
         &mut self,
         broker: BrokerId,
         stat: Stat,
@@ -121,12 +129,20 @@ impl Zookeeper {
         effects: &mut Effects,
     ) {
         let created = stat.created;
-        let known = self.brokers.get(&broker).map(|session| session.created);
+        let known = self
+            .brokers
+            .get(&broker)
+            .map(|session| session.creation_zxid);
         if known.is_some_and(|known| known != created) {
-            self.broker_ended(broker, effects);
+            self.on_broker_down(broker, effects);
         }
-        self.brokers
-            .insert(broker, BrokerSession { created, address });
+        self.brokers.insert(
+            broker,
+            BrokerSession {
+                creation_zxid: created,
+                address,
+            },
+        );
         if known != Some(created) && matches!(self.role, Role::Active(_)) {
             effects
                 .events
@@ -134,8 +150,7 @@ impl Zookeeper {
         }
     }
 
-    // RENAME broker_ended on_broker_down
-    fn broker_ended(&mut self, broker: BrokerId, effects: &mut Effects) {
+    fn on_broker_down(&mut self, broker: BrokerId, effects: &mut Effects) {
         if self.brokers.remove(&broker).is_some() && matches!(self.role, Role::Active(_)) {
             effects
                 .events
@@ -152,14 +167,18 @@ impl Zookeeper {
     ) {
         match change {
             Change::Created | Change::Data => {
-                self.get(Asked::Broker(broker), &paths::broker_id(broker), effects);
+                self.get(Purpose::Broker(broker), &paths::broker_id(broker), effects);
                 if broker == self.settings.node && self.is_registered {
-                    self.get(Asked::OwnRegistration, &paths::broker_id(broker), effects);
+                    self.get(
+                        Purpose::RegistrationOwner,
+                        &paths::broker_id(broker),
+                        effects,
+                    );
                 }
             }
             Change::Deleted => {
-                self.broker_ended(broker, effects);
-                let waits = self.give_up_at != Instant::NEVER;
+                self.on_broker_down(broker, effects);
+                let waits = self.id_conflict_deadline != Instant::NEVER;
                 if broker == self.settings.node && (self.is_registered || waits) {
                     // The znode was deleted manually, or the session that this node was waiting for
                     // has expired.

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::time::Duration;
 
 use quorum_core::{
-    Action, ElectionState, EpochRefusal, Failure, FetchAnswer, FetchRequest, FetchResponse,
-    LogFacts, LogPosition, Membership, Quorum, QuorumSettings, Request, RequestTag, Response,
-    SnapshotChunk, State, VoteRequest, VoteResponse,
+    Action, ElectionState, Failure, FetchPlan, FetchRequest, FetchResponse, LogPosition, LogView,
+    Membership, Quorum, QuorumError, QuorumSettings, Request, RequestTag, Response, SnapshotChunk,
+    State, VoteRequest, VoteResponse,
 };
 use types::{BrokerId, Instant, LeaderEpoch, Offset};
 
@@ -28,7 +28,7 @@ pub(crate) struct Log {
     pub(crate) flushed: usize,
 }
 
-impl LogFacts for Log {
+impl LogView for Log {
     fn start(&self) -> Offset {
         offset(self.start)
     }
@@ -93,17 +93,14 @@ pub(crate) struct Member {
     pub(crate) election: ElectionState,
     pub(crate) membership: Membership,
     /// Incarnation counter, used to discard events from before a crash or truncation.
-    // RENAME run incarnation
-    run: u64,
+    incarnation: u64,
     /// Fetches that wait for new records or a new high watermark.
     parked: Vec<ParkedFetch>,
     /// The snapshot being downloaded and the current byte position.
     download: Option<(LogPosition, u64)>,
-    // RENAME won established_epoch
-    pub(crate) won: Option<LeaderEpoch>,
+    pub(crate) established_epoch: Option<LeaderEpoch>,
     /// The member's flushed log length when it lost its directory.
-    // RENAME lost lost_length
-    lost: usize,
+    lost_length: usize,
     /// The records of the response that is being handled.
     payload: Vec<Entry>,
 }
@@ -127,16 +124,14 @@ pub(crate) struct Simulation {
     voters: BTreeSet<BrokerId>,
     pub(crate) delay: Duration,
     pub(crate) drop_per_mille: u64,
-    // RENAME cuts broken_links
-    pub(crate) cuts: BTreeSet<(BrokerId, BrokerId)>,
+    pub(crate) broken_links: BTreeSet<(BrokerId, BrokerId)>,
     /// The committed records, as first reported by any member.
     pub(crate) committed: Vec<Entry>,
     leaders: BTreeMap<LeaderEpoch, BrokerId>,
     next_record: u64,
     pub(crate) cluster_ids: BTreeSet<String>,
     /// Members whose nodes hold data of an existing cluster and therefore must not bootstrap.
-    // RENAME bereft with_cluster_data
-    pub(crate) bereft: BTreeSet<BrokerId>,
+    pub(crate) with_cluster_data: BTreeSet<BrokerId>,
 }
 
 impl Simulation {
@@ -147,11 +142,11 @@ impl Simulation {
             log: Log::default(),
             election: ElectionState::default(),
             membership: Membership::default(),
-            run: 0,
+            incarnation: 0,
             parked: Vec::new(),
             download: None,
-            won: None,
-            lost: 0,
+            established_epoch: None,
+            lost_length: 0,
             payload: Vec::new(),
         };
         Self {
@@ -164,12 +159,12 @@ impl Simulation {
             voters,
             delay: Duration::from_millis(1),
             drop_per_mille: 0,
-            cuts: BTreeSet::new(),
+            broken_links: BTreeSet::new(),
             committed: Vec::new(),
             leaders: BTreeMap::new(),
             next_record: 1,
             cluster_ids: BTreeSet::new(),
-            bereft: BTreeSet::new(),
+            with_cluster_data: BTreeSet::new(),
         }
     }
 
@@ -204,20 +199,20 @@ impl Simulation {
             fetch_timeout: Duration::from_secs(1),
             retry_backoff: Duration::from_millis(20),
             proposed_cluster_id: format!("cluster-of-{id}"),
-            may_found: !self.bereft.contains(&id),
+            may_bootstrap: !self.with_cluster_data.contains(&id),
             seed: self.random(),
         };
         let now = self.now;
         let member = self.members.get_mut(&id).expect("a member");
         assert!(member.quorum.is_none(), "it runs already");
-        member.run += 1;
+        member.incarnation += 1;
         member.quorum = Some(Quorum::new(
             settings,
             member.election,
             member.membership.clone(),
             now,
         ));
-        let run = member.run;
+        let run = member.incarnation;
         self.schedule(Duration::ZERO, Event::Tick(id, run));
         self.flush_later(id);
     }
@@ -237,12 +232,12 @@ impl Simulation {
         let kept = flushed + usize::try_from(self.below(as_u64(end - flushed + 1))).expect("small");
         let member = self.members.get_mut(&id).expect("a member");
         member.quorum = None;
-        member.run += 1;
+        member.incarnation += 1;
         member.log.entries.truncate(kept);
         member.log.flushed = member.log.flushed.min(kept);
         let parked = std::mem::take(&mut member.parked);
         member.download = None;
-        member.won = None;
+        member.established_epoch = None;
         for ParkedFetch { from, run, tag, .. } in parked {
             self.schedule(
                 Duration::from_micros(50),
@@ -255,22 +250,21 @@ impl Simulation {
     pub(crate) fn wipe(&mut self, id: BrokerId) {
         let member = self.members.get_mut(&id).expect("a member");
         assert!(member.quorum.is_none(), "it is still running");
-        member.lost = member.lost.max(member.log.flushed);
+        member.lost_length = member.lost_length.max(member.log.flushed);
         member.log = Log::default();
         member.election = ElectionState::default();
         member.membership = Membership::default();
     }
 
-    // RENAME cut_off isolate
-    pub(crate) fn cut_off(&mut self, id: BrokerId) {
+    pub(crate) fn isolate(&mut self, id: BrokerId) {
         for other in self.voters.clone() {
-            self.cuts.insert((id, other));
-            self.cuts.insert((other, id));
+            self.broken_links.insert((id, other));
+            self.broken_links.insert((other, id));
         }
     }
 
     pub(crate) fn heal(&mut self) {
-        self.cuts.clear();
+        self.broken_links.clear();
         self.drop_per_mille = 0;
         self.delay = Duration::from_millis(1);
     }
@@ -280,13 +274,13 @@ impl Simulation {
         let won = self
             .members
             .iter()
-            .filter_map(|(id, member)| Some((member.won?, *id)));
+            .filter_map(|(id, member)| Some((member.established_epoch?, *id)));
         won.max().map(|(_, id)| id)
     }
 
     /// Appends `count` records in one batch, if the member is an established leader.
     pub(crate) fn append(&mut self, id: BrokerId, count: usize) {
-        let Some(epoch) = self.members[&id].won else {
+        let Some(epoch) = self.members[&id].established_epoch else {
             return;
         };
         for _ in 0..count {
@@ -299,15 +293,14 @@ impl Simulation {
                 .entries
                 .push((epoch, record));
         }
-        self.with(id, |quorum, log, now, out| {
+        self.call_member(id, |quorum, log, now, out| {
             quorum.on_appended(now, log, out)
         });
         self.flush_later(id);
     }
 
     /// Sends a crafted vote request to the member `of`.
-    // RENAME ask_for_vote send_vote_request
-    pub(crate) fn ask_for_vote(
+    pub(crate) fn send_vote_request(
         &mut self,
         of: BrokerId,
         candidate: BrokerId,
@@ -324,13 +317,13 @@ impl Simulation {
             },
             pre_vote,
         };
-        self.with(of, |quorum, log, now, out| {
+        self.call_member(of, |quorum, log, now, out| {
             quorum.on_vote(now, &request, log, out)
         })
     }
 
     pub(crate) fn resign(&mut self, id: BrokerId) {
-        self.with(id, |quorum, _, now, out| quorum.resign(now, out));
+        self.call_member(id, |quorum, _, now, out| quorum.resign(now, out));
     }
 
     /// Takes a snapshot, advancing the member's log start offset to its high watermark.
@@ -352,7 +345,7 @@ impl Simulation {
             self.heap.pop();
             self.now = at;
             let event = self.events.remove(&order).expect("scheduled once");
-            self.take(event);
+            self.handle_event(event);
         }
         self.now = end;
     }
@@ -390,24 +383,23 @@ impl Simulation {
 
     fn running(&self, id: BrokerId, run: u64) -> bool {
         let member = &self.members[&id];
-        member.run == run && member.quorum.is_some()
+        member.incarnation == run && member.quorum.is_some()
     }
 
-    // RENAME take handle_event
-    fn take(&mut self, event: Event) {
+    fn handle_event(&mut self, event: Event) {
         match event {
             Event::Tick(id, run) if self.running(id, run) => {
-                self.with(id, |quorum, log, now, out| quorum.tick(now, log, out));
+                self.call_member(id, |quorum, log, now, out| quorum.tick(now, log, out));
             }
             Event::Request(id, run, from, tag, request) => self.serve(id, run, from, tag, request),
             Event::Response(id, run, tag, response, payload) if self.running(id, run) => {
                 self.members.get_mut(&id).expect("a member").payload = payload;
-                self.with(id, |quorum, log, now, out| {
+                self.call_member(id, |quorum, log, now, out| {
                     quorum.on_response(now, tag, &response, log, out);
                 });
             }
             Event::Failed(id, run, tag, failure) if self.running(id, run) => {
-                self.with(id, |quorum, log, now, out| {
+                self.call_member(id, |quorum, log, now, out| {
                     quorum.on_failure(now, tag, failure, log, out);
                 });
             }
@@ -415,15 +407,14 @@ impl Simulation {
                 let member = self.members.get_mut(&id).expect("a member");
                 let end = end.min(member.log.entries.len());
                 member.log.flushed = member.log.flushed.max(end);
-                self.with(id, |quorum, log, now, out| quorum.on_flushed(now, log, out));
+                self.call_member(id, |quorum, log, now, out| quorum.on_flushed(now, log, out));
             }
             _ => {}
         }
     }
 
     /// Calls a member's state machine and performs the resulting actions.
-    // RENAME with call_member
-    fn with<T>(
+    fn call_member<T>(
         &mut self,
         id: BrokerId,
         call: impl FnOnce(&mut Quorum, &Log, Instant, &mut Vec<Action>) -> T,
@@ -434,11 +425,11 @@ impl Simulation {
         let mut out = Vec::new();
         let answer = call(&mut quorum, &member.log, now, &mut out);
         member.quorum = Some(quorum);
-        self.carry_out(id, out);
+        self.perform_actions(id, out);
         self.serve_parked(id);
         let member = &self.members[&id];
         if let Some(quorum) = &member.quorum {
-            let (run, deadline) = (member.run, quorum.next_deadline());
+            let (run, deadline) = (member.incarnation, quorum.next_deadline());
             if deadline < Instant::NEVER {
                 let after = deadline.since(self.now);
                 self.schedule(after, Event::Tick(id, run));
@@ -447,8 +438,7 @@ impl Simulation {
         answer
     }
 
-    // RENAME carry_out perform_actions
-    fn carry_out(&mut self, id: BrokerId, actions: Vec<Action>) {
+    fn perform_actions(&mut self, id: BrokerId, actions: Vec<Action>) {
         let (mut appended, mut truncated) = (false, false);
         for action in actions {
             let member = self.members.get_mut(&id).expect("a member");
@@ -483,12 +473,12 @@ impl Simulation {
                     member.log.flushed = member.log.flushed.min(to);
                     // An in-flight flush must not cover the records that replace the truncated
                     // ones.
-                    member.run += 1;
-                    let run = member.run;
-                    self.rename_run(id, run);
+                    member.incarnation += 1;
+                    let run = member.incarnation;
+                    self.retag_events(id, run);
                     truncated = true;
                 }
-                Action::KeepSnapshotChunk {
+                Action::WriteSnapshotChunk {
                     snapshot,
                     position,
                     last,
@@ -514,23 +504,23 @@ impl Simulation {
                     }
                 }
                 Action::LeaderChanged { .. } => {}
-                Action::Won(epoch) => {
-                    member.won = Some(epoch);
+                Action::LeadershipEstablished(epoch) => {
+                    member.established_epoch = Some(epoch);
                     let cluster_id = member.membership.cluster_id.clone();
                     self.cluster_ids.extend(cluster_id);
                     self.check_committed(id, self.committed.len());
                 }
-                Action::Lost(_) => member.won = None,
+                Action::LeadershipLost(_) => member.established_epoch = None,
                 Action::Fail(why) => panic!("member {id} failed: {why}\n{}", self.describe()),
             }
         }
         if truncated {
-            self.with(id, |quorum, log, now, out| {
+            self.call_member(id, |quorum, log, now, out| {
                 quorum.on_truncated(now, log, out)
             });
         }
         if appended {
-            self.with(id, |quorum, log, now, out| {
+            self.call_member(id, |quorum, log, now, out| {
                 quorum.on_appended(now, log, out)
             });
             self.flush_later(id);
@@ -538,8 +528,7 @@ impl Simulation {
     }
 
     /// Moves the member's pending events, except flushes, to its new incarnation.
-    // RENAME rename_run retag_events
-    fn rename_run(&mut self, id: BrokerId, run: u64) {
+    fn retag_events(&mut self, id: BrokerId, run: u64) {
         for event in self.events.values_mut() {
             match event {
                 Event::Tick(to, old)
@@ -561,7 +550,7 @@ impl Simulation {
         let holds = |member: &&Member| {
             let has = member.log.flushed >= to && member.log.entries.get(..to) == own.get(..to);
             // The member may have acknowledged the records before it lost its directory.
-            has || member.lost >= to
+            has || member.lost_length >= to
         };
         let count = self.members.values().filter(holds).count();
         assert!(
@@ -591,7 +580,7 @@ impl Simulation {
     fn flush_later(&mut self, id: BrokerId) {
         let after = Duration::from_micros(200 + self.below(4_000));
         let member = &self.members[&id];
-        let (run, end) = (member.run, member.log.entries.len());
+        let (run, end) = (member.incarnation, member.log.entries.len());
         if member.log.flushed < end {
             self.schedule(after, Event::Flushed(id, run, end));
         }
@@ -603,9 +592,9 @@ impl Simulation {
     }
 
     fn send(&mut self, from: BrokerId, to: BrokerId, tag: RequestTag, request: Request) {
-        let run = self.members[&from].run;
+        let run = self.members[&from].incarnation;
         let after = self.latency();
-        if self.cuts.contains(&(from, to)) || self.chance(self.drop_per_mille) {
+        if self.broken_links.contains(&(from, to)) || self.chance(self.drop_per_mille) {
             self.schedule(
                 Duration::from_millis(500),
                 Event::Failed(from, run, tag, Failure::TimedOut),
@@ -624,19 +613,19 @@ impl Simulation {
         }
         match request {
             Request::Vote(request) => {
-                let answer = self.with(id, |quorum, log, now, out| {
+                let answer = self.call_member(id, |quorum, log, now, out| {
                     quorum.on_vote(now, &request, log, out)
                 });
                 self.respond(id, from, run, tag, Response::Vote(answer), Vec::new());
             }
             Request::BeginQuorumEpoch(request) => {
-                let answer = self.with(id, |quorum, log, now, out| {
+                let answer = self.call_member(id, |quorum, log, now, out| {
                     quorum.on_begin_quorum_epoch(now, &request, log, out)
                 });
                 self.respond(id, from, run, tag, Response::Epoch(answer), Vec::new());
             }
             Request::EndQuorumEpoch(request) => {
-                let answer = self.with(id, |quorum, log, now, out| {
+                let answer = self.call_member(id, |quorum, log, now, out| {
                     quorum.on_end_quorum_epoch(now, &request, log, out)
                 });
                 self.respond(id, from, run, tag, Response::Epoch(answer), Vec::new());
@@ -647,7 +636,7 @@ impl Simulation {
                     .quorum
                     .as_ref()
                     .and_then(Quorum::high_watermark);
-                self.with(id, |quorum, log, now, out| {
+                self.call_member(id, |quorum, log, now, out| {
                     quorum.on_fetch(now, &request, log, out);
                 });
                 let member = self.members.get_mut(&id).expect("a member");
@@ -660,16 +649,16 @@ impl Simulation {
                     reported,
                 });
                 self.serve_parked(id);
-                self.schedule(POLL, Event::Tick(id, self.members[&id].run));
+                self.schedule(POLL, Event::Tick(id, self.members[&id].incarnation));
             }
             Request::FetchSnapshot(request) => {
                 let quorum = self.members[&id].quorum.as_ref().expect("it runs");
                 let here = self.members[&id].log.latest_snapshot() == Some(request.snapshot);
-                let refusal = (!here).then_some(EpochRefusal::NoSnapshot);
+                let refusal = (!here).then_some(QuorumError::NoSnapshot);
                 let chunk = SnapshotChunk {
                     epoch: quorum.epoch(),
                     leader: quorum.leader(),
-                    refusal,
+                    error: refusal,
                     size: SNAPSHOT_BYTES,
                     position: request.position,
                     len: CHUNK_BYTES.min(SNAPSHOT_BYTES - request.position),
@@ -687,12 +676,12 @@ impl Simulation {
             let Some(quorum) = member.quorum.take() else {
                 return;
             };
-            let answer = quorum.answer_fetch(&fetch.request, &member.log);
+            let answer = quorum.plan_fetch_response(&fetch.request, &member.log);
             let high_watermark = quorum.high_watermark();
             let mut response = FetchResponse {
                 epoch: quorum.epoch(),
                 leader: quorum.leader(),
-                refusal: None,
+                error: None,
                 high_watermark,
                 diverging: None,
                 snapshot: None,
@@ -701,17 +690,17 @@ impl Simulation {
             member.quorum = Some(quorum);
             let mut payload = Vec::new();
             match answer {
-                FetchAnswer::Read { until } => {
+                FetchPlan::Read { until } => {
                     let from = index(fetch.request.log_end.offset);
                     let until = index(until).min(from + RECORDS_PER_FETCH);
                     payload = member.log.entries[from..until].to_vec();
                     response.has_records = !payload.is_empty();
                 }
-                FetchAnswer::Diverging(end) => response.diverging = Some(end),
-                FetchAnswer::Snapshot(snapshot) => response.snapshot = Some(snapshot),
-                FetchAnswer::Refused(refusal) => response.refusal = Some(refusal),
+                FetchPlan::Diverging(end) => response.diverging = Some(end),
+                FetchPlan::Snapshot(snapshot) => response.snapshot = Some(snapshot),
+                FetchPlan::Rejected(refusal) => response.error = Some(refusal),
             }
-            let waits = matches!(answer, FetchAnswer::Read { .. })
+            let waits = matches!(answer, FetchPlan::Read { .. })
                 && payload.is_empty()
                 && fetch.deadline > now
                 && fetch.reported == high_watermark;
@@ -734,7 +723,7 @@ impl Simulation {
         payload: Vec<Entry>,
     ) {
         let after = self.latency();
-        if self.cuts.contains(&(id, to)) || self.chance(self.drop_per_mille) {
+        if self.broken_links.contains(&(id, to)) || self.chance(self.drop_per_mille) {
             let failure = Event::Failed(to, run, tag, Failure::TimedOut);
             self.schedule(Duration::from_millis(500), failure);
         } else {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use types::Principal;
 
-use super::hosts::Hosts;
+use super::hosts::HostPattern;
 use crate::records::AccessControlEntryRecord;
 use crate::sorted_map::SortedMap;
 
@@ -17,27 +17,24 @@ const LITERAL: i8 = 3;
 /// Kafka's code for the `PREFIXED` pattern type.
 const PREFIXED: i8 = 4;
 /// The literal pattern that matches every resource name.
-// RENAME EVERY_NAME WILDCARD
-const EVERY_NAME: &str = "*";
+const WILDCARD: &str = "*";
 
 /// An ACL record with its host already parsed.
 #[derive(Clone, PartialEq, Debug)]
 pub struct AccessControlEntry {
     pub record: Arc<AccessControlEntryRecord>,
     /// Client hosts to which the entry applies.
-    pub hosts: Hosts,
+    pub hosts: HostPattern,
 }
 
 /// The entries of one resource pattern, keyed by principal.
-// RENAME EntriesOfPattern EntriesByPrincipal
-pub type EntriesOfPattern = SortedMap<Principal, Arc<[AccessControlEntry]>>;
+pub type EntriesByPrincipal = SortedMap<Principal, Arc<[AccessControlEntry]>>;
 
-type Patterns = SortedMap<Arc<str>, EntriesOfPattern>;
+type Patterns = SortedMap<Arc<str>, EntriesByPrincipal>;
 
 /// The literal and prefixed patterns of one resource type.
 #[derive(Clone, PartialEq, Debug, Default)]
-// RENAME PatternsOfType PatternIndex
-struct PatternsOfType {
+struct PatternIndex {
     literal: Patterns,
     prefixed: Patterns,
 }
@@ -45,24 +42,23 @@ struct PatternsOfType {
 /// All ACLs, indexed by resource type and pattern.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct AccessControl {
-    by_type: BTreeMap<i8, PatternsOfType>,
+    by_type: BTreeMap<i8, PatternIndex>,
 }
 
 impl AccessControl {
     /// Returns the entries of all patterns that match a resource: its literal name, the wildcard,
     /// and each prefix of its name.
-    // RENAME of_resource matching_resource
-    pub fn of_resource<'a, 'n>(
+    pub fn matching_resource<'a, 'n>(
         &'a self,
         resource_type: i8,
         name: &'n str,
-    ) -> impl Iterator<Item = &'a EntriesOfPattern> + use<'a, 'n> {
+    ) -> impl Iterator<Item = &'a EntriesByPrincipal> + use<'a, 'n> {
         let patterns = self.by_type.get(&resource_type);
         patterns.into_iter().flat_map(move |patterns| {
             let own = patterns.literal.get(name);
-            let every = patterns.literal.get(EVERY_NAME);
-            let every = every.filter(|_| name != EVERY_NAME);
-            own.into_iter().chain(every).chain(Beginnings {
+            let every = patterns.literal.get(WILDCARD);
+            let every = every.filter(|_| name != WILDCARD);
+            own.into_iter().chain(every).chain(MatchingPrefixes {
                 patterns: &patterns.prefixed,
                 name,
             })
@@ -70,11 +66,10 @@ impl AccessControl {
     }
 
     /// Returns all patterns of a resource type as `(is_prefixed, name, entries)`.
-    // RENAME of_type patterns_for_type
-    pub fn of_type(
+    pub fn patterns_for_type(
         &self,
         resource_type: i8,
-    ) -> impl Iterator<Item = (bool, &str, &EntriesOfPattern)> {
+    ) -> impl Iterator<Item = (bool, &str, &EntriesByPrincipal)> {
         let patterns = self.by_type.get(&resource_type);
         patterns.into_iter().flat_map(|patterns| {
             let literal = patterns.literal.iter();
@@ -86,24 +81,26 @@ impl AccessControl {
 
     /// Returns the entries of exactly this pattern.
     #[must_use]
-    // RENAME of_pattern entries_for_pattern
-    pub fn of_pattern(
+    pub fn entries_for_pattern(
         &self,
         resource_type: i8,
         pattern_type: i8,
         name: &str,
-    ) -> Option<&EntriesOfPattern> {
+    ) -> Option<&EntriesByPrincipal> {
         let patterns = self.by_type.get(&resource_type)?;
-        patterns.of(pattern_type)?.get(name)
+        patterns.get(pattern_type)?.get(name)
     }
 
     /// Returns the entries with the same pattern and principal as `record`.
     #[must_use]
-    // RENAME alike with_same_pattern_and_principal
-    pub fn alike(&self, record: &AccessControlEntryRecord) -> &[AccessControlEntry] {
+    pub fn with_same_pattern_and_principal(
+        &self,
+        record: &AccessControlEntryRecord,
+    ) -> &[AccessControlEntry] {
         let found = || {
             let name = record.resource_name.as_str();
-            let entries = self.of_pattern(record.resource_type, record.pattern_type, name)?;
+            let entries =
+                self.entries_for_pattern(record.resource_type, record.pattern_type, name)?;
             entries.get(&principal(record)?)
         };
         found().map_or(&[], |entries| entries)
@@ -119,7 +116,7 @@ impl AccessControl {
             return;
         }
         let patterns = self.by_type.entry(record.resource_type).or_default();
-        let Some(patterns) = patterns.of_mut(record.pattern_type) else {
+        let Some(patterns) = patterns.get_mut(record.pattern_type) else {
             return;
         };
         let name = record.resource_name.as_str();
@@ -127,7 +124,7 @@ impl AccessControl {
         let known = entries.get(&principal).map_or(&[][..], |known| known);
         let added = AccessControlEntry {
             record: Arc::clone(record),
-            hosts: Hosts::of(&record.host),
+            hosts: HostPattern::parse(&record.host),
         };
         // Sort by ID, as snapshots do, so that the same entries always produce the same index.
         let mut all: Vec<_> = known.iter().cloned().chain([added]).collect();
@@ -143,7 +140,7 @@ impl AccessControl {
         let Some(of_type) = self.by_type.get_mut(&record.resource_type) else {
             return;
         };
-        let Some(patterns) = of_type.of_mut(record.pattern_type) else {
+        let Some(patterns) = of_type.get_mut(record.pattern_type) else {
             return;
         };
         let name = record.resource_name.as_str();
@@ -169,9 +166,8 @@ impl AccessControl {
     }
 }
 
-impl PatternsOfType {
-    // RENAME of get
-    fn of(&self, pattern_type: i8) -> Option<&Patterns> {
+impl PatternIndex {
+    fn get(&self, pattern_type: i8) -> Option<&Patterns> {
         match pattern_type {
             LITERAL => Some(&self.literal),
             PREFIXED => Some(&self.prefixed),
@@ -179,8 +175,7 @@ impl PatternsOfType {
         }
     }
 
-    // RENAME of_mut get_mut
-    fn of_mut(&mut self, pattern_type: i8) -> Option<&mut Patterns> {
+    fn get_mut(&mut self, pattern_type: i8) -> Option<&mut Patterns> {
         match pattern_type {
             LITERAL => Some(&mut self.literal),
             PREFIXED => Some(&mut self.prefixed),
@@ -198,19 +193,18 @@ fn principal(record: &AccessControlEntryRecord) -> Option<Principal> {
 /// Each step looks up the greatest pattern that does not sort after the name. If that pattern is
 /// not a prefix, the bytes that it has in common with the name limit the length of the next
 /// candidate.
-// RENAME Beginnings MatchingPrefixes
-struct Beginnings<'a, 'n> {
+struct MatchingPrefixes<'a, 'n> {
     patterns: &'a Patterns,
     /// The longest prefix of the name that can still match.
     name: &'n str,
 }
 
-impl<'a> Iterator for Beginnings<'a, '_> {
-    type Item = &'a EntriesOfPattern;
+impl<'a> Iterator for MatchingPrefixes<'a, '_> {
+    type Item = &'a EntriesByPrincipal;
 
     fn next(&mut self) -> Option<Self::Item> {
         while !self.name.is_empty() {
-            let (pattern, entries) = self.patterns.last_to(self.name)?;
+            let (pattern, entries) = self.patterns.floor_entry(self.name)?;
             let pairs = pattern.bytes().zip(self.name.bytes());
             let same = pairs.take_while(|(one, other)| one == other).count();
             let is_beginning = same == pattern.len();
@@ -247,9 +241,8 @@ mod tests {
         })
     }
 
-    // RENAME found matching_patterns
-    fn found(access: &AccessControl, name: &str) -> Vec<String> {
-        let entries = access.of_resource(2, name).flat_map(|it| it.values());
+    fn matching_patterns(access: &AccessControl, name: &str) -> Vec<String> {
+        let entries = access.matching_resource(2, name).flat_map(|it| it.values());
         let entries = entries.flat_map(|it| it.iter());
         let mut names: Vec<_> = entries
             .map(|it| it.record.resource_name.to_string())
@@ -268,12 +261,15 @@ mod tests {
         for (id, name) in ["*", "abc", "abd"].iter().enumerate() {
             access.insert(&entry(100 + id as u128, LITERAL, name, "User:a"));
         }
-        assert_eq!(found(&access, "abc"), ["*", "a", "ab", "abc", "abc"]);
-        assert_eq!(found(&access, "abbx"), ["*", "a", "ab", "abb"]);
-        assert_eq!(found(&access, "éb"), ["*", "é"]);
-        assert_eq!(found(&access, "x"), ["*"]);
-        assert_eq!(found(&access, "*"), ["*", "*"]);
-        assert_eq!(access.of_resource(3, "abc").count(), 0);
+        assert_eq!(
+            matching_patterns(&access, "abc"),
+            ["*", "a", "ab", "abc", "abc"]
+        );
+        assert_eq!(matching_patterns(&access, "abbx"), ["*", "a", "ab", "abb"]);
+        assert_eq!(matching_patterns(&access, "éb"), ["*", "é"]);
+        assert_eq!(matching_patterns(&access, "x"), ["*"]);
+        assert_eq!(matching_patterns(&access, "*"), ["*", "*"]);
+        assert_eq!(access.matching_resource(3, "abc").count(), 0);
     }
 
     #[test]
@@ -287,11 +283,11 @@ mod tests {
         for entry in &entries {
             access.insert(entry);
         }
-        assert_eq!(access.alike(&entries[0]).len(), 2);
+        assert_eq!(access.with_same_pattern_and_principal(&entries[0]).len(), 2);
         access.remove(&entries[0]);
-        assert_eq!(found(&access, "t"), ["t", "t"]);
+        assert_eq!(matching_patterns(&access, "t"), ["t", "t"]);
         access.remove(&entries[1]);
         access.remove(&entries[2]);
-        assert_eq!(access.of_type(2).count(), 0);
+        assert_eq!(access.patterns_for_type(2).count(), 0);
     }
 }

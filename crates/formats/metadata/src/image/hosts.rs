@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 /// The client hosts to which an ACL applies.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Hosts HostPattern
-pub enum Hosts {
+pub enum HostPattern {
     /// The wildcard `*`.
     All,
     Address(IpAddr),
@@ -19,29 +18,24 @@ pub enum Hosts {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AddressRange {
     address: IpAddr,
-    // RENAME bits prefix_len
-    bits: u8,
+    prefix_len: u8,
 }
 
 /// The error returned when a CIDR range cannot be parsed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-// RENAME NotARange ParseRangeError
-pub enum NotARange {
+pub enum ParseRangeError {
     /// The part before the slash is not an IP address.
     #[error("expected an address before the slash, such as 10.1.0.0/16")]
-    // RENAME Address InvalidAddress
-    Address,
+    InvalidAddress,
     /// The prefix length is missing, not a number or too large.
     #[error("expected a number of bits after the slash: up to 32 for IPv4, up to 128 for IPv6")]
-    // RENAME Bits InvalidPrefixLength
-    Bits,
+    InvalidPrefixLength,
 }
 
-impl Hosts {
+impl HostPattern {
     /// Parses the host of an ACL. A malformed range matches no IP address.
     #[must_use]
-    // RENAME of parse
-    pub fn of(text: &str) -> Self {
+    pub fn parse(text: &str) -> Self {
         if text == "*" {
             return Self::All;
         }
@@ -74,13 +68,15 @@ impl AddressRange {
         match (self.address, address) {
             (IpAddr::V4(own), IpAddr::V4(other)) => {
                 let differing = own.to_bits() ^ other.to_bits();
-                let kept = u32::MAX.checked_shl(32 - u32::from(self.bits)).unwrap_or(0);
+                let kept = u32::MAX
+                    .checked_shl(32 - u32::from(self.prefix_len))
+                    .unwrap_or(0);
                 differing & kept == 0 && !other.is_unspecified()
             }
             (IpAddr::V6(own), IpAddr::V6(other)) => {
                 let differing = own.to_bits() ^ other.to_bits();
                 let kept = u128::MAX
-                    .checked_shl(128 - u32::from(self.bits))
+                    .checked_shl(128 - u32::from(self.prefix_len))
                     .unwrap_or(0);
                 differing & kept == 0
             }
@@ -90,27 +86,28 @@ impl AddressRange {
 }
 
 impl std::str::FromStr for AddressRange {
-    type Err = NotARange;
+    type Err = ParseRangeError;
 
-    fn from_str(text: &str) -> Result<Self, NotARange> {
-        let (address, bits) = text.split_once('/').ok_or(NotARange::Bits)?;
+    fn from_str(text: &str) -> Result<Self, ParseRangeError> {
+        let (address, bits) = text
+            .split_once('/')
+            .ok_or(ParseRangeError::InvalidPrefixLength)?;
         let (address, most) = match address.contains(':') {
-            true => (v6(address).map(IpAddr::V6), 128),
-            false => (v4(address).map(IpAddr::V4), 32),
+            true => (parse_ipv6(address).map(IpAddr::V6), 128),
+            false => (parse_ipv4(address).map(IpAddr::V4), 32),
         };
-        let address = address.ok_or(NotARange::Address)?;
+        let address = address.ok_or(ParseRangeError::InvalidAddress)?;
         let bits = bits.parse().ok().filter(|bits| *bits <= most);
         Ok(Self {
             address,
-            bits: bits.ok_or(NotARange::Bits)?,
+            prefix_len: bits.ok_or(ParseRangeError::InvalidPrefixLength)?,
         })
     }
 }
 
 /// Parses an IPv4 address. Like Kafka, and unlike the standard library, this accepts leading zeros
 /// and reads them as decimal.
-// RENAME v4 parse_ipv4
-fn v4(text: &str) -> Option<Ipv4Addr> {
+fn parse_ipv4(text: &str) -> Option<Ipv4Addr> {
     let mut octets = [0; 4];
     let mut parts = text.split('.');
     for octet in &mut octets {
@@ -122,8 +119,7 @@ fn v4(text: &str) -> Option<Ipv4Addr> {
 }
 
 /// Parses an IPv6 address, rejecting IPv4-mapped addresses.
-// RENAME v6 parse_ipv6
-fn v6(text: &str) -> Option<Ipv6Addr> {
+fn parse_ipv6(text: &str) -> Option<Ipv6Addr> {
     let address: Ipv6Addr = text.parse().ok()?;
     address.to_ipv4_mapped().is_none().then_some(address)
 }
@@ -158,7 +154,7 @@ mod tests {
         ];
         for (text, is_range, has_v4, has_v6) in cases {
             assert_eq!(text.parse::<AddressRange>().is_ok(), is_range, "{text}");
-            let hosts = Hosts::of(text);
+            let hosts = HostPattern::parse(text);
             assert_eq!(hosts.contains("10.255.255.255"), has_v4, "{text}");
             assert_eq!(hosts.contains("::1"), has_v6, "{text}");
             assert!(!hosts.contains("0.0.0.0"), "{text}");
@@ -167,10 +163,10 @@ mod tests {
 
     #[test]
     fn equivalent_address_notations_match() {
-        assert!(Hosts::of("::1").contains("0:0:0:0:0:0:0:1"));
-        assert!(Hosts::of("127.0.0.1").contains("::ffff:127.0.0.1"));
-        assert!(!Hosts::of("127.0.0.1").contains("127.0.0.2"));
-        assert!(Hosts::of("*").contains("anywhere"));
-        assert!(Hosts::of("client-1").contains("client-1"));
+        assert!(HostPattern::parse("::1").contains("0:0:0:0:0:0:0:1"));
+        assert!(HostPattern::parse("127.0.0.1").contains("::ffff:127.0.0.1"));
+        assert!(!HostPattern::parse("127.0.0.1").contains("127.0.0.2"));
+        assert!(HostPattern::parse("*").contains("anywhere"));
+        assert!(HostPattern::parse("client-1").contains("client-1"));
     }
 }

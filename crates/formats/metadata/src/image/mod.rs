@@ -93,8 +93,7 @@ impl Image {
     /// Returns a copy advanced to `position`, to skip records that are not replayed, such as leader
     /// changes. The position does not advance while a transaction is open.
     #[must_use]
-    // RENAME passed advanced_to
-    pub fn passed(&self, position: Position) -> Self {
+    pub fn advanced_to(&self, position: Position) -> Self {
         let position = if self.transaction.is_some() {
             self.position
         } else {

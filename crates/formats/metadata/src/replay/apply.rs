@@ -9,8 +9,8 @@ use types::{
     ProducerId, TopicId, TopicName,
 };
 
-use super::ReplayProblem;
-use crate::delta::{BrokerChange, Delta, PartitionChange, Removal, TopicChange, TopicRemoval};
+use super::ReplayErrorKind;
+use crate::delta::{BrokerChange, Delta, PartitionChange, RemovalCause, TopicChange, TopicRemoval};
 use crate::image::brokers::{
     BrokerRegistration, ControllerRegistration, Endpoint, FeatureRange, MIGRATING_DIRECTORY,
     SecurityProtocol,
@@ -24,16 +24,15 @@ use crate::records::{
     PartitionChangeRecord, PartitionRecord, Record, RegisterBrokerRecord, RegisterControllerRecord,
 };
 
-type Result<T> = std::result::Result<T, ReplayProblem>;
+type Result<T> = std::result::Result<T, ReplayErrorKind>;
 
 /// The next image under construction, and its delta from the previous one.
-// RENAME Successor ImageBuilder
-pub(super) struct Successor {
+pub(super) struct ImageBuilder {
     pub(super) image: Image,
     pub(super) delta: Delta,
 }
 
-impl Successor {
+impl ImageBuilder {
     pub(super) fn new(image: &Image) -> Self {
         Self {
             image: image.clone(),
@@ -45,11 +44,11 @@ impl Successor {
         match record {
             Record::RegisterBroker(record) => self.register_broker(offset, record),
             Record::UnregisterBroker(record) => {
-                self.registered(record.broker_id, record.broker_epoch)?;
+                self.checked_registration(record.broker_id, record.broker_epoch)?;
                 self.put_broker(BrokerId(record.broker_id), None);
             }
-            Record::FenceBroker(record) => self.fence(record.id, record.epoch, true)?,
-            Record::UnfenceBroker(record) => self.fence(record.id, record.epoch, false)?,
+            Record::FenceBroker(record) => self.set_fenced(record.id, record.epoch, true)?,
+            Record::UnfenceBroker(record) => self.set_fenced(record.id, record.epoch, false)?,
             Record::BrokerRegistrationChange(record) => self.change_broker(record)?,
             Record::RegisterController(record) => self.register_controller(record),
             Record::UnregisterController(record) => {
@@ -60,7 +59,7 @@ impl Successor {
             Record::Topic(record) => {
                 let name = TopicName::trusted(&record.name);
                 if !self.image.topics.add(name.clone(), record.topic_id) {
-                    return Err(ReplayProblem::TopicExists(name.to_string()));
+                    return Err(ReplayErrorKind::TopicExists(name.to_string()));
                 }
                 self.topic_change(record.topic_id, &name).created = true;
             }
@@ -81,16 +80,16 @@ impl Successor {
             // `replay` handles transaction markers, and snapshots never contain them.
             Record::BeginTransaction(_)
             | Record::EndTransaction(_)
-            | Record::AbortTransaction(_) => return Err(ReplayProblem::NoTransaction),
-            security_or_quota => self.keep(security_or_quota),
+            | Record::AbortTransaction(_) => return Err(ReplayErrorKind::NoTransaction),
+            security_or_quota => self.apply_security_or_quota(security_or_quota),
         }
         Ok(())
     }
 
     fn register_broker(&mut self, offset: Offset, record: &RegisterBrokerRecord) {
         let endpoints = record.end_points.iter().map(|endpoint| Endpoint {
-            name: shared(&endpoint.name),
-            host: shared(&endpoint.host),
+            name: copy_text(&endpoint.name),
+            host: copy_text(&endpoint.host),
             port: endpoint.port,
             security_protocol: SecurityProtocol(endpoint.security_protocol),
         });
@@ -99,14 +98,14 @@ impl Successor {
                 min: feature.min_supported_version,
                 max: feature.max_supported_version,
             };
-            (shared(&feature.name), range)
+            (copy_text(&feature.name), range)
         });
         let id = BrokerId(record.broker_id);
         let registration = BrokerRegistration {
             id,
             epoch: BrokerEpoch(record.broker_epoch),
             incarnation_id: record.incarnation_id,
-            rack: record.rack.as_ref().map(shared),
+            rack: record.rack.as_ref().map(copy_text),
             endpoints: endpoints.collect(),
             features: features.collect(),
             fenced: record.fenced,
@@ -119,16 +118,15 @@ impl Successor {
     }
 
     /// Returns a broker's registration. Fails if there is none or its epoch differs.
-    // RENAME registered checked_registration
-    fn registered(&self, id: i32, epoch: i64) -> Result<&Arc<BrokerRegistration>> {
+    fn checked_registration(&self, id: i32, epoch: i64) -> Result<&Arc<BrokerRegistration>> {
         let (broker, record) = (BrokerId(id), BrokerEpoch(epoch));
         let registration = self
             .image
             .broker(broker)
-            .ok_or(ReplayProblem::UnknownBroker(broker))?;
+            .ok_or(ReplayErrorKind::UnknownBroker(broker))?;
         if registration.epoch != record {
             let registered = registration.epoch;
-            return Err(ReplayProblem::OtherBrokerEpoch {
+            return Err(ReplayErrorKind::BrokerEpochMismatch {
                 broker,
                 record,
                 registered,
@@ -137,23 +135,23 @@ impl Successor {
         Ok(registration)
     }
 
-    // RENAME fence set_fenced
-    fn fence(&mut self, id: i32, epoch: i64, fenced: bool) -> Result<()> {
-        let mut registration = BrokerRegistration::clone(self.registered(id, epoch)?);
+    fn set_fenced(&mut self, id: i32, epoch: i64, fenced: bool) -> Result<()> {
+        let mut registration = BrokerRegistration::clone(self.checked_registration(id, epoch)?);
         registration.fenced = fenced;
         self.put_broker(registration.id, Some(registration));
         Ok(())
     }
 
     fn change_broker(&mut self, record: &BrokerRegistrationChangeRecord) -> Result<()> {
-        let mut registration =
-            BrokerRegistration::clone(self.registered(record.broker_id, record.broker_epoch)?);
+        let mut registration = BrokerRegistration::clone(
+            self.checked_registration(record.broker_id, record.broker_epoch)?,
+        );
         match record.fenced {
             0 => {}
             1 => registration.fenced = true,
             -1 => registration.fenced = false,
             other => {
-                return Err(ReplayProblem::UnknownValue {
+                return Err(ReplayErrorKind::UnknownValue {
                     field: "fenced",
                     value: i64::from(other),
                 });
@@ -164,7 +162,7 @@ impl Successor {
             1 => registration.in_controlled_shutdown = true,
             other => {
                 let value = i64::from(other);
-                return Err(ReplayProblem::UnknownValue {
+                return Err(ReplayErrorKind::UnknownValue {
                     field: "in_controlled_shutdown",
                     value,
                 });
@@ -196,8 +194,8 @@ impl Successor {
 
     fn register_controller(&mut self, record: &RegisterControllerRecord) {
         let endpoints = record.end_points.iter().map(|endpoint| Endpoint {
-            name: shared(&endpoint.name),
-            host: shared(&endpoint.host),
+            name: copy_text(&endpoint.name),
+            host: copy_text(&endpoint.host),
             port: endpoint.port,
             security_protocol: SecurityProtocol(endpoint.security_protocol),
         });
@@ -206,7 +204,7 @@ impl Successor {
                 min: feature.min_supported_version,
                 max: feature.max_supported_version,
             };
-            (shared(&feature.name), range)
+            (copy_text(&feature.name), range)
         });
         let id = BrokerId(record.controller_id);
         let registration = ControllerRegistration {
@@ -239,14 +237,14 @@ impl Successor {
             .image
             .topics
             .by_id(id)
-            .ok_or(ReplayProblem::UnknownTopic(id))?
+            .ok_or(ReplayErrorKind::UnknownTopic(id))?
             .name
             .clone();
         let put = self
             .image
             .topics
             .put_partition(id, index, Arc::clone(&after));
-        let before = put.map_err(|()| ReplayProblem::UnknownTopic(id))?;
+        let before = put.map_err(|()| ReplayErrorKind::UnknownTopic(id))?;
         let changes = &mut self.topic_change(id, &name).partitions;
         let change = changes.entry(index).or_insert(PartitionChange {
             before,
@@ -263,24 +261,24 @@ impl Successor {
             directories => directories.to_vec(),
         };
         if directories.len() != record.replicas.len() {
-            return Err(ReplayProblem::DirectoriesDoNotMatchReplicas(id, index));
+            return Err(ReplayErrorKind::DirectoriesDoNotMatchReplicas(id, index));
         }
         let registration = PartitionRegistration {
-            replicas: brokers(&record.replicas),
+            replicas: broker_ids(&record.replicas),
             directories,
-            in_sync: brokers(&record.isr),
+            in_sync: broker_ids(&record.isr),
             eligible_leaders: record
                 .eligible_leader_replicas
                 .as_deref()
-                .map(brokers)
+                .map(broker_ids)
                 .unwrap_or_default(),
             last_known_eligible_leaders: record
                 .last_known_elr
                 .as_deref()
-                .map(brokers)
+                .map(broker_ids)
                 .unwrap_or_default(),
-            adding_replicas: brokers(&record.adding_replicas),
-            removing_replicas: brokers(&record.removing_replicas),
+            adding_replicas: broker_ids(&record.adding_replicas),
+            removing_replicas: broker_ids(&record.removing_replicas),
             leader: BrokerId(record.leader),
             leader_epoch: LeaderEpoch(record.leader_epoch),
             leader_recovery_state: recovery_state(record.leader_recovery_state)?,
@@ -294,8 +292,8 @@ impl Successor {
         let before = self
             .image
             .partition(id, index)
-            .ok_or(ReplayProblem::UnknownPartition(id, index))?;
-        let after = before.changed(record)?;
+            .ok_or(ReplayErrorKind::UnknownPartition(id, index))?;
+        let after = before.with_change(record)?;
         self.put_partition(id, index, after)
     }
 
@@ -304,7 +302,7 @@ impl Successor {
             .image
             .topics
             .remove(id)
-            .ok_or(ReplayProblem::UnknownTopic(id))?;
+            .ok_or(ReplayErrorKind::UnknownTopic(id))?;
         let resource = ConfigResource::topic(last.name.as_str());
         if let Some(config) = self.image.configs.remove(&resource) {
             self.delta
@@ -317,8 +315,8 @@ impl Successor {
         self.delta.removed_topics.insert(
             id,
             TopicRemoval {
-                removal: Removal::ByRecord,
-                last,
+                cause: RemovalCause::ByRecord,
+                last_state: last,
             },
         );
         Ok(())
@@ -330,7 +328,7 @@ impl Successor {
         } else {
             let topic = self.image.topic(name);
             vec![Arc::clone(topic.ok_or_else(|| {
-                ReplayProblem::UnknownTopicName(name.to_owned())
+                ReplayErrorKind::UnknownTopicName(name.to_owned())
             })?)]
         };
         for topic in topics {
@@ -363,9 +361,9 @@ impl Successor {
             .get(&resource)
             .map(|config| (**config).clone())
             .unwrap_or_default();
-        let key = shared(&record.name);
+        let key = copy_text(&record.name);
         match &record.value {
-            Some(value) => config.insert(Arc::clone(&key), shared(value)),
+            Some(value) => config.insert(Arc::clone(&key), copy_text(value)),
             None => config.remove(&*key),
         };
         if config.is_empty() {
@@ -379,7 +377,7 @@ impl Successor {
     }
 
     fn set_feature(&mut self, record: &FeatureLevelRecord) {
-        let name = shared(&record.name);
+        let name = copy_text(&record.name);
         let features = Arc::make_mut(&mut self.image.features);
         if record.feature_level == 0 && &*name != METADATA_VERSION {
             features.remove(&name);
@@ -390,8 +388,7 @@ impl Successor {
     }
 
     /// Applies an ACL, SCRAM credential, delegation token or quota record.
-    // RENAME keep apply_security_or_quota
-    fn keep(&mut self, record: &Record) {
+    fn apply_security_or_quota(&mut self, record: &Record) {
         let security = Arc::make_mut(&mut self.image.security_and_quotas);
         match record {
             Record::AccessControlEntry(record) => {
@@ -411,43 +408,42 @@ impl Successor {
             }
             Record::UserScramCredential(record) => {
                 security.scram_credentials.insert(
-                    (shared(&record.name), record.mechanism),
+                    (copy_text(&record.name), record.mechanism),
                     Arc::new(record.clone()),
                 );
             }
             Record::RemoveUserScramCredential(record) => {
                 security
                     .scram_credentials
-                    .remove(&(shared(&record.name), record.mechanism));
+                    .remove(&(copy_text(&record.name), record.mechanism));
             }
             Record::DelegationToken(record) => {
                 security
                     .delegation_tokens
-                    .insert(shared(&record.token_id), Arc::new(record.clone()));
+                    .insert(copy_text(&record.token_id), Arc::new(record.clone()));
             }
             Record::RemoveDelegationToken(record) => {
                 security.delegation_tokens.remove(&*record.token_id);
             }
-            Record::ClientQuota(record) => keep_quota(security, record),
+            Record::ClientQuota(record) => apply_quota(security, record),
             _ => return,
         }
         self.delta.security_or_quotas = true;
     }
 }
 
-// RENAME keep_quota apply_quota
-fn keep_quota(security: &mut SecurityAndQuotas, record: &ClientQuotaRecord) {
+fn apply_quota(security: &mut SecurityAndQuotas, record: &ClientQuotaRecord) {
     let entities = record.entity.iter();
     let mut entity: Vec<_> = entities
         .map(|part| {
             (
-                shared(&part.entity_type),
-                part.entity_name.as_ref().map(shared),
+                copy_text(&part.entity_type),
+                part.entity_name.as_ref().map(copy_text),
             )
         })
         .collect();
     entity.sort();
-    let key = (entity, shared(&record.key));
+    let key = (entity, copy_text(&record.key));
     if record.remove {
         security.client_quotas.remove(&key);
     } else {
@@ -461,10 +457,9 @@ impl PartitionRegistration {
     ///
     /// Fails if the leader recovery state is invalid, or the numbers of directories and replicas
     /// differ.
-    // RENAME changed with_change
-    pub fn changed(&self, record: &PartitionChangeRecord) -> Result<Self> {
+    pub fn with_change(&self, record: &PartitionChangeRecord) -> Result<Self> {
         let keep_or = |now: &Option<Vec<i32>>, before: &[BrokerId]| match now {
-            Some(now) => brokers(now),
+            Some(now) => broker_ids(now),
             None => before.to_vec(),
         };
         let replicas = keep_or(&record.replicas, &self.replicas);
@@ -480,7 +475,7 @@ impl PartitionRegistration {
         }
         if directories.len() != replicas.len() {
             let index = PartitionIndex(record.partition_id);
-            return Err(ReplayProblem::DirectoriesDoNotMatchReplicas(
+            return Err(ReplayErrorKind::DirectoriesDoNotMatchReplicas(
                 record.topic_id,
                 index,
             ));
@@ -519,20 +514,18 @@ fn recovery_state(state: i8) -> Result<LeaderRecoveryState> {
     match state {
         0 => Ok(LeaderRecoveryState::Recovered),
         1 => Ok(LeaderRecoveryState::Recovering),
-        other => Err(ReplayProblem::UnknownValue {
+        other => Err(ReplayErrorKind::UnknownValue {
             field: "leader_recovery_state",
             value: i64::from(other),
         }),
     }
 }
 
-// RENAME brokers broker_ids
-fn brokers(ids: &[i32]) -> Vec<BrokerId> {
+fn broker_ids(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().copied().map(BrokerId).collect()
 }
 
 /// Copies a string, so that the image does not keep the record's batch alive.
-// RENAME shared copy_text
-fn shared(text: &Text) -> Arc<str> {
+fn copy_text(text: &Text) -> Arc<str> {
     text.as_str().into()
 }

@@ -58,8 +58,7 @@ impl Random {
 
 /// Lengths and counts that tend to break decoders: null, negative, huge, just out of range, and
 /// overlong.
-// RENAME EVIL HOSTILE_LENGTHS
-const EVIL: [&[u8]; 14] = [
+const HOSTILE_LENGTHS: [&[u8]; 14] = [
     &[0xff, 0xff, 0xff, 0xff],
     &[0xff, 0xff, 0xff, 0xfe],
     &[0x7f, 0xff, 0xff, 0xff],
@@ -88,12 +87,12 @@ pub(crate) fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
             2 if place < bytes.len() => bytes[place] = random.next() as u8,
             3 => bytes.truncate(place),
             4 => {
-                let evil = EVIL[random.below(EVIL.len())];
+                let evil = HOSTILE_LENGTHS[random.below(HOSTILE_LENGTHS.len())];
                 let end = (place + evil.len()).min(bytes.len());
                 bytes.splice(place..end, evil.iter().copied());
             }
             5 => {
-                let evil = EVIL[random.below(EVIL.len())];
+                let evil = HOSTILE_LENGTHS[random.below(HOSTILE_LENGTHS.len())];
                 bytes.splice(place..place, evil.iter().copied());
             }
             6 => {

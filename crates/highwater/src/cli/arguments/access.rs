@@ -108,7 +108,9 @@ pub(crate) struct ResourceName {
 
 fn operation(text: &str) -> Result<Operation, String> {
     Operation::from_name(text).ok_or_else(|| {
-        let names = Operation::ALL.iter().map(|known| written(known.name()));
+        let names = Operation::ALL
+            .iter()
+            .map(|known| to_kebab_case(known.name()));
         let names: Vec<String> = names.collect();
         format!("expected one of {}", names.join(", "))
     })
@@ -134,7 +136,6 @@ fn resource(text: &str) -> Result<ResourceName, String> {
 }
 
 /// Converts one of Kafka's constant names to its command-line form, such as `transactional-id`.
-// RENAME written to_kebab_case
-pub(crate) fn written(name: &str) -> String {
+pub(crate) fn to_kebab_case(name: &str) -> String {
     name.to_lowercase().replace('_', "-")
 }

@@ -5,8 +5,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use client::BrokerReports;
 
 /// A certificate is reported if it expires in fewer than this many days.
-// RENAME SOON_DAYS WARNING_DAYS
-const SOON_DAYS: u64 = 30;
+const WARNING_DAYS: u64 = 30;
 const DAY: u64 = 24 * 60 * 60;
 
 /// Returns a finding for each responding broker whose certificate expires soon.
@@ -14,15 +13,14 @@ pub(super) fn findings(reports: &BrokerReports) -> Vec<String> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.unwrap_or_default().as_secs();
     let findings = reports.iter().filter_map(|(broker, report)| {
-        reported(*broker, report.as_ref().ok()?.certificate_expiry?, now)
+        expiry_finding(*broker, report.as_ref().ok()?.certificate_expiry?, now)
     });
     findings.collect()
 }
 
-// RENAME reported expiry_finding
-fn reported(broker: i32, expiry: u64, now: u64) -> Option<String> {
+fn expiry_finding(broker: i32, expiry: u64, now: u64) -> Option<String> {
     let days = expiry.saturating_sub(now) / DAY;
-    (days < SOON_DAYS).then(|| {
+    (days < WARNING_DAYS).then(|| {
         format!("expiring: the certificate of broker {broker} is valid for {days} more days; replace the file in ssl.keystore.location")
     })
 }
@@ -34,8 +32,8 @@ mod tests {
     #[test]
     fn certificate_is_reported_in_its_last_30_days() {
         let now = 1_000 * DAY;
-        assert_eq!(reported(2, now + SOON_DAYS * DAY, now), None);
-        let finding = reported(2, now + 12 * DAY + 5, now).expect("soon");
+        assert_eq!(expiry_finding(2, now + WARNING_DAYS * DAY, now), None);
+        let finding = expiry_finding(2, now + 12 * DAY + 5, now).expect("soon");
         assert!(
             finding.contains("broker 2 is valid for 12 more days"),
             "{finding}"

@@ -1,13 +1,13 @@
 //! `highwater cluster describe`: the brokers, the controllers and their problems.
 
-use client::{Cluster, Member, Quorum, QuorumReplica, TopicState};
+use client::{Cluster, Quorum, QuorumReplica, RegisteredBroker, TopicState};
 use serde_json::{Value, json};
 
-use super::merge;
+use super::merge_json;
 use super::quorum::QuorumStatus;
 use super::status::{Status, Verdict};
-use super::tally::troubles;
-use super::zookeeper::Ensemble;
+use super::tally::degraded_states;
+use super::zookeeper::ZookeeperInfo;
 use crate::cli::output::{self, Output};
 use crate::cli::{Failure, humanize};
 
@@ -16,7 +16,7 @@ const BROKER_COLUMNS: [&str; 6] = ["broker", "address", "rack", "state", "leads"
 /// Prints the description. Unlike `health`, it succeeds whatever it finds.
 pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
     let status = Status::collect(cluster)?;
-    let ensemble = Ensemble::of(&status.members, cluster);
+    let ensemble = ZookeeperInfo::of(&status.members, cluster);
     let (id, ensemble) = (cluster.cluster_id(), ensemble.as_ref());
     match output.is_json() {
         true => output.object(&as_json(id, &status, ensemble)),
@@ -24,7 +24,7 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
     }
 }
 
-fn store(status: &Status, ensemble: Option<&Ensemble>) -> String {
+fn store(status: &Status, ensemble: Option<&ZookeeperInfo>) -> String {
     match (ensemble, &status.quorum) {
         (Some(ensemble), _) => ensemble.to_string(),
         (None, QuorumStatus::Active(_)) => "the controllers' own quorum".to_owned(),
@@ -32,22 +32,22 @@ fn store(status: &Status, ensemble: Option<&Ensemble>) -> String {
     }
 }
 
-fn as_json(cluster_id: &str, status: &Status, ensemble: Option<&Ensemble>) -> Value {
+fn as_json(cluster_id: &str, status: &Status, ensemble: Option<&ZookeeperInfo>) -> Value {
     let mut value = json!({
         "cluster_id": cluster_id,
         "controller": status.quorum.controller(),
         "controller_failures_tolerated": status.quorum.failures_tolerated(),
         "store": store(status, ensemble),
-        "ensemble": ensemble.map(Ensemble::as_json),
+        "ensemble": ensemble.map(ZookeeperInfo::as_json),
         "brokers": output::objects(&BROKER_COLUMNS, broker_rows(status)),
         "quorum": status.quorum.description().map(quorum_as_json),
         "findings": status.findings().lines(),
     });
-    merge(&mut value, status.tally.as_json());
+    merge_json(&mut value, status.tally.as_json());
     value
 }
 
-fn as_text(cluster_id: &str, status: &Status, ensemble: Option<&Ensemble>) -> String {
+fn as_text(cluster_id: &str, status: &Status, ensemble: Option<&ZookeeperInfo>) -> String {
     let controller = match status.quorum.controller() {
         None => "the active controller is unknown".to_owned(),
         Some(..0) => "there is no active controller".to_owned(),
@@ -59,7 +59,7 @@ fn as_text(cluster_id: &str, status: &Status, ensemble: Option<&Ensemble>) -> St
         humanize::count(status.tally.partitions, "partition"),
         store(status, ensemble),
     );
-    let (troubles, findings) = (troubles(status.tally), status.findings());
+    let (troubles, findings) = (degraded_states(status.tally), status.findings());
     if !troubles.is_empty() {
         text.push_str(&format!("{}\n", troubles.join(", ")));
     } else if findings.verdict() == Verdict::Healthy {
@@ -84,7 +84,7 @@ fn broker_rows(status: &Status) -> Vec<Vec<Value>> {
     status.members.iter().map(row).collect()
 }
 
-fn broker_row(member: &Member, topics: &[TopicState]) -> Vec<Value> {
+fn broker_row(member: &RegisteredBroker, topics: &[TopicState]) -> Vec<Value> {
     let broker = &member.broker;
     let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
     let leads = partitions().filter(|it| it.leader == broker.id).count();
@@ -112,7 +112,7 @@ fn quorum_rows(quorum: &Quorum) -> Vec<Vec<Value>> {
         let address = quorum.addresses.get(&replica.id);
         let caught_up = match (replica.id == quorum.leader, replica.last_caught_up) {
             (true, _) | (false, ..=-1) => Value::Null,
-            (false, moment) => humanize::moment(moment).into(),
+            (false, moment) => humanize::timestamp(moment).into(),
         };
         vec![
             replica.id.into(),

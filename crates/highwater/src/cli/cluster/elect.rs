@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use client::{Answers, Cluster, Election, PartitionName, PartitionState, TopicState};
+use client::{Cluster, Election, PartitionName, PartitionResults, PartitionState, TopicState};
 use protocol::ErrorCode;
 use serde_json::{Value, json};
 
 use crate::cli::arguments::{ElectCommand, ElectionKind};
-use crate::cli::failure::REFUSED;
+use crate::cli::failure::REJECTED;
 use crate::cli::output::{self, Output};
 use crate::cli::{Failure, explain, humanize, partition_names};
 
@@ -23,14 +23,16 @@ pub(crate) fn run(
     };
     let needed: BTreeSet<PartitionName> = named
         .into_iter()
-        .filter(|name| state(name, &topics).is_some_and(|state| needs(command.kind, state)))
+        .filter(|name| {
+            find_partition(name, &topics).is_some_and(|state| needs_election(command.kind, state))
+        })
         .collect();
     if needed.is_empty() {
         let reason = match command.kind {
             ElectionKind::Preferred => "every partition is led by its preferred leader",
             ElectionKind::Unclean => "every partition has a leader",
         };
-        return output.done(
+        return output.print_result(
             &format!("no election is needed: {reason}"),
             &json!({"elections": []}),
         );
@@ -44,7 +46,7 @@ pub(crate) fn run(
     };
     if election == Election::Unclean && !command.accept_loss {
         match command.loss_max {
-            None => return Err(unsafe_without_consent(&needed)),
+            None => return Err(loss_not_accepted(&needed)),
             Some(most) => check_loss(&needed, most, cluster)?,
         }
     }
@@ -56,27 +58,27 @@ pub(crate) fn run(
 }
 
 /// Looks up a partition in the topic descriptions.
-// RENAME state find_partition
-fn state<'a>(name: &PartitionName, topics: &'a [TopicState]) -> Option<&'a PartitionState> {
+fn find_partition<'a>(
+    name: &PartitionName,
+    topics: &'a [TopicState],
+) -> Option<&'a PartitionState> {
     let topic = topics.iter().find(|topic| topic.name == name.topic)?;
     topic.partitions.iter().find(|it| it.index == name.index)
 }
 
-// RENAME needs needs_election
-fn needs(kind: ElectionKind, state: &PartitionState) -> bool {
+fn needs_election(kind: ElectionKind, state: &PartitionState) -> bool {
     match kind {
         ElectionKind::Preferred => state.replicas.first() != Some(&state.leader),
         ElectionKind::Unclean => state.leader < 0,
     }
 }
 
-// RENAME unsafe_without_consent loss_not_accepted
-fn unsafe_without_consent(needed: &BTreeSet<PartitionName>) -> Failure {
+fn loss_not_accepted(needed: &BTreeSet<PartitionName>) -> Failure {
     let names: Vec<String> = needed.iter().take(3).map(ToString::to_string).collect();
     let more = if needed.len() > 3 { ", …" } else { "" };
     let first = names.first().cloned().unwrap_or_default();
     Failure::new(
-        REFUSED,
+        REJECTED,
         format!(
             "an unclean election of {} ({}{more}) may permanently lose acknowledged records",
             humanize::count(needed.len(), "partition"),
@@ -92,8 +94,7 @@ fn unsafe_without_consent(needed: &BTreeSet<PartitionName>) -> Failure {
 /// Fails if a partition would lose more than `loss_max` records, or an unknown number of records.
 fn check_loss(
     needed: &BTreeSet<PartitionName>,
-    // RENAME most loss_max
-    most: i64,
+    loss_max: i64,
     cluster: &mut Cluster,
 ) -> Result<(), Failure> {
     for name in needed {
@@ -101,18 +102,18 @@ fn check_loss(
             continue;
         };
         let lost = loss.records;
-        if lost < 0 || (loss.is_exact && lost <= most) {
+        if lost < 0 || (loss.is_exact && lost <= loss_max) {
             continue;
         }
         let reason = if loss.is_exact {
-            format!("{name} would lose {lost} records, more than {most}")
+            format!("{name} would lose {lost} records, more than {loss_max}")
         } else {
             format!(
                 "{name} would lose {lost} records or more: a complete replica cannot be reached"
             )
         };
         return Err(Failure::new(
-            REFUSED,
+            REJECTED,
             format!("{reason}; no leader was elected"),
             format!(
                 "`highwater explain {name}` shows which records. To elect a leader anyway, add --accept-loss."
@@ -130,20 +131,19 @@ fn dry_run(
 ) -> Result<(), Failure> {
     let columns = ["topic", "partition", "leader", "would lead"];
     let rows = needed.iter().filter_map(|name| {
-        let state = state(name, topics)?;
+        let state = find_partition(name, topics)?;
         Some(vec![
             name.topic.as_str().into(),
             name.index.into(),
             humanize::broker(state.leader),
-            would_lead(kind, state).map_or(Value::Null, Value::from),
+            predicted_leader(kind, state).map_or(Value::Null, Value::from),
         ])
     });
     output.listing(&columns, rows.collect())
 }
 
 /// Predicts the leader that an election would choose, based on the metadata.
-// RENAME would_lead predicted_leader
-fn would_lead(kind: ElectionKind, state: &PartitionState) -> Option<i32> {
+fn predicted_leader(kind: ElectionKind, state: &PartitionState) -> Option<i32> {
     let is_up = |id: &i32| !state.offline.contains(id);
     let in_sync = |id: &i32| state.in_sync.contains(id);
     let eligible = |id: &i32| state.in_sync.is_empty() && state.eligible.contains(id);
@@ -160,8 +160,13 @@ fn would_lead(kind: ElectionKind, state: &PartitionState) -> Option<i32> {
     }
 }
 
-fn report(results: &Answers, after: &[TopicState], output: &Output) -> Result<(), Failure> {
-    let leader = |name: &PartitionName| state(name, after).map_or(-1, |state| state.leader);
+fn report(
+    results: &PartitionResults,
+    after: &[TopicState],
+    output: &Output,
+) -> Result<(), Failure> {
+    let leader =
+        |name: &PartitionName| find_partition(name, after).map_or(-1, |state| state.leader);
     let mut failures = Vec::new();
     let mut rows = Vec::new();
     for (name, result) in results {
@@ -198,14 +203,14 @@ mod tests {
 
     #[test]
     fn preferred_leader_must_be_online_and_in_sync() {
-        let chosen = |state| would_lead(ElectionKind::Preferred, &state);
+        let chosen = |state| predicted_leader(ElectionKind::Preferred, &state);
         assert_eq!(chosen(partition(2, &[1, 2], &[])), Some(1));
         assert_eq!(chosen(partition(2, &[2, 3], &[])), None);
     }
 
     #[test]
     fn unclean_election_prefers_eligible_replica_over_first_replica() {
-        let chosen = |state| would_lead(ElectionKind::Unclean, &state);
+        let chosen = |state| predicted_leader(ElectionKind::Unclean, &state);
         let mut state = partition(-1, &[], &[3]);
         state.offline = vec![2];
         assert_eq!(chosen(state.clone()), Some(3));
@@ -217,10 +222,22 @@ mod tests {
 
     #[test]
     fn election_is_needed_only_without_suitable_leader() {
-        assert!(!needs(ElectionKind::Preferred, &partition(1, &[1], &[])));
-        assert!(needs(ElectionKind::Preferred, &partition(2, &[1, 2], &[])));
-        assert!(!needs(ElectionKind::Unclean, &partition(2, &[2], &[])));
-        assert!(needs(ElectionKind::Unclean, &partition(-1, &[], &[1])));
+        assert!(!needs_election(
+            ElectionKind::Preferred,
+            &partition(1, &[1], &[])
+        ));
+        assert!(needs_election(
+            ElectionKind::Preferred,
+            &partition(2, &[1, 2], &[])
+        ));
+        assert!(!needs_election(
+            ElectionKind::Unclean,
+            &partition(2, &[2], &[])
+        ));
+        assert!(needs_election(
+            ElectionKind::Unclean,
+            &partition(-1, &[], &[1])
+        ));
     }
 
     #[test]
@@ -229,7 +246,7 @@ mod tests {
             topic: "orders".to_owned(),
             index: 3,
         };
-        let failure = unsafe_without_consent(&BTreeSet::from([name]));
+        let failure = loss_not_accepted(&BTreeSet::from([name]));
         assert!(failure.to_string().contains("1 partition (orders-3)"));
         assert!(failure.remedy().contains("highwater explain orders-3"));
     }

@@ -3,7 +3,7 @@
 use client::Cluster;
 use serde_json::json;
 
-use super::merge;
+use super::merge_json;
 use super::status::{Status, Verdict};
 use crate::cli::output::{self, Output};
 use crate::cli::{Failure, failure};
@@ -17,7 +17,7 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
         Verdict::Unhealthy => "unhealthy",
         Verdict::Unknown | Verdict::Denied => "unknown",
     };
-    let survives = status.survives();
+    let survives = status.failure_tolerance();
     if output.is_json() {
         let survives = survives.map(
             |it| json!({"writes": it.writes, "reads": it.reads, "acknowledged": it.acknowledged}),
@@ -30,7 +30,7 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
             "survives": survives,
             "controller_failures_tolerated": status.quorum.failures_tolerated(),
         });
-        merge(&mut value, status.tally.as_json());
+        merge_json(&mut value, status.tally.as_json());
         output.object(&value)?;
     } else {
         let id = cluster.cluster_id();
@@ -42,7 +42,7 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
         };
         text.push_str(&findings.as_text());
         if let Some(survives) = survives {
-            text.push_str(&format!("{}\n", survives.reported()));
+            text.push_str(&format!("{}\n", survives.summary()));
         }
         text.push_str(&status.quorum.tolerance_as_text());
         output::text(&text)?;
@@ -50,6 +50,6 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
     match verdict {
         Verdict::Healthy => Ok(()),
         Verdict::Unhealthy | Verdict::Unknown => Err(Failure::silent(failure::FAILED)),
-        Verdict::Denied => Err(Failure::silent(failure::REFUSED)),
+        Verdict::Denied => Err(Failure::silent(failure::REJECTED)),
     }
 }

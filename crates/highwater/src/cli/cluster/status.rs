@@ -6,13 +6,13 @@ mod tests;
 use std::collections::BTreeMap;
 
 use client::{
-    BrokerReports, ClientError, Cluster, LogDirectoryState, Member, ReplicaProblem, Survives,
-    TopicState,
+    BrokerReports, ClientError, Cluster, FailureTolerance, LogDirectoryState, RegisteredBroker,
+    ReplicaProblem, TopicState,
 };
 
 use super::certificate_expiry;
 use super::quorum::{QuorumStatus, VoterState, is_controller_unreachable, voters_in};
-use super::tally::Tally;
+use super::tally::PartitionCounts;
 use crate::cli::{Failure, humanize};
 
 /// Maximum number of replicas that are listed for each broker and kind of problem.
@@ -21,8 +21,8 @@ const REPLICAS_LISTED_MAX: usize = 3;
 /// The metadata of a cluster, and the reports of its unfenced brokers.
 pub(super) struct Status {
     pub(super) topics: Vec<TopicState>,
-    pub(super) tally: Tally,
-    pub(super) members: Vec<Member>,
+    pub(super) tally: PartitionCounts,
+    pub(super) members: Vec<RegisteredBroker>,
     pub(super) quorum: QuorumStatus,
     reports: BrokerReports,
     /// Set if the ACLs hide `min.insync.replicas`. The tally then assumes 1.
@@ -100,12 +100,12 @@ impl Status {
             Err(error) if error.is_denied() => (BTreeMap::new(), Some(error)),
             minima => (minima?, None),
         };
-        let mut members = cluster.members()?;
+        let mut members = cluster.registered_brokers()?;
         let unfenced = members.iter().filter(|member| !member.fenced);
         let reports = cluster.inspect(unfenced.map(|member| &member.broker), &names);
         mark_fenced(&mut members, &reports);
         Ok(Self {
-            tally: Tally::of(&topics, &minima),
+            tally: PartitionCounts::of(&topics, &minima),
             quorum: QuorumStatus::of(&reports, cluster.controller_id()),
             topics,
             members,
@@ -115,10 +115,9 @@ impl Status {
     }
 
     /// The broker failures that all partitions tolerate, if that is known.
-    // RENAME survives failure_tolerance
-    pub(super) fn survives(&self) -> Option<Survives> {
+    pub(super) fn failure_tolerance(&self) -> Option<FailureTolerance> {
         let is_known = self.min_in_sync_error.is_none();
-        self.tally.survives.filter(|_| is_known)
+        self.tally.failure_tolerance.filter(|_| is_known)
     }
 
     pub(super) fn findings(&self) -> Findings {
@@ -138,7 +137,7 @@ impl Status {
         if !fenced.is_empty() {
             findings.problems.push(format!(
                 "fenced: {}; it is down or cannot reach the controller (`highwater cluster describe`)",
-                nodes("broker", &fenced)
+                format_nodes("broker", &fenced)
             ));
         }
         let tally = self.tally;
@@ -181,7 +180,7 @@ impl Status {
                 ] {
                     let voters = voters_in(quorum, state);
                     if !voters.is_empty() {
-                        let voters = nodes("controller", &voters);
+                        let voters = format_nodes("controller", &voters);
                         let line = format!("{label}: {voters} (`highwater cluster describe`)");
                         findings.problems.push(line);
                     }
@@ -213,7 +212,9 @@ impl Status {
                 ));
             }
             match &report.directories {
-                Ok(all) => findings.problems.extend(all.iter().filter_map(directory)),
+                Ok(all) => findings
+                    .problems
+                    .extend(all.iter().filter_map(directory_finding)),
                 Err(error) => {
                     findings.add_unknown(&format!("the log directories of broker {id}"), error);
                 }
@@ -239,7 +240,7 @@ impl Status {
         if !unsupported.is_empty() {
             findings.not_checked.push(format!(
                 "corrupt or failing replicas on {}, which Kafka and older Highwater releases do not report",
-                nodes("broker", &unsupported)
+                format_nodes("broker", &unsupported)
             ));
         }
     }
@@ -247,7 +248,7 @@ impl Status {
 
 /// Marks the members that any broker knows to be fenced. The broker that listed them may have stale
 /// metadata, and not know that it is fenced itself.
-fn mark_fenced(members: &mut [Member], reports: &BrokerReports) {
+fn mark_fenced(members: &mut [RegisteredBroker], reports: &BrokerReports) {
     for member in members {
         let mut reports = reports.values().flatten();
         member.fenced |= reports.any(|report| report.fenced.contains(&member.broker.id));
@@ -255,14 +256,12 @@ fn mark_fenced(members: &mut [Member], reports: &BrokerReports) {
 }
 
 /// Formats IDs as "broker 1" or "brokers 1 and 2".
-// RENAME nodes format_nodes
-fn nodes(noun: &str, ids: &[i32]) -> String {
+fn format_nodes(noun: &str, ids: &[i32]) -> String {
     let plural = if ids.len() == 1 { "" } else { "s" };
     format!("{noun}{plural} {}", humanize::list(ids))
 }
 
-// RENAME directory directory_finding
-fn directory(directory: &LogDirectoryState) -> Option<String> {
+fn directory_finding(directory: &LogDirectoryState) -> Option<String> {
     let (broker, path) = (directory.broker, &directory.path);
     if directory.is_offline {
         Some(format!(

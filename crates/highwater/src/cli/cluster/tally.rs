@@ -2,26 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use client::{PartitionHealth, Survives, TopicState};
+use client::{FailureTolerance, PartitionHealth, TopicState};
 use serde_json::{Value, json};
 
 use crate::cli::humanize;
 
 /// The number of partitions in each state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Tally PartitionCounts
-pub(super) struct Tally {
+pub(super) struct PartitionCounts {
     pub(super) topics: usize,
     pub(super) partitions: usize,
     pub(super) offline: usize,
     pub(super) under_replicated: usize,
     pub(super) under_min_in_sync: usize,
     at_min_in_sync: usize,
-    // RENAME survives failure_tolerance
-    pub(super) survives: Option<Survives>,
+    pub(super) failure_tolerance: Option<FailureTolerance>,
 }
 
-impl Tally {
+impl PartitionCounts {
     pub(super) fn of(topics: &[TopicState], minima: &BTreeMap<String, usize>) -> Self {
         let all: Vec<PartitionHealth<'_>> = topics
             .iter()
@@ -45,7 +43,9 @@ impl Tally {
             // Exclude fully replicated partitions, such as those with one replica, which are always
             // at min ISR.
             at_min_in_sync: count(&|it| it.is_at_min_in_sync() && it.is_under_replicated()),
-            survives: Survives::of_all(all.iter().map(|it| it.survives())),
+            failure_tolerance: FailureTolerance::minimum(
+                all.iter().map(|it| it.failure_tolerance()),
+            ),
         }
     }
 
@@ -62,8 +62,7 @@ impl Tally {
 }
 
 /// Returns a phrase for each degraded state that has partitions.
-// RENAME troubles degraded_states
-pub(super) fn troubles(tally: Tally) -> Vec<String> {
+pub(super) fn degraded_states(tally: PartitionCounts) -> Vec<String> {
     let counts = [
         (tally.offline, "without a leader"),
         (tally.under_min_in_sync, "under min ISR"),
@@ -85,15 +84,15 @@ mod tests {
     #[test]
     fn partitions_are_counted_by_state() {
         let minima = BTreeMap::from([("a".to_owned(), 2), ("b".to_owned(), 2)]);
-        let tally = Tally::of(&topics(), &minima);
+        let tally = PartitionCounts::of(&topics(), &minima);
         assert_eq!((tally.topics, tally.partitions), (2, 3));
         assert_eq!((tally.offline, tally.under_replicated), (1, 2));
         assert_eq!((tally.under_min_in_sync, tally.at_min_in_sync), (1, 1));
         assert_eq!(
-            troubles(tally).join(", "),
+            degraded_states(tally).join(", "),
             "1 partition without a leader, 1 partition under min ISR, 1 partition at min ISR, \
              2 partitions under-replicated"
         );
-        assert_eq!(troubles(Tally::of(&[], &minima)), [""; 0]);
+        assert_eq!(degraded_states(PartitionCounts::of(&[], &minima)), [""; 0]);
     }
 }

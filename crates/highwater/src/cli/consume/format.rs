@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use client::Fetched;
+use client::FetchedRecord;
 use serde_json::{Map, Value, json};
 
 use crate::cli::Failure;
@@ -47,7 +47,7 @@ impl Format {
                         Some('r') => b'\r',
                         Some('0') => 0,
                         Some('\\') => b'\\',
-                        other => return Err(unknown('\\', other)),
+                        other => return Err(unknown_sequence('\\', other)),
                     });
                     continue;
                 }
@@ -65,7 +65,7 @@ impl Format {
                         text.push(b'%');
                         continue;
                     }
-                    other => return Err(unknown('%', other)),
+                    other => return Err(unknown_sequence('%', other)),
                 },
                 other => {
                     text.extend_from_slice(other.encode_utf8(&mut [0; 4]).as_bytes());
@@ -88,7 +88,7 @@ impl Format {
         &self,
         out: &mut impl Write,
         topic: &str,
-        read: &Fetched,
+        read: &FetchedRecord,
     ) -> io::Result<()> {
         match self {
             Self::Json => writeln!(out, "{}", as_json(topic, read)),
@@ -100,7 +100,7 @@ impl Format {
 }
 
 impl Part {
-    fn write(&self, out: &mut impl Write, topic: &str, read: &Fetched) -> io::Result<()> {
+    fn write(&self, out: &mut impl Write, topic: &str, read: &FetchedRecord) -> io::Result<()> {
         let record = &read.record;
         let length = |bytes: &Option<bytes::Bytes>| {
             bytes
@@ -132,28 +132,27 @@ impl Part {
     }
 }
 
-// RENAME unknown unknown_sequence
-fn unknown(before: char, letter: Option<char>) -> Failure {
+fn unknown_sequence(before: char, letter: Option<char>) -> Failure {
     let shown = letter.map_or_else(String::new, String::from);
     Failure::usage(format!(
         "unknown sequence {before}{shown} in the format string"
     ))
 }
 
-fn as_json(topic: &str, read: &Fetched) -> Value {
+fn as_json(topic: &str, read: &FetchedRecord) -> Value {
     let record = &read.record;
     let mut object = Map::new();
     object.insert("topic".to_owned(), topic.into());
     object.insert("partition".to_owned(), read.partition.into());
     object.insert("offset".to_owned(), record.offset.0.into());
     object.insert("timestamp".to_owned(), record.timestamp.0.into());
-    put(&mut object, "key", record.key.as_deref());
-    put(&mut object, "value", record.value.as_deref());
+    insert_bytes(&mut object, "key", record.key.as_deref());
+    insert_bytes(&mut object, "value", record.value.as_deref());
     if !record.headers.is_empty() {
         let headers = record.headers.iter().map(|header| {
             let mut object = Map::new();
-            put(&mut object, "key", Some(&header.key));
-            put(&mut object, "value", header.value.as_deref());
+            insert_bytes(&mut object, "key", Some(&header.key));
+            insert_bytes(&mut object, "value", header.value.as_deref());
             Value::Object(object)
         });
         object.insert("headers".to_owned(), json!(headers.collect::<Vec<_>>()));
@@ -162,8 +161,7 @@ fn as_json(topic: &str, read: &Fetched) -> Value {
 }
 
 /// Inserts `bytes` as a string, or as hexadecimal under `{name}_hex` if they are not valid UTF-8.
-// RENAME put insert_bytes
-fn put(object: &mut Map<String, Value>, name: &str, bytes: Option<&[u8]>) {
+fn insert_bytes(object: &mut Map<String, Value>, name: &str, bytes: Option<&[u8]>) {
     match bytes.map(std::str::from_utf8) {
         None => object.insert(name.to_owned(), Value::Null),
         Some(Ok(text)) => object.insert(name.to_owned(), text.into()),
@@ -185,7 +183,7 @@ mod tests {
     use records::{Record, RecordHeader};
     use types::{Offset, Timestamp};
 
-    fn fetched(value: &'static [u8]) -> Fetched {
+    fn fetched(value: &'static [u8]) -> FetchedRecord {
         let header = RecordHeader {
             key: Bytes::from_static(b"h"),
             value: None,
@@ -197,7 +195,7 @@ mod tests {
             value: Some(Bytes::from_static(value)),
             headers: vec![header],
         };
-        Fetched {
+        FetchedRecord {
             partition: 3,
             record,
         }

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::os::fd::AsFd as _;
 use std::time::{Duration, Instant};
 
-use client::Fetched;
+use client::FetchedRecord;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::format::Format;
@@ -17,8 +17,7 @@ const WRITE_MAX: usize = 4096;
 /// An output that can be polled.
 pub(super) trait Sink: Write {
     /// Waits until the output is writable. Returns `false` on timeout.
-    // RENAME most timeout
-    fn wait(&mut self, most: Duration) -> io::Result<bool>;
+    fn wait(&mut self, timeout: Duration) -> io::Result<bool>;
 
     /// Returns `false` if the output is a pipe whose read end is closed.
     fn has_reader(&self) -> bool;
@@ -63,8 +62,7 @@ impl Sink for StandardOutput {
 }
 
 /// A buffered record that has not been written completely.
-// RENAME Mark PendingRecord
-struct Mark {
+struct PendingRecord {
     /// The end of the record's text in the buffer.
     end: usize,
     partition: i32,
@@ -82,15 +80,12 @@ pub(super) struct Printer<'c, S> {
     /// Number of bytes of `text` that have been written.
     written: usize,
     /// The end of the last completely written record in `text`.
-    // RENAME whole complete_end
-    whole: usize,
-    // RENAME marks pending
-    marks: VecDeque<Mark>,
+    complete_end: usize,
+    pending: VecDeque<PendingRecord>,
     pub(super) records: u64,
     pub(super) bytes: u64,
     /// Number of records left until `--max` is reached.
-    // RENAME wanted remaining
-    wanted: u64,
+    remaining: u64,
 }
 
 impl<'c, S: Sink> Printer<'c, S> {
@@ -101,11 +96,11 @@ impl<'c, S: Sink> Printer<'c, S> {
             out,
             text: Vec::new(),
             written: 0,
-            whole: 0,
-            marks: VecDeque::new(),
+            complete_end: 0,
+            pending: VecDeque::new(),
             records: 0,
             bytes: 0,
-            wanted: max,
+            remaining: max,
         }
     }
 
@@ -115,28 +110,26 @@ impl<'c, S: Sink> Printer<'c, S> {
 
     /// Returns whether the record limit has been reached.
     pub(super) fn is_full(&self) -> bool {
-        self.wanted == 0
+        self.remaining == 0
     }
 
     /// Returns whether any buffered output has not been written yet.
-    // RENAME is_behind has_pending
-    pub(super) fn is_behind(&self) -> bool {
-        self.written < self.text.len() || !self.marks.is_empty()
+    pub(super) fn has_pending(&self) -> bool {
+        self.written < self.text.len() || !self.pending.is_empty()
     }
 
     /// Formats records into the buffer, up to the record limit, and returns whether all were
     /// accepted. The previous records must have been printed.
-    // RENAME take buffer
-    pub(super) fn take(&mut self, fetched: &[Fetched]) -> io::Result<bool> {
+    pub(super) fn buffer(&mut self, fetched: &[FetchedRecord]) -> io::Result<bool> {
         self.text.clear();
-        (self.written, self.whole) = (0, 0);
+        (self.written, self.complete_end) = (0, 0);
         for read in fetched {
             if self.is_full() {
                 return Ok(false);
             }
             self.format.write(&mut self.text, self.topic, read)?;
-            self.wanted -= 1;
-            self.marks.push_back(Mark {
+            self.remaining -= 1;
+            self.pending.push_back(PendingRecord {
                 end: self.text.len(),
                 partition: read.partition,
                 next: read.record.offset.0 + 1,
@@ -151,19 +144,18 @@ impl<'c, S: Sink> Printer<'c, S> {
     pub(super) fn print(
         &mut self,
         next: &mut BTreeMap<i32, i64>,
-        // RENAME most timeout
-        most: Duration,
+        timeout: Duration,
     ) -> io::Result<()> {
-        let deadline = Instant::now() + most;
+        let deadline = Instant::now() + timeout;
         self.note_printed(next);
         while self.written < self.text.len() {
             let left = deadline.saturating_duration_since(Instant::now());
-            if !passing(self.out.wait(left), false)? {
+            if !ignore_transient(self.out.wait(left), false)? {
                 break;
             }
             let until = self.next_end();
             let text = self.text.get(self.written..until).unwrap_or_default();
-            self.written += passing(self.out.write(text), 0)?;
+            self.written += ignore_transient(self.out.write(text), 0)?;
             self.note_printed(next);
         }
         Ok(())
@@ -173,35 +165,35 @@ impl<'c, S: Sink> Printer<'c, S> {
     /// bytes.
     fn next_end(&self) -> usize {
         let most = self.text.len().min(self.written + WRITE_MAX);
-        let ends = self.marks.iter().map(|mark| mark.end);
+        let ends = self.pending.iter().map(|mark| mark.end);
         ends.take_while(|&end| end <= most).last().unwrap_or(most)
     }
 
     fn note_printed(&mut self, next: &mut BTreeMap<i32, i64>) {
         let written = self.written;
-        while let Some(mark) = self.marks.pop_front_if(|mark| mark.end <= written) {
+        while let Some(mark) = self.pending.pop_front_if(|mark| mark.end <= written) {
             next.insert(mark.partition, mark.next);
-            self.whole = mark.end;
+            self.complete_end = mark.end;
             self.records += 1;
             self.bytes += mark.bytes;
         }
     }
 
     /// Discards the unprinted records. A partially written record is still completed.
-    // RENAME give_up discard_pending
-    pub(super) fn give_up(&mut self) {
-        let begun = self.marks.front().filter(|_| self.written > self.whole);
+    pub(super) fn discard_pending(&mut self) {
+        let begun = self
+            .pending
+            .front()
+            .filter(|_| self.written > self.complete_end);
         let end = begun.map_or(self.written, |mark| mark.end);
         self.text.truncate(end);
-        self.wanted = self.wanted.saturating_add(self.marks.len() as u64);
-        self.marks.clear();
+        self.remaining = self.remaining.saturating_add(self.pending.len() as u64);
+        self.pending.clear();
     }
 }
 
 /// Maps `Interrupted` and `WouldBlock` errors to `fallback`, so that the caller retries.
-// RENAME passing ignore_transient
-// RENAME nothing fallback
-fn passing<T>(outcome: io::Result<T>, nothing: T) -> io::Result<T> {
+fn ignore_transient<T>(outcome: io::Result<T>, fallback: T) -> io::Result<T> {
     match outcome {
         Err(error)
             if matches!(
@@ -209,7 +201,7 @@ fn passing<T>(outcome: io::Result<T>, nothing: T) -> io::Result<T> {
                 io::ErrorKind::Interrupted | io::ErrorKind::WouldBlock
             ) =>
         {
-            Ok(nothing)
+            Ok(fallback)
         }
         outcome => outcome,
     }
@@ -256,8 +248,8 @@ mod tests {
         }
     }
 
-    fn fetched(values: &[&str]) -> Vec<Fetched> {
-        let records = (0..).zip(values).map(|(offset, value)| Fetched {
+    fn fetched(values: &[&str]) -> Vec<FetchedRecord> {
+        let records = (0..).zip(values).map(|(offset, value)| FetchedRecord {
             partition: 3,
             record: Record {
                 offset: Offset(offset),
@@ -285,12 +277,12 @@ mod tests {
     fn offset_advances_only_past_completely_written_records() {
         let mut pipe = Pipe::default();
         let mut printer = printer(&mut pipe, u64::MAX);
-        assert!(printer.take(&fetched(&["a", "b", "c"])).expect("taken"));
+        assert!(printer.buffer(&fetched(&["a", "b", "c"])).expect("taken"));
         assert_eq!(print(&mut printer), (None, true));
         // Room for the first record and half of the second.
         printer.out.space = 3;
         assert_eq!(print(&mut printer), (Some(1), true));
-        assert!(printer.is_behind());
+        assert!(printer.has_pending());
         printer.out.closed = true;
         assert_eq!(print(&mut printer), (None, false));
         assert_eq!((printer.records, printer.bytes), (1, 1));
@@ -303,9 +295,9 @@ mod tests {
             ..Pipe::default()
         };
         let mut printer = printer(&mut pipe, 2);
-        assert!(!printer.take(&fetched(&["a", "b", "c"])).expect("taken"));
+        assert!(!printer.buffer(&fetched(&["a", "b", "c"])).expect("taken"));
         assert_eq!(print(&mut printer), (Some(2), true));
-        assert!(printer.is_full() && !printer.is_behind());
+        assert!(printer.is_full() && !printer.has_pending());
         assert_eq!(pipe.text, b"a\nb\n");
     }
 
@@ -316,13 +308,13 @@ mod tests {
             ..Pipe::default()
         };
         let mut printer = printer(&mut pipe, 3);
-        assert!(printer.take(&fetched(&["a", "b", "c"])).expect("taken"));
+        assert!(printer.buffer(&fetched(&["a", "b", "c"])).expect("taken"));
         assert_eq!(print(&mut printer), (Some(1), true));
-        printer.give_up();
+        printer.discard_pending();
         printer.out.space = 100;
         // The record counts as unprinted, so it will be redelivered.
         assert_eq!(print(&mut printer), (None, true));
-        assert!(!printer.is_behind() && !printer.is_full());
+        assert!(!printer.has_pending() && !printer.is_full());
         assert_eq!(pipe.text, b"a\nb\n");
     }
 }

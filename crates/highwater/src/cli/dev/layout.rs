@@ -10,38 +10,33 @@ use crate::cli::Failure;
 use crate::cli::arguments::DevCommand;
 use crate::cli::failure::FAILED;
 
-use super::secure::Secure;
-use super::temporary::Temporary;
+use super::secure::SecurityFiles;
+use super::temporary::TemporaryDirectory;
 
 /// The default port of Kafka clients.
-// RENAME USUAL_PORT DEFAULT_PORT
-pub(super) const USUAL_PORT: u16 = 9092;
+pub(super) const DEFAULT_PORT: u16 = 9092;
 /// Number of brokers if neither `--brokers` nor an existing data directory determines it.
-// RENAME USUAL_BROKERS DEFAULT_BROKERS
-const USUAL_BROKERS: u16 = 3;
+const DEFAULT_BROKERS: u16 = 3;
 /// Number of voters. Smaller clusters use a single voter, because two tolerate no failure either.
 const VOTERS: u16 = 3;
 const SETTINGS: &str = "server.properties";
 
 /// The ID, port and directory of one broker. IDs start at 1.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Place BrokerLayout
-pub(super) struct Place {
+pub(super) struct BrokerLayout {
     pub(super) id: u16,
     pub(super) port: u16,
     pub(super) directory: PathBuf,
 }
 
-impl Place {
+impl BrokerLayout {
     /// Returns the path of the properties file.
-    // RENAME settings properties_file
-    pub(super) fn settings(&self) -> PathBuf {
+    pub(super) fn properties_file(&self) -> PathBuf {
         self.directory.join(SETTINGS)
     }
 
     /// Returns the path of the file that captures the broker's output.
-    // RENAME log log_file
-    pub(super) fn log(&self) -> PathBuf {
+    pub(super) fn log_file(&self) -> PathBuf {
         self.directory.join("log")
     }
 }
@@ -51,22 +46,20 @@ impl Place {
 pub(super) struct Layout {
     directory: PathBuf,
     /// `None` if the data directory is kept on exit.
-    temporary: Option<Temporary>,
+    temporary: Option<TemporaryDirectory>,
     /// The ZooKeeper port, or `None` in KRaft mode.
     pub(super) zookeeper: Option<u16>,
     /// Set if the cluster uses TLS and SASL.
-    pub(super) secure: Option<Secure>,
-    // RENAME places brokers
-    pub(super) places: Vec<Place>,
+    pub(super) secure: Option<SecurityFiles>,
+    pub(super) brokers: Vec<BrokerLayout>,
 }
 
 impl Layout {
     /// Chooses ports and directories, and writes the properties files.
-    // RENAME make create
-    pub(super) fn make(command: &DevCommand) -> Result<Self, Failure> {
+    pub(super) fn create(command: &DevCommand) -> Result<Self, Failure> {
         let (directory, temporary) = directory(command.data.as_deref())?;
-        let there = Existing::find(&directory);
-        let brokers = command.brokers.unwrap_or(there.brokers(USUAL_BROKERS));
+        let there = ExistingCluster::find(&directory);
+        let brokers = command.brokers.unwrap_or(there.brokers(DEFAULT_BROKERS));
         if brokers < there.brokers(0) {
             return Err(Failure::new(
                 FAILED,
@@ -91,11 +84,11 @@ impl Layout {
         }
         let usual = if brokers < VOTERS { 1 } else { VOTERS };
         let voters = there.voters.unwrap_or(usual);
-        let mut free = Ports::default();
+        let mut free = PortAllocator::default();
         let first = match command.port {
             Some(0) => None,
             Some(first) => Some(first),
-            None => free.are_free(USUAL_PORT, brokers).then_some(USUAL_PORT),
+            None => free.are_free(DEFAULT_PORT, brokers).then_some(DEFAULT_PORT),
         };
         let mut places = Vec::new();
         for id in 1..=brokers {
@@ -107,7 +100,7 @@ impl Layout {
                 })?,
                 None => free.any()?,
             };
-            places.push(Place {
+            places.push(BrokerLayout {
                 id,
                 port,
                 directory: directory.join(format!("broker-{id}")),
@@ -118,21 +111,21 @@ impl Layout {
             .collect::<Result<Vec<_>, _>>()?;
         let zookeeper = on_zookeeper.then(|| free.any()).transpose()?;
         let secure = secure(command, &directory, there.brokers > 0)?;
-        let security = secure.as_ref().map(Secure::settings).transpose()?;
+        let security = secure.as_ref().map(SecurityFiles::settings).transpose()?;
         for place in &places {
             fs::create_dir_all(&place.directory)?;
             let mut properties = properties(command, place, brokers, &controllers, zookeeper);
             if let Some(settings) = &security {
                 properties = with_security(&properties, settings);
             }
-            fs::write(place.settings(), properties)?;
+            fs::write(place.properties_file(), properties)?;
         }
         Ok(Self {
             directory,
             temporary,
             zookeeper,
             secure,
-            places,
+            brokers: places,
         })
     }
 
@@ -146,7 +139,7 @@ impl Layout {
     }
 
     pub(super) fn ports(&self) -> impl Iterator<Item = u16> {
-        self.places.iter().map(|place| place.port)
+        self.brokers.iter().map(|place| place.port)
     }
 
     /// Returns the value for `bootstrap.servers`.
@@ -160,7 +153,7 @@ impl Layout {
 
     /// Returns the brokers' log files as a comma-separated list.
     pub(super) fn logs(&self) -> String {
-        let logs: Vec<_> = self.places.iter().map(Place::log).collect();
+        let logs: Vec<_> = self.brokers.iter().map(BrokerLayout::log_file).collect();
         let logs: Vec<_> = logs.iter().map(|log| log.display().to_string()).collect();
         logs.join(", ")
     }
@@ -178,8 +171,8 @@ fn secure(
     command: &DevCommand,
     directory: &Path,
     has_cluster: bool,
-) -> Result<Option<Secure>, Failure> {
-    match Secure::find(directory) {
+) -> Result<Option<SecurityFiles>, Failure> {
+    match SecurityFiles::find(directory) {
         Some(found) => Ok(Some(found)),
         None if !command.secure => Ok(None),
         None if has_cluster => Err(Failure::new(
@@ -190,7 +183,7 @@ fn secure(
             ),
             "Omit --secure, or choose another directory with --data.",
         )),
-        None => Secure::make(directory).map(Some),
+        None => SecurityFiles::generate(directory).map(Some),
     }
 }
 
@@ -202,15 +195,14 @@ fn with_security(properties: &str, security: &str) -> String {
 }
 
 /// The cluster that an earlier run left in the directory.
-// RENAME Existing ExistingCluster
-struct Existing {
+struct ExistingCluster {
     brokers: u16,
     on_zookeeper: bool,
     /// The number of voters, which is fixed at the first start.
     voters: Option<u16>,
 }
 
-impl Existing {
+impl ExistingCluster {
     fn find(directory: &Path) -> Self {
         let settings = |id: u16| directory.join(format!("broker-{id}")).join(SETTINGS);
         let brokers = (1..=u16::MAX).take_while(|id| settings(*id).exists());
@@ -240,7 +232,7 @@ impl Existing {
     }
 }
 
-fn directory(data: Option<&Path>) -> Result<(PathBuf, Option<Temporary>), Failure> {
+fn directory(data: Option<&Path>) -> Result<(PathBuf, Option<TemporaryDirectory>), Failure> {
     let refused = |path: &Path, error: &dyn std::fmt::Display| {
         let message = format!("cannot create a directory in {}: {error}", path.display());
         Failure::new(FAILED, message, "Choose another directory with --data.")
@@ -252,7 +244,8 @@ fn directory(data: Option<&Path>) -> Result<(PathBuf, Option<Temporary>), Failur
         }
         None => {
             let parent = std::env::temp_dir();
-            let made = Temporary::make(&parent).map_err(|error| refused(&parent, &error))?;
+            let made =
+                TemporaryDirectory::create(&parent).map_err(|error| refused(&parent, &error))?;
             Ok((made.path().to_owned(), Some(made)))
         }
     }
@@ -261,10 +254,9 @@ fn directory(data: Option<&Path>) -> Result<(PathBuf, Option<Temporary>), Failur
 /// Allocates free ports. Each stays bound until this value is dropped, so no port is returned
 /// twice.
 #[derive(Default)]
-// RENAME Ports PortAllocator
-struct Ports(Vec<TcpListener>);
+struct PortAllocator(Vec<TcpListener>);
 
-impl Ports {
+impl PortAllocator {
     fn are_free(&mut self, first: u16, count: u16) -> bool {
         let port = |number: u16| first.checked_add(number);
         let taken = |number| TcpListener::bind(("127.0.0.1", port(number)?)).ok();
@@ -285,12 +277,12 @@ impl Ports {
 /// Returns the content of one broker's properties file.
 fn properties(
     command: &DevCommand,
-    place: &Place,
+    place: &BrokerLayout,
     brokers: u16,
     controllers: &[u16],
     zookeeper: Option<u16>,
 ) -> String {
-    let Place {
+    let BrokerLayout {
         id,
         port,
         directory,
@@ -359,8 +351,8 @@ mod tests {
         }
     }
 
-    fn config(place: &Place) -> BrokerConfig {
-        let text = fs::read_to_string(place.settings()).expect("written");
+    fn config(place: &BrokerLayout) -> BrokerConfig {
+        let text = fs::read_to_string(place.properties_file()).expect("written");
         let properties = Properties::parse(&text).expect("a properties file");
         let parsed = BrokerConfig::from_properties(&properties, "localhost");
         parsed.expect("valid settings").0
@@ -369,15 +361,15 @@ mod tests {
     #[test]
     fn first_three_brokers_are_voters() {
         let directory = tempfile::tempdir().expect("a directory");
-        let layout = Layout::make(&command(Some(4), directory.path())).expect("a layout");
-        let configs: Vec<_> = layout.places.iter().map(config).collect();
+        let layout = Layout::create(&command(Some(4), directory.path())).expect("a layout");
+        let configs: Vec<_> = layout.brokers.iter().map(config).collect();
         let votes: Vec<_> = configs.iter().map(|it| it.roles.controller).collect();
         assert_eq!(votes, [true, true, true, false]);
         assert!(configs.iter().all(|it| it.quorum.voters.len() == 3));
         assert!(
             configs
                 .iter()
-                .all(|it| it.set_value("log.retention.ms") == Some("1000"))
+                .all(|it| it.static_value("log.retention.ms") == Some("1000"))
         );
         let mut ports: Vec<_> = layout.ports().collect();
         ports.dedup();
@@ -389,10 +381,10 @@ mod tests {
         let directory = tempfile::tempdir().expect("a directory");
         let mut wanted = command(Some(3), directory.path());
         wanted.port = Some(0);
-        let layout = Layout::make(&wanted).expect("a layout");
+        let layout = Layout::create(&wanted).expect("a layout");
         let ports: std::collections::BTreeSet<_> = layout.ports().collect();
         assert!(ports.len() == 3 && !ports.contains(&0), "{ports:?}");
-        assert!(!ports.contains(&USUAL_PORT), "{ports:?}");
+        assert!(!ports.contains(&DEFAULT_PORT), "{ports:?}");
     }
 
     #[test]
@@ -400,19 +392,19 @@ mod tests {
         let directory = tempfile::tempdir().expect("a directory");
         let mut wanted = command(Some(2), directory.path());
         wanted.zookeeper = true;
-        let layout = Layout::make(&wanted).expect("a layout");
+        let layout = Layout::create(&wanted).expect("a layout");
         let port = layout.zookeeper.expect("a ZooKeeper");
-        for place in &layout.places {
+        for place in &layout.brokers {
             let kept = config(place).zookeeper.expect("in ZooKeeper");
             assert_eq!(kept.servers, [("127.0.0.1".to_owned(), port)]);
         }
-        let again = Layout::make(&command(None, directory.path())).expect("a layout");
-        assert!(again.zookeeper.is_some() && again.places.len() == 2);
+        let again = Layout::create(&command(None, directory.path())).expect("a layout");
+        assert!(again.zookeeper.is_some() && again.brokers.len() == 2);
         let other = tempfile::tempdir().expect("a directory");
-        Layout::make(&command(Some(1), other.path())).expect("a layout");
+        Layout::create(&command(Some(1), other.path())).expect("a layout");
         wanted.data = Some(other.path().to_owned());
         wanted.brokers = None;
-        assert!(Layout::make(&wanted).is_err());
+        assert!(Layout::create(&wanted).is_err());
     }
 
     #[test]
@@ -420,34 +412,39 @@ mod tests {
         let directory = tempfile::tempdir().expect("a directory");
         let mut wanted = command(Some(3), directory.path());
         wanted.secure = true;
-        let layout = Layout::make(&wanted).expect("a layout");
+        let layout = Layout::create(&wanted).expect("a layout");
         let client = layout.secure.expect("secure").client;
         let before = fs::read_to_string(&client).expect("written");
-        let again = Layout::make(&command(None, directory.path())).expect("a layout");
+        let again = Layout::create(&command(None, directory.path())).expect("a layout");
         assert_eq!(fs::read_to_string(&client).expect("there"), before);
-        for place in &again.places {
+        for place in &again.brokers {
             let config = config(place);
             assert!(config.listeners.iter().all(|it| it.protocol.has_sasl()));
-            assert!(config.sasl.values().all(|sasl| sasl.own.is_some()));
+            assert!(
+                config
+                    .sasl
+                    .values()
+                    .all(|sasl| sasl.client_credentials.is_some())
+            );
         }
         let plain = tempfile::tempdir().expect("a directory");
-        Layout::make(&command(Some(1), plain.path())).expect("a layout");
+        Layout::create(&command(Some(1), plain.path())).expect("a layout");
         wanted.data = Some(plain.path().to_owned());
         wanted.brokers = None;
-        assert!(Layout::make(&wanted).is_err(), "it has no users");
+        assert!(Layout::create(&wanted).is_err(), "it has no users");
     }
 
     #[test]
     fn existing_cluster_can_grow_but_not_shrink() {
         let directory = tempfile::tempdir().expect("a directory");
-        let lone = Layout::make(&command(Some(1), directory.path())).expect("a layout");
-        assert_eq!(config(&lone.places[0]).quorum.voters.len(), 1);
-        let again = Layout::make(&command(None, directory.path())).expect("a layout");
-        assert_eq!(again.places.len(), 1);
+        let lone = Layout::create(&command(Some(1), directory.path())).expect("a layout");
+        assert_eq!(config(&lone.brokers[0]).quorum.voters.len(), 1);
+        let again = Layout::create(&command(None, directory.path())).expect("a layout");
+        assert_eq!(again.brokers.len(), 1);
         // Brokers can be added, but the voters stay the same.
-        let grown = Layout::make(&command(Some(3), directory.path())).expect("a layout");
-        let configs: Vec<_> = grown.places.iter().map(config).collect();
+        let grown = Layout::create(&command(Some(3), directory.path())).expect("a layout");
+        let configs: Vec<_> = grown.brokers.iter().map(config).collect();
         assert!(configs.iter().all(|it| it.quorum.voters.len() == 1));
-        assert!(Layout::make(&command(Some(2), directory.path())).is_err());
+        assert!(Layout::create(&command(Some(2), directory.path())).is_err());
     }
 }

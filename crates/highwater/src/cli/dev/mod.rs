@@ -17,25 +17,22 @@ use super::Failure;
 use super::arguments::DevCommand;
 use super::command_config::{self, Security};
 use super::output::{self, Output};
-use super::signals::Stop;
+use super::signals::StopSignal;
 use client::{Cluster, Options};
-use layout::{Layout, USUAL_PORT};
+use layout::{DEFAULT_PORT, Layout};
 use nodes::{Nodes, RunningBroker};
 use serde_json::{Value, json};
 use zookeeper::Zookeeper;
 
 /// Timeout for all brokers to become ready.
-// RENAME READY_MAX STARTUP_TIMEOUT
-const READY_MAX: Duration = Duration::from_secs(15);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(15);
 /// Interval between checks for signals, input and exited brokers.
-// RENAME LOOK_EVERY POLL_INTERVAL
-const LOOK_EVERY: Duration = Duration::from_millis(50);
-// RENAME LOOK_EVERY_AT_FIRST STARTUP_POLL_INTERVAL
-const LOOK_EVERY_AT_FIRST: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const STARTUP_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 pub(crate) fn run(command: &DevCommand, output: &Output) -> Result<(), Failure> {
-    let stop = Stop::listen();
-    let layout = Layout::make(command)?;
+    let stop = StopSignal::listen();
+    let layout = Layout::create(command)?;
     // Keep the directory after an error, whose message may refer to log files in it. The next start
     // removes it.
     run_all(command, &layout, &stop, output)?;
@@ -46,7 +43,7 @@ pub(crate) fn run(command: &DevCommand, output: &Output) -> Result<(), Failure> 
 fn run_all(
     command: &DevCommand,
     layout: &Layout,
-    stop: &Stop,
+    stop: &StopSignal,
     output: &Output,
 ) -> Result<(), Failure> {
     let mut zookeeper = None;
@@ -62,11 +59,11 @@ fn run_all(
         if ready {
             let text = match output.is_json() {
                 true => format!("{}\n", as_json(layout, &nodes, zookeeper.as_ref())),
-                false => greeting(layout, &nodes, zookeeper.as_ref()),
+                false => startup_message(layout, &nodes, zookeeper.as_ref()),
             };
             // Keep running even if standard output is closed.
             let _ = output::text(&text);
-            look_after(&mut nodes, stop, output)?;
+            supervise(&mut nodes, stop, output)?;
         }
         Ok(())
     });
@@ -80,23 +77,27 @@ fn run_all(
 }
 
 /// Waits until all brokers are ready. Returns `false` if the user interrupts the wait.
-fn wait_until_ready(layout: &Layout, nodes: &mut Nodes, stop: &Stop) -> Result<bool, Failure> {
-    let deadline = Instant::now() + READY_MAX;
+fn wait_until_ready(
+    layout: &Layout,
+    nodes: &mut Nodes,
+    stop: &StopSignal,
+) -> Result<bool, Failure> {
+    let deadline = Instant::now() + STARTUP_TIMEOUT;
     let bootstrap = layout.bootstrap();
     let client = layout.secure.as_ref().map(|secure| &*secure.client);
     let security = client.map(command_config::read).transpose()?;
     let Security { encryption, login } = security.unwrap_or_default();
     loop {
-        if stop.is_asked() {
+        if stop.is_requested() {
             return Ok(false);
         }
-        if let Some(ended) = nodes.take_ended().first() {
-            return Err(nodes.failure(ended));
+        if let Some(ended) = nodes.take_exited().first() {
+            return Err(nodes.startup_failure(ended));
         }
         let cluster = Cluster::connect(Options {
             bootstrap: bootstrap.clone(),
             client_id: "highwater".to_owned(),
-            timeout: LOOK_EVERY,
+            timeout: POLL_INTERVAL,
             encryption: encryption.clone(),
             login: login.clone(),
         });
@@ -105,7 +106,7 @@ fn wait_until_ready(layout: &Layout, nodes: &mut Nodes, stop: &Stop) -> Result<b
             _ if Instant::now() >= deadline => {
                 let message = format!(
                     "not all brokers were ready within {} s",
-                    READY_MAX.as_secs()
+                    STARTUP_TIMEOUT.as_secs()
                 );
                 return Err(Failure::new(
                     super::failure::FAILED,
@@ -113,15 +114,14 @@ fn wait_until_ready(layout: &Layout, nodes: &mut Nodes, stop: &Stop) -> Result<b
                     format!("Their logs are {}.", layout.logs()),
                 ));
             }
-            _ => thread::sleep(LOOK_EVERY_AT_FIRST),
+            _ => thread::sleep(STARTUP_POLL_INTERVAL),
         }
     }
 }
 
 /// Reports brokers that exit, and restarts them when the user presses Enter. Runs until a stop
 /// signal.
-// RENAME look_after supervise
-fn look_after(nodes: &mut Nodes, stop: &Stop, output: &Output) -> Result<(), Failure> {
+fn supervise(nodes: &mut Nodes, stop: &StopSignal, output: &Output) -> Result<(), Failure> {
     let say = |text: String| {
         // In JSON mode, standard output has exactly one line, so notices go to standard error.
         // Write errors are ignored.
@@ -132,27 +132,26 @@ fn look_after(nodes: &mut Nodes, stop: &Stop, output: &Output) -> Result<(), Fai
             false => output::text(&text),
         };
     };
-    let enters = enters();
-    while !stop.is_asked() {
-        for ended in nodes.take_ended() {
-            let how = nodes.how_to_restart(&ended, io::stdin().is_terminal());
+    let enters = enter_presses();
+    while !stop.is_requested() {
+        for ended in nodes.take_exited() {
+            let how = nodes.restart_hint(&ended, io::stdin().is_terminal());
             say(format!("\n{ended}. {how}\n"));
         }
         while enters.try_recv().is_ok() {
-            for RunningBroker { id, process, .. } in nodes.restart_ended()? {
+            for RunningBroker { id, process, .. } in nodes.restart_exited()? {
                 say(format!(
                     "broker {id} is running again, as process {process}\n"
                 ));
             }
         }
-        thread::sleep(LOOK_EVERY);
+        thread::sleep(POLL_INTERVAL);
     }
     Ok(())
 }
 
 /// Returns a channel that receives a message for each line of standard input.
-// RENAME enters enter_presses
-fn enters() -> Receiver<()> {
+fn enter_presses() -> Receiver<()> {
     let (sender, receiver) = channel();
     thread::spawn(move || {
         for line in io::stdin().lock().lines() {
@@ -180,10 +179,9 @@ fn as_json(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> Val
     })
 }
 
-// RENAME greeting startup_message
-fn greeting(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> String {
+fn startup_message(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> String {
     let mut option = match layout.ports().next() {
-        Some(USUAL_PORT) => String::new(),
+        Some(DEFAULT_PORT) => String::new(),
         _ => format!(" -b {}", layout.bootstrap()),
     };
     if let Some(secure) = &layout.secure {
@@ -204,7 +202,7 @@ fn greeting(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> St
         let _ = writeln!(text, "  broker {id}   127.0.0.1:{port}   process {process}");
     }
     if let Some(zookeeper) = zookeeper {
-        let _ = writeln!(text, "{}", zookeeper.shown());
+        let _ = writeln!(text, "{}", zookeeper.summary());
     }
     if let Some(secure) = &layout.secure {
         let client = secure.client.display();

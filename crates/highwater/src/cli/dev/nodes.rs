@@ -10,21 +10,18 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::layout::{Layout, Place};
+use super::layout::{BrokerLayout, Layout};
 use crate::cli::Failure;
 use crate::cli::failure::FAILED;
 
 /// Time allowed for a graceful shutdown before the brokers are killed.
-// RENAME STOP_MAX SHUTDOWN_TIMEOUT
-const STOP_MAX: Duration = Duration::from_secs(10);
-// RENAME LOOK_EVERY POLL_INTERVAL
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A broker and its process, which is `None` after it has exited.
 #[derive(Debug)]
 struct Node {
-    // RENAME place layout
-    place: Place,
+    layout: BrokerLayout,
     process: Option<Child>,
 }
 
@@ -38,8 +35,8 @@ pub(super) struct RunningBroker {
 impl Node {
     fn running(&self) -> Option<RunningBroker> {
         Some(RunningBroker {
-            id: self.place.id,
-            port: self.place.port,
+            id: self.layout.id,
+            port: self.layout.port,
             process: self.process.as_ref()?.id(),
         })
     }
@@ -50,17 +47,15 @@ pub(super) struct Nodes(Vec<Node>);
 
 /// A broker process that has exited.
 #[derive(Debug)]
-// RENAME Ended ExitedBroker
-pub(super) struct Ended {
-    // RENAME place layout
-    place: Place,
+pub(super) struct ExitedBroker {
+    layout: BrokerLayout,
     process: u32,
     status: ExitStatus,
 }
 
-impl fmt::Display for Ended {
+impl fmt::Display for ExitedBroker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (id, process) = (self.place.id, self.process);
+        let (id, process) = (self.layout.id, self.process);
         write!(f, "broker {id} (process {process}) ")?;
         match (self.status.signal(), self.status.code()) {
             (Some(signal), _) => write!(f, "was killed by signal {signal}"),
@@ -70,15 +65,15 @@ impl fmt::Display for Ended {
     }
 }
 
-fn spawn(place: &Place) -> Result<Child, Failure> {
+fn spawn(place: &BrokerLayout) -> Result<Child, Failure> {
     let log = File::options()
         .create(true)
         .append(true)
-        .open(place.log())?;
+        .open(place.log_file())?;
     let program = std::env::current_exe()?;
     let process = Command::new(program)
         .arg("server")
-        .arg(place.settings())
+        .arg(place.properties_file())
         .args(["--stop-with-parent", &std::process::id().to_string()])
         .stdin(Stdio::null())
         .stdout(log.try_clone()?)
@@ -101,10 +96,10 @@ fn signal(process: &Child, signal: Signal) {
 impl Nodes {
     pub(super) fn start(layout: &Layout) -> Result<Self, Failure> {
         let mut nodes = Self(Vec::new());
-        for place in &layout.places {
+        for place in &layout.brokers {
             match spawn(place) {
                 Ok(process) => nodes.0.push(Node {
-                    place: place.clone(),
+                    layout: place.clone(),
                     process: Some(process),
                 }),
                 Err(failure) => {
@@ -126,16 +121,15 @@ impl Nodes {
     }
 
     /// Returns the brokers that have exited since the last call.
-    // RENAME take_ended take_exited
-    pub(super) fn take_ended(&mut self) -> Vec<Ended> {
+    pub(super) fn take_exited(&mut self) -> Vec<ExitedBroker> {
         let mut ended = Vec::new();
         for node in &mut self.0 {
             let Some(process) = &mut node.process else {
                 continue;
             };
             if let Ok(Some(status)) = process.try_wait() {
-                ended.push(Ended {
-                    place: node.place.clone(),
+                ended.push(ExitedBroker {
+                    layout: node.layout.clone(),
                     process: process.id(),
                     status,
                 });
@@ -146,29 +140,26 @@ impl Nodes {
     }
 
     /// Restarts the brokers that have exited, and returns them.
-    // RENAME restart_ended restart_exited
-    pub(super) fn restart_ended(&mut self) -> Result<Vec<RunningBroker>, Failure> {
+    pub(super) fn restart_exited(&mut self) -> Result<Vec<RunningBroker>, Failure> {
         let mut restarted = Vec::new();
         for node in self.0.iter_mut().filter(|node| node.process.is_none()) {
-            node.process = Some(spawn(&node.place)?);
+            node.process = Some(spawn(&node.layout)?);
             restarted.extend(node.running());
         }
         Ok(restarted)
     }
 
-    // RENAME how_to_restart restart_hint
-    pub(super) fn how_to_restart(&self, ended: &Ended, by_key: bool) -> String {
+    pub(super) fn restart_hint(&self, ended: &ExitedBroker, by_key: bool) -> String {
         if by_key {
             return "Press Enter to start it again.".to_owned();
         }
-        let settings = ended.place.settings();
+        let settings = ended.layout.properties_file();
         format!("To start it again: highwater server {}", settings.display())
     }
 
     /// Returns the failure for a broker that exited during startup, with the last lines of its log.
-    // RENAME failure startup_failure
-    pub(super) fn failure(&self, ended: &Ended) -> Failure {
-        let log = std::fs::read_to_string(ended.place.log()).unwrap_or_default();
+    pub(super) fn startup_failure(&self, ended: &ExitedBroker) -> Failure {
+        let log = std::fs::read_to_string(ended.layout.log_file()).unwrap_or_default();
         let lines: Vec<&str> = log.lines().collect();
         let last = lines[lines.len().saturating_sub(5)..].join("\n       ");
         Failure::new(FAILED, format!("{ended}:\n       {last}"), "")
@@ -190,10 +181,10 @@ impl Nodes {
     pub(super) fn shut_down(&mut self) {
         let running = self.0.iter().filter_map(|node| node.process.as_ref());
         running.for_each(|process| signal(process, Signal::TERM));
-        let deadline = Instant::now() + STOP_MAX;
+        let deadline = Instant::now() + SHUTDOWN_TIMEOUT;
         while self.running().next().is_some() && Instant::now() < deadline {
-            thread::sleep(LOOK_EVERY);
-            self.take_ended();
+            thread::sleep(POLL_INTERVAL);
+            self.take_exited();
         }
         self.kill();
     }

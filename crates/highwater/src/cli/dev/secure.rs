@@ -13,24 +13,21 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, 
 use crate::cli::Failure;
 
 /// The user names for clients and for inter-node connections.
-// RENAME CLIENT CLIENT_USER
-const CLIENT: &str = "admin";
-// RENAME NODE NODE_USER
-const NODE: &str = "node";
+const CLIENT_USER: &str = "admin";
+const NODE_USER: &str = "node";
 /// The subject alternative names of the node certificate.
 const HOSTS: [&str; 2] = ["localhost", "127.0.0.1"];
 
 /// The generated properties files of a secure cluster.
 #[derive(Clone, Debug)]
-// RENAME Secure SecurityFiles
-pub(super) struct Secure {
+pub(super) struct SecurityFiles {
     /// Client properties for `--command-config` and Kafka clients.
     pub(super) client: PathBuf,
     /// Security settings shared by all nodes.
     nodes: PathBuf,
 }
 
-impl Secure {
+impl SecurityFiles {
     fn at(directory: &Path) -> Self {
         Self {
             client: directory.join("client.properties"),
@@ -45,8 +42,7 @@ impl Secure {
     }
 
     /// Generates new certificates, passwords and properties files.
-    // RENAME make generate
-    pub(super) fn make(directory: &Path) -> Result<Self, Failure> {
+    pub(super) fn generate(directory: &Path) -> Result<Self, Failure> {
         let made = Self::at(directory);
         let (authority, node) = (directory.join("ca.pem"), directory.join("node.pem"));
         let certificates = certificates()
@@ -58,13 +54,13 @@ impl Secure {
         let client = format!(
             "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n\
              sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
-             username=\"{CLIENT}\" password=\"{of_client}\";\n\
+             username=\"{CLIENT_USER}\" password=\"{of_client}\";\n\
              ssl.truststore.type=PEM\nssl.truststore.location={authority}\n"
         );
         write(&made.client, &client)?;
         let scram = format!(
             "scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \
-             username=\"{NODE}\" password=\"{of_nodes}\";"
+             username=\"{NODE_USER}\" password=\"{of_nodes}\";"
         );
         let nodes = format!(
             "listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL\n\
@@ -75,7 +71,7 @@ impl Secure {
              sasl.mechanism.controller.protocol=SCRAM-SHA-512\n\
              listener.name.sasl_ssl.{scram}\nlistener.name.controller.{scram}\n\
              listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
-             user_{CLIENT}=\"{of_client}\";\n\
+             user_{CLIENT_USER}=\"{of_client}\";\n\
              ssl.keystore.type=PEM\nssl.keystore.location={}\n\
              ssl.truststore.type=PEM\nssl.truststore.location={authority}\n",
             node.display()
@@ -105,7 +101,9 @@ fn certificates() -> Result<Certificates, rcgen::Error> {
         .push(DnType::CommonName, "highwater dev");
     let authority = CertifiedIssuer::self_signed(params, KeyPair::generate()?)?;
     let mut params = CertificateParams::new(HOSTS.map(str::to_owned).to_vec())?;
-    params.distinguished_name.push(DnType::CommonName, NODE);
+    params
+        .distinguished_name
+        .push(DnType::CommonName, NODE_USER);
     let key = KeyPair::generate()?;
     let certificate = params.signed_by(&key, &authority)?;
     Ok(Certificates {

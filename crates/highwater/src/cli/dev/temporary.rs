@@ -13,16 +13,14 @@ const LOCK: &str = "lock";
 
 /// A locked temporary directory.
 #[derive(Debug)]
-// RENAME Temporary TemporaryDirectory
-pub(super) struct Temporary {
+pub(super) struct TemporaryDirectory {
     path: PathBuf,
     _lock: File,
 }
 
-impl Temporary {
+impl TemporaryDirectory {
     /// Removes abandoned directories, and creates one for this process.
-    // RENAME make create
-    pub(super) fn make(parent: &Path) -> io::Result<Self> {
+    pub(super) fn create(parent: &Path) -> io::Result<Self> {
         remove_abandoned(parent);
         let process = std::process::id();
         let mut path = parent.join(format!("{PREFIX}{process}"));
@@ -80,15 +78,15 @@ mod tests {
     #[test]
     fn only_abandoned_directories_are_removed() {
         let parent = tempfile::tempdir().expect("a directory");
-        let running = Temporary::make(parent.path()).expect("a directory");
-        let gone = Temporary::make(parent.path()).expect("another name");
+        let running = TemporaryDirectory::create(parent.path()).expect("a directory");
+        let gone = TemporaryDirectory::create(parent.path()).expect("another name");
         let (gone, lock) = (gone.path.clone(), gone._lock);
         assert!(running.path != gone);
         // Has no lock file, so it is not known to be abandoned.
         let other = parent.path().join("highwater-dev-data");
         fs::create_dir(&other).expect("made");
         drop(lock);
-        let last = Temporary::make(parent.path()).expect("a directory");
+        let last = TemporaryDirectory::create(parent.path()).expect("a directory");
         assert!(running.path().exists() && other.exists());
         // The abandoned directory was removed, so its name is reused.
         assert_eq!(last.path(), gone);

@@ -11,23 +11,19 @@ use std::time::{Duration, Instant};
 
 use crate::cli::Failure;
 use crate::cli::failure::FAILED;
-use crate::cli::signals::Stop;
+use crate::cli::signals::StopSignal;
 
 /// The ZooKeeper version, which the tests also use.
 const VERSION: &str = "3.9.4";
 /// Maven coordinates of the server's additional runtime dependencies.
-// RENAME BESIDE EXTRA_DEPENDENCIES
-const BESIDE: [[&str; 3]; 3] = [
+const EXTRA_DEPENDENCIES: [[&str; 3]; 3] = [
     ["org.xerial.snappy", "snappy-java", "1.1.10.5"],
     ["io.dropwizard.metrics", "metrics-core", "4.1.12.1"],
     ["commons-cli", "commons-cli", "1.5.0"],
 ];
-// RENAME SERVER MAIN_CLASS
-const SERVER: &str = "org.apache.zookeeper.server.ZooKeeperServerMain";
-// RENAME READY_MAX STARTUP_TIMEOUT
-const READY_MAX: Duration = Duration::from_secs(30);
-// RENAME LOOK_EVERY POLL_INTERVAL
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const MAIN_CLASS: &str = "org.apache.zookeeper.server.ZooKeeperServerMain";
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const JAVA_REMEDY: &str = "Install a Java runtime (17 or later) and add `java` to PATH, or run `highwater dev` without --zookeeper, which does not need Java.";
 
 /// A ZooKeeper process, which is killed on drop.
@@ -52,9 +48,9 @@ impl Zookeeper {
         directory: &Path,
         port: u16,
         jars: Option<&Path>,
-        stop: &Stop,
+        stop: &StopSignal,
     ) -> Result<Option<Self>, Failure> {
-        if !runs("java") {
+        if !is_installed("java") {
             return Err(Failure::new(
                 FAILED,
                 "ZooKeeper needs `java`, which is not on PATH",
@@ -62,7 +58,7 @@ impl Zookeeper {
             ));
         }
         let jars = match jars {
-            Some(named) => has_server(named).then(|| named.to_owned()).ok_or_else(|| {
+            Some(named) => has_server_jar(named).then(|| named.to_owned()).ok_or_else(|| {
                 let message = format!("{} has no zookeeper-*.jar", named.display());
                 let remedy =
                     "Specify the `lib` directory of ZooKeeper 3.6 or later, or omit --zookeeper-jars.";
@@ -85,7 +81,7 @@ impl Zookeeper {
             .args(["with-parent", &std::process::id().to_string(), "java"])
             .args(["-Xmx256m", "-XX:+UseSerialGC", "-cp"])
             .arg(format!("{}/*", jars.display()))
-            .arg(SERVER)
+            .arg(MAIN_CLASS)
             .arg(&settings)
             .stdin(Stdio::null())
             .stdout(output.try_clone()?)
@@ -96,10 +92,10 @@ impl Zookeeper {
         Ok(ready.then_some(started))
     }
 
-    fn wait_until_ready(&mut self, log: &Path, stop: &Stop) -> Result<bool, Failure> {
-        let deadline = Instant::now() + READY_MAX;
+    fn wait_until_ready(&mut self, log: &Path, stop: &StopSignal) -> Result<bool, Failure> {
+        let deadline = Instant::now() + STARTUP_TIMEOUT;
         while TcpStream::connect(("127.0.0.1", self.port)).is_err() {
-            if stop.is_asked() {
+            if stop.is_requested() {
                 return Ok(false);
             }
             let ended = self.process.try_wait()?.is_some();
@@ -112,7 +108,7 @@ impl Zookeeper {
                 let remedy = format!("Its log is {}.", log.display());
                 return Err(Failure::new(FAILED, format!("ZooKeeper {how}"), remedy));
             }
-            thread::sleep(LOOK_EVERY);
+            thread::sleep(POLL_INTERVAL);
         }
         Ok(true)
     }
@@ -123,23 +119,20 @@ impl Zookeeper {
     }
 
     /// Returns the line for the startup message.
-    // RENAME shown summary
-    pub(super) fn shown(&self) -> String {
+    pub(super) fn summary(&self) -> String {
         let (port, process) = (self.port, self.process.id());
         format!("  ZooKeeper  127.0.0.1:{port}   process {process}")
     }
 }
 
-// RENAME runs is_installed
-fn runs(program: &str) -> bool {
+fn is_installed(program: &str) -> bool {
     let mut version = Command::new(program);
     version.arg("-version");
     let quiet = version.stdin(Stdio::null()).stdout(Stdio::null());
     quiet.stderr(Stdio::null()).status().is_ok()
 }
 
-// RENAME has_server has_server_jar
-fn has_server(dir: &Path) -> bool {
+fn has_server_jar(dir: &Path) -> bool {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let names = entries.map(|entry| entry.file_name().to_string_lossy().into_owned());
     let is_server = |name: String| name.starts_with("zookeeper-") && name.ends_with(".jar");
@@ -162,7 +155,7 @@ fn find_or_fetch() -> Result<PathBuf, Failure> {
     let tools = tools.unwrap_or_else(std::env::temp_dir);
     let dir = tools.join(format!("zookeeper-{VERSION}"));
     let jars = dir.join("lib");
-    if dir.join("ready").exists() && has_server(&jars) {
+    if dir.join("ready").exists() && has_server_jar(&jars) {
         return Ok(jars);
     }
     fetch(&dir).map_err(|reason| {
@@ -174,12 +167,12 @@ fn find_or_fetch() -> Result<PathBuf, Failure> {
 
 fn fetch(dir: &Path) -> Result<(), String> {
     let text = |error: io::Error| error.to_string();
-    if !runs("mvn") {
+    if !is_installed("mvn") {
         return Err("`mvn` is not on PATH".to_owned());
     }
     fs::create_dir_all(dir).map_err(text)?;
     let server = [["org.apache.zookeeper", "zookeeper", VERSION]];
-    let dependencies = server.iter().chain(&BESIDE).map(|[group, artifact, version]| {
+    let dependencies = server.iter().chain(&EXTRA_DEPENDENCIES).map(|[group, artifact, version]| {
         format!("<dependency><groupId>{group}</groupId><artifactId>{artifact}</artifactId><version>{version}</version></dependency>")
     });
     let dependencies: String = dependencies.collect();

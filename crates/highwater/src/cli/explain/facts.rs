@@ -24,7 +24,7 @@ pub(crate) struct Facts {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct ReplicaFacts {
     pub(crate) status: BrokerStatus,
-    pub(crate) log: Result<ReplicaLog, Silence>,
+    pub(crate) log: Result<ReplicaLog, ProbeError>,
     /// As reported by its broker. Empty if the broker does not respond or support the query.
     pub(crate) problems: Vec<ReplicaProblem>,
 }
@@ -39,18 +39,15 @@ pub(crate) enum BrokerStatus {
 
 /// The reason why a replica's log could not be queried.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Silence ProbeError
-pub(crate) enum Silence {
+pub(crate) enum ProbeError {
     /// The broker does not respond.
     Unreachable(String),
     /// The log directory has failed.
     DirectoryFailed(String),
     /// The broker has no such replica, or not yet.
-    // RENAME NotKept NoReplica
-    NotKept,
+    NoReplica,
     /// The broker responds, but rejects the query.
-    // RENAME Refused Rejected
-    Refused(String),
+    Rejected(String),
     /// The ACLs do not allow the query.
     Denied(String),
 }
@@ -143,15 +140,14 @@ pub(crate) mod tests {
             end: i64::try_from(epochs.len()).expect("small"),
             high_watermark: Some(0),
             epochs: ends,
-            time_max: Some(0),
+            max_timestamp: Some(0),
             size_bytes: Some(100 * epochs.len() as u64),
             directory: None,
             losses: Vec::new(),
         }
     }
 
-    // RENAME same common_length
-    fn same(a: &[i32], b: &[i32]) -> i64 {
+    fn common_length(a: &[i32], b: &[i32]) -> i64 {
         let same = a.iter().zip(b).take_while(|(a, b)| a == b).count();
         i64::try_from(same).expect("small")
     }
@@ -184,7 +180,7 @@ pub(crate) mod tests {
                 for follower in 0..3 {
                     if follower != leader && below(2) == 0 {
                         // The follower truncates its divergent suffix and copies part of the rest.
-                        let shared = same(&logs[follower], &logs[leader]);
+                        let shared = common_length(&logs[follower], &logs[leader]);
                         let shared = usize::try_from(shared).expect("small");
                         let rest = logs[leader].len() - shared;
                         let upto = shared + below(rest + 1);
@@ -196,7 +192,11 @@ pub(crate) mod tests {
                 let (a, b) = (&logs[a], &logs[b]);
                 let reported = common_prefix(&log(a), &log(b));
                 if !a.is_empty() && !b.is_empty() {
-                    assert_eq!(reported.unwrap_or(0), same(a, b), "{a:?} and {b:?}");
+                    assert_eq!(
+                        reported.unwrap_or(0),
+                        common_length(a, b),
+                        "{a:?} and {b:?}"
+                    );
                 }
             }
         }

@@ -14,17 +14,16 @@ mod text;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use client::{ClientError, Cluster, Member, PartitionName, PartitionState, ReplicaLog};
+use client::{ClientError, Cluster, PartitionName, PartitionState, RegisteredBroker, ReplicaLog};
 use protocol::ErrorCode;
 
 use super::arguments::ExplainCommand;
 use super::output::{self, Output};
 use super::{Failure, partition_names};
-use facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
+use facts::{BrokerStatus, Facts, ProbeError, ReplicaFacts};
 
 /// Timeout for querying one replica.
-// RENAME PATIENCE_MAX PROBE_TIMEOUT
-const PATIENCE_MAX: Duration = Duration::from_secs(3);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(crate) fn run(
     command: &ExplainCommand,
@@ -63,7 +62,7 @@ pub(crate) fn unclean_loss(
 ) -> Result<Option<LossEstimate>, Failure> {
     let facts = collect(name, cluster)?;
     let explanation = reasons::explain(&facts);
-    let chosen = reasons::would_lead(&facts, &explanation.candidates);
+    let chosen = reasons::predicted_leader(&facts, &explanation.candidates);
     Ok(chosen.map(|chosen| match &chosen.loss {
         Some(loss) => LossEstimate {
             records: loss.records(),
@@ -88,8 +87,8 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<Facts, Failure
     // Continue without reassignment details if the cluster does not return them.
     let moves = cluster.reassignments(Some(&BTreeSet::from([name.clone()])));
     let moved = moves.unwrap_or_default().into_iter().next();
-    let members: BTreeMap<i32, Member> = cluster
-        .members()?
+    let members: BTreeMap<i32, RegisteredBroker> = cluster
+        .registered_brokers()?
         .into_iter()
         .map(|member| (member.broker.id, member))
         .collect();
@@ -114,13 +113,13 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<Facts, Failure
 fn replica_facts(
     name: &PartitionName,
     state: &PartitionState,
-    member: Option<&Member>,
+    member: Option<&RegisteredBroker>,
     cluster: &Cluster,
 ) -> ReplicaFacts {
     let Some(member) = member else {
         return ReplicaFacts {
             status: BrokerStatus::Unregistered,
-            log: Err(Silence::Unreachable("it has no address".to_owned())),
+            log: Err(ProbeError::Unreachable("it has no address".to_owned())),
             problems: Vec::new(),
         };
     };
@@ -130,12 +129,12 @@ fn replica_facts(
             problems.retain(|problem| problem.partition == *name);
             let log = match problems.iter().any(|problem| problem.kind == "stalled") {
                 // The queries would block one of the broker's request threads.
-                true => Err(Silence::Refused("it is stalled".to_owned())),
+                true => Err(ProbeError::Rejected("it is stalled".to_owned())),
                 false => probe(name, state, member, cluster),
             };
             (log, problems)
         }
-        Err(error) => (Err(silence(&error)), Vec::new()),
+        Err(error) => (Err(to_probe_error(&error)), Vec::new()),
     };
     ReplicaFacts {
         status: match member.fenced {
@@ -150,26 +149,25 @@ fn replica_facts(
 fn probe(
     name: &PartitionName,
     state: &PartitionState,
-    member: &Member,
+    member: &RegisteredBroker,
     cluster: &Cluster,
-) -> Result<ReplicaLog, Silence> {
-    let timeout = cluster.timeout().min(PATIENCE_MAX);
+) -> Result<ReplicaLog, ProbeError> {
+    let timeout = cluster.timeout().min(PROBE_TIMEOUT);
     let log = cluster.probe(&member.broker, name, state.leader_epoch, timeout);
-    log.map_err(|error| silence(&error))?
-        .ok_or(Silence::NotKept)
+    log.map_err(|error| to_probe_error(&error))?
+        .ok_or(ProbeError::NoReplica)
 }
 
-// RENAME silence to_probe_error
-fn silence(error: &ClientError) -> Silence {
+fn to_probe_error(error: &ClientError) -> ProbeError {
     match error {
-        ClientError::Disconnected { reason, .. } => Silence::Unreachable(reason.clone()),
+        ClientError::Disconnected { reason, .. } => ProbeError::Unreachable(reason.clone()),
         ClientError::TimedOut { .. } | ClientError::Unreachable { .. } => {
-            Silence::Unreachable("no answer in time".to_owned())
+            ProbeError::Unreachable("no answer in time".to_owned())
         }
         error if error.code() == Some(ErrorCode::KafkaStorageError) => {
-            Silence::DirectoryFailed(error.to_string())
+            ProbeError::DirectoryFailed(error.to_string())
         }
-        error if error.is_denied() => Silence::Denied(error.to_string()),
-        error => Silence::Refused(error.to_string()),
+        error if error.is_denied() => ProbeError::Denied(error.to_string()),
+        error => ProbeError::Rejected(error.to_string()),
     }
 }

@@ -2,18 +2,18 @@
 
 use client::PartitionHealth;
 
-use super::facts::{Facts, Silence};
+use super::facts::{Facts, ProbeError};
 
 /// Returns the most serious condition of the partition.
 pub(super) fn verdict(facts: &Facts, health: PartitionHealth<'_>) -> &'static str {
     if health.is_offline() || health.is_under_min_in_sync() {
-        return health.reported();
+        return health.label();
     }
     if let Some(verdict) = leader_verdict(facts) {
         return verdict;
     }
     if health.is_under_replicated() {
-        return health.reported();
+        return health.label();
     }
     let replicas = || facts.replicas.values();
     let errors = || replicas().filter_map(|replica| replica.log.as_ref().err());
@@ -22,7 +22,7 @@ pub(super) fn verdict(facts: &Facts, health: PartitionHealth<'_>) -> &'static st
     } else if errors().next().is_some() {
         "unknown"
     } else {
-        health.reported()
+        health.label()
     }
 }
 
@@ -41,10 +41,10 @@ fn leader_verdict(facts: &Facts) -> Option<&'static str> {
 }
 
 /// Whether a failed query shows a fault of the replica, and not just a lack of information.
-fn is_rejection(silence: &Silence) -> bool {
+fn is_rejection(silence: &ProbeError) -> bool {
     match silence {
-        Silence::DirectoryFailed(_) | Silence::NotKept | Silence::Refused(_) => true,
-        Silence::Unreachable(_) | Silence::Denied(_) => false,
+        ProbeError::DirectoryFailed(_) | ProbeError::NoReplica | ProbeError::Rejected(_) => true,
+        ProbeError::Unreachable(_) | ProbeError::Denied(_) => false,
     }
 }
 

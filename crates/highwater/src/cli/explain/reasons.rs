@@ -5,7 +5,7 @@
 
 use client::{PartitionHealth, ReplicaLog};
 
-use super::facts::{BrokerStatus, Facts, Silence, common_prefix};
+use super::facts::{BrokerStatus, Facts, ProbeError, common_prefix};
 use super::problems;
 use crate::cli::humanize;
 
@@ -26,22 +26,18 @@ pub(crate) struct Explanation {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Candidate {
     pub(crate) broker: i32,
-    // RENAME claim eligibility
-    pub(crate) claim: Claim,
+    pub(crate) eligibility: Eligibility,
     /// The records lost if this replica is elected. `None` if no loss is known.
     pub(crate) loss: Option<Loss>,
 }
 
 /// A replica's eligibility for leadership, ordered from best to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-// RENAME Claim Eligibility
-pub(crate) enum Claim {
+pub(crate) enum Eligibility {
     /// The current leader.
-    // RENAME Leads Leader
-    Leads,
+    Leader,
     /// Online and in the ISR or ELR, so a clean election can choose it.
-    // RENAME Next Ready
-    Next,
+    Ready,
     /// In the ISR or ELR, but offline.
     OnReturn,
     /// The last leader before all replicas shut down uncleanly. The election waits for it
@@ -97,7 +93,7 @@ pub(crate) fn explain(facts: &Facts) -> Explanation {
             "Writes with acks=all are refused: {} in sync, min.insync.replicas={} asks for {}.",
             replicas_are(&facts.state.in_sync),
             facts.min_in_sync,
-            health.needed()
+            health.effective_min_in_sync()
         ));
     }
     let out_of_sync = facts.state.replicas.iter();
@@ -107,7 +103,7 @@ pub(crate) fn explain(facts: &Facts) -> Explanation {
         .state
         .in_sync
         .iter()
-        .filter_map(|&id| silent_in_sync(facts, id));
+        .filter_map(|&id| unresponsive_isr_member(facts, id));
     reasons.extend(in_sync_but_silent);
     reasons.extend(problems::reasons(facts));
     let mut candidates: Vec<Candidate> = facts
@@ -118,7 +114,7 @@ pub(crate) fn explain(facts: &Facts) -> Explanation {
         .collect();
     candidates.sort_by_key(|it| {
         let lost = it.loss.as_ref().map_or(0, Loss::records);
-        (it.claim, lost)
+        (it.eligibility, lost)
     });
     let mut advice = advice(facts, health, &candidates);
     advice.extend(problems::advice(facts));
@@ -186,15 +182,17 @@ fn status_of(facts: &Facts, broker: i32) -> String {
         (BrokerStatus::Unregistered, _) => {
             "not registered: it never joined, or was unregistered".to_owned()
         }
-        (_, Err(Silence::DirectoryFailed(reason))) => format!("its log directory failed: {reason}"),
-        (BrokerStatus::Fenced, Err(Silence::Unreachable(reason))) => {
+        (_, Err(ProbeError::DirectoryFailed(reason))) => {
+            format!("its log directory failed: {reason}")
+        }
+        (BrokerStatus::Fenced, Err(ProbeError::Unreachable(reason))) => {
             format!("fenced, and its address does not answer: {reason}")
         }
         (BrokerStatus::Fenced, _) => {
             "fenced although it answers: it is starting, stopping, or cannot reach the controller"
                 .to_owned()
         }
-        (BrokerStatus::Live, Err(Silence::Unreachable(reason))) => {
+        (BrokerStatus::Live, Err(ProbeError::Unreachable(reason))) => {
             format!("live for the controller, but not reachable from here: {reason}")
         }
         (BrokerStatus::Live, _) if facts.is_withdrawn(broker) => match facts.problems(broker) {
@@ -225,13 +223,15 @@ fn why_not_in_sync(facts: &Facts, broker: i32) -> String {
     let unwell = replica.status != BrokerStatus::Live || facts.state.offline.contains(&broker);
     match &replica.log {
         _ if unwell => of(status_of(facts, broker)),
-        Err(Silence::Unreachable(_) | Silence::DirectoryFailed(_)) => of(status_of(facts, broker)),
+        Err(ProbeError::Unreachable(_) | ProbeError::DirectoryFailed(_)) => {
+            of(status_of(facts, broker))
+        }
         _ if !facts.problems(broker).is_empty() => of("its broker reports a problem".to_owned()),
-        Err(Silence::NotKept) if being_added => {
+        Err(ProbeError::NoReplica) if being_added => {
             of("a reassignment adds it, and it has not begun to copy".to_owned())
         }
-        Err(Silence::NotKept) => of("its broker keeps no log of it yet".to_owned()),
-        Err(Silence::Refused(reason) | Silence::Denied(reason)) => {
+        Err(ProbeError::NoReplica) => of("its broker keeps no log of it yet".to_owned()),
+        Err(ProbeError::Rejected(reason) | ProbeError::Denied(reason)) => {
             of(format!("its broker does not say what it has: {reason}"))
         }
         Ok(log) => of(why_behind(facts, log, being_added)),
@@ -275,14 +275,13 @@ fn why_behind(facts: &Facts, log: &ReplicaLog, being_added: bool) -> String {
 }
 
 /// Describes an ISR member whose log cannot be queried, and which may soon leave the ISR.
-// RENAME silent_in_sync unresponsive_isr_member
-fn silent_in_sync(facts: &Facts, broker: i32) -> Option<String> {
+fn unresponsive_isr_member(facts: &Facts, broker: i32) -> Option<String> {
     let replica = facts.replicas.get(&broker)?;
     let reason = match replica.log.as_ref().err()? {
-        Silence::Unreachable(_) | Silence::DirectoryFailed(_) => status_of(facts, broker),
-        Silence::NotKept => "its broker has no log for it".to_owned(),
-        Silence::Refused(reason) => format!("it rejects requests: {reason}"),
-        Silence::Denied(reason) => format!("its state is unknown: {reason}"),
+        ProbeError::Unreachable(_) | ProbeError::DirectoryFailed(_) => status_of(facts, broker),
+        ProbeError::NoReplica => "its broker has no log for it".to_owned(),
+        ProbeError::Rejected(reason) => format!("it rejects requests: {reason}"),
+        ProbeError::Denied(reason) => format!("its state is unknown: {reason}"),
     };
     let is_led = facts.state.leader >= 0;
     is_led.then(|| format!("Replica {broker} counts as in sync, but {reason}."))
@@ -297,23 +296,27 @@ fn candidate(facts: &Facts, broker: i32) -> Candidate {
     let up = facts.is_up(broker);
     let nobody_complete = state.in_sync.is_empty() && state.eligible.is_empty();
     let claim = if state.leader == broker {
-        Claim::Leads
+        Eligibility::Leader
     } else if facts.is_complete(broker) {
-        if up { Claim::Next } else { Claim::OnReturn }
+        if up {
+            Eligibility::Ready
+        } else {
+            Eligibility::OnReturn
+        }
     } else if nobody_complete && state.last_known_eligible == [broker] {
-        Claim::LastKnown
+        Eligibility::LastKnown
     } else if up {
-        Claim::Unclean
+        Eligibility::Unclean
     } else {
-        Claim::Absent
+        Eligibility::Absent
     };
     let loss = match claim {
-        Claim::Leads | Claim::Next | Claim::OnReturn => None,
-        Claim::LastKnown | Claim::Unclean | Claim::Absent => loss(facts, broker),
+        Eligibility::Leader | Eligibility::Ready | Eligibility::OnReturn => None,
+        Eligibility::LastKnown | Eligibility::Unclean | Eligibility::Absent => loss(facts, broker),
     };
     Candidate {
         broker,
-        claim,
+        eligibility: claim,
         loss,
     }
 }
@@ -339,11 +342,11 @@ fn loss(facts: &Facts, broker: i32) -> Option<Loss> {
         loss.from = same(most);
         loss.to = most.end;
         loss.held_by = Some(id);
-        loss.bytes = bytes_of(mine, most, loss.from);
+        loss.bytes = estimate_lost_bytes(mine, most, loss.from);
         // If the candidate's log is a prefix of the other, the lost records are newer than all of
         // its own.
-        loss.after = mine.time_max.filter(|_| loss.from == mine.end);
-        loss.until = most.time_max;
+        loss.after = mine.max_timestamp.filter(|_| loss.from == mine.end);
+        loss.until = most.max_timestamp;
     }
     let committed = others().map(|(_, log)| {
         let known = log.high_watermark.unwrap_or(0).min(log.end);
@@ -361,8 +364,7 @@ fn loss(facts: &Facts, broker: i32) -> Option<Loss> {
 /// Estimates the size of `other` from offset `from` to its end. Uses the size difference if both
 /// logs start at the same offset and `mine` is a prefix of `other`, and the average record size
 /// otherwise.
-// RENAME bytes_of estimate_lost_bytes
-fn bytes_of(mine: &ReplicaLog, other: &ReplicaLog, from: i64) -> Option<u64> {
+fn estimate_lost_bytes(mine: &ReplicaLog, other: &ReplicaLog, from: i64) -> Option<u64> {
     let theirs = other.size_bytes?;
     if mine.start == other.start
         && mine.end == from
@@ -380,9 +382,9 @@ fn bytes_of(mine: &ReplicaLog, other: &ReplicaLog, from: i64) -> Option<u64> {
 fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) -> Vec<String> {
     let state = &facts.state;
     let mut advice = Vec::new();
-    let of = |claim: Claim| candidates.iter().filter(move |it| it.claim == claim);
+    let of = |claim: Eligibility| candidates.iter().filter(move |it| it.eligibility == claim);
     if health.is_offline() {
-        let back: Vec<i32> = of(Claim::OnReturn).map(|it| it.broker).collect();
+        let back: Vec<i32> = of(Eligibility::OnReturn).map(|it| it.broker).collect();
         if !back.is_empty() {
             advice.push(format!(
                 "Bring broker {} back: {}, and nothing acknowledged is lost.",
@@ -394,8 +396,8 @@ fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) 
                 }
             ));
         }
-        if let Some(chosen) = would_lead(facts, candidates) {
-            advice.push(last_resort(facts, chosen, candidates));
+        if let Some(chosen) = predicted_leader(facts, candidates) {
+            advice.push(unclean_election_advice(facts, chosen, candidates));
         }
         return advice;
     }
@@ -433,17 +435,20 @@ fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) 
 
 /// Predicts the winner of an unclean election: the last known leader if it is online, and otherwise
 /// the first online replica.
-// RENAME would_lead predicted_leader
-pub(crate) fn would_lead<'a>(facts: &Facts, candidates: &'a [Candidate]) -> Option<&'a Candidate> {
+pub(crate) fn predicted_leader<'a>(
+    facts: &Facts,
+    candidates: &'a [Candidate],
+) -> Option<&'a Candidate> {
     let of = |id: i32| candidates.iter().find(|it| it.broker == id);
-    let last = candidates.iter().find(|it| it.claim == Claim::LastKnown);
+    let last = candidates
+        .iter()
+        .find(|it| it.eligibility == Eligibility::LastKnown);
     let up = facts.state.replicas.iter().find(|id| facts.is_up(**id));
     last.filter(|it| facts.is_up(it.broker))
         .or_else(|| of(*up?))
 }
 
-// RENAME last_resort unclean_election_advice
-fn last_resort(facts: &Facts, chosen: &Candidate, candidates: &[Candidate]) -> String {
+fn unclean_election_advice(facts: &Facts, chosen: &Candidate, candidates: &[Candidate]) -> String {
     let option = match &chosen.loss {
         Some(loss) if loss.unknown.is_empty() => format!("--loss-max {}", loss.records()),
         Some(_) | None => "--accept-loss".to_owned(),

@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use client::{PartitionName, PartitionState, ReplicaLog, ReplicaProblem};
 
 use super::facts::tests::log;
-use super::facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
-use super::reasons::{Candidate, Claim, Explanation, Loss, explain, would_lead};
+use super::facts::{BrokerStatus, Facts, ProbeError, ReplicaFacts};
+use super::reasons::{Candidate, Eligibility, Explanation, Loss, explain, predicted_leader};
 use super::text;
 
 /// A truncation as a broker reports it.
-// RENAME A_LOSS LOSS_LINE
-const A_LOSS: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAAAAAAAQ leader=2 leader.epoch=7 \
+const LOSS_LINE: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAAAAAAAQ leader=2 leader.epoch=7 \
      first.offset=50 last.offset=99 committed.below=90 records=50 bytes=3400 first.timestamp=0 last.timestamp=999 \
      unclean.election=true";
 
@@ -28,7 +27,7 @@ fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> Facts {
         if log.is_none() {
             offline.push(id);
         }
-        let log = log.ok_or_else(|| Silence::Unreachable("nobody listens there".to_owned()));
+        let log = log.ok_or_else(|| ProbeError::Unreachable("nobody listens there".to_owned()));
         let problems = Vec::new();
         replicas.insert(
             id,
@@ -62,10 +61,9 @@ fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> Facts {
     }
 }
 
-// RENAME claims eligibilities
-fn claims(explanation: &Explanation) -> Vec<(i32, Claim)> {
+fn eligibilities(explanation: &Explanation) -> Vec<(i32, Eligibility)> {
     let candidates = explanation.candidates.iter();
-    candidates.map(|it| (it.broker, it.claim)).collect()
+    candidates.map(|it| (it.broker, it.eligibility)).collect()
 }
 
 fn loss_of(explanation: &Explanation, broker: i32) -> Loss {
@@ -82,8 +80,12 @@ fn healthy_partition_lists_only_candidates() {
     assert_eq!(explained.verdict, "good");
     assert_eq!(explained.reasons, [""; 0]);
     assert_eq!(explained.advice, [""; 0]);
-    let expected = [(1, Claim::Leads), (2, Claim::Next), (3, Claim::Next)];
-    assert_eq!(claims(&explained), expected);
+    let expected = [
+        (1, Eligibility::Leader),
+        (2, Eligibility::Ready),
+        (3, Eligibility::Ready),
+    ];
+    assert_eq!(eligibilities(&explained), expected);
 }
 
 #[test]
@@ -141,7 +143,7 @@ fn dead_broker_is_reported_with_advice_to_restart_it() {
         explained.reasons[0].contains("It is eligible"),
         "{explained:?}"
     );
-    assert!(claims(&explained).contains(&(3, Claim::OnReturn)));
+    assert!(eligibilities(&explained).contains(&(3, Eligibility::OnReturn)));
 }
 
 #[test]
@@ -158,9 +160,9 @@ fn under_min_isr_reports_rejected_writes() {
 fn leaderless_partition_reports_known_and_unknown_loss() {
     let mut third = log(&[5, 5, 5, 7]);
     third.high_watermark = Some(3);
-    third.time_max = Some(2000);
+    third.max_timestamp = Some(2000);
     let mut first = log(&[5]);
-    first.time_max = Some(1000);
+    first.max_timestamp = Some(1000);
     let mut facts = facts(-1, &[], [Some(first), None, Some(third)]);
     facts.state.eligible = vec![2];
     let explained = explain(&facts);
@@ -171,11 +173,11 @@ fn leaderless_partition_reports_known_and_unknown_loss() {
          Eligible: 2 (fenced, and its address does not answer: nobody listens there)."
     );
     let expected = [
-        (2, Claim::OnReturn),
-        (3, Claim::Unclean),
-        (1, Claim::Unclean),
+        (2, Eligibility::OnReturn),
+        (3, Eligibility::Unclean),
+        (1, Eligibility::Unclean),
     ];
-    assert_eq!(claims(&explained), expected);
+    assert_eq!(eligibilities(&explained), expected);
     let loss = loss_of(&explained, 1);
     assert_eq!(
         loss,
@@ -198,7 +200,7 @@ fn leaderless_partition_reports_known_and_unknown_loss() {
     // The controller elects the first online replica, although broker 3 has more records.
     assert!(explained.advice[1].contains("Broker 3 would lose less: stop broker 1 first."));
     assert_eq!(
-        would_lead(&facts, &explained.candidates).map(|it| it.broker),
+        predicted_leader(&facts, &explained.candidates).map(|it| it.broker),
         Some(1)
     );
 }
@@ -208,9 +210,9 @@ fn last_known_leader_is_first_candidate_after_unclean_shutdown() {
     let mut facts = facts(-1, &[], [Some(log(&[5])), Some(log(&[5, 5])), None]);
     facts.state.last_known_eligible = vec![2];
     let explained = explain(&facts);
-    assert_eq!(claims(&explained)[0], (2, Claim::LastKnown));
+    assert_eq!(eligibilities(&explained)[0], (2, Eligibility::LastKnown));
     assert_eq!(
-        would_lead(&facts, &explained.candidates).map(|it| it.broker),
+        predicted_leader(&facts, &explained.candidates).map(|it| it.broker),
         Some(2)
     );
     assert!(explained.reasons[0].contains("all replicas stopped uncleanly"));
@@ -278,13 +280,13 @@ fn recorded_losses_are_listed_newest_first() {
         log.losses = client::Loss::parse_all(lines);
         Some(log)
     };
-    let earlier = A_LOSS.replace("leader.epoch=7", "leader.epoch=6");
-    let unexplained = A_LOSS
+    let earlier = LOSS_LINE.replace("leader.epoch=7", "leader.epoch=6");
+    let unexplained = LOSS_LINE
         .replace("committed.below=90", "committed.below=100")
         .replace("at.ms=1000", "at.ms=2000")
         .replace("election=true", "election=false");
     let logs = [
-        with(&format!("{earlier}\n{A_LOSS}")),
+        with(&format!("{earlier}\n{LOSS_LINE}")),
         with(""),
         with(&unexplained),
     ];
@@ -392,10 +394,10 @@ fn withdrawn_replica_is_not_blamed_on_a_failed_directory_or_broker() {
 fn verdict_reflects_why_leader_cannot_be_queried() {
     let reason = || "the cause".to_owned();
     for (silence, verdict) in [
-        (Silence::Refused(reason()), "rejects requests"),
-        (Silence::DirectoryFailed(reason()), "rejects requests"),
-        (Silence::Denied(reason()), "unknown"),
-        (Silence::Unreachable(reason()), "unknown"),
+        (ProbeError::Rejected(reason()), "rejects requests"),
+        (ProbeError::DirectoryFailed(reason()), "rejects requests"),
+        (ProbeError::Denied(reason()), "unknown"),
+        (ProbeError::Unreachable(reason()), "unknown"),
     ] {
         let mut facts = with_problem(1, &[1, 2, 3], "");
         facts.replicas.get_mut(&1).expect("a replica").log = Err(silence);

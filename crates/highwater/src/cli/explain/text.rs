@@ -3,8 +3,8 @@
 use client::Loss as RecordedLoss;
 use serde_json::{Value, json};
 
-use super::facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
-use super::reasons::{Candidate, Claim, Explanation, Loss, records};
+use super::facts::{BrokerStatus, Facts, ProbeError, ReplicaFacts};
+use super::reasons::{Candidate, Eligibility, Explanation, Loss, records};
 use crate::cli::{humanize, output};
 
 pub(crate) fn text(facts: &Facts, explanation: &Explanation) -> String {
@@ -29,8 +29,12 @@ pub(crate) fn text(facts: &Facts, explanation: &Explanation) -> String {
     );
     text.push_str(&output::table(&COLUMNS, &rows(facts)));
     let candidates = explanation.candidates.iter();
-    let candidates: Vec<String> = candidates.map(|it| candidate(facts, it)).collect();
-    let lost: Vec<String> = facts.losses().into_iter().map(lost).collect();
+    let candidates: Vec<String> = candidates.map(|it| describe_candidate(facts, it)).collect();
+    let lost: Vec<String> = facts
+        .losses()
+        .into_iter()
+        .map(describe_recorded_loss)
+        .collect();
     for (title, lines) in [
         ("reasons", &explanation.reasons),
         ("possible leaders", &candidates),
@@ -106,11 +110,11 @@ fn state(replica: &ReplicaFacts) -> String {
     };
     match &replica.log {
         Ok(_) => status.to_owned(),
-        Err(Silence::Unreachable(_)) => format!("{status}, silent"),
-        Err(Silence::DirectoryFailed(_)) => format!("{status}, disk failed"),
-        Err(Silence::NotKept) => format!("{status}, no log"),
-        Err(Silence::Refused(_)) => format!("{status}, refuses"),
-        Err(Silence::Denied(_)) => format!("{status}, unknown"),
+        Err(ProbeError::Unreachable(_)) => format!("{status}, silent"),
+        Err(ProbeError::DirectoryFailed(_)) => format!("{status}, disk failed"),
+        Err(ProbeError::NoReplica) => format!("{status}, no log"),
+        Err(ProbeError::Rejected(_)) => format!("{status}, refuses"),
+        Err(ProbeError::Denied(_)) => format!("{status}, unknown"),
     }
 }
 
@@ -129,64 +133,62 @@ fn lag(facts: &Facts, broker: i32) -> Option<i64> {
     Some((end - mine.end).max(0))
 }
 
-// RENAME candidate describe_candidate
-fn candidate(facts: &Facts, candidate: &Candidate) -> String {
+fn describe_candidate(facts: &Facts, candidate: &Candidate) -> String {
     let id = candidate.broker;
     let loss = candidate.loss.as_ref();
     let lost = || {
         loss.map_or_else(
             || "the number of lost records is unknown".to_owned(),
-            reported,
+            describe_estimated_loss,
         )
     };
     let down = match facts.is_withdrawn(id) {
         true => "is withdrawn",
         false => "is down",
     };
-    match candidate.claim {
-        Claim::Leads => format!("broker {id} is the leader"),
-        Claim::Next if facts.state.in_sync.contains(&id) => {
+    match candidate.eligibility {
+        Eligibility::Leader => format!("broker {id} is the leader"),
+        Eligibility::Ready if facts.state.in_sync.contains(&id) => {
             format!(
                 "broker {id} is in sync: it can lead at once, without loss of acknowledged records"
             )
         }
-        Claim::Next => {
+        Eligibility::Ready => {
             format!(
                 "broker {id} is eligible: it can lead when no replica is in sync, without loss of acknowledged records"
             )
         }
-        Claim::OnReturn => {
+        Eligibility::OnReturn => {
             format!(
                 "broker {id} {down} and has all committed records: it can lead as soon as it returns"
             )
         }
-        Claim::LastKnown => format!(
+        Eligibility::LastKnown => format!(
             "broker {id} was the last leader before all replicas stopped uncleanly: it leads when it is running, \
              unless another log is longer; {}",
             lost()
         ),
-        Claim::Unclean if loss.is_none() && facts.log(id).is_some() => {
+        Eligibility::Unclean if loss.is_none() && facts.log(id).is_some() => {
             format!(
                 "broker {id} requires an unclean election, though no reachable replica has more records"
             )
         }
-        Claim::Unclean => format!("broker {id} requires an unclean election: {}", lost()),
-        Claim::Absent if facts.is_empty() => {
+        Eligibility::Unclean => format!("broker {id} requires an unclean election: {}", lost()),
+        Eligibility::Absent if facts.is_empty() => {
             format!("broker {id} {down}; the partition is empty, so no records would be lost")
         }
-        Claim::Absent if loss.is_some() => {
+        Eligibility::Absent if loss.is_some() => {
             format!("broker {id} {down} and lacks records: {}", lost())
         }
-        Claim::Absent if facts.log(id).is_some() => {
+        Eligibility::Absent if facts.log(id).is_some() => {
             format!("broker {id} {down}, though no reachable replica has more records")
         }
-        Claim::Absent => format!("broker {id} {down} and may lack records: {}", lost()),
+        Eligibility::Absent => format!("broker {id} {down} and may lack records: {}", lost()),
     }
 }
 
 /// Describes the estimated loss of an election.
-// RENAME reported describe_estimated_loss
-fn reported(loss: &Loss) -> String {
+fn describe_estimated_loss(loss: &Loss) -> String {
     let mut text = match (loss.records(), loss.held_by) {
         (0, _) | (_, None) => "no reachable replica has more records".to_owned(),
         (count, Some(holder)) => {
@@ -207,13 +209,13 @@ fn reported(loss: &Loss) -> String {
             match (loss.after, loss.until) {
                 (Some(after), Some(until)) if after < until => text.push_str(&format!(
                     ", with timestamps after {} and up to {}",
-                    humanize::moment(after),
-                    humanize::moment(until)
+                    humanize::timestamp(after),
+                    humanize::timestamp(until)
                 )),
                 (_, Some(until)) => {
                     text.push_str(&format!(
                         ", with timestamps up to {}",
-                        humanize::moment(until)
+                        humanize::timestamp(until)
                     ));
                 }
                 (_, None) => {}
@@ -235,8 +237,7 @@ fn reported(loss: &Loss) -> String {
 }
 
 /// Describes a past truncation that discarded records.
-// RENAME lost describe_recorded_loss
-fn lost((broker, loss): (i32, &RecordedLoss)) -> String {
+fn describe_recorded_loss((broker, loss): (i32, &RecordedLoss)) -> String {
     let committed = match loss.committed() {
         0 => "none known to be committed".to_owned(),
         _ if loss.committed_below > loss.last_offset => "all committed".to_owned(),
@@ -256,11 +257,11 @@ fn lost((broker, loss): (i32, &RecordedLoss)) -> String {
             "record"
         ),
         humanize::bytes(loss.bytes),
-        humanize::moment(loss.first_timestamp),
-        humanize::moment(loss.last_timestamp),
+        humanize::timestamp(loss.first_timestamp),
+        humanize::timestamp(loss.last_timestamp),
         loss.leader,
         loss.leader_epoch,
-        humanize::moment(loss.at),
+        humanize::timestamp(loss.at),
     )
 }
 
@@ -285,17 +286,17 @@ pub(crate) fn json(facts: &Facts, explanation: &Explanation) -> Value {
             "size_bytes": log.and_then(|log| log.size_bytes),
             "directory": log.and_then(|log| log.directory.clone()),
             "problems": replica.problems.iter().map(|it| json!({"kind": it.kind, "description": it.description})).collect::<Vec<_>>(),
-            "timestamp_max": log.and_then(|log| log.time_max),
+            "timestamp_max": log.and_then(|log| log.max_timestamp),
         }))
     });
     let candidates = explanation.candidates.iter().map(|it| {
-        let claim = match it.claim {
-            Claim::Leads => "leads",
-            Claim::Next => "next",
-            Claim::OnReturn => "on return",
-            Claim::LastKnown => "last known",
-            Claim::Unclean => "unclean",
-            Claim::Absent => "absent",
+        let claim = match it.eligibility {
+            Eligibility::Leader => "leads",
+            Eligibility::Ready => "next",
+            Eligibility::OnReturn => "on return",
+            Eligibility::LastKnown => "last known",
+            Eligibility::Unclean => "unclean",
+            Eligibility::Absent => "absent",
         };
         let loss = it.loss.as_ref().map(|loss| {
             json!({

@@ -12,8 +12,7 @@ pub(crate) type Plan = BTreeMap<PartitionName, Vec<i32>>;
 
 /// A broker that replicas can be assigned to.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Place TargetBroker
-pub(crate) struct Place {
+pub(crate) struct TargetBroker {
     pub(crate) broker: i32,
     pub(crate) rack: Option<String>,
 }
@@ -34,7 +33,9 @@ pub(crate) fn to_json(plan: &Plan) -> Value {
 pub(crate) fn from_json(text: &str) -> Result<Plan, String> {
     let value = match serde_json::from_str(text) {
         Ok(value) => value,
-        Err(error) => between_lines(text)?.ok_or_else(|| format!("is not valid JSON: {error}"))?,
+        Err(error) => {
+            find_embedded_plan(text)?.ok_or_else(|| format!("is not valid JSON: {error}"))?
+        }
     };
     if let Some(version) = value.get("version").filter(|version| **version != 1) {
         return Err(format!("has version {version}; only 1 is supported"));
@@ -59,8 +60,7 @@ pub(crate) fn from_json(text: &str) -> Result<Plan, String> {
 
 /// Extracts the plan from text that has other lines too, such as the headings that Kafka's tool
 /// prints.
-// RENAME between_lines find_embedded_plan
-fn between_lines(text: &str) -> Result<Option<Value>, String> {
+fn find_embedded_plan(text: &str) -> Result<Option<Value>, String> {
     let mut plans = Vec::new();
     let mut rest = text;
     while let Some(start) = rest.find('{') {
@@ -126,23 +126,21 @@ pub(crate) fn check_replicas(replicas: &[i32]) -> Result<(), String> {
 /// then move one at a time from the most to the least loaded broker, until the counts differ by at
 /// most one. Finally, the preferred leaders are balanced. `factor` is the new replication factor,
 /// or `None` to keep it.
-// RENAME place assign_replicas
-pub(crate) fn place(
+pub(crate) fn assign_replicas(
     current: &Plan,
-    // RENAME places brokers
-    places: &[Place],
+    brokers: &[TargetBroker],
     factor: Option<usize>,
 ) -> Result<Plan, String> {
     let wanted = |replicas: &Vec<i32>| factor.unwrap_or(replicas.len());
     let most = current.values().map(wanted).max().unwrap_or(0);
-    if most > places.len() {
+    if most > brokers.len() {
         return Err(format!(
             "cannot place {} each on {}: add brokers to --brokers, or lower --replication-factor",
             humanize::count(most, "replica"),
-            humanize::count(places.len(), "broker")
+            humanize::count(brokers.len(), "broker")
         ));
     }
-    let mut placing = Placing::new(places);
+    let mut placing = PlanBuilder::new(brokers);
     for (partition, replicas) in current {
         let stay = replicas.iter().copied();
         let stay = stay.filter(|replica| placing.counts.contains_key(replica));
@@ -153,23 +151,22 @@ pub(crate) fn place(
     for (partition, replicas) in current {
         placing.fill(partition, wanted(replicas));
     }
-    placing.level();
+    placing.balance();
     let mut plan = placing.plan;
-    spread_leaders(&mut plan, places);
+    spread_leaders(&mut plan, brokers);
     Ok(plan)
 }
 
 /// A plan under construction.
-// RENAME Placing PlanBuilder
-struct Placing<'a> {
+struct PlanBuilder<'a> {
     plan: Plan,
     /// Number of replicas assigned to each broker.
     counts: BTreeMap<i32, usize>,
     racks: BTreeMap<i32, Option<&'a str>>,
 }
 
-impl<'a> Placing<'a> {
-    fn new(places: &'a [Place]) -> Self {
+impl<'a> PlanBuilder<'a> {
+    fn new(places: &'a [TargetBroker]) -> Self {
         let racks = places.iter();
         Self {
             plan: Plan::new(),
@@ -185,8 +182,7 @@ impl<'a> Placing<'a> {
     }
 
     /// Returns whether none of `others` is in the broker's rack.
-    // RENAME is_apart is_in_unused_rack
-    fn is_apart(&self, broker: i32, others: impl IntoIterator<Item = i32>) -> bool {
+    fn is_in_unused_rack(&self, broker: i32, others: impl IntoIterator<Item = i32>) -> bool {
         let rack = |broker| self.racks.get(&broker).copied().flatten();
         let mine = rack(broker);
         mine.is_none() || others.into_iter().all(|other| rack(other) != mine)
@@ -204,7 +200,10 @@ impl<'a> Placing<'a> {
             let free = self.counts.iter();
             let free = free.filter(|(broker, _)| !replicas.contains(broker));
             let best = free.min_by_key(|&(&broker, &count)| {
-                (!self.is_apart(broker, replicas.iter().copied()), count)
+                (
+                    !self.is_in_unused_rack(broker, replicas.iter().copied()),
+                    count,
+                )
             });
             let Some(broker) = best.map(|(&broker, _)| broker) else {
                 return;
@@ -218,8 +217,7 @@ impl<'a> Placing<'a> {
 
     /// Moves replicas from the most to the least loaded broker until the counts differ by at most
     /// one. A move always exists, because the former hosts a partition that the latter does not.
-    // RENAME level balance
-    fn level(&mut self) {
+    fn balance(&mut self) {
         loop {
             let fullest = self.counts.iter().max_by_key(|(_, count)| **count);
             let emptiest = self.counts.iter().min_by_key(|(_, count)| **count);
@@ -234,7 +232,7 @@ impl<'a> Placing<'a> {
             };
             let apart = |(_, replicas): &(&PartitionName, &Vec<i32>)| {
                 let others = replicas.iter().copied().filter(|&it| it != from);
-                self.is_apart(to, others)
+                self.is_in_unused_rack(to, others)
             };
             let candidates = || self.plan.iter().filter(movable);
             // Prefer moving a follower, so that the leader does not change.
@@ -259,7 +257,7 @@ impl<'a> Placing<'a> {
 
 /// Balances the preferred leaders. A broker keeps its partitions until it has its share. After
 /// that, the replica with the fewest leaderships is moved to the front.
-fn spread_leaders(plan: &mut Plan, places: &[Place]) {
+fn spread_leaders(plan: &mut Plan, places: &[TargetBroker]) {
     let share = plan.len().div_ceil(places.len().max(1));
     let mut leads: BTreeMap<i32, usize> = BTreeMap::new();
     for replicas in plan.values_mut() {
@@ -291,8 +289,8 @@ mod tests {
         }
     }
 
-    fn places(racks: &[(i32, &str)]) -> Vec<Place> {
-        let place = |&(broker, rack): &(i32, &str)| Place {
+    fn places(racks: &[(i32, &str)]) -> Vec<TargetBroker> {
+        let place = |&(broker, rack): &(i32, &str)| TargetBroker {
             broker,
             rack: (!rack.is_empty()).then(|| rack.to_owned()),
         };
@@ -364,14 +362,14 @@ mod tests {
     fn balanced_assignment_is_unchanged() {
         let current = round_robin(6, 3, 3);
         let places = places(&[(1, ""), (2, ""), (3, "")]);
-        assert_eq!(place(&current, &places, None), Ok(current));
+        assert_eq!(assign_replicas(&current, &places, None), Ok(current));
     }
 
     #[test]
     fn new_broker_gets_its_share_with_minimal_moves() {
         let current = round_robin(12, 3, 2);
         let brokers = places(&[(1, ""), (2, ""), (3, ""), (4, "")]);
-        let plan = place(&current, &brokers, None).expect("there is space");
+        let plan = assign_replicas(&current, &brokers, None).expect("there is space");
         assert_eq!(
             counts(&plan),
             BTreeMap::from([(1, 6), (2, 6), (3, 6), (4, 6)])
@@ -388,7 +386,7 @@ mod tests {
 
     #[test]
     fn replication_factor_above_broker_count_is_rejected() {
-        let reason = place(&round_robin(1, 3, 3), &places(&[(1, ""), (2, "")]), None);
+        let reason = assign_replicas(&round_robin(1, 3, 3), &places(&[(1, ""), (2, "")]), None);
         assert!(
             reason
                 .expect_err("three do not fit on two")
@@ -400,7 +398,7 @@ mod tests {
     fn replicas_are_spread_across_racks() {
         let brokers = places(&[(1, "a"), (2, "a"), (3, "b"), (4, "b")]);
         let current: Plan = (0..8).map(|index| (name(index), vec![9, 8])).collect();
-        let plan = place(&current, &brokers, None).expect("there is space");
+        let plan = assign_replicas(&current, &brokers, None).expect("there is space");
         for replicas in plan.values() {
             let racks: BTreeSet<bool> = replicas.iter().map(|it| *it <= 2).collect();
             assert_eq!(racks.len(), 2, "{replicas:?}");
@@ -429,7 +427,7 @@ mod tests {
                 .map(|broker| (broker, if broker % 2 == 0 { "a" } else { "b" }))
                 .collect();
             let factor = usize::try_from(factor).expect("small");
-            let plan = place(&current, &places(&named), Some(factor)).expect("it fits");
+            let plan = assign_replicas(&current, &places(&named), Some(factor)).expect("it fits");
             assert_eq!(plan.len(), current.len());
             for replicas in plan.values() {
                 assert_eq!(replicas.len(), factor);

@@ -44,7 +44,7 @@ struct Report {
 
 impl Report {
     fn of(file: &Path, overrides: &[(String, String)]) -> Result<Self, Failure> {
-        let properties = super::read_with(file, overrides)?;
+        let properties = super::read_with_overrides(file, overrides)?;
         let mut report = Self {
             file: file.display().to_string(),
             changed: settings::from_defaults(&properties),
@@ -55,13 +55,13 @@ impl Report {
         };
         let applied = super::resolve_with_errors(&properties);
         let mut properties = applied.properties.clone();
-        if broker_id::assume(&mut properties) {
+        if broker_id::add_placeholder(&mut properties) {
             let generated = "broker.id is missing: ZooKeeper generates an id at the first start";
             report.warnings.push(generated.to_owned());
         }
         let checked = super::check_settings(&properties);
         for warning in applied.warnings.iter().cloned().chain(checked.warnings) {
-            match warning.why_no_effect() {
+            match warning.ignored_reason() {
                 Some(_) => report.ignored.push(warning),
                 None => report.warnings.push(warning.to_string()),
             }
@@ -80,13 +80,13 @@ impl Report {
 
     fn as_json(&self) -> Value {
         let ignored = self.ignored.iter();
-        let ignored = ignored.map(|it| json!({"key": it.key, "why": it.why_no_effect()}));
+        let ignored = ignored.map(|it| json!({"key": it.key, "why": it.ignored_reason()}));
         json!({
             "file": self.file,
             "would_start": self.errors.is_empty(),
-            "changed": output::objects(&CHANGED, rows(&self.changed)),
+            "changed": output::objects(&CHANGED_COLUMNS, rows(&self.changed)),
             "no_effect": ignored.collect::<Vec<_>>(),
-            "differs_from_kafka": output::objects(&KAFKA, rows(&self.kafka)),
+            "differs_from_kafka": output::objects(&KAFKA_COLUMNS, rows(&self.kafka)),
             "warnings": self.warnings,
             "errors": self.errors,
         })
@@ -103,11 +103,11 @@ impl Report {
         let sections = [
             (
                 "Settings that differ from Highwater's defaults",
-                table(&CHANGED, &self.changed),
+                table(&CHANGED_COLUMNS, &self.changed),
             ),
             (
                 "Defaults that differ from Kafka's",
-                table(&KAFKA, &self.kafka),
+                table(&KAFKA_COLUMNS, &self.kafka),
             ),
             ("Settings without effect", list(&ignored)),
             ("Warnings", list(&self.warnings)),
@@ -129,10 +129,8 @@ impl Report {
     }
 }
 
-// RENAME CHANGED CHANGED_COLUMNS
-const CHANGED: [&str; 3] = ["key", "value", "default"];
-// RENAME KAFKA KAFKA_COLUMNS
-const KAFKA: [&str; 3] = ["key", "value", "kafka default"];
+const CHANGED_COLUMNS: [&str; 3] = ["key", "value", "default"];
+const KAFKA_COLUMNS: [&str; 3] = ["key", "value", "kafka default"];
 
 fn rows(differences: &[Difference]) -> Vec<Vec<Value>> {
     let row = |difference: &Difference| {

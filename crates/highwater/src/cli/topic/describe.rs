@@ -1,7 +1,7 @@
 //! `highwater topic describe`: shows each partition's replicas and health, and the broker failures
 //! that the topic tolerates.
 
-use client::{Cluster, PartitionHealth, PartitionState, Survives, TopicState};
+use client::{Cluster, FailureTolerance, PartitionHealth, PartitionState, TopicState};
 use serde_json::{Value, json};
 
 use crate::cli::arguments::DescribeCommand;
@@ -9,8 +9,7 @@ use crate::cli::output::{self, Output};
 use crate::cli::{Failure, humanize};
 
 /// A topic with its `min.insync.replicas`.
-// RENAME Described TopicDescription
-struct Described {
+struct TopicDescription {
     topic: TopicState,
     min_in_sync: usize,
 }
@@ -21,7 +20,7 @@ pub(crate) fn run(
     output: &Output,
 ) -> Result<(), Failure> {
     let names = (!command.names.is_empty()).then_some(command.names.as_slice());
-    let topics = described(cluster, names)?;
+    let topics = describe_topics(cluster, names)?;
     if output.is_json() {
         let topics = topics.iter().filter_map(|it| it.as_json(command));
         return output.object(&topics.collect::<Vec<_>>().into());
@@ -33,12 +32,14 @@ pub(crate) fn run(
     output::text(&shown.join("\n"))
 }
 
-// RENAME described describe_topics
-fn described(cluster: &mut Cluster, names: Option<&[String]>) -> Result<Vec<Described>, Failure> {
+fn describe_topics(
+    cluster: &mut Cluster,
+    names: Option<&[String]>,
+) -> Result<Vec<TopicDescription>, Failure> {
     let topics = cluster.describe_topics(names)?;
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
     let minima = cluster.min_in_sync(&names)?;
-    let described = topics.into_iter().map(|topic| Described {
+    let described = topics.into_iter().map(|topic| TopicDescription {
         min_in_sync: minima.get(&topic.name).copied().unwrap_or(1),
         topic,
     });
@@ -52,8 +53,7 @@ impl DescribeCommand {
 
     /// Returns whether a partition matches any of the filters. Without filters, all partitions
     /// match.
-    // RENAME wants matches
-    fn wants(&self, health: PartitionHealth<'_>) -> bool {
+    fn matches(&self, health: PartitionHealth<'_>) -> bool {
         !self.is_filtered()
             || (self.unavailable && health.is_offline())
             || (self.under_replicated && health.is_under_replicated())
@@ -62,7 +62,7 @@ impl DescribeCommand {
     }
 }
 
-impl Described {
+impl TopicDescription {
     fn health<'a>(&self, partition: &'a PartitionState) -> PartitionHealth<'a> {
         PartitionHealth {
             partition,
@@ -70,22 +70,22 @@ impl Described {
         }
     }
 
-    // RENAME wanted matching_partitions
-    fn wanted<'a>(&'a self, command: &'a DescribeCommand) -> Vec<&'a PartitionState> {
+    fn matching_partitions<'a>(&'a self, command: &'a DescribeCommand) -> Vec<&'a PartitionState> {
         let partitions = self.topic.partitions.iter();
         partitions
-            .filter(|partition| command.wants(self.health(partition)))
+            .filter(|partition| command.matches(self.health(partition)))
             .collect()
     }
 
-    // RENAME survives failure_tolerance
-    fn survives(&self) -> Option<Survives> {
+    fn failure_tolerance(&self) -> Option<FailureTolerance> {
         let partitions = self.topic.partitions.iter();
-        Survives::of_all(partitions.map(|partition| self.health(partition).survives()))
+        FailureTolerance::minimum(
+            partitions.map(|partition| self.health(partition).failure_tolerance()),
+        )
     }
 
     fn as_text(&self, command: &DescribeCommand) -> Option<String> {
-        let partitions = self.wanted(command);
+        let partitions = self.matching_partitions(command);
         if partitions.is_empty() && command.is_filtered() {
             return None;
         }
@@ -98,8 +98,8 @@ impl Described {
             self.min_in_sync,
             self.topic.id,
         );
-        if let Some(survives) = self.survives() {
-            text.push_str(&format!("{}\n", survives.reported()));
+        if let Some(survives) = self.failure_tolerance() {
+            text.push_str(&format!("{}\n", survives.summary()));
         }
         let columns = [
             "partition",
@@ -120,7 +120,7 @@ impl Described {
                 it.in_sync.clone().into(),
                 it.eligible.clone().into(),
                 it.offline.clone().into(),
-                self.health(it).reported().into(),
+                self.health(it).label().into(),
             ]
         };
         let rows: Vec<Vec<Value>> = partitions.iter().map(row).collect();
@@ -129,7 +129,7 @@ impl Described {
     }
 
     fn as_json(&self, command: &DescribeCommand) -> Option<Value> {
-        let wanted = self.wanted(command);
+        let wanted = self.matching_partitions(command);
         if wanted.is_empty() && command.is_filtered() {
             return None;
         }
@@ -144,10 +144,10 @@ impl Described {
                 "eligible": it.eligible,
                 "last_known_eligible": it.last_known_eligible,
                 "offline": it.offline,
-                "state": self.health(it).reported(),
+                "state": self.health(it).label(),
             })
         });
-        let survives = self.survives().map(
+        let survives = self.failure_tolerance().map(
             |it| json!({"writes": it.writes, "reads": it.reads, "acknowledged": it.acknowledged}),
         );
         Some(json!({
@@ -166,10 +166,10 @@ mod tests {
     use super::*;
     use crate::cli::fixtures::partition;
 
-    fn described() -> Described {
+    fn described() -> TopicDescription {
         let mut second = partition(-1, &[], &[2, 3]);
         second.index = 1;
-        Described {
+        TopicDescription {
             topic: TopicState {
                 name: "orders".to_owned(),
                 id: "Ab".to_owned(),
@@ -207,7 +207,7 @@ mod tests {
     fn filters_select_partitions_by_state() {
         let described = described();
         let indexes = |command: &DescribeCommand| -> Vec<i32> {
-            let wanted = described.wanted(command);
+            let wanted = described.matching_partitions(command);
             wanted.iter().map(|partition| partition.index).collect()
         };
         assert_eq!(indexes(&command()), [0, 1]);

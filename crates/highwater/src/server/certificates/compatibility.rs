@@ -9,13 +9,13 @@ use settings::{AllowedChanges, TlsConfig};
 use tls::Role;
 use tls::rustls::pki_types::UnixTime;
 
-use super::Loaded;
+use super::LoadedStores;
 use super::rules::{node_roles, offered};
 use super::stores::Stores;
 
 /// Checks a change from `current` to `config` with the stores `new`.
 pub(super) fn check_change(
-    current: &Loaded,
+    current: &LoadedStores,
     config: &TlsConfig,
     new: &Stores,
 ) -> Result<(), String> {
@@ -66,7 +66,7 @@ pub(super) fn check_change(
 }
 
 /// The roles in which the certificate is verified.
-fn roles(current: &Loaded, config: &TlsConfig, time: UnixTime) -> Vec<Role> {
+fn roles(current: &LoadedStores, config: &TlsConfig, time: UnixTime) -> Vec<Role> {
     if config.uses.accepts {
         let (old, new) = (node_roles(&current.config), node_roles(config));
         return std::cmp::max_by_key(old, new, |roles| roles.len()).to_vec();

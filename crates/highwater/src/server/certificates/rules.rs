@@ -5,13 +5,12 @@ use std::sync::Arc;
 use settings::{ClientAuth, TlsConfig};
 use tls::rustls::pki_types::UnixTime;
 use tls::rustls::{ClientConfig, ServerConfig};
-use tls::{ClientTls, Offered, Role, ServerTls, client_config, server_config};
+use tls::{ClientTls, EnabledProtocols, Role, ServerTls, client_config, server_config};
 
 use super::stores::{Store, Stores, verifies_clients};
 
 /// The TLS configuration of a listener.
-// RENAME Rules TlsConfigs
-pub(super) struct Rules {
+pub(super) struct TlsConfigs {
     pub(super) server: Option<Arc<ServerConfig>>,
     pub(super) client: Option<Arc<ClientConfig>>,
     /// The expiry of the certificate that the listener presents to clients, in Unix seconds.
@@ -19,7 +18,7 @@ pub(super) struct Rules {
 }
 
 /// Reads all stores and builds the configuration.
-pub(super) fn load(config: &TlsConfig) -> Result<(Stores, Rules), String> {
+pub(super) fn load(config: &TlsConfig) -> Result<(Stores, TlsConfigs), String> {
     let stores = Stores::read_all(config)?;
     let rules = build(config, &stores)?;
     check_node_certificate(config, &stores)?;
@@ -33,7 +32,7 @@ pub(super) fn reload(
     config: &TlsConfig,
     current: &Stores,
     store: Store,
-) -> Result<(Stores, Rules), String> {
+) -> Result<(Stores, TlsConfigs), String> {
     let mut stores = current.clone();
     stores.read(store, config)?;
     let rules = build(config, &stores)?;
@@ -44,8 +43,8 @@ pub(super) fn reload(
     Ok((stores, rules))
 }
 
-pub(super) fn offered(config: &TlsConfig) -> Offered {
-    Offered {
+pub(super) fn offered(config: &TlsConfig) -> EnabledProtocols {
+    EnabledProtocols {
         tls_1_2: config.allows_1_2,
         tls_1_3: config.allows_1_3,
         cipher_suites: config.cipher_suites.clone(),
@@ -61,7 +60,7 @@ pub(super) fn node_roles(config: &TlsConfig) -> &'static [Role] {
     }
 }
 
-fn build(config: &TlsConfig, stores: &Stores) -> Result<Rules, String> {
+fn build(config: &TlsConfig, stores: &Stores) -> Result<TlsConfigs, String> {
     let own = stores.identity.as_ref().filter(|_| config.uses.accepts);
     let server = own.map(|identity| {
         server_config(ServerTls {
@@ -85,7 +84,7 @@ fn build(config: &TlsConfig, stores: &Stores) -> Result<Rules, String> {
             offered: offered(config),
         })
     });
-    Ok(Rules {
+    Ok(TlsConfigs {
         server: server.transpose()?,
         client: client.transpose()?,
         expires_at: own.and_then(|it| tls::expires_at(it.chain.first()?)),

@@ -7,7 +7,7 @@ use std::time::SystemTime;
 
 use settings::{ClientAuth, KeySource, Secret, TlsConfig, TrustSource};
 use tls::rustls::pki_types::{CertificateDer, UnixTime};
-use tls::{Identity, RevocationLists, StoreError, identity, identity_of_texts, trusted};
+use tls::{Identity, RevocationLists, StoreError, identity, identity_from_pem, trusted};
 
 use crate::trust;
 
@@ -114,7 +114,7 @@ fn text(secret: Option<&Secret>) -> Option<&str> {
 fn own_identity(config: &TlsConfig) -> Result<Option<Identity>, String> {
     let key_password = text(config.key_password.as_ref());
     let identity = match &config.keys {
-        Some(KeySource::File(path)) => of_file("ssl.keystore", path, |bytes| {
+        Some(KeySource::File(path)) => read_store_file("ssl.keystore", path, |bytes| {
             identity(
                 bytes,
                 text(config.key_store_password.as_ref()),
@@ -122,7 +122,7 @@ fn own_identity(config: &TlsConfig) -> Result<Option<Identity>, String> {
             )
         })?,
         Some(KeySource::Texts { key, chain }) => {
-            let read = identity_of_texts(&key.0, chain, key_password);
+            let read = identity_from_pem(&key.0, chain, key_password);
             read.map_err(|reason| {
                 format!(
                     "ssl.keystore.key and ssl.keystore.certificate.chain cannot be used: {reason}"
@@ -136,20 +136,19 @@ fn own_identity(config: &TlsConfig) -> Result<Option<Identity>, String> {
 
 fn trusted_certificates(config: &TlsConfig) -> Result<Vec<CertificateDer<'static>>, String> {
     match &config.trust {
-        Some(TrustSource::File(path)) => of_file("ssl.truststore", path, |bytes| {
+        Some(TrustSource::File(path)) => read_store_file("ssl.truststore", path, |bytes| {
             trusted(bytes, text(config.trust_store_password.as_ref()))
         }),
         Some(TrustSource::Text(text)) => {
             let read = trusted(text.as_bytes(), None);
             read.map_err(|reason| format!("ssl.truststore.certificates cannot be used: {reason}"))
         }
-        None => trust::machine_certificates(),
+        None => trust::system_certificates(),
     }
 }
 
 /// Reads and parses a store file. `settings` is the prefix of its settings, such as `ssl.keystore`.
-// RENAME of_file read_store_file
-fn of_file<T>(
+fn read_store_file<T>(
     settings: &str,
     path: &Path,
     read: impl FnOnce(&[u8]) -> Result<T, StoreError>,

@@ -12,8 +12,7 @@ const SOCKET: &str = "NOTIFY_SOCKET";
 
 /// A state change to report to the service manager.
 #[derive(Clone, Copy, Debug)]
-// RENAME Progress ServiceState
-pub(crate) enum Progress {
+pub(crate) enum ServiceState {
     /// The node is serving clients.
     Ready,
     /// The node is shutting down.
@@ -21,7 +20,7 @@ pub(crate) enum Progress {
 }
 
 /// Notifies the service manager, if there is one. A failure is only logged.
-pub(crate) fn report(progress: Progress) {
+pub(crate) fn report(progress: ServiceState) {
     let Some(socket) = std::env::var_os(SOCKET).filter(|it| !it.is_empty()) else {
         return;
     };
@@ -31,10 +30,10 @@ pub(crate) fn report(progress: Progress) {
     }
 }
 
-fn send(socket: &OsStr, progress: Progress) -> io::Result<()> {
+fn send(socket: &OsStr, progress: ServiceState) -> io::Result<()> {
     let message = match progress {
-        Progress::Ready => "READY=1",
-        Progress::Stopping => "STOPPING=1",
+        ServiceState::Ready => "READY=1",
+        ServiceState::Stopping => "STOPPING=1",
     };
     let address = match socket.as_bytes() {
         [b'@', name @ ..] => SocketAddr::from_abstract_name(name)?,
@@ -59,13 +58,13 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("notify");
         let socket = UnixDatagram::bind(&path).expect("a socket");
-        send(path.as_os_str(), Progress::Ready).expect("sent");
+        send(path.as_os_str(), ServiceState::Ready).expect("sent");
         assert_eq!(received(&socket), "READY=1");
 
         let name = format!("highwater-test-{}", std::process::id());
         let address = SocketAddr::from_abstract_name(&name).expect("a name");
         let socket = UnixDatagram::bind_addr(&address).expect("a socket");
-        send(OsStr::new(&format!("@{name}")), Progress::Stopping).expect("sent");
+        send(OsStr::new(&format!("@{name}")), ServiceState::Stopping).expect("sent");
         assert_eq!(received(&socket), "STOPPING=1");
     }
 
@@ -73,7 +72,7 @@ mod tests {
     fn invalid_socket_address_returns_error() {
         for socket in ["/nowhere/notify", "@", "vsock:2:1234", &"x".repeat(200)] {
             assert!(
-                send(OsStr::new(socket), Progress::Ready).is_err(),
+                send(OsStr::new(socket), ServiceState::Ready).is_err(),
                 "{socket}"
             );
         }

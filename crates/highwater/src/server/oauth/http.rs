@@ -10,16 +10,13 @@ use ureq::tls::{Certificate, RootCerts, TlsConfig};
 use ureq::{Agent, Body};
 
 /// Maximum size of a response body.
-// RENAME ANSWER_BYTES_MAX RESPONSE_BYTES_MAX
-const ANSWER_BYTES_MAX: u64 = 1 << 20;
+const RESPONSE_BYTES_MAX: u64 = 1 << 20;
 /// Default connect and read timeout.
-// RENAME REQUEST_MAX DEFAULT_TIMEOUT
-const REQUEST_MAX: Duration = Duration::from_secs(10);
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The connect and read timeouts of a request.
 #[derive(Clone, Copy, Default)]
-// RENAME TimeLimits Timeouts
-pub(super) struct TimeLimits {
+pub(super) struct Timeouts {
     pub(super) connect: Option<Duration>,
     pub(super) read: Option<Duration>,
 }
@@ -46,7 +43,7 @@ fn roots(server: &AuthorizationServer) -> Result<RootCerts, String> {
     Ok(RootCerts::Specific(Arc::new(trusted)))
 }
 
-fn agent(server: &AuthorizationServer, limits: TimeLimits) -> Result<Agent, String> {
+fn agent(server: &AuthorizationServer, limits: Timeouts) -> Result<Agent, String> {
     let mut tls =
         TlsConfig::builder().unversioned_rustls_crypto_provider(Arc::new(ring::default_provider()));
     if server.url.starts_with("https://") {
@@ -54,9 +51,9 @@ fn agent(server: &AuthorizationServer, limits: TimeLimits) -> Result<Agent, Stri
     }
     let config = Agent::config_builder()
         .tls_config(tls.build())
-        .timeout_connect(Some(limits.connect.unwrap_or(REQUEST_MAX)))
-        .timeout_recv_response(Some(limits.read.unwrap_or(REQUEST_MAX)))
-        .timeout_recv_body(Some(limits.read.unwrap_or(REQUEST_MAX)))
+        .timeout_connect(Some(limits.connect.unwrap_or(DEFAULT_TIMEOUT)))
+        .timeout_recv_response(Some(limits.read.unwrap_or(DEFAULT_TIMEOUT)))
+        .timeout_recv_body(Some(limits.read.unwrap_or(DEFAULT_TIMEOUT)))
         // A redirect would bypass the list of allowed URLs.
         .max_redirects(0)
         .proxy(None)
@@ -64,11 +61,10 @@ fn agent(server: &AuthorizationServer, limits: TimeLimits) -> Result<Agent, Stri
     Ok(config.build().into())
 }
 
-// RENAME answer response
-fn body(answer: Result<Response<Body>, ureq::Error>) -> Result<Vec<u8>, String> {
-    let mut answer = answer.map_err(|error| error.to_string())?;
+fn body(response: Result<Response<Body>, ureq::Error>) -> Result<Vec<u8>, String> {
+    let mut answer = response.map_err(|error| error.to_string())?;
     let status = answer.status();
-    let read = answer.body_mut().with_config().limit(ANSWER_BYTES_MAX);
+    let read = answer.body_mut().with_config().limit(RESPONSE_BYTES_MAX);
     let text = read.read_to_vec().map_err(|error| error.to_string())?;
     if status.is_success() {
         return Ok(text);
@@ -83,7 +79,7 @@ fn body(answer: Result<Response<Body>, ureq::Error>) -> Result<Vec<u8>, String> 
 }
 
 pub(super) fn get(server: &AuthorizationServer) -> Result<Vec<u8>, String> {
-    let agent = agent(server, TimeLimits::default())?;
+    let agent = agent(server, Timeouts::default())?;
     let request = agent.get(&server.url).header("Accept", "application/json");
     body(request.call())
 }
@@ -91,7 +87,7 @@ pub(super) fn get(server: &AuthorizationServer) -> Result<Vec<u8>, String> {
 /// Posts a form with `credentials` as the Authorization header.
 pub(super) fn post(
     server: &AuthorizationServer,
-    limits: TimeLimits,
+    limits: Timeouts,
     credentials: &Secret,
     form: &[(&str, &str)],
 ) -> Result<Vec<u8>, String> {

@@ -20,36 +20,32 @@ const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(1);
 const FILE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A key set, or the error from loading it.
-// RENAME Loaded LoadResult
-type Loaded = Result<Arc<KeySet>, String>;
+type LoadResult = Result<Arc<KeySet>, String>;
 
 struct Entry {
     source: SigningKeys,
-    newest: Arc<Mutex<Loaded>>,
+    newest: Arc<Mutex<LoadResult>>,
     /// Requests an early refresh. Dropping it ends the thread.
-    // RENAME soon refresh_requests
-    soon: SyncSender<()>,
+    refresh_requests: SyncSender<()>,
 }
 
 /// The cached key sets of all configured sources.
 #[derive(Default)]
-// RENAME FetchedKeys KeySetCache
-pub(crate) struct FetchedKeys(Mutex<Vec<Entry>>);
+pub(crate) struct KeySetCache(Mutex<Vec<Entry>>);
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn parse(text: &[u8]) -> Loaded {
+fn parse(text: &[u8]) -> LoadResult {
     KeySet::parse(text)
         .map(Arc::new)
         .map_err(|error| error.to_string())
 }
 
-impl FetchedKeys {
+impl KeySetCache {
     /// Loads the keys that the listeners need at startup, and logs failures.
-    // RENAME begin preload
-    pub(crate) fn begin(&self, config: &BrokerConfig) {
+    pub(crate) fn preload(&self, config: &BrokerConfig) {
         let mut entries = lock(&self.0);
         for tokens in config.sasl.values().filter_map(|it| it.tokens.as_ref()) {
             if entries.iter().all(|entry| entry.source != tokens.keys) {
@@ -86,14 +82,14 @@ impl Entry {
         Self {
             source: source.clone(),
             newest,
-            soon,
+            refresh_requests: soon,
         }
     }
 }
 
 pub(super) struct Refresher {
     source: SigningKeys,
-    newest: Arc<Mutex<Loaded>>,
+    newest: Arc<Mutex<LoadResult>>,
     /// Set while requests to the server fail.
     backoff: Option<Backoff>,
 }
@@ -164,8 +160,8 @@ impl Refresher {
     }
 }
 
-impl KeyServers for FetchedKeys {
-    fn newest(&self, source: &SigningKeys) -> Loaded {
+impl KeyServers for KeySetCache {
+    fn cached_keys(&self, source: &SigningKeys) -> LoadResult {
         let mut entries = lock(&self.0);
         if let Some(entry) = entries.iter().find(|entry| entry.source == *source) {
             return lock(&entry.newest).clone();
@@ -182,10 +178,10 @@ impl KeyServers for FetchedKeys {
         newest
     }
 
-    fn fetch_soon(&self, source: &SigningKeys) {
+    fn request_refresh(&self, source: &SigningKeys) {
         if let Some(entry) = lock(&self.0).iter().find(|entry| entry.source == *source) {
             // A request may already be pending.
-            let _ = entry.soon.try_send(());
+            let _ = entry.refresh_requests.try_send(());
         }
     }
 }

@@ -5,16 +5,15 @@ mod http;
 mod keys;
 mod tokens;
 
-pub(crate) use keys::FetchedKeys;
-pub(crate) use tokens::OwnTokens;
+pub(crate) use keys::KeySetCache;
+pub(crate) use tokens::NodeTokens;
 
 use std::time::{Duration, Instant};
 
 use settings::AuthorizationServer;
 
 /// Minimum interval between warnings about a failing server.
-// RENAME WARN_AGAIN_AFTER WARNING_INTERVAL
-const WARN_AGAIN_AFTER: Duration = Duration::from_secs(60);
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Exponential backoff between failed requests.
 struct Backoff {
@@ -34,7 +33,7 @@ impl Backoff {
     fn failed(&mut self, server: &AuthorizationServer, what: &str, reason: &str) -> Duration {
         if self
             .warned
-            .is_none_or(|at| at.elapsed() >= WARN_AGAIN_AFTER)
+            .is_none_or(|at| at.elapsed() >= WARNING_INTERVAL)
         {
             self.warned = Some(Instant::now());
             tracing::warn!("cannot fetch {what} from {}: {reason}", server.url);

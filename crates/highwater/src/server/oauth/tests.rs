@@ -12,8 +12,7 @@ use settings::{BrokerConfig, Properties};
 use super::*;
 
 /// Serves the responses in order. Returns the URL, and a thread that yields the received requests.
-// RENAME answers responses
-fn server(answers: Vec<(&'static str, String)>) -> (String, JoinHandle<Vec<String>>) {
+fn server(responses: Vec<(&'static str, String)>) -> (String, JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("bound");
     let url = format!("http://{}/it", listener.local_addr().expect("an address"));
     let serving = std::thread::spawn(move || {
@@ -44,7 +43,7 @@ fn server(answers: Vec<(&'static str, String)>) -> (String, JoinHandle<Vec<Strin
             .expect("sent");
             request
         };
-        answers.into_iter().map(serve).collect()
+        responses.into_iter().map(serve).collect()
     });
     (url, serving)
 }
@@ -91,15 +90,15 @@ fn keys_are_fetched_from_url_and_errors_are_reported() {
         .clone()
         .expect("tokens");
     let endpoint = tokens.keys;
-    let fetched = FetchedKeys::default();
-    fetched.begin(&config);
-    let [first, second] = [(); 2].map(|()| fetched.newest(&endpoint).expect("keys"));
+    let fetched = KeySetCache::default();
+    fetched.preload(&config);
+    let [first, second] = [(); 2].map(|()| fetched.cached_keys(&endpoint).expect("keys"));
     assert_eq!(Ok(&*first), KeySet::parse(KEYS.as_bytes()).as_ref());
     assert!(Arc::ptr_eq(&first, &second), "parsed once");
     for reason in ["302", "no RSA, EC or Ed25519"] {
-        let other = FetchedKeys::default();
-        other.begin(&config);
-        let error = other.newest(&endpoint).expect_err(reason);
+        let other = KeySetCache::default();
+        other.preload(&config);
+        let error = other.cached_keys(&endpoint).expect_err(reason);
         assert!(error.contains(reason), "{error}");
     }
     let requests = serving.join().expect("it served");
@@ -109,11 +108,11 @@ fn keys_are_fetched_from_url_and_errors_are_reported() {
 #[test]
 fn listeners_with_one_url_and_different_settings_do_not_evict_each_other() {
     let (url, serving) = server(vec![("200 OK", KEYS.to_owned()); 2]);
-    let fetched = FetchedKeys::default();
+    let fetched = KeySetCache::default();
     let sources = [80_000, 90_000].map(|refresh| {
         let refresh = format!("sasl.oauthbearer.jwks.endpoint.refresh.ms={refresh}");
         let config = config_with(&url, "http://127.0.0.1:1/unused", &refresh);
-        fetched.begin(&config);
+        fetched.preload(&config);
         config.sasl["SASL_PLAINTEXT"]
             .tokens
             .clone()
@@ -121,7 +120,11 @@ fn listeners_with_one_url_and_different_settings_do_not_evict_each_other() {
             .keys
     });
     serving.join().expect("it served");
-    assert!(sources.iter().all(|source| fetched.newest(source).is_ok()));
+    assert!(
+        sources
+            .iter()
+            .all(|source| fetched.cached_keys(source).is_ok())
+    );
 }
 
 #[test]
@@ -129,11 +132,11 @@ fn file_keys_are_loaded_on_first_use_and_refreshed_in_the_background() {
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(file.path(), KEYS).expect("written");
     let source = settings::SigningKeys::File(file.path().to_owned());
-    let fetched = FetchedKeys::default();
-    assert!(fetched.newest(&source).is_ok());
+    let fetched = KeySetCache::default();
+    assert!(fetched.cached_keys(&source).is_ok());
     file.close().expect("deleted");
     let deadline = Instant::now() + Duration::from_secs(120);
-    while fetched.newest(&source).is_ok() {
+    while fetched.cached_keys(&source).is_ok() {
         assert!(Instant::now() < deadline, "the keys are never revoked");
         std::thread::park_timeout(Duration::from_millis(20));
     }
@@ -147,7 +150,7 @@ fn token_is_fetched_with_client_credentials() {
     let refusal = "{\"error\":\"invalid_client\"}".to_owned();
     let (url, serving) = server(vec![("401 Unauthorized", refusal), ("200 OK", response)]);
     let config = config("http://127.0.0.1:1/unused", &url);
-    let endpoint = config.sasl["SASL_PLAINTEXT"].own_tokens.clone();
+    let endpoint = config.sasl["SASL_PLAINTEXT"].token_endpoint.clone();
     let endpoint = endpoint.expect("an endpoint");
     let refused = tokens::fetch(&endpoint).expect_err("refused");
     assert!(refused.contains("invalid_client"), "{refused}");
@@ -180,7 +183,7 @@ fn unresponsive_server_is_retried_with_exponential_backoff() {
         "sasl.login.read.timeout.ms=100",
     );
     let sasl = &config.sasl["SASL_PLAINTEXT"];
-    let own = sasl.own_tokens.as_ref().expect("an endpoint");
+    let own = sasl.token_endpoint.as_ref().expect("an endpoint");
     assert!(tokens::fetch(own).is_err());
     let pauses = |server: &AuthorizationServer| {
         let mut backoff = Backoff::new(server);
@@ -212,7 +215,7 @@ fn token_request_fails_after_connect_timeout() {
         &url,
         "sasl.login.connect.timeout.ms=50",
     );
-    let own = config.sasl["SASL_PLAINTEXT"].own_tokens.as_ref();
+    let own = config.sasl["SASL_PLAINTEXT"].token_endpoint.as_ref();
     let error = tokens::fetch(own.expect("an endpoint")).expect_err("no connection");
     assert!(error.contains("no connection within 50 ms"), "{error}");
 }

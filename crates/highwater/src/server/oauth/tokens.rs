@@ -8,32 +8,28 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use authentication::{Credentials, Mechanism};
 use base64ct::{Base64, Encoding as _};
-use environment_os::NodeLogins;
+use environment_os::NodeCredentials;
 use serde_json::Value;
 use settings::{BrokerConfig, Secret, TokenEndpoint};
 
 use super::Backoff;
-use super::http::{self, TimeLimits};
+use super::http::{self, Timeouts};
 
 /// Fraction of a token's lifetime after which it is refreshed. This is Kafka's default.
-// RENAME REPLACED_AFTER REFRESH_FACTOR
-const REPLACED_AFTER: f64 = 0.8;
+const REFRESH_FACTOR: f64 = 0.8;
 /// Minimum interval between refreshes.
-// RENAME APART_MIN REFRESH_INTERVAL_MIN
-const APART_MIN: Duration = Duration::from_secs(1);
+const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
 /// The current token for each listener on which this node authenticates with OAUTHBEARER.
 #[derive(Default)]
-// RENAME OwnTokens NodeTokens
-pub(crate) struct OwnTokens(BTreeMap<String, Arc<Mutex<Secret>>>);
+pub(crate) struct NodeTokens(BTreeMap<String, Arc<Mutex<Secret>>>);
 
 fn lock(token: &Mutex<Secret>) -> MutexGuard<'_, Secret> {
     token.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Applies `application/x-www-form-urlencoded` encoding.
-// RENAME encoded form_encode
-fn encoded(text: &str) -> String {
+fn form_encode(text: &str) -> String {
     let bytes = text.bytes().map(|byte| match byte {
         b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'.' | b'-' | b'*' | b'_' => {
             char::from(byte).to_string()
@@ -48,7 +44,7 @@ fn encoded(text: &str) -> String {
 pub(super) fn authorization(endpoint: &TokenEndpoint) -> Secret {
     let (id, secret) = (endpoint.client_id.trim(), endpoint.client_secret.0.trim());
     let text = match endpoint.encodes_credentials {
-        true => format!("{}:{}", encoded(id), encoded(secret)),
+        true => format!("{}:{}", form_encode(id), form_encode(secret)),
         false => format!("{id}:{secret}"),
     };
     Secret(format!("Basic {}", Base64::encode_string(text.as_bytes())))
@@ -64,7 +60,7 @@ pub(super) struct AccessToken {
 pub(super) fn fetch(endpoint: &TokenEndpoint) -> Result<AccessToken, String> {
     let mut form = vec![("grant_type", "client_credentials")];
     form.extend(endpoint.scope.as_deref().map(|scope| ("scope", scope)));
-    let limits = TimeLimits {
+    let limits = Timeouts {
         connect: endpoint.connect_timeout,
         read: endpoint.read_timeout,
     };
@@ -85,25 +81,24 @@ pub(super) fn fetch(endpoint: &TokenEndpoint) -> Result<AccessToken, String> {
     })
 }
 
-impl OwnTokens {
+impl NodeTokens {
     /// Fetches the initial tokens, and starts a refresh thread for each. Failures are logged and
     /// retried.
-    // RENAME begin start
-    pub(crate) fn begin(config: &BrokerConfig) -> Self {
+    pub(crate) fn start(config: &BrokerConfig) -> Self {
         let mut tokens = BTreeMap::new();
         for (listener, sasl) in &config.sasl {
-            let Some(endpoint) = sasl.own_tokens.clone() else {
+            let Some(endpoint) = sasl.token_endpoint.clone() else {
                 continue;
             };
             let token = Arc::new(Mutex::new(Secret::default()));
             tokens.insert(listener.clone(), Arc::clone(&token));
             let mut backoff = Backoff::new(&endpoint.server);
-            let mut wait = replace(&endpoint, &token, &mut backoff);
+            let mut wait = refresh(&endpoint, &token, &mut backoff);
             let thread = thread::Builder::new().name("own token".to_owned());
             let started = thread.spawn(move || {
                 loop {
                     thread::sleep(wait);
-                    wait = replace(&endpoint, &token, &mut backoff);
+                    wait = refresh(&endpoint, &token, &mut backoff);
                 }
             });
             if let Err(error) = started {
@@ -114,8 +109,11 @@ impl OwnTokens {
     }
 
     /// Fills in the current tokens in the credentials for outgoing connections.
-    // RENAME complete add_tokens
-    pub(crate) fn complete(&self, config: &BrokerConfig, mut logins: NodeLogins) -> NodeLogins {
+    pub(crate) fn add_tokens(
+        &self,
+        config: &BrokerConfig,
+        mut logins: NodeCredentials,
+    ) -> NodeCredentials {
         let of_brokers = &config.inter_broker_listener_name;
         let of_controllers = config.controller_listener_names.first();
         self.add(of_brokers, &mut logins.brokers);
@@ -137,13 +135,14 @@ impl OwnTokens {
 }
 
 /// Fetches a new token, and returns the delay until the next refresh.
-// RENAME replace refresh
-fn replace(endpoint: &TokenEndpoint, token: &Mutex<Secret>, backoff: &mut Backoff) -> Duration {
+fn refresh(endpoint: &TokenEndpoint, token: &Mutex<Secret>, backoff: &mut Backoff) -> Duration {
     match fetch(endpoint) {
         Ok(new) => {
             *lock(token) = new.value;
             backoff.succeeded(&endpoint.server);
-            new.expires_in.mul_f64(REPLACED_AFTER).max(APART_MIN)
+            new.expires_in
+                .mul_f64(REFRESH_FACTOR)
+                .max(REFRESH_INTERVAL_MIN)
         }
         Err(reason) => backoff.failed(&endpoint.server, "a token for this node", &reason),
     }

@@ -30,15 +30,14 @@ impl Software {
         }
         let body = ApiVersionsRequest::decode(&mut reader, header.api_version).ok()?;
         Some(Self {
-            name: plain(&body.client_software_name)?,
-            version: plain(&body.client_software_version)?,
+            name: valid_label(&body.client_software_name)?,
+            version: valid_label(&body.client_software_version)?,
         })
     }
 }
 
 /// Returns `word` if it is a valid software name or version.
-// RENAME plain valid_label
-fn plain(word: &str) -> Option<String> {
+fn valid_label(word: &str) -> Option<String> {
     let fits = |letter: u8| letter.is_ascii_alphanumeric() || b"-.".contains(&letter);
     let is_plain = (1..=LENGTH_MAX).contains(&word.len()) && word.bytes().all(fits);
     is_plain.then(|| word.to_owned())
@@ -46,10 +45,9 @@ fn plain(word: &str) -> Option<String> {
 
 /// Connection counts by client software and listener.
 #[derive(Debug, Default)]
-// RENAME Clients ConnectionCounts
-pub(super) struct Clients(BTreeMap<(Software, String), usize>);
+pub(super) struct ConnectionCounts(BTreeMap<(Software, String), usize>);
 
-impl Clients {
+impl ConnectionCounts {
     pub(super) fn add(&mut self, software: &Software, listener: &str) {
         let mut kind = (software.clone(), listener.to_owned());
         if self.0.len() >= KINDS_MAX && !self.0.contains_key(&kind) {
@@ -74,18 +72,22 @@ mod tests {
     #[test]
     fn invalid_software_names_are_not_reported() {
         assert_eq!(
-            plain("apache-kafka-java"),
+            valid_label("apache-kafka-java"),
             Some("apache-kafka-java".to_owned())
         );
         assert_eq!(
-            [plain(""), plain("a\"b"), plain(&"a".repeat(65))],
+            [
+                valid_label(""),
+                valid_label("a\"b"),
+                valid_label(&"a".repeat(65))
+            ],
             [None, None, None]
         );
     }
 
     #[test]
     fn software_beyond_limit_is_counted_as_others() {
-        let mut clients = Clients::default();
+        let mut clients = ConnectionCounts::default();
         for version in 0..KINDS_MAX + 5 {
             let software = Software {
                 name: "a".to_owned(),

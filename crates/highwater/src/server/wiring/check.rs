@@ -102,9 +102,9 @@ pub(crate) fn check_token_keys(tokens: &TokenConfig) -> Option<String> {
     ))
 }
 
-fn ports(disk: Arc<dyn Disk>) -> node::Ports {
+fn ports(disk: Arc<dyn Disk>) -> node::NodeEnvironment {
     let clock = OsClock::new();
-    node::Ports {
+    node::NodeEnvironment {
         disk,
         entropy: Arc::new(OsEntropy),
         now: clock.now(),

@@ -34,7 +34,7 @@ pub(super) fn check_listeners(config: &BrokerConfig) -> Vec<String> {
     let metrics =
         metrics.map(|(host, port)| ("highwater.metrics.listener", String::new(), host, *port));
     let refused = |(key, name, host, port): (&str, String, &String, u16)| {
-        let problem = problem_of_listener(host)?;
+        let problem = bind_problem(host)?;
         let address = settings::format_address(host, port);
         Some(format!(
             "{key}={name}{address}: {host} {problem}. Set {key} to an address of this machine, or to {name}0.0.0.0:{port} for \
@@ -45,8 +45,7 @@ pub(super) fn check_listeners(config: &BrokerConfig) -> Vec<String> {
 }
 
 /// Returns the reason why a listener cannot bind to `host`, or `None` if no problem is detected.
-// RENAME problem_of_listener bind_problem
-fn problem_of_listener(host: &str) -> Option<&'static str> {
+fn bind_problem(host: &str) -> Option<&'static str> {
     if host.is_empty() {
         return None;
     }
@@ -66,7 +65,11 @@ fn check(
     config: &BrokerConfig,
     machine: impl Fn(&str) -> Machine,
 ) -> Result<Option<String>, String> {
-    let is_set = |key| config.set_value(key).is_some_and(|value| !value.is_empty());
+    let is_set = |key| {
+        config
+            .static_value(key)
+            .is_some_and(|value| !value.is_empty())
+    };
     let is_alone = config.roles.controller && config.zookeeper.is_none() && !is_set(VOTERS);
     let server = config.quorum.voters.first();
     let Some(server) = server.filter(|_| is_alone && is_set(BOOTSTRAP)) else {
@@ -201,11 +204,11 @@ mod tests {
     #[test]
     fn listener_requires_local_address() {
         for host in ["", "0.0.0.0", "127.0.0.1", "localhost"] {
-            assert_eq!(problem_of_listener(host), None, "{host}");
+            assert_eq!(bind_problem(host), None, "{host}");
         }
         // A documentation address (RFC 5737), and a name that never resolves (RFC 6761).
         for host in ["192.0.2.1", "broker.invalid"] {
-            assert!(problem_of_listener(host).is_some(), "{host}");
+            assert!(bind_problem(host).is_some(), "{host}");
         }
     }
 

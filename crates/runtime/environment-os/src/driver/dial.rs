@@ -16,14 +16,13 @@ use super::dialer::{AddressChange, Dialer};
 use super::serve;
 use super::shared::{Shared, lock};
 use super::stream::Stream;
-use crate::TlsRules;
+use crate::ReloadableTls;
 
 /// Buffer size of an in-process connection, in bytes per direction.
 const MEMORY_STREAM_BYTES: usize = 64 << 10;
 
 /// Minimum time between two warnings about the same phase and endpoint.
-// RENAME WARN_AGAIN_AFTER WARNING_INTERVAL
-const WARN_AGAIN_AFTER: Duration = Duration::from_secs(60);
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The phase of connection setup that failed.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,15 +48,13 @@ impl Connector {
 
     /// Warns if a connection closed because the peer rejected this node's certificate. With TLS
     /// 1.3, that happens after the handshake.
-    // RENAME on_ended on_closed
-    pub(super) fn on_ended(&self, endpoint: &Endpoint, error: &io::Error) {
-        if tls::is_refusal(error) {
-            self.warn(endpoint, Phase::Tls, &tls::why_server_failed(error));
+    pub(super) fn on_closed(&self, endpoint: &Endpoint, error: &io::Error) {
+        if tls::is_rejected_by_peer(error) {
+            self.warn(endpoint, Phase::Tls, &tls::explain_server_failure(error));
         }
     }
 
-    // RENAME on_refused_login on_authentication_failure
-    pub(super) fn on_refused_login(&self, endpoint: &Endpoint, why: &str) {
+    pub(super) fn on_authentication_failure(&self, endpoint: &Endpoint, why: &str) {
         self.warn(endpoint, Phase::Login, &why);
     }
 
@@ -72,7 +69,7 @@ impl Connector {
             let key = (endpoint.clone(), phase);
             let mut last_warnings = lock(&self.last_warnings);
             let last = last_warnings.get(&key);
-            if last.is_some_and(|at| at.elapsed() < WARN_AGAIN_AFTER) {
+            if last.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
                 return;
             }
             last_warnings.insert(key, Instant::now());
@@ -92,7 +89,7 @@ impl Connector {
 pub(super) async fn dial(
     shared: Arc<Shared>,
     endpoint: Endpoint,
-    tls: Option<TlsRules<ClientConfig>>,
+    tls: Option<ReloadableTls<ClientConfig>>,
     failed_dials: usize,
 ) -> Result<(Stream, AddressChange), CallError> {
     if let Some((node, listener)) = shared.local(&endpoint) {

@@ -13,16 +13,13 @@ use super::shared::{Shared, lock};
 use crate::{OsFile, descriptors};
 
 /// Delay before retrying a job that ran out of file descriptors.
-// RENAME AGAIN_AFTER RETRY_BACKOFF
-const AGAIN_AFTER: Duration = Duration::from_millis(100);
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 /// Minimum time between two warnings about delayed jobs.
-// RENAME WARN_AGAIN_AFTER WARNING_INTERVAL
-const WARN_AGAIN_AFTER: Duration = Duration::from_secs(60);
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// When the last warning was logged. Global, because the open file limit applies to the whole
 /// process.
-// RENAME WARNED LAST_WARNING
-static WARNED: Mutex<Option<Instant>> = Mutex::new(None);
+static LAST_WARNING: Mutex<Option<Instant>> = Mutex::new(None);
 
 /// The remaining work of a job.
 pub(super) enum DiskWork {
@@ -79,25 +76,24 @@ impl Shared {
             return self.run_later(node, id, work);
         }
         drop(work);
-        self.on(node, Event::Ran(id, result), None);
+        self.on(node, Event::JobCompleted(id, result), None);
     }
 
     /// Retries the work after a backoff, during which other files may be closed. Does not block a
     /// thread.
     fn run_later(self: &Arc<Self>, node: usize, id: JobId, work: DiskWork) {
-        warn_of_waiting();
+        warn_out_of_descriptors();
         let shared = self.clone();
         self.runtime(node).spawn(async move {
-            tokio::time::sleep(AGAIN_AFTER).await;
+            tokio::time::sleep(RETRY_BACKOFF).await;
             shared.run_on_disk(node, id, work);
         });
     }
 }
 
-// RENAME warn_of_waiting warn_out_of_descriptors
-fn warn_of_waiting() {
-    let mut warned = lock(&WARNED);
-    if warned.is_some_and(|at| at.elapsed() < WARN_AGAIN_AFTER) {
+fn warn_out_of_descriptors() {
+    let mut warned = lock(&LAST_WARNING);
+    if warned.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
         return;
     }
     *warned = Some(Instant::now());

@@ -16,18 +16,16 @@ use tokio::net::TcpStream;
 use tracing::{debug, warn};
 
 use super::DriverSettings;
-use super::login_log::FailureLimits;
+use super::authentication_log::FailureLimits;
 use super::serve;
 use super::shared::Shared;
 use super::stream::Stream;
-use crate::{TlsRules, bind_listener, descriptors};
+use crate::{ReloadableTls, bind_listener, descriptors};
 
 /// Delay before accepting again when the process has run out of file descriptors.
-// RENAME ACCEPT_AGAIN_AFTER ACCEPT_BACKOFF
-const ACCEPT_AGAIN_AFTER: Duration = Duration::from_millis(100);
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// Minimum time between two warnings that a listener cannot accept connections.
-// RENAME WARN_AGAIN_AFTER WARNING_INTERVAL
-const WARN_AGAIN_AFTER: Duration = Duration::from_secs(60);
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The configuration of a listener.
 #[derive(Clone, Debug)]
@@ -41,7 +39,7 @@ pub struct ListenerSpec {
     /// Whether requests reserved for brokers and controllers are accepted.
     pub privileged: bool,
     /// `None` for a plaintext listener.
-    pub tls: Option<TlsRules<ServerConfig>>,
+    pub tls: Option<ReloadableTls<ServerConfig>>,
     /// Whether clients must authenticate with SASL.
     pub has_sasl: bool,
     /// Rules that map certificate subjects to principal names.
@@ -50,18 +48,16 @@ pub struct ListenerSpec {
 
 /// A listener that is bound but not yet accepting connections.
 #[derive(Debug)]
-// RENAME Bound BoundListener
-pub struct Bound {
+pub struct BoundListener {
     spec: ListenerSpec,
     /// `None` for an in-memory listener.
     listener: Option<TcpListener>,
     address: SocketAddr,
-    // RENAME known_as aliases
-    known_as: Vec<Endpoint>,
+    aliases: Vec<Endpoint>,
     failures: Arc<FailureLimits>,
 }
 
-impl Bound {
+impl BoundListener {
     /// Binds the listener. Fails if the host does not resolve or the port is in use.
     pub fn bind(spec: ListenerSpec) -> io::Result<Self> {
         let listener = bind_listener(&spec.host, spec.port)?;
@@ -70,7 +66,7 @@ impl Bound {
             spec,
             listener: Some(listener),
             address,
-            known_as: Vec::new(),
+            aliases: Vec::new(),
             failures: Arc::default(),
         })
     }
@@ -92,7 +88,7 @@ impl Bound {
             spec,
             listener: None,
             address,
-            known_as: vec![endpoint],
+            aliases: vec![endpoint],
             failures: Arc::default(),
         }
     }
@@ -104,9 +100,8 @@ impl Bound {
     }
 
     /// Routes this process's calls to `endpoint` to this listener through memory.
-    // RENAME also_known_as add_alias
-    pub fn also_known_as(&mut self, endpoint: Endpoint) {
-        self.known_as.push(endpoint);
+    pub fn add_alias(&mut self, endpoint: Endpoint) {
+        self.aliases.push(endpoint);
     }
 
     pub(super) fn endpoints(&self) -> impl Iterator<Item = Endpoint> {
@@ -114,7 +109,7 @@ impl Bound {
             host: self.address.ip().to_string(),
             port: self.address.port(),
         };
-        self.known_as
+        self.aliases
             .iter()
             .cloned()
             .chain((!self.address.ip().is_unspecified()).then_some(own))
@@ -137,7 +132,7 @@ impl Bound {
 pub(super) struct ListenerInfo {
     pub(super) name: Arc<str>,
     pub(super) privileged: bool,
-    pub(super) tls: Option<TlsRules<ServerConfig>>,
+    pub(super) tls: Option<ReloadableTls<ServerConfig>>,
     pub(super) has_sasl: bool,
     pub(super) names: Arc<NameRules>,
     pub(super) failures: Arc<FailureLimits>,
@@ -146,7 +141,7 @@ pub(super) struct ListenerInfo {
 /// A listener and the index of its node.
 pub(super) struct NodeListener {
     pub(super) node: usize,
-    pub(super) bound: Bound,
+    pub(super) bound: BoundListener,
 }
 
 pub(super) fn start(shared: &Arc<Shared>, listener: NodeListener) -> io::Result<()> {
@@ -181,7 +176,7 @@ async fn accept(
     let mut warned = None;
     loop {
         let accepted = match listener.accept().await {
-            Ok((stream, address)) => leave_descriptors_to_files(stream, info, &mut warned)
+            Ok((stream, address)) => wait_for_unreserved_descriptor(stream, info, &mut warned)
                 .await
                 .map(|stream| (stream, address)),
             Err(error) => Err(error),
@@ -189,7 +184,9 @@ async fn accept(
         match accepted {
             Ok((stream, address)) => {
                 let address = address.ip().to_canonical();
-                let Some(stream) = keep_to_rates(shared, node, info, address, stream).await else {
+                let Some(stream) =
+                    enforce_connection_rates(shared, node, info, address, stream).await
+                else {
                     continue;
                 };
                 let host: Arc<str> = address.to_string().into();
@@ -200,8 +197,8 @@ async fn accept(
                 }
             }
             Err(error) => {
-                warn_of_waiting(info, &mut warned, &error);
-                tokio::time::sleep(ACCEPT_AGAIN_AFTER).await;
+                warn_cannot_accept(info, &mut warned, &error);
+                tokio::time::sleep(ACCEPT_BACKOFF).await;
             }
         }
     }
@@ -210,8 +207,7 @@ async fn accept(
 /// Waits until the listener's and the node's connection rates allow another connection, which also
 /// delays the accept loop. If the client's address exceeds its own rate, returns `None` and closes
 /// the connection after a delay.
-// RENAME keep_to_rates enforce_connection_rates
-async fn keep_to_rates(
+async fn enforce_connection_rates(
     shared: &Arc<Shared>,
     node: usize,
     info: &ListenerInfo,
@@ -222,7 +218,7 @@ async fn keep_to_rates(
     if !hosted.rates.is_limited() {
         return Some(stream);
     }
-    let is_for_brokers = hosted.quotas.is_for_brokers(&info.name);
+    let is_for_brokers = hosted.quotas.is_protected_listener(&info.name);
     let now = || shared.now().instant;
     let delay = hosted.rates.delay(&info.name, is_for_brokers, now());
     if !delay.is_zero() {
@@ -230,7 +226,7 @@ async fn keep_to_rates(
     }
     let refusal = hosted
         .rates
-        .refusal(&info.name, is_for_brokers, address, now());
+        .rejection_delay(&info.name, is_for_brokers, address, now());
     let Some(refusal) = refusal else {
         return Some(stream);
     };
@@ -244,8 +240,7 @@ async fn keep_to_rates(
 
 /// Waits until the connection can be moved to a file descriptor outside the reserved range. This
 /// also delays the accept loop.
-// RENAME leave_descriptors_to_files wait_for_unreserved_descriptor
-async fn leave_descriptors_to_files(
+async fn wait_for_unreserved_descriptor(
     stream: TcpStream,
     info: &ListenerInfo,
     warned: &mut Option<Instant>,
@@ -259,18 +254,17 @@ async fn leave_descriptors_to_files(
             return TcpStream::from_std(moved.into());
         }
         drop(moved);
-        warn_of_waiting(
+        warn_cannot_accept(
             info,
             warned,
             &"the remaining file descriptors are reserved for logs",
         );
-        tokio::time::sleep(ACCEPT_AGAIN_AFTER).await;
+        tokio::time::sleep(ACCEPT_BACKOFF).await;
     }
 }
 
-// RENAME warn_of_waiting warn_cannot_accept
-fn warn_of_waiting(info: &ListenerInfo, warned: &mut Option<Instant>, why: &dyn fmt::Display) {
-    if warned.is_some_and(|at| at.elapsed() < WARN_AGAIN_AFTER) {
+fn warn_cannot_accept(info: &ListenerInfo, warned: &mut Option<Instant>, why: &dyn fmt::Display) {
+    if warned.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
         return;
     }
     *warned = Some(Instant::now());

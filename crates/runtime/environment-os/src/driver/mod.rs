@@ -4,14 +4,11 @@
 //! single-threaded one for controllers, control lanes and ZooKeeper. Each node also has a timer
 //! thread, and blocking disk I/O runs in per-disk thread pools.
 
+mod authentication_log;
 mod dial;
 mod dialer;
-// RENAME ensemble zookeeper
-mod ensemble;
 mod jobs;
 mod listen;
-// RENAME login_log authentication_log
-mod login_log;
 mod peer;
 mod pool;
 mod quotas;
@@ -22,22 +19,23 @@ mod signals;
 mod stream;
 mod timer;
 mod warm;
+mod zookeeper;
 
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{Clock, Event, Node, Output};
-use peers::NodeLogins;
+use peers::NodeCredentials;
 use tls::rustls::ClientConfig;
 use tokio::runtime::{Builder, Runtime};
 use types::Now;
 
-pub use listen::{Bound, ListenerSpec};
-pub use shared::Ended;
+pub use listen::{BoundListener, ListenerSpec};
+pub use shared::ExitReason;
 use shared::Shared;
 
-use crate::{OsClock, TlsRules};
+use crate::{OsClock, ReloadableTls};
 
 #[derive(Clone, Debug)]
 pub struct DriverSettings {
@@ -96,32 +94,27 @@ impl Default for DriverSettings {
 /// The TLS configuration of a node's outgoing connections. `None` means plaintext.
 #[derive(Clone, Debug, Default)]
 pub struct NodeTls {
-    pub controllers: Option<TlsRules<ClientConfig>>,
-    pub brokers: Option<TlsRules<ClientConfig>>,
+    pub controllers: Option<ReloadableTls<ClientConfig>>,
+    pub brokers: Option<ReloadableTls<ClientConfig>>,
 }
 
 /// Returns the credentials with which a node currently authenticates to other nodes.
-// RENAME AskLogins CredentialsProvider
-pub type AskLogins = Arc<dyn Fn() -> NodeLogins + Send + Sync>;
+pub type CredentialsProvider = Arc<dyn Fn() -> NodeCredentials + Send + Sync>;
 
 /// A node for the driver to run, with its listeners.
-// RENAME Hosted HostedNodeSpec
-pub struct Hosted {
+pub struct HostedNodeSpec {
     /// The node's name in log messages, such as `broker`.
     pub name: &'static str,
     pub node: Arc<dyn Node>,
     /// The outputs produced while the node was created.
-    // RENAME first initial_outputs
-    pub first: Vec<Output>,
-    pub listeners: Vec<Bound>,
+    pub initial_outputs: Vec<Output>,
+    pub listeners: Vec<BoundListener>,
     /// Whether the node runs on the control thread, as a controller does. If so, it must never
     /// block for long.
-    // RENAME control uses_control_thread
-    pub control: bool,
+    pub uses_control_thread: bool,
     pub tls: NodeTls,
     /// Called for each outgoing connection.
-    // RENAME logins credentials
-    pub logins: AskLogins,
+    pub credentials: CredentialsProvider,
 }
 
 /// The running nodes of one process.
@@ -154,7 +147,7 @@ impl Driver {
     /// Gives each node its first tick, then starts accepting connections. Fails if a thread or
     /// socket cannot be set up.
     pub fn start(
-        mut hosted: Vec<Hosted>,
+        mut hosted: Vec<HostedNodeSpec>,
         clock: OsClock,
         settings: DriverSettings,
     ) -> io::Result<Self> {
@@ -166,7 +159,7 @@ impl Driver {
         let (control_handle, control) = control_runtime()?;
         let mut firsts: Vec<_> = hosted
             .iter_mut()
-            .map(|hosted| std::mem::take(&mut hosted.first))
+            .map(|hosted| std::mem::take(&mut hosted.initial_outputs))
             .collect();
         let (shared, listeners) = Shared::new(
             hosted,
@@ -181,7 +174,7 @@ impl Driver {
         }
         for (hosted, out) in shared.nodes().iter().zip(&mut firsts) {
             let now = shared.now();
-            hosted.enter("the first tick", |node| node.tick(now, out));
+            hosted.call_node("the first tick", |node| node.tick(now, out));
         }
         for (index, mut out) in firsts.into_iter().enumerate() {
             timer::start(&shared, index)?;
@@ -191,7 +184,7 @@ impl Driver {
             listen::start(&shared, listener)?;
         }
         if shared.settings().catch_signals {
-            shared::end_on_signals(&shared)?;
+            shared::exit_on_signals(&shared)?;
         }
         Ok(Self {
             shared,
@@ -214,8 +207,8 @@ impl Driver {
 
     /// Waits until a node or a signal requests an exit.
     #[must_use]
-    pub fn wait(&self) -> Ended {
-        self.shared.wait_for_end()
+    pub fn wait(&self) -> ExitReason {
+        self.shared.wait_for_exit()
     }
 
     /// Executes outputs that a node produced when it was called from outside the driver.
@@ -235,7 +228,7 @@ impl Driver {
         }
         clean &= self.shared.close_sessions(deadline);
         self.shared.stop_accepting();
-        clean &= self.shared.wait_for_hang_ups(deadline);
+        clean &= self.shared.wait_for_connections_closed(deadline);
         self.shared.stop_threads();
         let _ = self.control.stop.send(());
         clean &= self.control.thread.join().is_ok();

@@ -9,7 +9,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use environment::{Call, CallError, Connections, Event, Output};
-use peers::{Peer, PeerKey, Want};
+use peers::{Peer, PeerAction, PeerKey};
 use tokio::time::Sleep;
 use tracing::debug;
 
@@ -69,7 +69,7 @@ pub(super) fn call(shared: &Arc<Shared>, node: usize, call: Call) {
     let shared = shared.clone();
     runtime.spawn(async move {
         let sleep = Box::pin(tokio::time::sleep(Duration::ZERO));
-        Calling {
+        PeerTask {
             shared,
             node,
             key,
@@ -99,11 +99,9 @@ pub(super) fn disconnect(shared: &Shared, node: usize, connections: Connections)
     }
 }
 
-// RENAME Dialling DialFuture
-type Dialling = Pin<Box<dyn Future<Output = Result<(Stream, AddressChange), CallError>> + Send>>;
+type DialFuture = Pin<Box<dyn Future<Output = Result<(Stream, AddressChange), CallError>> + Send>>;
 
-// RENAME Calling PeerTask
-struct Calling {
+struct PeerTask {
     shared: Arc<Shared>,
     node: usize,
     key: PeerKey,
@@ -111,14 +109,14 @@ struct Calling {
     mailbox: Arc<PeerMailbox>,
     sleep: Pin<Box<Sleep>>,
     stream: Option<(Stream, AddressChange)>,
-    dialling: Option<Dialling>,
+    dialling: Option<DialFuture>,
     /// Number of dials since the peer last sent anything.
     failed_dials: usize,
     out: Vec<Output>,
     calls: Vec<Call>,
 }
 
-impl Calling {
+impl PeerTask {
     fn take_calls(&mut self, waker: &Waker) -> bool {
         let mut state = lock(&self.mailbox.state);
         std::mem::swap(&mut self.calls, &mut state.calls);
@@ -142,27 +140,26 @@ impl Calling {
         any
     }
 
-    // RENAME obey poll_actions
-    fn obey(&mut self, cx: &mut Context<'_>) -> bool {
+    fn poll_actions(&mut self, cx: &mut Context<'_>) -> bool {
         let mut any = false;
         loop {
-            match self.machine.want(self.shared.now().instant) {
-                Want::Wait => break,
-                Want::Hang => {
+            match self.machine.next_action(self.shared.now().instant) {
+                PeerAction::Wait => break,
+                PeerAction::Close => {
                     self.stream = None;
                     if self.dialling.take().is_some() {
-                        let timeout = self.shared.peer_limits().dial_max;
+                        let timeout = self.shared.peer_limits().dial_timeout;
                         self.shared
                             .connector()
                             .on_timeout(&self.key.endpoint, timeout);
                     }
                 }
-                Want::LogIn => {
-                    if let Some(login) = self.shared.login_to(self.node, self.key.role) {
-                        self.machine.log_in(self.shared.now().instant, login);
+                PeerAction::Reauthenticate => {
+                    if let Some(login) = self.shared.sasl_client_for(self.node, self.key.role) {
+                        self.machine.authenticate(self.shared.now().instant, login);
                     }
                 }
-                Want::Dial => {
+                PeerAction::Dial => {
                     self.dialling = Some(Box::pin(dial(
                         self.shared.clone(),
                         self.key.endpoint.clone(),
@@ -183,7 +180,7 @@ impl Calling {
                 Ok((stream, address_change)) => {
                     let login = match &stream {
                         Stream::Memory(_) => None,
-                        _ => self.shared.login_to(self.node, self.key.role),
+                        _ => self.shared.sasl_client_for(self.node, self.key.role),
                     };
                     self.stream = Some((stream, address_change));
                     let now = self.shared.now().instant;
@@ -195,27 +192,25 @@ impl Calling {
         any
     }
 
-    // RENAME report deliver_outcomes
-    fn report(&mut self) -> bool {
+    fn deliver_outcomes(&mut self) -> bool {
         let mut any = false;
-        if let Some(why) = self.machine.take_refusal() {
+        if let Some(why) = self.machine.take_authentication_error() {
             let connector = self.shared.connector();
-            connector.on_refused_login(&self.key.endpoint, &why);
+            connector.on_authentication_failure(&self.key.endpoint, &why);
         }
         while let Some((id, outcome)) = self.machine.next_outcome() {
             any = true;
             let (now, out) = (self.shared.now(), &mut self.out);
             let hosted = self.shared.node(self.node);
-            hosted.enter("the response to a call", |node| {
-                node.on(now, Event::Called(id, outcome), out);
+            hosted.call_node("the response to a call", |node| {
+                node.on(now, Event::CallCompleted(id, outcome), out);
             });
             self.shared.execute(self.node, &mut self.out, None);
         }
         any
     }
 
-    // RENAME exchange poll_io
-    fn exchange(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
+    fn poll_io(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
         let Some((stream, address_change)) = &mut self.stream else {
             return Ok(false);
         };
@@ -236,7 +231,7 @@ impl Calling {
             return Ok(any);
         }
         if let Some(bytes) = self.machine.buffer_bytes_wanted() {
-            self.machine.give_buffer(buffers::take(bytes));
+            self.machine.give_buffer(buffers::acquire(bytes));
         }
         match stream.poll_read(cx, &mut self.machine.read_buffer()) {
             Poll::Ready(Ok(0)) => Err(io::ErrorKind::UnexpectedEof.into()),
@@ -250,11 +245,10 @@ impl Calling {
         }
     }
 
-    // RENAME keep_time poll_deadline
-    fn keep_time(&mut self, cx: &mut Context<'_>) -> bool {
+    fn poll_deadline(&mut self, cx: &mut Context<'_>) -> bool {
         let now = self.shared.now().instant;
         let wait = self.machine.deadline().since(now).min(SLEEP_MAX);
-        if wait.is_zero() && !self.machine.is_forgettable(now) {
+        if wait.is_zero() && !self.machine.is_expired(now) {
             // A timer set to the current time always fires one tick late and would be reset
             // forever.
             self.machine.on_deadline(now);
@@ -275,8 +269,7 @@ impl Calling {
 
     /// Removes the connection from the table and returns `true`, unless a new call has just
     /// arrived.
-    // RENAME forget try_unregister
-    fn forget(&self) -> bool {
+    fn try_unregister(&self) -> bool {
         let mut peers = lock(&self.shared.node(self.node).peers);
         let unused = lock(&self.mailbox.state).calls.is_empty();
         if unused {
@@ -286,32 +279,34 @@ impl Calling {
     }
 }
 
-impl Future for Calling {
+impl Future for PeerTask {
     type Output = ();
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         let this = self.get_mut();
         loop {
-            let mut progress = this.obey(cx);
-            progress |= match this.exchange(cx) {
+            let mut progress = this.poll_actions(cx);
+            progress |= match this.poll_io(cx) {
                 Ok(progress) => progress,
                 Err(error) => {
-                    this.shared.connector().on_ended(&this.key.endpoint, &error);
+                    this.shared
+                        .connector()
+                        .on_closed(&this.key.endpoint, &error);
                     debug!(peer = %this.key.peer, host = %this.key.endpoint.host, %error, "connection ended");
                     this.stream = None;
                     this.machine.on_disconnected();
                     true
                 }
             };
-            progress |= this.report();
-            if progress || this.take_calls(cx.waker()) || this.keep_time(cx) {
+            progress |= this.deliver_outcomes();
+            if progress || this.take_calls(cx.waker()) || this.poll_deadline(cx) {
                 continue;
             }
-            if this.machine.is_forgettable(this.shared.now().instant) && this.forget() {
+            if this.machine.is_expired(this.shared.now().instant) && this.try_unregister() {
                 return Poll::Ready(());
             }
             if let Some(buffer) = this.machine.take_buffer() {
-                buffers::give(buffer);
+                buffers::release(buffer);
             }
             return Poll::Pending;
         }

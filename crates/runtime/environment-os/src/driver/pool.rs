@@ -8,8 +8,7 @@ use std::time::Duration;
 use super::shared::lock;
 
 /// Time after which an idle thread exits.
-// RENAME IDLE_MAX IDLE_TIMEOUT
-const IDLE_MAX: Duration = Duration::from_secs(10);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
 type Job = Box<dyn FnOnce() + Send>;
 
@@ -97,7 +96,7 @@ impl Pool {
             queue.idle += 1;
             let (again, waited) = self
                 .arrived
-                .wait_timeout(queue, IDLE_MAX)
+                .wait_timeout(queue, IDLE_TIMEOUT)
                 .unwrap_or_else(PoisonError::into_inner);
             queue = again;
             queue.idle -= 1;

@@ -46,8 +46,7 @@ impl Default for Quota {
 #[derive(Debug, Default)]
 pub(super) struct Quotas {
     /// The dedicated inter-broker listener, if there is one.
-    // RENAME spared protected_listener
-    spared: Option<Arc<str>>,
+    protected_listener: Option<Arc<str>>,
     /// `socket.listen.backlog.size`: the maximum number of waiting connections. Further ones are
     /// closed.
     queue_max: usize,
@@ -67,32 +66,27 @@ struct Counts {
     by_address: HashMap<(IpAddr, bool), usize>,
     /// The connections that may be closed when the total limit is exceeded.
     clients: HashMap<ConnectionId, Arc<Mailbox>>,
-    // RENAME waiting waiting_log
-    waiting: Rarely,
-    // RENAME refused rejection_log
-    refused: Rarely,
+    waiting_log: LogRateLimiter,
+    rejection_log: LogRateLimiter,
 }
 
 /// Allows one log line per [`LOG_INTERVAL`] and counts the suppressed ones.
 #[derive(Debug, Default)]
-// RENAME Rarely LogRateLimiter
-struct Rarely {
+struct LogRateLimiter {
     next: Option<Instant>,
-    // RENAME left_out suppressed
-    left_out: u64,
+    suppressed: u64,
 }
 
-impl Rarely {
+impl LogRateLimiter {
     /// Returns the number of lines suppressed since the last one, or `None` if this line must be
     /// suppressed too.
-    // RENAME pass try_log
-    fn pass(&mut self, now: Instant) -> Option<u64> {
+    fn try_log(&mut self, now: Instant) -> Option<u64> {
         if self.next.is_some_and(|next| now < next) {
-            self.left_out += 1;
+            self.suppressed += 1;
             return None;
         }
         self.next = Some(now + LOG_INTERVAL);
-        Some(std::mem::take(&mut self.left_out))
+        Some(std::mem::take(&mut self.suppressed))
     }
 }
 
@@ -101,17 +95,15 @@ impl Rarely {
 pub(super) struct Slot {
     quotas: Arc<Quotas>,
     address: IpAddr,
-    // RENAME spared is_protected
-    spared: bool,
+    is_protected: bool,
     connection: Option<ConnectionId>,
 }
 
 impl Slot {
     /// Associates the slot with its connection, so that the connection can be evicted.
-    // RENAME is_for attach
-    pub(super) fn is_for(&mut self, id: ConnectionId, mailbox: &Arc<Mailbox>) {
+    pub(super) fn attach(&mut self, id: ConnectionId, mailbox: &Arc<Mailbox>) {
         self.connection = Some(id);
-        if !self.spared {
+        if !self.is_protected {
             lock(&self.quotas.counts)
                 .clients
                 .insert(id, mailbox.clone());
@@ -126,7 +118,7 @@ impl Drop for Slot {
             counts.clients.remove(&id);
         }
         counts.open -= 1;
-        let key = (self.address, self.spared);
+        let key = (self.address, self.is_protected);
         if let Some(open) = counts.by_address.get_mut(&key) {
             *open -= 1;
             if *open == 0 {
@@ -140,10 +132,13 @@ impl Drop for Slot {
 
 impl Quotas {
     /// `protected_listener` is the dedicated inter-broker listener, if there is one.
-    // RENAME spared protected_listener
-    pub(super) fn new(quota: Quota, spared: Option<Arc<str>>, queue_max: usize) -> Arc<Self> {
+    pub(super) fn new(
+        quota: Quota,
+        protected_listener: Option<Arc<str>>,
+        queue_max: usize,
+    ) -> Arc<Self> {
         let quotas = Self {
-            spared,
+            protected_listener,
             queue_max,
             ..Self::default()
         };
@@ -152,15 +147,13 @@ impl Quotas {
     }
 
     /// Returns whether `listener` is the dedicated inter-broker listener.
-    // RENAME is_for_brokers is_protected_listener
-    pub(super) fn is_for_brokers(&self, listener: &Arc<str>) -> bool {
-        self.spared.as_ref() == Some(listener)
+    pub(super) fn is_protected_listener(&self, listener: &Arc<str>) -> bool {
+        self.protected_listener.as_ref() == Some(listener)
     }
 
     /// Applies new limits and resolves the host names in them. Closes client connections that
     /// exceed the total limit.
-    // RENAME limit update_limits
-    pub(super) fn limit(self: &Arc<Self>, quota: &Quota, runtime: &Handle) {
+    pub(super) fn update_limits(self: &Arc<Self>, quota: &Quota, runtime: &Handle) {
         self.set(quota.clone());
         let hosts = quota.per_ip_overrides.keys();
         for host in hosts.filter(|host| host.parse::<IpAddr>().is_err()) {
@@ -169,7 +162,7 @@ impl Quotas {
                 match tokio::net::lookup_host((host.as_str(), 0)).await {
                     Ok(addresses) => {
                         let addresses: Vec<IpAddr> = addresses.map(|it| it.ip()).collect();
-                        quotas.resolved(&quota, &host, &addresses);
+                        quotas.add_resolved_override(&quota, &host, &addresses);
                     }
                     Err(error) => {
                         warn!(
@@ -196,8 +189,7 @@ impl Quotas {
 
     /// Records the resolved addresses of an override, unless the limits have changed in the
     /// meantime.
-    // RENAME resolved add_resolved_override
-    fn resolved(&self, quota: &Quota, host: &str, addresses: &[IpAddr]) {
+    fn add_resolved_override(&self, quota: &Quota, host: &str, addresses: &[IpAddr]) {
         let mut counts = lock(&self.counts);
         if let Some(&limit) = quota.per_ip_overrides.get(host)
             && counts.quota == *quota
@@ -211,8 +203,7 @@ impl Quotas {
 
     /// Waits for a free slot. Returns `None` if too many connections are already waiting, or if the
     /// address has reached its limit.
-    // RENAME enter acquire_slot
-    pub(super) async fn enter(
+    pub(super) async fn acquire_slot(
         self: &Arc<Self>,
         listener: &Arc<str>,
         address: IpAddr,
@@ -221,8 +212,8 @@ impl Quotas {
         loop {
             let mut changed = pin!(self.changed.notified());
             changed.as_mut().enable();
-            let entry = self.try_enter(listener, address);
-            let full = matches!(entry, Entry::Full);
+            let entry = self.try_acquire_slot(listener, address);
+            let full = matches!(entry, SlotResult::Full);
             if queued != full {
                 let mut counts = lock(&self.counts);
                 if full && counts.queued >= self.queue_max {
@@ -236,52 +227,51 @@ impl Quotas {
                 queued = full;
             }
             match entry {
-                Entry::Open(slot) => return Some(slot),
-                Entry::Refused => {
+                SlotResult::Open(slot) => return Some(slot),
+                SlotResult::Rejected => {
                     // Pass the wakeup on to the next waiting connection.
                     self.changed.notify_one();
                     return None;
                 }
-                Entry::Full => changed.await,
+                SlotResult::Full => changed.await,
             }
         }
     }
 
-    // RENAME try_enter try_acquire_slot
-    fn try_enter(self: &Arc<Self>, listener: &Arc<str>, address: IpAddr) -> Entry {
+    fn try_acquire_slot(self: &Arc<Self>, listener: &Arc<str>, address: IpAddr) -> SlotResult {
         let mut counts = lock(&self.counts);
-        let (now, spared) = (Instant::now(), self.is_for_brokers(listener));
+        let (now, spared) = (Instant::now(), self.is_protected_listener(listener));
         let limit = counts.quota.total;
         if !spared && counts.open >= limit {
-            if let Some(left_out) = counts.waiting.pass(now) {
+            if let Some(left_out) = counts.waiting_log.try_log(now) {
                 warn!(
                     %listener, suppressed = left_out,
                     "new connections wait: {limit} are open, the limit of max.connections. Raise it, or close connections"
                 );
             }
-            return Entry::Full;
+            return SlotResult::Full;
         }
         let own = counts.overrides.get(&address).copied();
         let limit = own.unwrap_or(counts.quota.per_ip);
         let open = counts.by_address.get(&(address, spared)).copied();
         let open = open.unwrap_or_default();
         if open >= limit {
-            if let Some(left_out) = counts.refused.pass(now) {
+            if let Some(left_out) = counts.rejection_log.try_log(now) {
                 warn!(
                     %listener, suppressed = left_out,
                     "connection refused: {address} has {open} open connections, the limit of max.connections.per.ip or its \
                      overrides. Raise it, or close connections"
                 );
             }
-            return Entry::Refused;
+            return SlotResult::Rejected;
         }
         counts.open += 1;
         counts.by_address.insert((address, spared), open + 1);
         counts.close_excess();
-        Entry::Open(Slot {
+        SlotResult::Open(Slot {
             quotas: self.clone(),
             address,
-            spared,
+            is_protected: spared,
             connection: None,
         })
     }
@@ -306,12 +296,10 @@ impl Counts {
     }
 }
 
-// RENAME Entry SlotResult
-enum Entry {
+enum SlotResult {
     Open(Slot),
     Full,
-    // RENAME Refused Rejected
-    Refused,
+    Rejected,
 }
 
 #[cfg(test)]
@@ -332,10 +320,10 @@ mod tests {
     }
 
     fn opened(quotas: &Arc<Quotas>, spared: bool, last: u8) -> Slot {
-        match quotas.try_enter(&listener(spared), address(last)) {
-            Entry::Open(slot) => slot,
-            Entry::Full => panic!("the connection has to wait"),
-            Entry::Refused => panic!("the connection was rejected"),
+        match quotas.try_acquire_slot(&listener(spared), address(last)) {
+            SlotResult::Open(slot) => slot,
+            SlotResult::Full => panic!("the connection has to wait"),
+            SlotResult::Rejected => panic!("the connection was rejected"),
         }
     }
 
@@ -347,7 +335,10 @@ mod tests {
         });
         let clients = [opened(&quotas, false, 1), opened(&quotas, false, 1)];
         let waits = |quotas: &Arc<Quotas>| {
-            matches!(quotas.try_enter(&listener(false), address(1)), Entry::Full)
+            matches!(
+                quotas.try_acquire_slot(&listener(false), address(1)),
+                SlotResult::Full
+            )
         };
         assert!(waits(&quotas));
         drop(opened(&quotas, true, 1));
@@ -365,9 +356,9 @@ mod tests {
         let mut slots = Vec::new();
         let mailboxes = [5, 3, 4].map(|used| {
             let mailbox = Arc::new(Mailbox::default());
-            mailbox.used(types::Instant(used));
+            mailbox.mark_used(types::Instant(used));
             let mut slot = opened(&quotas, false, 1);
-            slot.is_for(ConnectionId(used), &mailbox);
+            slot.attach(ConnectionId(used), &mailbox);
             slots.push(slot);
             mailbox
         });
@@ -391,8 +382,8 @@ mod tests {
         let quotas = quotas(quota.clone());
         let refused = |spared, last| {
             matches!(
-                quotas.try_enter(&listener(spared), address(last)),
-                Entry::Refused
+                quotas.try_acquire_slot(&listener(spared), address(last)),
+                SlotResult::Rejected
             )
         };
         let mut open = vec![opened(&quotas, false, 1), opened(&quotas, false, 2)];
@@ -401,20 +392,20 @@ mod tests {
         assert!(refused(true, 1));
         open.push(opened(&quotas, false, 2));
         assert!(refused(false, 2));
-        quotas.resolved(&quota, "broker2", &[address(3)]);
+        quotas.add_resolved_override(&quota, "broker2", &[address(3)]);
         assert!(refused(false, 3));
         quotas.set(Quota::default());
-        quotas.resolved(&quota, "broker2", &[address(3)]);
+        quotas.add_resolved_override(&quota, "broker2", &[address(3)]);
         assert!(!refused(false, 1) && !refused(false, 3));
     }
 
     #[test]
     fn repeated_log_lines_are_rate_limited() {
-        let (mut rarely, start) = (Rarely::default(), Instant::now());
-        assert_eq!(rarely.pass(start), Some(0));
-        assert_eq!(rarely.pass(start), None);
-        assert_eq!(rarely.pass(start + LOG_INTERVAL / 2), None);
-        assert_eq!(rarely.pass(start + LOG_INTERVAL), Some(2));
-        assert_eq!(rarely.pass(start + 2 * LOG_INTERVAL), Some(0));
+        let (mut rarely, start) = (LogRateLimiter::default(), Instant::now());
+        assert_eq!(rarely.try_log(start), Some(0));
+        assert_eq!(rarely.try_log(start), None);
+        assert_eq!(rarely.try_log(start + LOG_INTERVAL / 2), None);
+        assert_eq!(rarely.try_log(start + LOG_INTERVAL), Some(2));
+        assert_eq!(rarely.try_log(start + 2 * LOG_INTERVAL), Some(0));
     }
 }

@@ -13,16 +13,14 @@ use super::shared::lock;
 
 /// The connection rate limiter of one node.
 #[derive(Debug, Default)]
-// RENAME Rates ConnectionRateLimiter
-pub(super) struct Rates {
+pub(super) struct ConnectionRateLimiter {
     /// Avoids taking the lock when no limit is set.
     is_limited: AtomicBool,
     quota: Mutex<ConnectionQuota>,
 }
 
-impl Rates {
-    // RENAME limit update_limits
-    pub(super) fn limit(&self, rates: ConnectionRates) {
+impl ConnectionRateLimiter {
+    pub(super) fn update_limits(&self, rates: ConnectionRates) {
         let windows = Windows {
             count: rates.window_count,
             span: rates.window,
@@ -50,14 +48,13 @@ impl Rates {
     }
 
     /// If the address exceeds its rate, returns the delay after which to close the connection.
-    // RENAME refusal rejection_delay
-    pub(super) fn refusal(
+    pub(super) fn rejection_delay(
         &self,
         listener: &str,
         is_for_brokers: bool,
         address: IpAddr,
         now: Instant,
     ) -> Option<Duration> {
-        lock(&self.quota).refusal(listener, is_for_brokers, address, now)
+        lock(&self.quota).check_address(listener, is_for_brokers, address, now)
     }
 }

@@ -8,19 +8,19 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use environment::{ConnectionInfo, Event, LoginState, Output, Reply};
+use environment::{AuthenticationState, ConnectionInfo, Event, Output, Reply};
 use server::{CloseReason, Connection};
 use tokio::time::Sleep;
 use tracing::{debug, info};
 use types::{Instant, Principal};
 
+use super::authentication_log::NewClient;
 use super::listen::ListenerInfo;
-use super::login_log::NewClient;
 use super::shared::{Mailbox, Shared};
 use super::stream::Stream;
-use super::warm::Warming;
+use super::warm::CacheWarmer;
 use crate::buffers;
-use crate::tls_rules::FailedHandshake;
+use crate::reloadable_tls::FailedHandshake;
 
 /// Maximum timer duration. Later deadlines take several rounds.
 const SLEEP_MAX: Duration = Duration::from_secs(24 * 3600);
@@ -39,21 +39,21 @@ pub(super) fn start(
         let mut slot = None;
         if let (Stream::Tcp(_), Ok(address)) = (&stream, host.parse()) {
             let quotas = &shared.node(node).quotas;
-            slot = quotas.enter(&listener.name, address).await;
+            slot = quotas.acquire_slot(&listener.name, address).await;
             if slot.is_none() {
                 return;
             }
         }
         let client = NewClient::new(&listener, &host);
-        let Some(stream) = encrypted(&shared, &client, stream).await else {
+        let Some(stream) = accept_tls(&shared, &client, stream).await else {
             return;
         };
-        let Some(principal) = identified(&shared, &client, &stream) else {
+        let Some(principal) = identify_client(&shared, &client, &stream) else {
             return;
         };
         let (id, mailbox) = shared.connections().add();
         if let Some(slot) = &mut slot {
-            slot.is_for(id, &mailbox);
+            slot.attach(id, &mailbox);
         }
         if *shared.accepting_stopped().borrow() {
             mailbox.close();
@@ -64,7 +64,7 @@ pub(super) fn start(
             privileged: listener.privileged,
             host: Arc::clone(&host),
             principal: Arc::new(principal),
-            login: login_at_start(&stream, listener.has_sasl),
+            login: initial_authentication_state(&stream, listener.has_sasl),
         };
         let machine = Connection::new(
             info,
@@ -73,7 +73,7 @@ pub(super) fn start(
             shared.now().instant,
         );
         let sleep = Box::pin(tokio::time::sleep(Duration::ZERO));
-        let mut serving = Serving {
+        let mut serving = ConnectionTask {
             shared: shared.clone(),
             node,
             machine,
@@ -81,14 +81,14 @@ pub(super) fn start(
             mailbox,
             sleep,
             sleeps_until: Instant::NEVER,
-            warming: Warming::default(),
+            warming: CacheWarmer::default(),
             is_flushed: true,
             out: Vec::new(),
             replies: Vec::new(),
         };
         let ended = (&mut serving).await;
-        serving.stream.end().await;
-        report_end(&shared, &client, &serving.machine, ended);
+        serving.stream.shutdown().await;
+        log_close(&shared, &client, &serving.machine, ended);
         drop(serving);
         drop(slot);
         shared.connections().remove(id);
@@ -98,8 +98,7 @@ pub(super) fn start(
 
 /// Returns the principal of the client's certificate. Logs the reason and returns `None` if the
 /// certificate maps to no name.
-// RENAME identified identify_client
-fn identified(shared: &Shared, client: &NewClient<'_>, stream: &Stream) -> Option<Principal> {
+fn identify_client(shared: &Shared, client: &NewClient<'_>, stream: &Stream) -> Option<Principal> {
     let principal = stream.principal(&client.listener.names);
     match &principal {
         Err(why) => {
@@ -114,26 +113,24 @@ fn identified(shared: &Shared, client: &NewClient<'_>, stream: &Stream) -> Optio
     principal.ok()
 }
 
-// RENAME login_at_start initial_authentication_state
-fn login_at_start(stream: &Stream, has_sasl: bool) -> LoginState {
+fn initial_authentication_state(stream: &Stream, has_sasl: bool) -> AuthenticationState {
     match stream {
-        Stream::Memory(_) => LoginState::OwnProcess,
-        Stream::Tcp(_) | Stream::Tls(_) if has_sasl => LoginState::Missing,
-        Stream::Tcp(_) | Stream::Tls(_) => LoginState::NotNeeded,
+        Stream::Memory(_) => AuthenticationState::OwnProcess,
+        Stream::Tcp(_) | Stream::Tls(_) if has_sasl => AuthenticationState::Pending,
+        Stream::Tcp(_) | Stream::Tls(_) => AuthenticationState::NotNeeded,
     }
 }
 
 /// Whether anyone could have opened this connection. The log lines of such connections are rate limited.
 fn is_unauthenticated(info: &ConnectionInfo) -> bool {
     match info.login {
-        LoginState::Missing => true,
-        LoginState::NotNeeded => *info.principal == Principal::anonymous(),
-        LoginState::OwnProcess | LoginState::Proven { .. } => false,
+        AuthenticationState::Pending => true,
+        AuthenticationState::NotNeeded => *info.principal == Principal::anonymous(),
+        AuthenticationState::OwnProcess | AuthenticationState::Authenticated { .. } => false,
     }
 }
 
-// RENAME report_end log_close
-fn report_end(
+fn log_close(
     shared: &Shared,
     client: &NewClient<'_>,
     connection: &Connection,
@@ -160,12 +157,14 @@ fn report_end(
 
 /// Performs the TLS handshake if the listener uses TLS. Logs the reason and returns `None` if it
 /// fails.
-// RENAME encrypted accept_tls
-async fn encrypted(shared: &Shared, client: &NewClient<'_>, stream: Stream) -> Option<Stream> {
+async fn accept_tls(shared: &Shared, client: &NewClient<'_>, stream: Stream) -> Option<Stream> {
     match (stream, &client.listener.tls) {
         (Stream::Tcp(plain), Some(tls)) => match tls.accept(plain.socket).await {
             Ok(stream) => Some(Stream::Tls(Box::new(stream))),
-            Err(FailedHandshake { why, is_untrusted }) => {
+            Err(FailedHandshake {
+                reason: why,
+                is_untrusted,
+            }) => {
                 let now = shared.now().instant;
                 if is_untrusted {
                     client.audit_rejection(now, &why);
@@ -178,8 +177,7 @@ async fn encrypted(shared: &Shared, client: &NewClient<'_>, stream: Stream) -> O
     }
 }
 
-// RENAME Serving ConnectionTask
-struct Serving {
+struct ConnectionTask {
     shared: Arc<Shared>,
     node: usize,
     machine: Connection,
@@ -188,23 +186,24 @@ struct Serving {
     sleep: Pin<Box<Sleep>>,
     /// When `sleep` fires, on the node's clock.
     sleeps_until: Instant,
-    warming: Warming,
+    warming: CacheWarmer,
     /// Whether all written data has been passed to the kernel.
     is_flushed: bool,
     out: Vec<Output>,
     replies: Vec<(u64, Reply)>,
 }
 
-impl Serving {
+impl ConnectionTask {
     /// Passes all complete requests to the node. Returns whether there were any.
     fn handle(&mut self) -> bool {
         let mut any = false;
         while let Some((id, request)) = self.machine.next_request() {
             any = true;
             let (now, info, out) = (self.shared.now(), self.machine.info(), &mut self.out);
-            self.mailbox.used(now.instant);
+            self.mailbox.mark_used(now.instant);
             let hosted = self.shared.node(self.node);
-            let reply = hosted.enter("a request", |node| node.handle(now, info, id, request, out));
+            let reply =
+                hosted.call_node("a request", |node| node.handle(now, info, id, request, out));
             let reply =
                 reply.unwrap_or_else(|| Reply::Close("the request handler panicked".into()));
             self.machine.complete(id.sequence, reply);
@@ -230,7 +229,7 @@ impl Serving {
                 Poll::Ready(sent) => self.machine.on_written(self.shared.now().instant, sent?),
                 Poll::Pending => break,
             }
-            self.warming.forget();
+            self.warming.reset();
             any = true;
         }
         self.is_flushed = self.stream.poll_flush(cx)?.is_ready();
@@ -244,11 +243,11 @@ impl Serving {
             return Ok(Some(false));
         }
         if let Some(bytes) = self.machine.buffer_bytes_wanted() {
-            self.machine.give_buffer(buffers::take(bytes));
+            self.machine.give_buffer(buffers::acquire(bytes));
         }
         let Some(mut space) = self.machine.read_buffer() else {
-            if !self.machine.pauses() {
-                self.shared.budget().wake_later(cx.waker());
+            if !self.machine.is_paused() {
+                self.shared.budget().register_waker(cx.waker());
                 return Ok(Some(!self.machine.waits_for_memory()));
             }
             return Ok(Some(false));
@@ -266,8 +265,7 @@ impl Serving {
 
     /// Moves the timer forward if the deadline is now earlier; a timer that fires too early is
     /// simply set again. Returns whether throttling has just ended.
-    // RENAME keep_time poll_deadline
-    fn keep_time(&mut self, cx: &mut Context<'_>) -> bool {
+    fn poll_deadline(&mut self, cx: &mut Context<'_>) -> bool {
         while self.machine.closing().is_none() {
             // A new throttle period must be started immediately.
             let is_due = self.machine.deadline() == Instant::default();
@@ -294,7 +292,7 @@ impl Serving {
     }
 }
 
-impl Future for Serving {
+impl Future for ConnectionTask {
     type Output = io::Result<()>;
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
@@ -322,7 +320,7 @@ impl Future for Serving {
             if closing && this.machine.writer().is_empty() && this.is_flushed {
                 return Poll::Ready(Ok(()));
             }
-            if this.keep_time(cx) {
+            if this.poll_deadline(cx) {
                 continue;
             }
             if this.machine.closing().is_some() {
@@ -330,7 +328,7 @@ impl Future for Serving {
                 return Poll::Ready(Ok(()));
             }
             if let Some(buffer) = this.machine.take_buffer() {
-                buffers::give(buffer);
+                buffers::release(buffer);
             }
             return Poll::Pending;
         }

@@ -9,7 +9,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::task::Waker;
 use std::time::Instant as StdInstant;
 
-use authentication::Attempt;
+use authentication::SaslClient;
 use environment::{
     Clock, ConnectionId, Endpoint, Entropy as _, Event, Lane, Node, Output, Reply, Role,
 };
@@ -23,27 +23,26 @@ use types::{Instant, Now};
 
 use super::dial::Connector;
 use super::jobs::DiskWork;
-use super::listen::{Bound, ListenerInfo, NodeListener};
+use super::listen::{BoundListener, ListenerInfo, NodeListener};
 use super::peer::{self, PeerMailbox};
 use super::pool::Pools;
 use super::quotas::{Quota, Quotas};
-use super::rates::Rates;
-use super::signals::EndSignals;
+use super::rates::ConnectionRateLimiter;
+use super::signals::TerminationSignals;
 use super::timer::Timer;
-use super::{AskLogins, DriverSettings, Hosted, NodeTls};
-use crate::{OsClock, OsEntropy, TlsRules};
+use super::{CredentialsProvider, DriverSettings, HostedNodeSpec, NodeTls};
+use crate::{OsClock, OsEntropy, ReloadableTls};
 
 /// The reason why the process is exiting.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Ended ExitReason
-pub enum Ended {
+pub enum ExitReason {
     /// A node reported a fatal error.
     Exit(String),
     /// The process received a termination signal.
     Signal,
 }
 
-impl fmt::Display for Ended {
+impl fmt::Display for ExitReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Exit(reason) => f.write_str(reason),
@@ -58,21 +57,22 @@ pub(super) struct HostedNode {
     pub(super) node: Arc<dyn Node>,
     pub(super) timer: Timer,
     pub(super) quotas: Arc<Quotas>,
-    pub(super) rates: Rates,
+    pub(super) rates: ConnectionRateLimiter,
     pub(super) peers: Mutex<HashMap<PeerKey, Arc<PeerMailbox>>>,
-    // RENAME ensemble zookeeper
-    pub(super) ensemble: Mutex<super::ensemble::EnsembleHandle>,
+    pub(super) zookeeper: Mutex<super::zookeeper::ZookeeperHandle>,
     control: bool,
     tls: NodeTls,
-    // RENAME logins credentials
-    logins: AskLogins,
+    credentials: CredentialsProvider,
 }
 
 impl HostedNode {
     /// Calls the node and catches panics. A panic is logged and the call returns `None`, but the
     /// driver's threads and connections keep running.
-    // RENAME enter call_node
-    pub(super) fn enter<T>(&self, operation: &str, call: impl FnOnce(&dyn Node) -> T) -> Option<T> {
+    pub(super) fn call_node<T>(
+        &self,
+        operation: &str,
+        call: impl FnOnce(&dyn Node) -> T,
+    ) -> Option<T> {
         let entered = panic::catch_unwind(AssertUnwindSafe(|| call(&*self.node)));
         if entered.is_err() {
             error!(
@@ -100,8 +100,7 @@ struct MailboxState {
 }
 
 impl Mailbox {
-    // RENAME change update
-    fn change(&self, change: impl FnOnce(&mut MailboxState)) {
+    fn update(&self, change: impl FnOnce(&mut MailboxState)) {
         let waker = {
             let mut state = lock(&self.state);
             change(&mut state);
@@ -112,8 +111,7 @@ impl Mailbox {
         }
     }
 
-    // RENAME used mark_used
-    pub(super) fn used(&self, now: Instant) {
+    pub(super) fn mark_used(&self, now: Instant) {
         self.last_used.store(now.0, Ordering::Relaxed);
     }
 
@@ -123,7 +121,7 @@ impl Mailbox {
 
     /// Makes the task close the connection once the available responses are sent.
     pub(super) fn close(&self) {
-        self.change(|state| state.closing = true);
+        self.update(|state| state.closing = true);
     }
 
     pub(super) fn is_closing(&self) -> bool {
@@ -152,7 +150,7 @@ pub(super) struct Connections {
     shards: [Mutex<HashMap<ConnectionId, Arc<Mailbox>>>; SHARDS],
     len: AtomicUsize,
     next: AtomicU64,
-    changed: Changed,
+    changed: ChangeNotifier,
 }
 
 impl Connections {
@@ -182,7 +180,7 @@ impl Connections {
     fn reply(&self, connection: ConnectionId, sequence: u64, reply: Reply) {
         let mailbox = self.shard(connection).get(&connection).cloned();
         if let Some(mailbox) = mailbox {
-            mailbox.change(|state| state.replies.push((sequence, reply)));
+            mailbox.update(|state| state.replies.push((sequence, reply)));
         }
     }
 
@@ -198,13 +196,12 @@ impl Connections {
 
 /// A condition variable for state that is stored elsewhere.
 #[derive(Default)]
-// RENAME Changed ChangeNotifier
-struct Changed {
+struct ChangeNotifier {
     lock: Mutex<()>,
     condition: Condvar,
 }
 
-impl Changed {
+impl ChangeNotifier {
     fn notify(&self) {
         let _held = lock(&self.lock);
         self.condition.notify_all();
@@ -235,13 +232,13 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// Returns a node's initial connection limits. A privileged listener is protected only if clients
 /// have a different one.
-fn quotas(settings: &DriverSettings, listeners: &[Bound]) -> Arc<Quotas> {
+fn quotas(settings: &DriverSettings, listeners: &[BoundListener]) -> Arc<Quotas> {
     let quota = Quota {
         total: settings.connections_max,
         per_ip: settings.connections_per_ip_max,
         ..Quota::default()
     };
-    let mut infos = listeners.iter().map(Bound::info);
+    let mut infos = listeners.iter().map(BoundListener::info);
     let for_clients = infos.clone().any(|info| !info.privileged);
     let for_brokers = infos.find(|info| info.privileged && for_clients);
     let queue_max = settings.listen_backlog as usize;
@@ -254,7 +251,7 @@ pub(super) struct Shared {
     settings: DriverSettings,
     connection_limits: Arc<server::Limits>,
     peer_limits: Arc<peers::Limits>,
-    versions: peers::KnownVersions,
+    versions: peers::VersionCache,
     budget: Arc<Budget>,
     nodes: Vec<HostedNode>,
     connections: Connections,
@@ -271,18 +268,17 @@ pub(super) struct Shared {
     accepting_stopped: watch::Sender<bool>,
     /// Whether a node has emitted [`Output::Ready`].
     ready: AtomicBool,
-    // RENAME ended exit_reason
-    ended: Mutex<Option<Ended>>,
+    exit_reason: Mutex<Option<ExitReason>>,
     stopped: Mutex<Vec<bool>>,
     /// Number of open ZooKeeper sessions.
     sessions: AtomicUsize,
-    changed: Changed,
+    changed: ChangeNotifier,
     connector: Connector,
 }
 
 impl Shared {
     pub(super) fn new(
-        hosted: Vec<Hosted>,
+        hosted: Vec<HostedNodeSpec>,
         clock: OsClock,
         settings: DriverSettings,
         data: Handle,
@@ -306,12 +302,12 @@ impl Shared {
                 node: hosted.node,
                 timer: Timer::default(),
                 quotas,
-                rates: Rates::default(),
+                rates: ConnectionRateLimiter::default(),
                 peers: Mutex::default(),
-                ensemble: Mutex::default(),
-                control: hosted.control,
+                zookeeper: Mutex::default(),
+                control: hosted.uses_control_thread,
                 tls: hosted.tls,
-                logins: hosted.logins,
+                credentials: hosted.credentials,
             });
         }
         let shared = Self {
@@ -319,7 +315,7 @@ impl Shared {
             connector: Connector::new(&control),
             connection_limits: Arc::new(settings.connection_limits.clone()),
             peer_limits: Arc::new(settings.peer_limits.clone()),
-            versions: peers::KnownVersions::default(),
+            versions: peers::VersionCache::default(),
             budget: Arc::new(Budget::new(settings.request_bytes_in_flight_max)),
             flushers: Pools::new("flush", settings.flush_parallelism),
             workers: Pools::new("disk", 1),
@@ -335,9 +331,9 @@ impl Shared {
             control,
             accepting_stopped: watch::channel(false).0,
             ready: AtomicBool::new(false),
-            ended: Mutex::default(),
+            exit_reason: Mutex::default(),
             sessions: AtomicUsize::new(0),
-            changed: Changed::default(),
+            changed: ChangeNotifier::default(),
         };
         (Arc::new(shared), listeners)
     }
@@ -362,7 +358,7 @@ impl Shared {
         &self.peer_limits
     }
 
-    pub(super) fn versions(&self) -> &peers::KnownVersions {
+    pub(super) fn versions(&self) -> &peers::VersionCache {
         &self.versions
     }
 
@@ -410,7 +406,7 @@ impl Shared {
     }
 
     /// Returns a node's TLS configuration for peers in `role`, or `None` for plaintext.
-    pub(super) fn tls_to(&self, node: usize, role: Role) -> Option<TlsRules<ClientConfig>> {
+    pub(super) fn tls_to(&self, node: usize, role: Role) -> Option<ReloadableTls<ClientConfig>> {
         let tls = &self.node(node).tls;
         match role {
             Role::Broker => tls.brokers.clone(),
@@ -420,16 +416,14 @@ impl Shared {
 
     /// Starts a SASL exchange for a node's connection to a peer in `role`. Returns `None` if the
     /// listener does not use SASL.
-    // RENAME login_to sasl_client_for
-    pub(super) fn login_to(&self, node: usize, role: Role) -> Option<Attempt> {
+    pub(super) fn sasl_client_for(&self, node: usize, role: Role) -> Option<SaslClient> {
         let mut random = [0; 18];
         OsEntropy.fill(&mut random);
-        (self.node(node).logins)().begin(role, &random)
+        (self.node(node).credentials)().sasl_client(role, &random)
     }
 
     /// Returns the runtime for ZooKeeper sessions, which disk I/O must never delay.
-    // RENAME ensemble_runtime zookeeper_runtime
-    pub(super) fn ensemble_runtime(&self) -> &Handle {
+    pub(super) fn zookeeper_runtime(&self) -> &Handle {
         &self.control
     }
 
@@ -445,7 +439,7 @@ impl Shared {
     /// Closes all ZooKeeper sessions, so that their ephemeral znodes are deleted immediately.
     pub(super) fn close_sessions(&self, deadline: StdInstant) -> bool {
         for hosted in &self.nodes {
-            lock(&hosted.ensemble).close();
+            lock(&hosted.zookeeper).close();
         }
         self.changed
             .wait_until(deadline, || self.sessions.load(Ordering::Relaxed) == 0)
@@ -465,7 +459,7 @@ impl Shared {
         let mut out = Vec::new();
         let now = self.now();
         self.node(node)
-            .enter("an event", |node| node.on(now, event, &mut out));
+            .call_node("an event", |node| node.on(now, event, &mut out));
         self.execute(node, &mut out, own);
     }
 
@@ -492,10 +486,10 @@ impl Shared {
                 Output::Run(id, job) => self.run_on_disk(node, id, DiskWork::Job(job)),
                 Output::Defer(id) => {
                     let shared = self.clone();
-                    let resume = move || shared.on(node, Event::Ran(id, Ok(())), None);
+                    let resume = move || shared.on(node, Event::JobCompleted(id, Ok(())), None);
                     self.background.run(node as u64, resume);
                 }
-                Output::Ensemble(request) => super::ensemble::ask(self, node, request),
+                Output::Zookeeper(request) => super::zookeeper::handle_request(self, node, request),
                 Output::LimitConnections {
                     total,
                     per_ip,
@@ -506,15 +500,15 @@ impl Shared {
                         per_ip,
                         per_ip_overrides,
                     };
-                    self.node(node).quotas.limit(&quota, &self.control);
+                    self.node(node).quotas.update_limits(&quota, &self.control);
                 }
-                Output::LimitConnectionRates(rates) => self.node(node).rates.limit(rates),
+                Output::LimitConnectionRates(rates) => self.node(node).rates.update_limits(rates),
                 Output::WakeAt(at) => self.node(node).timer.wake_at(at),
                 Output::Ready => {
                     self.ready.store(true, Ordering::Relaxed);
                     self.changed.notify();
                 }
-                Output::Exit(reason) => self.end(Ended::Exit(reason)),
+                Output::Exit(reason) => self.request_exit(ExitReason::Exit(reason)),
                 Output::Stopped => {
                     if let Some(stopped) = lock(&self.stopped).get_mut(node) {
                         *stopped = true;
@@ -538,24 +532,22 @@ impl Shared {
         &self.readers
     }
 
-    // RENAME end request_exit
-    pub(super) fn end(&self, ended: Ended) {
-        lock(&self.ended).get_or_insert(ended);
+    pub(super) fn request_exit(&self, ended: ExitReason) {
+        lock(&self.exit_reason).get_or_insert(ended);
         self.changed.notify();
     }
 
     /// Waits until a node is ready. Returns `false` if an exit has been requested.
     pub(super) fn wait_for_ready(&self) -> bool {
-        let ended = || lock(&self.ended).is_some();
+        let ended = || lock(&self.exit_reason).is_some();
         self.wait_until(|| self.ready.load(Ordering::Relaxed) || ended());
         !ended()
     }
 
-    // RENAME wait_for_end wait_for_exit
-    pub(super) fn wait_for_end(&self) -> Ended {
+    pub(super) fn wait_for_exit(&self) -> ExitReason {
         loop {
-            self.wait_until(|| lock(&self.ended).is_some());
-            if let Some(ended) = lock(&self.ended).clone() {
+            self.wait_until(|| lock(&self.exit_reason).is_some());
+            if let Some(ended) = lock(&self.exit_reason).clone() {
                 return ended;
             }
         }
@@ -577,8 +569,7 @@ impl Shared {
         self.connections.close_all();
     }
 
-    // RENAME wait_for_hang_ups wait_for_connections_closed
-    pub(super) fn wait_for_hang_ups(&self, deadline: StdInstant) -> bool {
+    pub(super) fn wait_for_connections_closed(&self, deadline: StdInstant) -> bool {
         self.connections
             .changed
             .wait_until(deadline, || self.connections.len() == 0)
@@ -595,14 +586,13 @@ impl Shared {
 }
 
 /// Requests an exit when the process receives a termination signal.
-// RENAME end_on_signals exit_on_signals
-pub(super) fn end_on_signals(shared: &Arc<Shared>) -> io::Result<()> {
+pub(super) fn exit_on_signals(shared: &Arc<Shared>) -> io::Result<()> {
     let _entered = shared.control.enter();
-    let mut signals = EndSignals::listen()?;
+    let mut signals = TerminationSignals::listen()?;
     let shared = shared.clone();
     shared.control.clone().spawn(async move {
         signals.next().await;
-        shared.end(Ended::Signal);
+        shared.request_exit(ExitReason::Signal);
     });
     Ok(())
 }

@@ -4,22 +4,20 @@ use std::{fs, future, io};
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use super::Ended;
+use super::ExitReason;
 
-impl Ended {
+impl ExitReason {
     /// Waits for a termination signal. After this call, these signals no longer kill the process.
     /// Fails if a handler cannot be installed.
-    // RENAME by_signal wait_for_signal
-    pub async fn by_signal() -> io::Result<Self> {
-        EndSignals::listen()?.next().await;
+    pub async fn wait_for_signal() -> io::Result<Self> {
+        TerminationSignals::listen()?.next().await;
         Ok(Self::Signal)
     }
 }
 
 /// Listens for termination signals.
 #[derive(Debug)]
-// RENAME EndSignals TerminationSignals
-pub(super) struct EndSignals {
+pub(super) struct TerminationSignals {
     terminate: Signal,
     interrupt: Signal,
     /// `None` if the process was started with SIGHUP ignored, as by `nohup`, and should outlive its
@@ -27,7 +25,7 @@ pub(super) struct EndSignals {
     hangup: Option<Signal>,
 }
 
-impl EndSignals {
+impl TerminationSignals {
     pub(super) fn listen() -> io::Result<Self> {
         let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
         let hangup = SignalKind::hangup();

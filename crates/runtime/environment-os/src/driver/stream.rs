@@ -33,7 +33,7 @@ thread_local! {
 
 #[derive(Debug)]
 pub(super) enum Stream {
-    Tcp(Plain),
+    Tcp(PlaintextSocket),
     Tls(Box<TlsStream<ReadAhead>>),
     Memory(DuplexStream),
 }
@@ -85,14 +85,13 @@ impl Stream {
     pub(super) fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self {
             Self::Tls(stream) => Pin::new(stream).poll_flush(cx),
-            Self::Tcp(plain) => Poll::Ready(plain.cork(false)),
+            Self::Tcp(plain) => Poll::Ready(plain.set_corked(false)),
             Self::Memory(_) => Poll::Ready(Ok(())),
         }
     }
 
     /// Sends a TLS `close_notify` alert, giving up after 100 ms.
-    // RENAME end shutdown
-    pub(super) async fn end(&mut self) {
+    pub(super) async fn shutdown(&mut self) {
         if let Self::Tls(stream) = self {
             let _ = tokio::time::timeout(Duration::from_millis(100), stream.shutdown()).await;
         }
@@ -115,8 +114,7 @@ impl Stream {
 
 /// A plaintext socket.
 #[derive(Debug)]
-// RENAME Plain PlaintextSocket
-pub(super) struct Plain {
+pub(super) struct PlaintextSocket {
     pub(super) socket: TcpStream,
     /// Whether the kernel holds back partial packets (`TCP_CORK`).
     is_corked: bool,
@@ -124,16 +122,15 @@ pub(super) struct Plain {
 
 impl From<TcpStream> for Stream {
     fn from(socket: TcpStream) -> Self {
-        Self::Tcp(Plain {
+        Self::Tcp(PlaintextSocket {
             socket,
             is_corked: false,
         })
     }
 }
 
-impl Plain {
-    // RENAME cork set_corked
-    fn cork(&mut self, is_corked: bool) -> io::Result<()> {
+impl PlaintextSocket {
+    fn set_corked(&mut self, is_corked: bool) -> io::Result<()> {
         if std::mem::replace(&mut self.is_corked, is_corked) != is_corked {
             rustix::net::sockopt::set_tcp_cork(&self.socket, is_corked)?;
         }
@@ -155,11 +152,11 @@ impl Plain {
             } => {
                 if more {
                     // Otherwise every header and file range would end a packet and wake the reader.
-                    self.cork(true)?;
+                    self.set_corked(true)?;
                 }
                 Pin::new(&mut self.socket)
                     .poll_write_vectored(cx, &slices[..filled])
-                    .map(some)
+                    .map(require_progress)
             }
             Outgoing::File { range, written } => match file(range) {
                 Some(file) => poll_send_file(&self.socket, cx, file, range, written),
@@ -174,8 +171,7 @@ fn is_recent(range: &FileRange) -> bool {
     file(range).is_some_and(|file| file.is_recent(range.position))
 }
 
-// RENAME some require_progress
-fn some(sent: io::Result<usize>) -> io::Result<u64> {
+fn require_progress(sent: io::Result<usize>) -> io::Result<u64> {
     match sent? {
         0 => Err(io::ErrorKind::WriteZero.into()),
         sent => Ok(sent as u64),
@@ -216,7 +212,7 @@ fn poll_send_file(
         match outcome {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock && sent == 0 => {}
             Err(error) if error.kind() != io::ErrorKind::WouldBlock => {
-                file.note_read_error(&error);
+                file.record_read_error(&error);
                 return Poll::Ready(Err(error));
             }
             Ok(()) | Err(_) => return Poll::Ready(Ok(sent)),
@@ -236,6 +232,8 @@ fn poll_copy(
     ready!(Pin::new(&mut *stream).poll_flush(cx))?;
     COPIED.with_borrow_mut(|buffer| {
         let len = writer.copy_front(buffer, is_copied)?;
-        Pin::new(stream).poll_write(cx, &buffer[..len]).map(some)
+        Pin::new(stream)
+            .poll_write(cx, &buffer[..len])
+            .map(require_progress)
     })
 }

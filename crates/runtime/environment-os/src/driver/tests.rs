@@ -19,40 +19,33 @@ use super::shared::lock;
 use super::*;
 use crate::{OsDisk, OsFile};
 
-// RENAME WAIT TIMEOUT
-const WAIT: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Debug, PartialEq)]
-// RENAME Seen NodeEvent
-enum Seen {
+enum NodeEvent {
     Parked(RequestId),
     Disconnected(ConnectionId),
-    // RENAME Called CallCompleted
-    Called(CallId, Result<Bytes, CallError>),
-    // RENAME Ran JobCompleted
-    Ran(JobId),
+    CallCompleted(CallId, Result<Bytes, CallError>),
+    JobCompleted(JobId),
 }
 
 /// A node that acts on the first byte after the 8-byte request header: `e` echoes, `p` parks, `r`
 /// releases the parked requests in reverse order, `n` sends no response, `d` panics and `f` sends a
 /// file. Anything else closes the connection.
-// RENAME Toy TestNode
-struct Toy {
+struct TestNode {
     parked: Mutex<Vec<(RequestId, Bytes)>>,
-    // RENAME seen events
-    seen: Mutex<Sender<Seen>>,
+    events: Mutex<Sender<NodeEvent>>,
     file: Arc<dyn File>,
     file_bytes: u64,
 }
 
-impl Toy {
-    // RENAME saw report
-    fn saw(&self, seen: Seen) {
-        let _ = lock(&self.seen).send(seen);
+impl TestNode {
+    fn report(&self, seen: NodeEvent) {
+        let _ = lock(&self.events).send(seen);
     }
 }
 
-impl Node for Toy {
+impl Node for TestNode {
     fn handle(
         &self,
         _: Now,
@@ -65,7 +58,7 @@ impl Node for Toy {
             Some(b'e') => Reply::Now(Frame::from(request)),
             Some(b'p') => {
                 lock(&self.parked).push((id, request));
-                self.saw(Seen::Parked(id));
+                self.report(NodeEvent::Parked(id));
                 Reply::Later
             }
             Some(b'r') => {
@@ -93,15 +86,18 @@ impl Node for Toy {
 
     fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
         match event {
-            Event::Called(id, outcome) => {
-                self.saw(Seen::Called(id, outcome.map(|response| response.frame)));
+            Event::CallCompleted(id, outcome) => {
+                self.report(NodeEvent::CallCompleted(
+                    id,
+                    outcome.map(|response| response.frame),
+                ));
             }
-            Event::Ran(job, result) => {
+            Event::JobCompleted(job, result) => {
                 result.expect("done");
-                self.saw(Seen::Ran(job));
+                self.report(NodeEvent::JobCompleted(job));
             }
-            Event::Disconnected(id) => self.saw(Seen::Disconnected(id)),
-            Event::Ensemble(_) => {}
+            Event::Disconnected(id) => self.report(NodeEvent::Disconnected(id)),
+            Event::Zookeeper(_) => {}
             Event::Stop => out.push(Output::Stopped),
         }
     }
@@ -111,19 +107,16 @@ impl Node for Toy {
     }
 }
 
-// RENAME Running Fixture
-struct Running {
+struct Fixture {
     driver: Driver,
     port: u16,
-    // RENAME seen events
-    seen: Receiver<Seen>,
+    events: Receiver<NodeEvent>,
     file: Arc<dyn File>,
     content: Vec<u8>,
     _dir: tempfile::TempDir,
 }
 
-// RENAME run start_fixture
-fn run(settings: DriverSettings) -> Running {
+fn start_fixture(settings: DriverSettings) -> Fixture {
     let dir = tempfile::tempdir().expect("a directory");
     let content: Vec<u8> = (0..5_000_000_u32)
         .map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8)
@@ -149,58 +142,57 @@ fn run(settings: DriverSettings) -> Running {
         has_sasl: false,
         names: Arc::default(),
     };
-    let mut bound = Bound::bind(spec).expect("bound");
-    bound.also_known_as(Endpoint {
+    let mut bound = BoundListener::bind(spec).expect("bound");
+    bound.add_alias(Endpoint {
         host: "here".into(),
         port: 1,
     });
     let port = bound.address().port();
     let (sender, seen) = channel();
-    let toy = Toy {
+    let toy = TestNode {
         parked: Mutex::default(),
-        seen: Mutex::new(sender),
+        events: Mutex::new(sender),
         file: file.clone(),
         file_bytes: content.len() as u64,
     };
-    let hosted = Hosted {
+    let hosted = HostedNodeSpec {
         name: "toy",
         node: Arc::new(toy),
-        first: Vec::new(),
+        initial_outputs: Vec::new(),
         listeners: vec![bound],
-        control: false,
+        uses_control_thread: false,
         tls: NodeTls::default(),
-        logins: Arc::new(NodeLogins::default),
+        credentials: Arc::new(NodeCredentials::default),
     };
     let driver = Driver::start(vec![hosted], OsClock::new(), settings).expect("started");
-    Running {
+    Fixture {
         driver,
         port,
-        seen,
+        events: seen,
         file,
         content,
         _dir: dir,
     }
 }
 
-impl Running {
+impl Fixture {
     fn dial(&self) -> TcpStream {
         let stream = TcpStream::connect(("127.0.0.1", self.port)).expect("connected");
-        stream.set_read_timeout(Some(WAIT)).expect("set");
+        stream.set_read_timeout(Some(TIMEOUT)).expect("set");
         stream
     }
 
-    fn next(&self) -> Seen {
-        self.seen.recv_timeout(WAIT).expect("an event")
+    fn next(&self) -> NodeEvent {
+        self.events.recv_timeout(TIMEOUT).expect("an event")
     }
 
     fn call(&self, id: u64, lane: Lane, host: &str, port: u16, request: Vec<u8>) {
-        self.call_within(WAIT, id, lane, host, port, request);
+        self.call_within(TIMEOUT, id, lane, host, port, request);
     }
 
     fn call_within(
         &self,
-        // RENAME patience timeout
-        patience: Duration,
+        timeout: Duration,
         id: u64,
         lane: Lane,
         host: &str,
@@ -216,8 +208,8 @@ impl Running {
             },
             role: environment::Role::Broker,
             lane,
-            question: Arc::new(Frame::from(Bytes::from(request))),
-            deadline: self.driver.now().instant + patience,
+            request: Arc::new(Frame::from(Bytes::from(request))),
+            deadline: self.driver.now().instant + timeout,
         };
         self.driver.execute(0, vec![Output::Call(call)]);
     }
@@ -256,7 +248,7 @@ fn is_closed(stream: &mut TcpStream) -> bool {
 
 #[test]
 fn responses_are_sent_in_request_order() {
-    let running = run(DriverSettings::default());
+    let running = start_fixture(DriverSettings::default());
     let mut first = running.dial();
     let words = [
         (b'e', 0, 9),
@@ -292,12 +284,12 @@ fn responses_are_sent_in_request_order() {
     assert_eq!(receive(&mut first), request(b'p', 6, 9));
     assert_eq!(receive(&mut first), request(b'r', 7, 9));
     drop((first, second));
-    assert!(running.driver.stop(WAIT));
+    assert!(running.driver.stop(TIMEOUT));
 }
 
 #[test]
 fn invalid_request_closes_connection_after_earlier_responses() {
-    let running = run(DriverSettings::default());
+    let running = start_fixture(DriverSettings::default());
     for bad in [
         (-1_i32).to_be_bytes().to_vec(),
         vec![0; 4],
@@ -311,13 +303,13 @@ fn invalid_request_closes_connection_after_earlier_responses() {
             .expect("sent");
         assert_eq!(receive(&mut stream), request(b'e', 7, 9));
         assert!(is_closed(&mut stream));
-        assert!(matches!(running.next(), Seen::Disconnected(_)));
+        assert!(matches!(running.next(), NodeEvent::Disconnected(_)));
     }
 }
 
 #[test]
 fn slow_reader_and_partial_frame_do_not_block_other_clients() {
-    let running = run(DriverSettings::default());
+    let running = start_fixture(DriverSettings::default());
     let mut half = running.dial();
     half.write_all(&framed(&request(b'e', 1, 100_000))[..60_000])
         .expect("sent");
@@ -343,16 +335,16 @@ fn slow_reader_and_partial_frame_do_not_block_other_clients() {
 
 #[test]
 fn disconnect_is_detected_while_response_is_pending() {
-    let running = run(DriverSettings::default());
+    let running = start_fixture(DriverSettings::default());
     let mut stream = running.dial();
     stream
         .write_all(&framed(&request(b'p', 1, 9)))
         .expect("sent");
-    let Seen::Parked(id) = running.next() else {
+    let NodeEvent::Parked(id) = running.next() else {
         panic!("expected a parked request")
     };
     stream.shutdown(Shutdown::Both).expect("shut");
-    assert_eq!(running.next(), Seen::Disconnected(id.connection));
+    assert_eq!(running.next(), NodeEvent::Disconnected(id.connection));
 }
 
 /// Sends an echo request and checks the response.
@@ -364,7 +356,7 @@ fn echo(stream: &mut TcpStream) {
 
 #[test]
 fn connection_above_per_ip_limit_is_closed() {
-    let running = run(DriverSettings {
+    let running = start_fixture(DriverSettings {
         connections_per_ip_max: 2,
         ..DriverSettings::default()
     });
@@ -379,7 +371,7 @@ fn connection_above_per_ip_limit_is_closed() {
 
 #[test]
 fn connection_above_total_limit_waits_for_free_slot() {
-    let running = run(DriverSettings {
+    let running = start_fixture(DriverSettings {
         connections_max: 2,
         ..DriverSettings::default()
     });
@@ -392,18 +384,21 @@ fn connection_above_total_limit_waits_for_free_slot() {
     let [first, mut second] = streams;
     echo(&mut second);
     assert!(
-        running.seen.try_recv().is_err(),
+        running.events.try_recv().is_err(),
         "the third connection must wait"
     );
     drop(first);
     let mut seen = [running.next(), running.next()];
-    seen.sort_by_key(|seen| matches!(seen, Seen::Parked(_)));
-    assert!(matches!(seen, [Seen::Disconnected(_), Seen::Parked(_)]));
+    seen.sort_by_key(|seen| matches!(seen, NodeEvent::Parked(_)));
+    assert!(matches!(
+        seen,
+        [NodeEvent::Disconnected(_), NodeEvent::Parked(_)]
+    ));
 }
 
 #[test]
 fn lowering_connection_limit_closes_least_recently_used() {
-    let running = run(DriverSettings::default());
+    let running = start_fixture(DriverSettings::default());
     let mut streams = [running.dial(), running.dial(), running.dial()];
     streams.iter_mut().for_each(echo);
     echo(&mut streams[0]);
@@ -421,8 +416,8 @@ fn lowering_connection_limit_closes_least_recently_used() {
 #[test]
 fn idle_connection_is_closed() {
     let mut settings = DriverSettings::default();
-    settings.connection_limits.idle_max = Duration::from_millis(20);
-    let running = run(settings);
+    settings.connection_limits.idle_timeout = Duration::from_millis(20);
+    let running = start_fixture(settings);
     let mut stream = running.dial();
     assert!(is_closed(&mut stream));
 }
@@ -433,7 +428,7 @@ fn requests_above_memory_limit_wait_and_then_complete() {
         request_bytes_in_flight_max: 300_000,
         ..DriverSettings::default()
     };
-    let running = run(settings);
+    let running = start_fixture(settings);
     let mut streams: Vec<_> = (0..8).map(|_| running.dial()).collect();
     let large = framed(&request(b'e', 1, 250_000));
     for stream in &mut streams {
@@ -457,7 +452,7 @@ fn requests_above_memory_limit_wait_and_then_complete() {
 
 #[test]
 fn calls_work_over_tcp_and_in_memory_and_report_failures() {
-    let running = run(DriverSettings::default());
+    let running = start_fixture(DriverSettings::default());
     let mut expected = Vec::new();
     for (id, lane, host, port) in [
         (0, Lane::Fetch, "127.0.0.1", running.port),
@@ -473,7 +468,7 @@ fn calls_work_over_tcp_and_in_memory_and_report_failures() {
         running.call(u64::from(id), lane, host, port, request.clone());
         assert_eq!(
             running.next(),
-            Seen::Called(CallId(u64::from(id)), Ok(request.clone().into()))
+            NodeEvent::CallCompleted(CallId(u64::from(id)), Ok(request.clone().into()))
         );
         expected.push(request);
     }
@@ -485,32 +480,32 @@ fn calls_work_over_tcp_and_in_memory_and_report_failures() {
     running.call(9, Lane::Fetch, "127.0.0.1", free, request(b'e', 0, 9));
     assert_eq!(
         running.next(),
-        Seen::Called(CallId(9), Err(CallError::Refused))
+        NodeEvent::CallCompleted(CallId(9), Err(CallError::Refused))
     );
     running.call(10, Lane::Forward, "here", 1, request(b'?', 0, 9));
     let mut seen = [running.next(), running.next()];
-    seen.sort_by_key(|seen| matches!(seen, Seen::Disconnected(_)));
+    seen.sort_by_key(|seen| matches!(seen, NodeEvent::Disconnected(_)));
     assert_eq!(
         seen[0],
-        Seen::Called(CallId(10), Err(CallError::Disconnected))
+        NodeEvent::CallCompleted(CallId(10), Err(CallError::Disconnected))
     );
     running
         .driver
         .execute(0, vec![Output::Flush(JobId(4), vec![running.file.clone()])]);
-    assert_eq!(running.next(), Seen::Ran(JobId(4)));
+    assert_eq!(running.next(), NodeEvent::JobCompleted(JobId(4)));
     running.driver.execute(0, vec![Output::Ready]);
     assert!(running.driver.wait_for_ready());
     running
         .driver
         .execute(0, vec![Output::Exit("enough".into())]);
-    assert_eq!(running.driver.wait(), Ended::Exit("enough".into()));
+    assert_eq!(running.driver.wait(), ExitReason::Exit("enough".into()));
     assert!(!running.driver.wait_for_ready());
 }
 
 #[test]
 fn call_without_response_times_out() {
-    let near = run(DriverSettings::default());
-    let far = run(DriverSettings::default());
+    let near = start_fixture(DriverSettings::default());
+    let far = start_fixture(DriverSettings::default());
     for (id, lane) in [(10, Lane::Control), (20, Lane::Fetch)] {
         let mut answered = request(b'e', 1, 20);
         // The echo must start with the correlation ID, like a real response.
@@ -518,28 +513,26 @@ fn call_without_response_times_out() {
         near.call(id, lane, "127.0.0.1", far.port, answered.clone());
         assert_eq!(
             near.next(),
-            Seen::Called(CallId(id), Ok(Bytes::from(answered)))
+            NodeEvent::CallCompleted(CallId(id), Ok(Bytes::from(answered)))
         );
         let patience = Duration::from_millis(200);
         let parked = request(b'p', 2, 20);
         near.call_within(patience, id + 1, lane, "127.0.0.1", far.port, parked);
-        let timed_out = Seen::Called(CallId(id + 1), Err(CallError::TimedOut));
+        let timed_out = NodeEvent::CallCompleted(CallId(id + 1), Err(CallError::TimedOut));
         assert_eq!(near.next(), timed_out);
     }
 }
 
 /// A directory whose flush fails for lack of file descriptors a given number of times.
 #[derive(Debug)]
-// RENAME Unopened FlakyDirectory
-struct Unopened {
+struct FlakyDirectory {
     /// A file on the same disk.
-    // RENAME on sibling
-    on: Arc<dyn File>,
+    sibling: Arc<dyn File>,
     /// The errors of the next attempts, in reverse order.
     failures_left: Mutex<Vec<i32>>,
 }
 
-impl External for Unopened {
+impl External for FlakyDirectory {
     fn read_exact_at(&self, _: &mut [u8], _: u64) -> io::Result<()> {
         Err(io::ErrorKind::IsADirectory.into())
     }
@@ -549,7 +542,7 @@ impl External for Unopened {
     }
 }
 
-impl File for Unopened {
+impl File for FlakyDirectory {
     fn len(&self) -> io::Result<u64> {
         Err(io::ErrorKind::IsADirectory.into())
     }
@@ -576,9 +569,9 @@ impl File for Unopened {
     }
 }
 
-impl Job for Unopened {
+impl Job for FlakyDirectory {
     fn file(&self) -> Option<&Arc<dyn File>> {
-        Some(&self.on)
+        Some(&self.sibling)
     }
 
     fn run(&self) -> io::Result<()> {
@@ -590,19 +583,19 @@ impl Job for Unopened {
 fn flushes_and_jobs_wait_for_file_descriptors() {
     const ENFILE: i32 = 23;
     const EMFILE: i32 = 24;
-    let running = run(DriverSettings::default());
-    let directory = Arc::new(Unopened {
-        on: running.file.clone(),
+    let running = start_fixture(DriverSettings::default());
+    let directory = Arc::new(FlakyDirectory {
+        sibling: running.file.clone(),
         failures_left: Mutex::new(vec![EMFILE, ENFILE, EMFILE]),
     });
     let files = vec![running.file.clone(), directory.clone() as Arc<dyn File>];
     let flush = Output::Flush(JobId(1), files);
     running.driver.execute(0, vec![flush]);
-    assert_eq!(running.next(), Seen::Ran(JobId(1)));
+    assert_eq!(running.next(), NodeEvent::JobCompleted(JobId(1)));
     assert_eq!(*lock(&directory.failures_left), [0; 0]);
     lock(&directory.failures_left).push(EMFILE);
     let job = Output::Run(JobId(2), directory.clone());
     running.driver.execute(0, vec![job]);
-    assert_eq!(running.next(), Seen::Ran(JobId(2)));
+    assert_eq!(running.next(), NodeEvent::JobCompleted(JobId(2)));
     assert_eq!(*lock(&directory.failures_left), [0; 0]);
 }

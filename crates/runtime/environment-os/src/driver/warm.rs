@@ -15,16 +15,14 @@ const CHUNK_BYTES: u64 = 256 << 10;
 
 /// Tracks whether the next file range of a connection is in the page cache.
 #[derive(Debug, Default)]
-// RENAME Warming CacheWarmer
-pub(super) struct Warming {
+pub(super) struct CacheWarmer {
     /// The file and position of the range that was last checked.
-    // RENAME looked_at checked_range
-    looked_at: Option<(usize, u64)>,
+    checked_range: Option<(usize, u64)>,
     /// Present while the range is being loaded; becomes `true` when loading has finished.
     done: Option<Arc<AtomicBool>>,
 }
 
-impl Warming {
+impl CacheWarmer {
     /// Returns whether the next data to send is in memory, judging by its first and last byte. If
     /// not, starts loading it and wakes `waker` when done.
     pub(super) fn is_warm(&mut self, writer: &FrameWriter, pools: &Pools, waker: &Waker) -> bool {
@@ -35,7 +33,7 @@ impl Warming {
             Arc::as_ptr(&range.source).cast::<()>() as usize,
             range.position,
         );
-        if self.looked_at == Some(front) {
+        if self.checked_range == Some(front) {
             let done = self
                 .done
                 .as_ref()
@@ -45,7 +43,7 @@ impl Warming {
             }
             return done;
         }
-        self.looked_at = Some(front);
+        self.checked_range = Some(front);
         self.done = None;
         let Some(file) = range.source.as_any().downcast_ref::<OsFile>() else {
             return true;
@@ -57,7 +55,7 @@ impl Warming {
         self.done = Some(done.clone());
         let (range, waker, device) = (range.clone(), waker.clone(), file.device());
         pools.run(device, move || {
-            read_in(&range);
+            load_into_page_cache(&range);
             done.store(true, Ordering::SeqCst);
             waker.wake();
         });
@@ -65,15 +63,13 @@ impl Warming {
     }
 
     /// Must be called after a write, which changes the next range.
-    // RENAME forget reset
-    pub(super) fn forget(&mut self) {
+    pub(super) fn reset(&mut self) {
         *self = Self::default();
     }
 }
 
 /// Reads a range into the page cache. The file records an error, and the next fetch reports it.
-// RENAME read_in load_into_page_cache
-fn read_in(range: &FileRange) {
+fn load_into_page_cache(range: &FileRange) {
     let mut chunk = vec![0; usize::try_from(range.len.min(CHUNK_BYTES)).unwrap_or(0)];
     let mut done = 0;
     while done < range.len {

@@ -1,6 +1,6 @@
 //! Tests a [`Peer`] by feeding it hand-built responses.
 
-use metadata::Level;
+use metadata::MetadataVersion;
 use protocol::messages::api_versions::ApiVersionsResponse;
 use protocol::messages::api_versions::response::ApiVersion;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
@@ -11,27 +11,25 @@ use super::*;
 const NOW: Instant = Instant(1_000_000_000);
 const HEARTBEAT: i16 = ApiKey::BrokerHeartbeat as i16;
 
-// RENAME there peer_endpoint
-fn there() -> Endpoint {
+fn peer_endpoint() -> Endpoint {
     Endpoint {
         host: "b".into(),
         port: 9,
     }
 }
 
-fn peer(limits: Limits, known: &KnownVersions) -> Peer {
-    Peer::new(Arc::new(limits), there(), known.clone(), NOW)
+fn peer(limits: Limits, known: &VersionCache) -> Peer {
+    Peer::new(Arc::new(limits), peer_endpoint(), known.clone(), NOW)
 }
 
-// RENAME asking call_with_request
-fn asking(id: u64, question: Arc<dyn Question>, deadline: Instant) -> Call {
+fn call_with_request(id: u64, question: Arc<dyn OutgoingRequest>, deadline: Instant) -> Call {
     Call {
         id: CallId(id),
         peer: BrokerId(2),
-        endpoint: there(),
+        endpoint: peer_endpoint(),
         role: environment::Role::Broker,
         lane: environment::Lane::Client(0),
-        question,
+        request: question,
         deadline,
     }
 }
@@ -44,13 +42,13 @@ fn call(id: u64, correlation_id: i32, deadline: Instant) -> Call {
         Piece::Bytes(head[..3].to_vec().into()),
         Piece::Bytes(head[3..].to_vec().into()),
     ];
-    asking(id, Arc::new(Frame { pieces }), deadline)
+    call_with_request(id, Arc::new(Frame { pieces }), deadline)
 }
 
 /// Returns a call whose version is negotiated.
-fn heartbeat(id: u64, level: Option<Level>) -> Call {
-    let question = crate::question(BrokerHeartbeatRequest::default(), "test", level);
-    asking(id, question, NOW + Duration::from_secs(5))
+fn heartbeat(id: u64, level: Option<MetadataVersion>) -> Call {
+    let question = crate::negotiated_request(BrokerHeartbeatRequest::default(), "test", level);
+    call_with_request(id, question, NOW + Duration::from_secs(5))
 }
 
 fn response(correlation_id: i32) -> Vec<u8> {
@@ -66,12 +64,11 @@ fn outcomes(peer: &mut Peer) -> Vec<(u64, Result<usize, CallError>)> {
         .collect()
 }
 
-// RENAME up peer_with_two_calls
-fn up() -> Peer {
-    let mut peer = peer(Limits::default(), &KnownVersions::default());
+fn peer_with_two_calls() -> Peer {
+    let mut peer = peer(Limits::default(), &VersionCache::default());
     peer.call(NOW, call(1, 11, NOW + Duration::from_secs(5)));
-    assert_eq!(peer.want(NOW), Want::Dial);
-    assert_eq!(peer.want(NOW), Want::Wait);
+    assert_eq!(peer.next_action(NOW), PeerAction::Dial);
+    assert_eq!(peer.next_action(NOW), PeerAction::Wait);
     peer.on_connected(NOW, None);
     peer.call(NOW, call(2, 12, NOW + Duration::from_secs(3)));
     assert_eq!(peer.writer().len(), 24);
@@ -79,8 +76,7 @@ fn up() -> Peer {
 }
 
 /// Drains the writer and returns the API key, version and correlation ID of each request.
-// RENAME sent drain_requests
-fn sent(peer: &mut Peer) -> Vec<(ApiKey, i16, i32)> {
+fn drain_requests(peer: &mut Peer) -> Vec<(ApiKey, i16, i32)> {
     let mut all = Vec::new();
     while !peer.writer().is_empty() {
         let mut slices = [std::io::IoSlice::new(&[]); 64];
@@ -114,8 +110,7 @@ fn sent(peer: &mut Peer) -> Vec<(ApiKey, i16, i32)> {
 }
 
 /// Returns an ApiVersions response that supports BrokerHeartbeat up to version `highest`.
-// RENAME versions versions_response
-fn versions(correlation_id: i32, highest: i16) -> Vec<u8> {
+fn versions_response(correlation_id: i32, highest: i16) -> Vec<u8> {
     let heartbeat = ApiVersion {
         api_key: HEARTBEAT,
         min_version: 0,
@@ -132,22 +127,22 @@ fn versions(correlation_id: i32, highest: i16) -> Vec<u8> {
     [&len.to_be_bytes()[..], &frame].concat()
 }
 
-fn connected(known: &KnownVersions, first: Call) -> Peer {
+fn connected(known: &VersionCache, first: Call) -> Peer {
     let mut peer = peer(Limits::default(), known);
     peer.call(NOW, first);
-    assert_eq!(peer.want(NOW), Want::Dial);
+    assert_eq!(peer.next_action(NOW), PeerAction::Dial);
     peer.on_connected(NOW, None);
     peer
 }
 
 #[test]
 fn request_waits_for_api_versions_and_uses_highest_common_version() {
-    let known = KnownVersions::default();
+    let known = VersionCache::default();
     let mut peer = connected(&known, heartbeat(1, None));
-    assert_eq!(sent(&mut peer), [(ApiKey::ApiVersions, 3, 1)]);
+    assert_eq!(drain_requests(&mut peer), [(ApiKey::ApiVersions, 3, 1)]);
     peer.call(NOW, heartbeat(2, None));
-    peer.feed(NOW, &versions(1, 1));
-    let sent_now = sent(&mut peer);
+    peer.feed(NOW, &versions_response(1, 1));
+    let sent_now = drain_requests(&mut peer);
     let sent_now: Vec<_> = sent_now
         .iter()
         .map(|(api, version, _)| (*api, *version))
@@ -157,36 +152,42 @@ fn request_waits_for_api_versions_and_uses_highest_common_version() {
 
 #[test]
 fn new_connection_uses_cached_versions() {
-    let known = KnownVersions::default();
+    let known = VersionCache::default();
     let mut first = connected(&known, heartbeat(1, None));
-    first.feed(NOW, &versions(1, 1));
+    first.feed(NOW, &versions_response(1, 1));
     let mut second = connected(&known, heartbeat(1, None));
     let expected = [(ApiKey::ApiVersions, 3, 1), (ApiKey::BrokerHeartbeat, 1, 2)];
-    assert_eq!(sent(&mut second), expected);
+    assert_eq!(drain_requests(&mut second), expected);
 }
 
 #[test]
 fn first_connection_uses_version_guaranteed_by_metadata_level() {
-    let mut peer = connected(&KnownVersions::default(), heartbeat(1, Some(Level(29))));
+    let mut peer = connected(
+        &VersionCache::default(),
+        heartbeat(1, Some(MetadataVersion(29))),
+    );
     let expected = [(ApiKey::ApiVersions, 3, 1), (ApiKey::BrokerHeartbeat, 1, 2)];
-    assert_eq!(sent(&mut peer), expected);
+    assert_eq!(drain_requests(&mut peer), expected);
 }
 
 #[test]
 fn request_to_downgraded_peer_is_retried_in_older_version() {
-    let known = KnownVersions::default();
+    let known = VersionCache::default();
     let mut before = connected(&known, heartbeat(1, None));
-    before.feed(NOW, &versions(1, 2));
+    before.feed(NOW, &versions_response(1, 2));
     let mut peer = connected(&known, heartbeat(7, None));
     let expected = [(ApiKey::ApiVersions, 3, 1), (ApiKey::BrokerHeartbeat, 2, 2)];
-    assert_eq!(sent(&mut peer), expected);
-    peer.feed(NOW, &versions(1, 1));
-    assert_eq!(peer.want(NOW), Want::Hang);
+    assert_eq!(drain_requests(&mut peer), expected);
+    peer.feed(NOW, &versions_response(1, 1));
+    assert_eq!(peer.next_action(NOW), PeerAction::Close);
     peer.on_disconnected();
     assert_eq!(outcomes(&mut peer), []);
-    assert_eq!(peer.want(NOW + Duration::from_secs(1)), Want::Dial);
+    assert_eq!(
+        peer.next_action(NOW + Duration::from_secs(1)),
+        PeerAction::Dial
+    );
     peer.on_connected(NOW, None);
-    let again: Vec<_> = sent(&mut peer)
+    let again: Vec<_> = drain_requests(&mut peer)
         .iter()
         .map(|(api, version, _)| (*api, *version))
         .collect();
@@ -198,21 +199,21 @@ fn request_to_downgraded_peer_is_retried_in_older_version() {
 
 #[test]
 fn call_without_common_version_fails_as_unsupported() {
-    let mut peer = connected(&KnownVersions::default(), heartbeat(1, None));
-    peer.feed(NOW, &versions(1, -1));
+    let mut peer = connected(&VersionCache::default(), heartbeat(1, None));
+    peer.feed(NOW, &versions_response(1, -1));
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::Unsupported))]);
 }
 
 #[test]
 fn disconnect_fails_calls_waiting_for_api_versions() {
-    let mut peer = connected(&KnownVersions::default(), heartbeat(1, None));
+    let mut peer = connected(&VersionCache::default(), heartbeat(1, None));
     peer.on_disconnected();
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::Disconnected))]);
 }
 
 #[test]
 fn fragmented_responses_are_matched_to_their_calls() {
-    let mut peer = up();
+    let mut peer = peer_with_two_calls();
     let stream = [response(11), response(12)].concat();
     for byte in stream {
         peer.feed(NOW, &[byte]);
@@ -222,19 +223,19 @@ fn fragmented_responses_are_matched_to_their_calls() {
 
 #[test]
 fn unexpected_correlation_id_closes_connection() {
-    let mut peer = up();
+    let mut peer = peer_with_two_calls();
     peer.feed(NOW, &[response(11), response(99), response(12)].concat());
     assert_eq!(
         outcomes(&mut peer),
         [(1, Ok(6)), (2, Err(CallError::Disconnected))]
     );
-    assert_eq!(peer.want(NOW), Want::Hang);
-    assert_eq!(peer.want(NOW), Want::Wait);
+    assert_eq!(peer.next_action(NOW), PeerAction::Close);
+    assert_eq!(peer.next_action(NOW), PeerAction::Wait);
 }
 
 #[test]
 fn call_timeout_closes_connection() {
-    let mut peer = up();
+    let mut peer = peer_with_two_calls();
     assert_eq!(peer.deadline(), NOW + Duration::from_secs(3));
     peer.on_deadline(NOW + Duration::from_secs(3));
     assert_eq!(
@@ -244,16 +245,16 @@ fn call_timeout_closes_connection() {
             (1, Err(CallError::Disconnected))
         ]
     );
-    assert_eq!(peer.want(NOW), Want::Hang);
+    assert_eq!(peer.next_action(NOW), PeerAction::Close);
 }
 
 #[test]
 fn refused_dial_fails_queued_calls_and_next_call_redials() {
-    let mut peer = peer(Limits::default(), &KnownVersions::default());
+    let mut peer = peer(Limits::default(), &VersionCache::default());
     let deadline = NOW + Duration::from_secs(5);
     peer.call(NOW, call(1, 1, deadline));
     peer.call(NOW, call(2, 2, NOW));
-    assert_eq!(peer.want(NOW), Want::Dial);
+    assert_eq!(peer.next_action(NOW), PeerAction::Dial);
     peer.on_deadline(NOW);
     peer.on_dial_failed(&CallError::Refused);
     assert_eq!(
@@ -261,28 +262,28 @@ fn refused_dial_fails_queued_calls_and_next_call_redials() {
         [(2, Err(CallError::TimedOut)), (1, Err(CallError::Refused))]
     );
     peer.call(NOW, call(3, 3, deadline));
-    assert_eq!(peer.want(NOW), Want::Wait);
-    assert_eq!(peer.want(peer.deadline()), Want::Dial);
+    assert_eq!(peer.next_action(NOW), PeerAction::Wait);
+    assert_eq!(peer.next_action(peer.deadline()), PeerAction::Dial);
 }
 
 #[test]
 fn dial_is_abandoned_after_timeout() {
     let limits = Limits {
-        dial_max: Duration::from_secs(1),
+        dial_timeout: Duration::from_secs(1),
         ..Limits::default()
     };
-    let mut peer = peer(limits, &KnownVersions::default());
+    let mut peer = peer(limits, &VersionCache::default());
     peer.call(NOW, call(1, 1, NOW + Duration::from_secs(5)));
-    assert_eq!(peer.want(NOW), Want::Dial);
+    assert_eq!(peer.next_action(NOW), PeerAction::Dial);
     assert_eq!(peer.deadline(), NOW + Duration::from_secs(1));
     peer.on_deadline(NOW + Duration::from_secs(1));
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::Disconnected))]);
-    assert_eq!(peer.want(NOW), Want::Hang);
+    assert_eq!(peer.next_action(NOW), PeerAction::Close);
 }
 
 #[test]
 fn disconnect_fails_calls_and_idle_connection_is_closed() {
-    let mut peer = up();
+    let mut peer = peer_with_two_calls();
     peer.on_disconnected();
     assert_eq!(
         outcomes(&mut peer),
@@ -291,14 +292,14 @@ fn disconnect_fails_calls_and_idle_connection_is_closed() {
             (2, Err(CallError::Disconnected))
         ]
     );
-    let mut peer = up();
+    let mut peer = peer_with_two_calls();
     peer.feed(NOW, &[response(11), response(12)].concat());
     let idle = peer.deadline();
     assert_eq!(idle, NOW + Duration::from_secs(540));
     peer.on_deadline(idle);
     assert_eq!(outcomes(&mut peer).len(), 2);
-    assert_eq!(peer.want(idle), Want::Hang);
-    assert!(peer.is_forgettable(idle));
+    assert_eq!(peer.next_action(idle), PeerAction::Close);
+    assert!(peer.is_expired(idle));
 }
 
 fn framed<M: codec::Message>(api: ApiKey, correlation_id: i32, response: &M) -> Vec<u8> {
@@ -310,25 +311,24 @@ fn framed<M: codec::Message>(api: ApiKey, correlation_id: i32, response: &M) -> 
 
 /// Returns a peer that has completed the SASL handshake, and the correlation ID of its
 /// SaslAuthenticate request.
-// RENAME logging_in authenticating_peer
-fn logging_in() -> (Peer, i32) {
+fn authenticating_peer() -> (Peer, i32) {
     use protocol::messages::sasl_handshake::SaslHandshakeResponse;
-    let mut peer = peer(Limits::default(), &KnownVersions::default());
+    let mut peer = peer(Limits::default(), &VersionCache::default());
     peer.call(NOW, call(1, 11, NOW + Duration::from_secs(5)));
-    assert_eq!(peer.want(NOW), Want::Dial);
+    assert_eq!(peer.next_action(NOW), PeerAction::Dial);
     let credentials = authentication::Credentials {
         mechanism: authentication::Mechanism::Plain,
         user: "node".into(),
         password: authentication::Secret("secret".into()),
         is_token: false,
     };
-    peer.on_connected(NOW, Some(Attempt::new(&credentials, String::new())));
-    let [(ApiKey::SaslHandshake, 1, id)] = sent(&mut peer)[..] else {
+    peer.on_connected(NOW, Some(SaslClient::new(&credentials, String::new())));
+    let [(ApiKey::SaslHandshake, 1, id)] = drain_requests(&mut peer)[..] else {
         panic!("a call was sent before authentication");
     };
     let agrees = framed(ApiKey::SaslHandshake, id, &SaslHandshakeResponse::default());
     peer.feed(NOW, &agrees);
-    let [(ApiKey::SaslAuthenticate, 1, id)] = sent(&mut peer)[..] else {
+    let [(ApiKey::SaslAuthenticate, 1, id)] = drain_requests(&mut peer)[..] else {
         panic!("expected a SaslAuthenticate request");
     };
     (peer, id)
@@ -337,7 +337,7 @@ fn logging_in() -> (Peer, i32) {
 #[test]
 fn calls_wait_for_authentication_and_reauthentication_is_scheduled() {
     use protocol::messages::sasl_authenticate::SaslAuthenticateResponse;
-    let (mut peer, id) = logging_in();
+    let (mut peer, id) = authenticating_peer();
     let lets_in = SaslAuthenticateResponse {
         session_lifetime_ms: 100_000,
         ..SaslAuthenticateResponse::default()
@@ -347,7 +347,7 @@ fn calls_wait_for_authentication_and_reauthentication_is_scheduled() {
     peer.feed(NOW, &response(11));
     assert_eq!(outcomes(&mut peer), [(1, Ok(6))]);
     let later = NOW + Duration::from_secs(84);
-    assert_eq!(peer.want(later), Want::Wait);
+    assert_eq!(peer.next_action(later), PeerAction::Wait);
     let due = NOW + Duration::from_secs(85);
     assert_eq!(peer.deadline(), due);
     peer.on_disconnected();
@@ -357,7 +357,7 @@ fn calls_wait_for_authentication_and_reauthentication_is_scheduled() {
 #[test]
 fn failed_authentication_fails_calls_and_reports_reason() {
     use protocol::messages::sasl_authenticate::SaslAuthenticateResponse;
-    let (mut peer, id) = logging_in();
+    let (mut peer, id) = authenticating_peer();
     let refuses = SaslAuthenticateResponse {
         error_code: ErrorCode::SaslAuthenticationFailed.code(),
         error_message: Some("wrong".into()),
@@ -365,8 +365,11 @@ fn failed_authentication_fails_calls_and_reports_reason() {
     };
     peer.feed(NOW, &framed(ApiKey::SaslAuthenticate, id, &refuses));
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::Disconnected))]);
-    assert_eq!(peer.take_refusal().as_deref(), Some("it says \"wrong\""));
-    assert_eq!(peer.want(NOW), Want::Hang);
+    assert_eq!(
+        peer.take_authentication_error().as_deref(),
+        Some("it says \"wrong\"")
+    );
+    assert_eq!(peer.next_action(NOW), PeerAction::Close);
 }
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -378,7 +381,7 @@ fn receive_slowly(lane: Lane, bytes_per_step: usize) -> (Peer, Instant) {
         lane,
         ..call(1, 11, NOW + SECOND)
     };
-    let mut peer = connected(&KnownVersions::default(), call);
+    let mut peer = connected(&VersionCache::default(), call);
     let length = u32::try_from(LARGE_BYTES).expect("small");
     let mut response = [length.to_be_bytes(), 11_u32.to_be_bytes()].concat();
     response.resize(4 + LARGE_BYTES, 0);
@@ -407,9 +410,9 @@ fn trickling_response_times_out_and_the_next_call_dials_again() {
     let (mut peer, now) = receive_slowly(Lane::Fetch, 100);
     assert_eq!(now, NOW + SECOND);
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::TimedOut))]);
-    assert_eq!(peer.want(now), Want::Hang);
+    assert_eq!(peer.next_action(now), PeerAction::Close);
     peer.call(now, call(2, 12, now + SECOND));
-    assert_eq!(peer.want(now), Want::Dial);
+    assert_eq!(peer.next_action(now), PeerAction::Dial);
 }
 
 #[test]
@@ -423,13 +426,13 @@ fn transfers_do_not_extend_a_control_call() {
 fn sending_a_large_request_extends_only_its_own_timeout() {
     let large = |id| {
         let frame = Frame::from(Bytes::from(vec![0; LARGE_BYTES]));
-        asking(id, Arc::new(frame), NOW + SECOND * 5)
+        call_with_request(id, Arc::new(frame), NOW + SECOND * 5)
     };
-    let mut peer = connected(&KnownVersions::default(), large(1));
+    let mut peer = connected(&VersionCache::default(), large(1));
     peer.on_written(NOW + SECOND, peer.writer().len());
     assert_eq!(peer.deadline(), NOW + SECOND * 6);
 
-    let mut peer = connected(&KnownVersions::default(), call(1, 11, NOW + SECOND * 2));
+    let mut peer = connected(&VersionCache::default(), call(1, 11, NOW + SECOND * 2));
     peer.call(NOW, large(2));
     peer.on_written(NOW + SECOND, peer.writer().len());
     assert_eq!(peer.deadline(), NOW + SECOND * 2);
@@ -437,23 +440,23 @@ fn sending_a_large_request_extends_only_its_own_timeout() {
 
 #[test]
 fn connection_setup_does_not_use_up_the_timeout_of_a_request() {
-    let mut peer = peer(Limits::default(), &KnownVersions::default());
+    let mut peer = peer(Limits::default(), &VersionCache::default());
     peer.call(NOW, heartbeat(1, None));
-    assert_eq!(peer.want(NOW), Want::Dial);
+    assert_eq!(peer.next_action(NOW), PeerAction::Dial);
     peer.on_connected(NOW + SECOND * 4, None);
     assert_eq!(peer.deadline(), NOW + SECOND * 9);
-    peer.feed(NOW + SECOND * 8, &versions(1, 1));
+    peer.feed(NOW + SECOND * 8, &versions_response(1, 1));
     assert_eq!(peer.deadline(), NOW + SECOND * 13);
 }
 
 #[test]
 fn dial_outlives_its_call_and_serves_the_next_one() {
-    let mut peer = peer(Limits::default(), &KnownVersions::default());
+    let mut peer = peer(Limits::default(), &VersionCache::default());
     peer.call(NOW, call(1, 11, NOW + SECOND));
-    assert_eq!(peer.want(NOW), Want::Dial);
+    assert_eq!(peer.next_action(NOW), PeerAction::Dial);
     peer.on_deadline(NOW + SECOND);
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::TimedOut))]);
-    assert_eq!(peer.want(NOW + SECOND), Want::Wait);
+    assert_eq!(peer.next_action(NOW + SECOND), PeerAction::Wait);
     let later = NOW + SECOND * 5;
     peer.on_connected(later, None);
     peer.call(later, call(2, 12, later + SECOND));

@@ -22,7 +22,7 @@ impl Peer {
         }
         self.transferred = 0;
         for sent in &mut self.in_flight {
-            if let Some(call) = sent.asked.call()
+            if let Some(call) = sent.kind.call()
                 && !call.lane.uses_control_thread()
             {
                 sent.deadline = now + call.timeout;
@@ -35,13 +35,13 @@ impl Peer {
     pub fn deadline(&self) -> Instant {
         let queued = self.queued.iter().map(|call| call.deadline);
         let in_flight = self.in_flight.iter().map(|call| call.deadline);
-        let idle = self.last_used + self.limits.idle_max;
+        let idle = self.last_used + self.limits.idle_timeout;
         let own = match self.state {
             State::Dialling { until } => until,
             State::Down if !self.queued.is_empty() => self.dial_not_before,
             State::Broken => Instant(0),
-            State::Up if self.in_flight.is_empty() => idle.min(self.login_again_at),
-            State::Up => self.login_again_at,
+            State::Up if self.in_flight.is_empty() => idle.min(self.reauthenticate_at),
+            State::Up => self.reauthenticate_at,
             State::Down => idle,
         };
         queued.chain(in_flight).fold(own, Instant::min)
@@ -61,7 +61,7 @@ impl Peer {
         let in_flight = self.in_flight.len();
         self.in_flight.retain(|sent| {
             let due = sent.deadline <= now;
-            if let Some(call) = sent.asked.call().filter(|_| due) {
+            if let Some(call) = sent.kind.call().filter(|_| due) {
                 outcomes.push_back((call.id, Err(CallError::TimedOut)));
             }
             !due
@@ -69,7 +69,7 @@ impl Peer {
         if self.in_flight.len() < in_flight {
             // Responses arrive in order, so later calls would be stuck behind the one that timed
             // out.
-            self.fail();
+            self.fail_in_flight();
             self.state = State::Broken;
             return;
         }
@@ -86,13 +86,12 @@ impl Peer {
     fn is_idle(&self, now: Instant) -> bool {
         self.queued.is_empty()
             && self.in_flight.is_empty()
-            && now >= self.last_used + self.limits.idle_max
+            && now >= self.last_used + self.limits.idle_timeout
     }
 
     /// Returns whether the connection is closed and has been idle long enough to be discarded.
     #[must_use]
-    // RENAME is_forgettable is_expired
-    pub fn is_forgettable(&self, now: Instant) -> bool {
+    pub fn is_expired(&self, now: Instant) -> bool {
         self.state == State::Down && self.outcomes.is_empty() && self.is_idle(now)
     }
 }

@@ -12,11 +12,11 @@ impl Connection {
     /// paused](Connection::is_paused) or lacks memory. In the second case, reading can resume when
     /// the budget wakes the connection.
     pub fn read_buffer(&mut self) -> Option<Limit<&mut BytesMut>> {
-        if self.pauses() {
+        if self.is_paused() {
             return None;
         }
         self.was_denied_memory = false;
-        if !self.budget.is_used_up() {
+        if !self.budget.is_exhausted() {
             return Some(self.reader.read_buffer(None));
         }
         let held = self.held_bytes();
@@ -40,14 +40,14 @@ impl Connection {
     pub fn waits_for_memory(&self) -> bool {
         let can_overdraw =
             |(traffic, _)| self.overdraft.is_some() || self.budget.has_overdraft(traffic);
-        !self.pauses()
-            && self.budget.is_used_up()
+        !self.is_paused()
+            && self.budget.is_exhausted()
             && self.held_bytes() >= SMALL_BYTES_MAX
             && !self.overdraft_candidate().is_some_and(can_overdraw)
     }
 
     fn held_bytes(&self) -> usize {
-        self.reader.buffered() + self.charged_unanswered
+        self.reader.buffered() + self.charged_pending
     }
 
     /// Returns the class and the missing bytes of the request being received, if it may use an
@@ -66,7 +66,7 @@ impl Connection {
         };
         let released = slot.charged.saturating_sub(held_bytes);
         slot.charged -= released;
-        self.charged_unanswered -= released;
+        self.charged_pending -= released;
         self.budget.release(released);
         // An overdraft always belongs to the first request.
         if index == 0

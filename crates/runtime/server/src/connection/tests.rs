@@ -16,8 +16,7 @@ fn connection(limits: Limits, budget: &Arc<Budget>) -> Connection {
     Connection::new(info, Arc::new(limits), budget.clone(), NOW)
 }
 
-// RENAME plenty large_budget
-fn plenty() -> Arc<Budget> {
+fn large_budget() -> Arc<Budget> {
     Arc::new(Budget::new(1 << 30))
 }
 
@@ -54,8 +53,7 @@ fn reply(text: &'static str) -> Reply {
     Reply::Now(Frame::from(Bytes::from_static(text.as_bytes())))
 }
 
-// RENAME sent drain_writer
-fn sent(connection: &mut Connection) -> Vec<u8> {
+fn drain_writer(connection: &mut Connection) -> Vec<u8> {
     let mut all = Vec::new();
     loop {
         let mut slices = [IoSlice::new(&[]); 3];
@@ -73,7 +71,7 @@ fn sent(connection: &mut Connection) -> Vec<u8> {
 
 #[test]
 fn responses_are_sent_in_request_order() {
-    let budget = plenty();
+    let budget = large_budget();
     let mut connection = connection(Limits::default(), &budget);
     let mut requests = Vec::new();
     feed(&mut connection, &request(9).repeat(4), &mut requests);
@@ -85,28 +83,28 @@ fn responses_are_sent_in_request_order() {
     assert!(connection.writer().is_empty());
     connection.complete(0, reply("a"));
     connection.complete(0, reply("again"));
-    assert_eq!(sent(&mut connection), b"\0\0\0\x01a");
+    assert_eq!(drain_writer(&mut connection), b"\0\0\0\x01a");
     connection.complete(2, reply("c"));
-    assert_eq!(sent(&mut connection), b"\0\0\0\x01c\0\0\0\x01d");
-    assert!(connection.is_quiet());
+    assert_eq!(drain_writer(&mut connection), b"\0\0\0\x01c\0\0\0\x01d");
+    assert!(connection.is_drained());
     assert_eq!(budget.used_bytes(), 0);
 }
 
 #[test]
 fn close_reply_waits_for_earlier_responses_and_drops_later_ones() {
-    let mut connection = connection(Limits::default(), &plenty());
+    let mut connection = connection(Limits::default(), &large_budget());
     feed(&mut connection, &request(9).repeat(3), &mut Vec::new());
     connection.complete(1, Reply::Close("no".into()));
     connection.complete(2, reply("c"));
     assert_eq!(connection.closing(), None);
     connection.complete(0, reply("a"));
     assert_eq!(connection.closing(), Some(&CloseReason::Node("no".into())));
-    assert_eq!(sent(&mut connection), b"\0\0\0\x01a");
+    assert_eq!(drain_writer(&mut connection), b"\0\0\0\x01a");
 }
 
 #[test]
 fn request_waits_for_earlier_requests_of_other_apis() {
-    let budget = plenty();
+    let budget = large_budget();
     let mut connection = connection(Limits::default(), &budget);
     let apis = [
         ApiKey::Produce,
@@ -134,14 +132,17 @@ fn request_waits_for_earlier_requests_of_other_apis() {
         Some(3)
     );
     connection.complete(3, Reply::Never);
-    assert_eq!(sent(&mut connection), b"\0\0\0\x01a\0\0\0\x01b\0\0\0\x01c");
-    assert!(connection.is_quiet());
+    assert_eq!(
+        drain_writer(&mut connection),
+        b"\0\0\0\x01a\0\0\0\x01b\0\0\0\x01c"
+    );
+    assert!(connection.is_drained());
     assert_eq!(budget.used_bytes(), 0);
 }
 
 #[test]
 fn dropping_connection_releases_memory_of_blocked_request() {
-    let budget = plenty();
+    let budget = large_budget();
     let mut connection = connection(Limits::default(), &budget);
     let bytes = [request_of(ApiKey::JoinGroup), request(50_000)].concat();
     feed(&mut connection, &bytes, &mut Vec::new());
@@ -168,7 +169,7 @@ fn close_reason_names_foreign_protocol() {
         (b"\r\n\r\n\0\r\nQUIT\n", "PROXY"),
     ] {
         for limits in [Limits::default(), everything.clone()] {
-            let mut connection = connection(limits, &plenty());
+            let mut connection = connection(limits, &large_budget());
             feed(&mut connection, first, &mut Vec::new());
             let reason = connection.closing().expect("closed").to_string();
             assert!(reason.contains(says), "{reason}");
@@ -179,13 +180,13 @@ fn close_reason_names_foreign_protocol() {
 
 #[test]
 fn unauthenticated_client_has_size_and_time_limits() {
-    let budget = plenty();
+    let budget = large_budget();
     let info = || ConnectionInfo {
-        login: LoginState::Missing,
+        login: AuthenticationState::Pending,
         ..ConnectionInfo::anonymous(ConnectionId(1), "L".into(), false, "h".into())
     };
     let limits = Arc::new(Limits {
-        login_bytes_max: 1000,
+        unauthenticated_bytes_max: 1000,
         ..Limits::default()
     });
     let begin = || Connection::new(info(), Arc::clone(&limits), budget.clone(), NOW);
@@ -195,17 +196,17 @@ fn unauthenticated_client_has_size_and_time_limits() {
     assert!(why.contains("sasl.server.max.receive.size"), "{why}");
 
     let mut silent = begin();
-    assert_eq!(silent.deadline(), NOW + LOGIN_MAX);
-    silent.on_deadline(NOW + LOGIN_MAX);
-    assert_eq!(silent.closing(), Some(&CloseReason::NoLogin));
+    assert_eq!(silent.deadline(), NOW + AUTHENTICATION_TIMEOUT);
+    silent.on_deadline(NOW + AUTHENTICATION_TIMEOUT);
+    assert_eq!(silent.closing(), Some(&CloseReason::AuthenticationTimeout));
 
     let mut refused = begin();
     feed(&mut refused, &request(9).repeat(2), &mut Vec::new());
     let frame = Frame::from(Bytes::from_static(b"no"));
-    refused.complete(0, Reply::Refused(frame, "wrong".into()));
+    refused.complete(0, Reply::AuthenticationFailed(frame, "wrong".into()));
     assert!(refused.next_request().is_none() && refused.writer().is_empty());
     refused.on_deadline(refused.deadline());
-    assert_eq!(sent(&mut refused), b"\0\0\0\x02no");
+    assert_eq!(drain_writer(&mut refused), b"\0\0\0\x02no");
     assert_eq!(refused.closing(), Some(&CloseReason::Node("wrong".into())));
 
     let mut known = begin();
@@ -213,18 +214,18 @@ fn unauthenticated_client_has_size_and_time_limits() {
     feed(&mut known, &request(9), &mut requests);
     let frame = Frame::from(Bytes::from_static(b"ok"));
     let alice = Arc::new(types::Principal::user("alice"));
-    let login = LoginState::Proven {
+    let login = AuthenticationState::Authenticated {
         mechanism: "PLAIN",
         until: Instant::NEVER,
     };
-    known.complete(0, Reply::Identified(frame, alice.clone(), login));
+    known.complete(0, Reply::Authenticated(frame, alice.clone(), login));
     assert_eq!(
         (&known.info().principal, known.info().login),
         (&alice, login)
     );
     feed(&mut known, &request(1001), &mut requests);
     assert_eq!(requests, [0, 1]);
-    assert!(known.deadline() > NOW + LOGIN_MAX);
+    assert!(known.deadline() > NOW + AUTHENTICATION_TIMEOUT);
 }
 
 #[test]
@@ -234,7 +235,7 @@ fn invalid_length_closes_connection_with_reason() {
         (0, "is zero"),
         (i32::MAX, "socket.request.max.bytes"),
     ] {
-        let mut connection = connection(Limits::default(), &plenty());
+        let mut connection = connection(Limits::default(), &large_budget());
         let mut bytes = request(9);
         bytes.extend(length.to_be_bytes());
         let mut requests = Vec::new();
@@ -253,7 +254,7 @@ fn reading_pauses_on_too_many_requests_or_unread_responses() {
         outgoing_bytes_max: 10,
         ..Limits::default()
     };
-    let mut connection = connection(limits, &plenty());
+    let mut connection = connection(limits, &large_budget());
     let mut requests = Vec::new();
     feed(&mut connection, &request(9).repeat(3), &mut requests);
     assert_eq!(requests, [0, 1]);
@@ -263,7 +264,7 @@ fn reading_pauses_on_too_many_requests_or_unread_responses() {
         connection.next_request().is_none(),
         "its replies wait to be read"
     );
-    sent(&mut connection);
+    drain_writer(&mut connection);
     assert_eq!(
         connection.next_request().map(|(id, _)| id.sequence),
         Some(2)
@@ -277,7 +278,7 @@ fn exhausted_budget_admits_small_requests_and_one_large_request() {
     let mut requests = Vec::new();
     feed(&mut first, &request(120_000), &mut requests);
     assert_eq!(requests, [0]);
-    assert!(budget.is_used_up());
+    assert!(budget.is_exhausted());
 
     let mut second = connection(Limits::default(), &budget);
     let large = request(120_000);
@@ -304,7 +305,7 @@ fn exhausted_budget_admits_small_requests_and_one_large_request() {
 #[test]
 fn idle_or_stalled_connection_closes_unless_response_is_pending() {
     let limits = Limits {
-        idle_max: Duration::from_secs(60),
+        idle_timeout: Duration::from_secs(60),
         ..Limits::default()
     };
     let budget = Arc::new(Budget::new(50_000));
@@ -315,7 +316,7 @@ fn idle_or_stalled_connection_closes_unless_response_is_pending() {
     feed(&mut stalled, &request(100_000)[..80_000], &mut Vec::new());
 
     let later = stalled.deadline();
-    assert_eq!(later, NOW + STALLED_MAX);
+    assert_eq!(later, NOW + STALL_TIMEOUT);
     for connection in [&mut idle, &mut owed, &mut stalled] {
         connection.on_deadline(later);
     }
@@ -334,7 +335,7 @@ fn idle_or_stalled_connection_closes_unless_response_is_pending() {
 
 #[test]
 fn throttled_connection_is_muted() {
-    let mut connection = connection(Limits::default(), &plenty());
+    let mut connection = connection(Limits::default(), &large_budget());
     let mut requests = Vec::new();
     feed(&mut connection, &request(9), &mut requests);
     let time = Duration::from_secs(2);
@@ -343,7 +344,7 @@ fn throttled_connection_is_muted() {
     };
     connection.complete(0, Reply::Throttled(Some(answer), time));
     assert_eq!(
-        sent(&mut connection),
+        drain_writer(&mut connection),
         b"\0\0\0\x01a",
         "the response is sent immediately"
     );
@@ -384,7 +385,7 @@ fn exhausted_budget() -> (Arc<Budget>, Vec<Connection>) {
     let budget = Arc::new(Budget::new(5 * LARGE as u64));
     let producers = (0..6).map(|_| send_large(&budget, ApiKey::Produce, true).0);
     let producers = producers.collect();
-    assert!(budget.is_used_up() && !budget.has_overdraft(Traffic::Client));
+    assert!(budget.is_exhausted() && !budget.has_overdraft(Traffic::Client));
     (budget, producers)
 }
 
@@ -431,14 +432,14 @@ fn parked_request_releases_its_memory_and_overdraft() {
     let (budget, mut producers) = exhausted_budget();
     for producer in &mut producers {
         producer.complete(0, Reply::Parked { held_bytes: 100 });
-        assert!(!producer.is_quiet());
+        assert!(!producer.is_drained());
     }
     assert_eq!(budget.used_bytes(), 600);
     assert!(budget.has_overdraft(Traffic::Client));
     for producer in &mut producers {
         producer.complete(0, reply("a"));
         producer.complete(0, Reply::Parked { held_bytes: 100 });
-        assert_eq!(sent(producer), b"\0\0\0\x01a");
+        assert_eq!(drain_writer(producer), b"\0\0\0\x01a");
     }
     assert_eq!(budget.used_bytes(), 0);
 }
@@ -451,6 +452,6 @@ fn client_that_waits_for_memory_is_not_closed_as_stalled() {
     feed(&mut waiting, &bytes[..40_000], &mut Vec::new());
     let _producer = send_large(&budget, ApiKey::Produce, false);
     assert_eq!(feed(&mut waiting, &bytes[40_000..], &mut Vec::new()), 0);
-    waiting.on_deadline(NOW + STALLED_MAX);
+    waiting.on_deadline(NOW + STALL_TIMEOUT);
     assert_eq!(waiting.closing(), None);
 }

@@ -44,7 +44,11 @@ impl KeySet {
         let set: Value = serde_json::from_slice(text)
             .map_err(|error| KeySetError(format!("it is not JSON: {error}")))?;
         let keys = set.get("keys").and_then(Value::as_array);
-        let keys: Vec<Key> = keys.into_iter().flatten().filter_map(Key::of).collect();
+        let keys: Vec<Key> = keys
+            .into_iter()
+            .flatten()
+            .filter_map(Key::from_json)
+            .collect();
         match keys.is_empty() {
             true => Err(KeySetError(
                 "it has no RSA, EC or Ed25519 signing key in \"keys\"".to_owned(),
@@ -57,7 +61,7 @@ impl KeySet {
     /// rotated.
     #[must_use]
     pub fn lacks_key_of(&self, token: &str) -> bool {
-        let header = token.split('.').next().and_then(super::token::json);
+        let header = token.split('.').next().and_then(super::token::decode_json);
         let id = header.as_ref().and_then(|it| it.get("kid")?.as_str());
         id.is_some_and(|id| self.0.iter().all(|key| key.id.as_deref() != Some(id)))
     }
@@ -97,8 +101,7 @@ impl KeySet {
 
 impl Key {
     /// Returns `None` for a key that is malformed, has an unsupported type, or is not meant for signatures.
-    // RENAME of from_json
-    fn of(key: &Value) -> Option<Self> {
+    fn from_json(key: &Value) -> Option<Self> {
         let text = |name: &str| key.get(name).and_then(Value::as_str);
         let is_signing = |operation: &Value| operation == "verify" || operation == "sign";
         let operations = key.get("key_ops").and_then(Value::as_array);

@@ -6,7 +6,7 @@ mod token;
 use types::Principal;
 
 use crate::ClientText;
-use crate::exchange::{Proven, Refusal, Step, Users};
+use crate::server::{Authenticated, AuthenticationFailure, CredentialStore, Step};
 
 pub use keys::{KeySet, KeySetError};
 pub use token::{Bearer, TokenRules, token_expiry};
@@ -17,40 +17,41 @@ const INVALID: &str = "{\"status\":\"invalid_token\"}";
 #[derive(Debug, Default)]
 pub(crate) struct OauthServer {
     /// Set from the rejection of the token until the client acknowledges it.
-    // RENAME refused pending_failure
-    pub(crate) refused: Option<Refusal>,
+    pub(crate) pending_failure: Option<AuthenticationFailure>,
 }
 
 impl OauthServer {
-    pub(crate) fn next(&mut self, message: &[u8], users: &dyn Users) -> Step {
-        if let Some(refusal) = self.refused.take() {
-            return Step::Refused(refusal);
+    pub(crate) fn next(&mut self, message: &[u8], users: &dyn CredentialStore) -> Step {
+        if let Some(refusal) = self.pending_failure.take() {
+            return Step::Failed(refusal);
         }
-        let Some((act_as, token)) = read(message) else {
-            return Step::Refused(Refusal::open("Invalid OAUTHBEARER client first message"));
+        let Some((act_as, token)) = parse_message(message) else {
+            return Step::Failed(AuthenticationFailure::public(
+                "Invalid OAUTHBEARER client first message",
+            ));
         };
-        match users.bearer(token) {
+        match users.validate_bearer_token(token) {
             Ok(bearer) if act_as.is_empty() || act_as == bearer.name => Step::Done(
                 Vec::new(),
-                Proven {
+                Authenticated {
                     principal: Principal::user(&bearer.name),
-                    until: Some(bearer.expires),
+                    expires: Some(bearer.expires),
                     token_id: None,
                 },
             ),
             Ok(bearer) => {
-                let refusal = Refusal::open(&format!(
+                let refusal = AuthenticationFailure::public(&format!(
                     "Authentication failed: Client requested an authorization id ({}) \
                      that is different from the token's principal name ({})",
                     ClientText::new(act_as),
                     ClientText::new(&bearer.name)
                 ));
-                Step::Refused(refusal.of(&bearer.name))
+                Step::Failed(refusal.with_user(&bearer.name))
             }
             Err(why) => {
-                self.refused = Some(Refusal {
-                    why: format!("its token is not valid: {why}"),
-                    ..Refusal::open(INVALID)
+                self.pending_failure = Some(AuthenticationFailure {
+                    reason: format!("its token is not valid: {why}"),
+                    ..AuthenticationFailure::public(INVALID)
                 });
                 Step::Continue(INVALID.as_bytes().to_vec())
             }
@@ -64,8 +65,7 @@ pub(crate) fn message(token: &str) -> Vec<u8> {
 }
 
 /// Parses the authorization ID and the token from `n,a=NAME,^Aauth=Bearer TOKEN^A^A`.
-// RENAME read parse_message
-fn read(message: &[u8]) -> Option<(&str, &str)> {
+fn parse_message(message: &[u8]) -> Option<(&str, &str)> {
     let message = std::str::from_utf8(message).ok()?;
     let (act_as, pairs) = message.strip_prefix("n,")?.split_once(",\u{1}")?;
     let act_as = match act_as {

@@ -4,7 +4,7 @@ use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as _};
 
 use super::*;
-use crate::{Attempt, Credentials, Exchange, Hash, Mechanism, ScramKeys, Secret};
+use crate::{Credentials, Hash, Mechanism, SaslClient, SaslServer, ScramKeys, Secret};
 use base64ct::{Base64UrlUnpadded, Encoding as _};
 use types::Timestamp;
 
@@ -149,7 +149,7 @@ fn algorithm_in_a_rejection_is_escaped_and_truncated() {
 
 struct OneToken;
 
-impl Users for OneToken {
+impl CredentialStore for OneToken {
     fn delegation_token(&self, _: Hash, _: &str) -> Option<crate::DelegationToken> {
         None
     }
@@ -158,11 +158,11 @@ impl Users for OneToken {
         false
     }
 
-    fn scram(&self, _: Hash, _: &str) -> Option<ScramKeys> {
+    fn scram_keys(&self, _: Hash, _: &str) -> Option<ScramKeys> {
         None
     }
 
-    fn bearer(&self, token: &str) -> Result<Bearer, String> {
+    fn validate_bearer_token(&self, token: &str) -> Result<Bearer, String> {
         let bearer = Bearer {
             name: "alice".to_owned(),
             expires: NOW,
@@ -175,7 +175,7 @@ impl Users for OneToken {
 
 #[test]
 fn client_authenticates_with_valid_token_and_acknowledges_rejection() {
-    let exchange = || Exchange::new(Mechanism::OauthBearer, String::new());
+    let exchange = || SaslServer::new(Mechanism::OauthBearer, String::new());
     let attempt = |token: &str| {
         let credentials = Credentials {
             mechanism: Mechanism::OauthBearer,
@@ -183,31 +183,34 @@ fn client_authenticates_with_valid_token_and_acknowledges_rejection() {
             password: Secret(token.to_owned()),
             is_token: false,
         };
-        Attempt::new(&credentials, String::new())
+        SaslClient::new(&credentials, String::new())
     };
-    let proven = Proven {
+    let proven = Authenticated {
         principal: Principal::user("alice"),
-        until: Some(NOW),
+        expires: Some(NOW),
         token_id: None,
     };
-    let first = attempt("good").first();
+    let first = attempt("good").initial_response();
     assert_eq!(
-        exchange().next(&first, &OneToken),
+        exchange().evaluate_response(&first, &OneToken),
         Step::Done(Vec::new(), proven)
     );
 
     let (mut exchange, mut client) = (exchange(), attempt("bad"));
-    let Step::Continue(answer) = exchange.next(&client.first(), &OneToken) else {
+    let Step::Continue(answer) = exchange.evaluate_response(&client.initial_response(), &OneToken)
+    else {
         panic!("expected an error challenge");
     };
     let acknowledged = client
-        .next(&answer)
+        .evaluate_challenge(&answer)
         .expect("understood")
         .expect("a message");
-    let refused = exchange.next(&acknowledged, &OneToken);
-    let is_meant = |it: &Refusal| it.reported.as_deref() == Some(INVALID) && it.why.contains("bad");
+    let refused = exchange.evaluate_response(&acknowledged, &OneToken);
+    let is_meant = |it: &AuthenticationFailure| {
+        it.client_message.as_deref() == Some(INVALID) && it.reason.contains("bad")
+    };
     assert!(
-        matches!(&refused, Step::Refused(it) if is_meant(it)),
+        matches!(&refused, Step::Failed(it) if is_meant(it)),
         "{refused:?}"
     );
 
@@ -216,8 +219,8 @@ fn client_authenticates_with_valid_token_and_acknowledges_rejection() {
         b"n,,\x01auth=Basic good\x01\x01",
         b"",
     ] {
-        let mut exchange = Exchange::new(Mechanism::OauthBearer, String::new());
-        let step = exchange.next(message, &OneToken);
-        assert!(matches!(step, Step::Refused(_)), "{step:?}");
+        let mut exchange = SaslServer::new(Mechanism::OauthBearer, String::new());
+        let step = exchange.evaluate_response(message, &OneToken);
+        assert!(matches!(step, Step::Failed(_)), "{step:?}");
     }
 }

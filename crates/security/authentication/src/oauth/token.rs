@@ -33,8 +33,7 @@ pub struct Bearer {
     pub expires: Timestamp,
 }
 
-// RENAME json decode_json
-pub(super) fn json(part: &str) -> Option<Value> {
+pub(super) fn decode_json(part: &str) -> Option<Value> {
     let bytes = Base64UrlUnpadded::decode_vec(part).ok()?;
     serde_json::from_slice(&bytes).ok()
 }
@@ -43,7 +42,9 @@ pub(super) fn json(part: &str) -> Option<Value> {
 /// holder.
 #[must_use]
 pub fn token_expiry(token: &str) -> Option<Timestamp> {
-    let seconds = json(token.split('.').nth(1)?)?.get("exp")?.as_f64()?;
+    let seconds = decode_json(token.split('.').nth(1)?)?
+        .get("exp")?
+        .as_f64()?;
     let seconds = Duration::try_from_secs_f64(seconds).ok()?;
     i64::try_from(seconds.as_millis()).ok().map(Timestamp)
 }
@@ -55,7 +56,12 @@ impl TokenRules {
         let parts = token.rsplit_once('.').and_then(|(signed, signature)| {
             let (header, claims) = signed.split_once('.')?;
             let signature = Base64UrlUnpadded::decode_vec(signature).ok()?;
-            Some((signed, json(header)?, json(claims)?, signature))
+            Some((
+                signed,
+                decode_json(header)?,
+                decode_json(claims)?,
+                signature,
+            ))
         });
         let (signed, header, claims, signature) = parts.ok_or("it is not a signed JWT")?;
         let text = |name: &str| header.get(name).and_then(Value::as_str);

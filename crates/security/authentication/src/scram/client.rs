@@ -4,13 +4,12 @@ use std::num::NonZeroU32;
 
 use super::keys::{Hash, ITERATIONS_MIN, ScramKeys, proof};
 use super::messages::{ClientFinal, ClientFirst, ServerFirst, base64, server_signature};
-use crate::attempt::Failed;
-use crate::secret::{Secret, are_same};
+use crate::client::SaslClientError;
+use crate::secret::{Secret, constant_time_eq};
 
 /// Maximum iteration count accepted from a server, which bounds the client's CPU time. Far above
 /// Kafka's limit.
-// RENAME ITERATIONS_ASKED_MAX SERVER_ITERATIONS_MAX
-const ITERATIONS_ASKED_MAX: u32 = 1_000_000;
+const SERVER_ITERATIONS_MAX: u32 = 1_000_000;
 
 #[derive(Debug)]
 pub(crate) struct ScramClient {
@@ -45,16 +44,16 @@ impl ScramClient {
     }
 
     /// Returns the next message, or `None` once the server's signature is verified.
-    pub(crate) fn next(&mut self, message: &[u8]) -> Result<Option<Vec<u8>>, Failed> {
+    pub(crate) fn next(&mut self, message: &[u8]) -> Result<Option<Vec<u8>>, SaslClientError> {
         let message = std::str::from_utf8(message)
-            .map_err(|_| Failed("the server does not speak SCRAM".to_owned()))?;
+            .map_err(|_| SaslClientError("the server does not speak SCRAM".to_owned()))?;
         match &self.expected {
             None => self.prove(message).map(Some),
             Some(expected) => {
-                let signature = server_signature(message).map_err(Failed)?;
-                match are_same(expected, &signature) {
+                let signature = server_signature(message).map_err(SaslClientError)?;
+                match constant_time_eq(expected, &signature) {
                     true => Ok(None),
-                    false => Err(Failed(
+                    false => Err(SaslClientError(
                         "the server signature is invalid: the server does not know the password"
                             .to_owned(),
                     )),
@@ -63,30 +62,35 @@ impl ScramClient {
         }
     }
 
-    fn prove(&mut self, message: &str) -> Result<Vec<u8>, Failed> {
+    fn prove(&mut self, message: &str) -> Result<Vec<u8>, SaslClientError> {
         let Some(server) = ServerFirst::read(message) else {
-            return Err(Failed("the server does not speak SCRAM".to_owned()));
+            return Err(SaslClientError(
+                "the server does not speak SCRAM".to_owned(),
+            ));
         };
         let is_ours =
             server.nonce.len() > self.nonce.len() && server.nonce.starts_with(&self.nonce);
         if !is_ours {
-            return Err(Failed(
+            return Err(SaslClientError(
                 "the server nonce does not match the client nonce".to_owned(),
             ));
         }
-        let allowed = ITERATIONS_MIN..=ITERATIONS_ASKED_MAX;
+        let allowed = ITERATIONS_MIN..=SERVER_ITERATIONS_MAX;
         let iterations = NonZeroU32::new(server.iterations);
         let Some(iterations) = iterations.filter(|count| allowed.contains(&count.get())) else {
-            return Err(Failed(format!(
-                "the server requires {} iterations, but only {ITERATIONS_MIN} to {ITERATIONS_ASKED_MAX} are allowed",
+            return Err(SaslClientError(format!(
+                "the server requires {} iterations, but only {ITERATIONS_MIN} to {SERVER_ITERATIONS_MAX} are allowed",
                 server.iterations
             )));
         };
-        let salted = self.hash.salted(&self.password.0, &server.salt, iterations);
+        let salted = self
+            .hash
+            .salt_password(&self.password.0, &server.salt, iterations);
         let without_proof = ClientFinal::write(server.nonce);
         let messages = format!("{},{message},{without_proof}", self.first);
         let proof = proof(self.hash, &salted, messages.as_bytes());
-        let keys = ScramKeys::of_salted(self.hash, &salted, server.salt, server.iterations);
+        let keys =
+            ScramKeys::from_salted_password(self.hash, &salted, server.salt, server.iterations);
         self.expected = Some(self.hash.sign(&keys.server_key, messages.as_bytes()));
         Ok(format!("{without_proof},p={}", base64(&proof)).into_bytes())
     }

@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 
 use ring::{digest, hmac, pbkdf2};
 
-use crate::secret::are_same;
+use crate::secret::constant_time_eq;
 
 /// Minimum iteration count on both client and server, as in Kafka.
 pub const ITERATIONS_MIN: u32 = 4096;
@@ -31,8 +31,7 @@ impl Hash {
     }
 
     #[must_use]
-    // RENAME of from_number
-    pub fn of(number: i8) -> Option<Self> {
+    pub fn from_number(number: i8) -> Option<Self> {
         let all = [Self::Sha256, Self::Sha512];
         all.into_iter().find(|hash| hash.number() == number)
     }
@@ -62,8 +61,7 @@ impl Hash {
 
     /// Derives `SaltedPassword` with PBKDF2.
     #[must_use]
-    // RENAME salted salt_password
-    pub fn salted(self, password: &str, salt: &[u8], iterations: NonZeroU32) -> Vec<u8> {
+    pub fn salt_password(self, password: &str, salt: &[u8], iterations: NonZeroU32) -> Vec<u8> {
         let algorithm = match self {
             Self::Sha256 => pbkdf2::PBKDF2_HMAC_SHA256,
             Self::Sha512 => pbkdf2::PBKDF2_HMAC_SHA512,
@@ -106,8 +104,7 @@ impl fmt::Debug for ScramKeys {
 impl ScramKeys {
     /// Derives the keys from a salted password.
     #[must_use]
-    // RENAME of_salted from_salted_password
-    pub fn of_salted(hash: Hash, salted: &[u8], salt: Vec<u8>, iterations: u32) -> Self {
+    pub fn from_salted_password(hash: Hash, salted: &[u8], salt: Vec<u8>, iterations: u32) -> Self {
         Self {
             salt,
             stored_key: hash.hash(&hash.client_key(salted)),
@@ -119,8 +116,9 @@ impl ScramKeys {
     /// Returns whether `proof` is a valid client proof for `messages`.
     pub(crate) fn accepts(&self, hash: Hash, messages: &[u8], proof: &[u8]) -> bool {
         let signature = hash.sign(&self.stored_key, messages);
-        let client_key = combined(&signature, proof);
-        proof.len() == self.stored_key.len() && are_same(&self.stored_key, &hash.hash(&client_key))
+        let client_key = xor(&signature, proof);
+        proof.len() == self.stored_key.len()
+            && constant_time_eq(&self.stored_key, &hash.hash(&client_key))
     }
 }
 
@@ -128,10 +126,9 @@ impl ScramKeys {
 pub(crate) fn proof(hash: Hash, salted: &[u8], messages: &[u8]) -> Vec<u8> {
     let client_key = hash.client_key(salted);
     let signature = hash.sign(&hash.hash(&client_key), messages);
-    combined(&client_key, &signature)
+    xor(&client_key, &signature)
 }
 
-// RENAME combined xor
-fn combined(one: &[u8], other: &[u8]) -> Vec<u8> {
+fn xor(one: &[u8], other: &[u8]) -> Vec<u8> {
     one.iter().zip(other).map(|(a, b)| a ^ b).collect()
 }

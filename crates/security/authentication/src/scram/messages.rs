@@ -6,8 +6,7 @@ use base64ct::{Base64, Encoding as _};
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ClientFirst<'a> {
     /// The authorization ID. Empty if the client acts as itself.
-    // RENAME act_as authorization_id
-    pub(super) act_as: String,
+    pub(super) authorization_id: String,
     pub(super) user: String,
     pub(super) nonce: &'a str,
     /// Set by `tokenauth=true`: `user` is a delegation token ID.
@@ -17,8 +16,7 @@ pub(super) struct ClientFirst<'a> {
 }
 
 /// Unescapes a name: `=2C` is a comma and `=3D` an equals sign.
-// RENAME name unescape_name
-fn name(text: &str) -> Option<String> {
+fn unescape_name(text: &str) -> Option<String> {
     let mut parts = text.split('=');
     let mut name = parts.next()?.to_owned();
     for part in parts {
@@ -33,8 +31,7 @@ fn name(text: &str) -> Option<String> {
     (!name.is_empty()).then_some(name)
 }
 
-// RENAME written escape_name
-fn written(name: &str) -> String {
+fn escape_name(name: &str) -> String {
     name.replace('=', "=3D").replace(',', "=2C")
 }
 
@@ -55,7 +52,7 @@ impl<'a> ClientFirst<'a> {
         let (act_as, bare) = message.strip_prefix("n,")?.split_once(',')?;
         let act_as = match act_as {
             "" => String::new(),
-            text => name(text.strip_prefix("a=")?)?,
+            text => unescape_name(text.strip_prefix("a=")?)?,
         };
         let mut parts = bare.split(',');
         let mut first = parts.next()?;
@@ -63,8 +60,8 @@ impl<'a> ClientFirst<'a> {
             first = parts.next()?;
         }
         Some(Self {
-            act_as,
-            user: name(first.strip_prefix("n=")?)?,
+            authorization_id: act_as,
+            user: unescape_name(first.strip_prefix("n=")?)?,
             nonce: nonce(parts.next()?)?,
             is_token: parts.any(|part| part.eq_ignore_ascii_case("tokenauth=true")),
             bare,
@@ -74,7 +71,7 @@ impl<'a> ClientFirst<'a> {
     /// Formats the signed part. The full message has the prefix `n,,`.
     pub(super) fn write(user: &str, nonce: &str, is_token: bool) -> String {
         let extension = if is_token { ",tokenauth=true" } else { "" };
-        format!("n={},r={nonce}{extension}", written(user))
+        format!("n={},r={nonce}{extension}", escape_name(user))
     }
 }
 
@@ -157,7 +154,7 @@ mod tests {
         let message = format!("n,a=me,{bare}");
         let read = ClientFirst::read(&message).expect("a message");
         assert_eq!(
-            (&*read.user, &*read.act_as, read.nonce),
+            (&*read.user, &*read.authorization_id, read.nonce),
             ("a,b=c", "me", "xyz")
         );
         assert!(read.is_token);

@@ -4,7 +4,7 @@ use types::Principal;
 
 use super::keys::{Hash, ITERATIONS_MIN, ScramKeys};
 use super::messages::{ClientFinal, ClientFirst, ServerFirst, base64};
-use crate::exchange::{Proven, Refusal, Step, Users};
+use crate::server::{Authenticated, AuthenticationFailure, CredentialStore, Step};
 use crate::{ClientText, Mechanism};
 
 /// Maximum logged length of an unknown token ID. Real IDs are shorter, but an HMAC sent in place of
@@ -28,8 +28,7 @@ struct Challenge {
     /// The user name, or the ID of a delegation token.
     user: String,
     /// The client's identity if its proof is valid.
-    // RENAME proven identity
-    proven: Proven,
+    identity: Authenticated,
     client_nonce: String,
     /// The client's nonce followed by the server's.
     nonce: String,
@@ -46,22 +45,28 @@ impl ScramServer {
         }
     }
 
-    pub(crate) fn next(&mut self, message: &[u8], users: &dyn Users) -> Step {
+    pub(crate) fn next(&mut self, message: &[u8], users: &dyn CredentialStore) -> Step {
         let step = match (std::str::from_utf8(message), &self.challenge) {
             (Err(_), _) => Err(invalid_credentials("the SCRAM message is not UTF-8")),
             (Ok(message), None) => self.first(message, users),
             (Ok(message), Some(challenge)) => {
-                challenge.verify(self.hash, message).map_err(|why| Refusal {
-                    is_token: challenge.proven.token_id.is_some(),
-                    ..invalid_credentials(&why).of(&challenge.user)
-                })
+                challenge
+                    .verify(self.hash, message)
+                    .map_err(|why| AuthenticationFailure {
+                        is_token: challenge.identity.token_id.is_some(),
+                        ..invalid_credentials(&why).with_user(&challenge.user)
+                    })
             }
         };
-        step.unwrap_or_else(Step::Refused)
+        step.unwrap_or_else(Step::Failed)
     }
 
     /// As in Kafka, an unknown user is rejected here, without a challenge.
-    fn first(&mut self, message: &str, users: &dyn Users) -> Result<Step, Refusal> {
+    fn first(
+        &mut self,
+        message: &str,
+        users: &dyn CredentialStore,
+    ) -> Result<Step, AuthenticationFailure> {
         let first = ClientFirst::read(message);
         let first =
             first.ok_or_else(|| invalid_credentials("the first SCRAM message is malformed"))?;
@@ -70,9 +75,9 @@ impl ScramServer {
             true => ClientText::with_limit(&user, TOKEN_ID_BYTES_MAX).to_string(),
             false => ClientText::new(&user).to_string(),
         };
-        let reject = |refusal: Refusal| Refusal {
+        let reject = |refusal: AuthenticationFailure| AuthenticationFailure {
             is_token,
-            ..refusal.of(if is_token { &shown } else { &user })
+            ..refusal.with_user(if is_token { &shown } else { &user })
         };
         let Some((keys, proven)) = self.find(&user, is_token, users) else {
             let why = match is_token {
@@ -84,8 +89,8 @@ impl ScramServer {
             };
             return Err(reject(invalid_credentials(&why)));
         };
-        if !first.act_as.is_empty() && first.act_as != user {
-            return Err(reject(Refusal::open(
+        if !first.authorization_id.is_empty() && first.authorization_id != user {
+            return Err(reject(AuthenticationFailure::public(
                 "Authentication failed: Client requested an authorization id that is different from username",
             )));
         }
@@ -99,13 +104,13 @@ impl ScramServer {
         let response = ServerFirst::write(&nonce, &keys.salt, keys.iterations);
         let second_keys = match is_token {
             true => None,
-            false => users.second_scram(self.hash, &user, &keys),
+            false => users.second_scram_keys(self.hash, &user, &keys),
         };
         self.challenge = Some(Box::new(Challenge {
             keys,
             second_keys,
             user,
-            proven,
+            identity: proven,
             client_nonce: first.nonce.to_owned(),
             nonce,
             messages: format!("{},{response}", first.bare),
@@ -115,22 +120,27 @@ impl ScramServer {
 
     /// Looks up the keys and identity of a user or delegation token. A token authenticates its
     /// owner until it expires.
-    fn find(&self, name: &str, is_token: bool, users: &dyn Users) -> Option<(ScramKeys, Proven)> {
+    fn find(
+        &self,
+        name: &str,
+        is_token: bool,
+        users: &dyn CredentialStore,
+    ) -> Option<(ScramKeys, Authenticated)> {
         if !is_token {
-            let proven = Proven {
+            let proven = Authenticated {
                 principal: Principal::user(name),
-                until: None,
+                expires: None,
                 token_id: None,
             };
-            return Some((users.scram(self.hash, name)?, proven));
+            return Some((users.scram_keys(self.hash, name)?, proven));
         }
         let token = users.delegation_token(self.hash, name)?;
-        let proven = Proven {
+        let proven = Authenticated {
             principal: Principal {
                 token_authenticated: true,
                 ..Principal::user(&token.owner)
             },
-            until: Some(token.expires),
+            expires: Some(token.expires),
             token_id: Some(name.to_owned()),
         };
         Some((token.keys, proven))
@@ -154,14 +164,14 @@ impl Challenge {
         let keys = keys.ok_or_else(|| format!("the password of {shown} is wrong"))?;
         let signature = hash.sign(&keys.server_key, messages.as_bytes());
         let response = format!("v={}", base64(&signature));
-        Ok(Step::Done(response.into_bytes(), self.proven.clone()))
+        Ok(Step::Done(response.into_bytes(), self.identity.clone()))
     }
 }
 
 /// Creates a failure whose reason is logged but not sent to the client.
-fn invalid_credentials(why: &str) -> Refusal {
-    Refusal {
-        reported: None,
-        ..Refusal::open(why)
+fn invalid_credentials(why: &str) -> AuthenticationFailure {
+    AuthenticationFailure {
+        client_message: None,
+        ..AuthenticationFailure::public(why)
     }
 }

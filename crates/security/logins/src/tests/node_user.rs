@@ -3,7 +3,7 @@
 use super::*;
 
 /// A node whose listener CLIENTS has a login module with the user `node`, but which connects through other listeners.
-pub(super) fn node(controller_listeners: &str) -> Bench {
+pub(super) fn node(controller_listeners: &str) -> Fixture {
     let module = "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \
         username=\"node\" password=\"secret\";";
     let settings = format!(
@@ -14,7 +14,7 @@ pub(super) fn node(controller_listeners: &str) -> Bench {
          sasl.mechanism.controller.protocol=SCRAM-SHA-256\nsasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n\
          listener.name.clients.scram-sha-256.{module}\nlistener.name.clients.scram-sha-512.{module}\n"
     );
-    Bench::with_settings(&settings, Readiness::Immediate)
+    Fixture::with_settings(&settings, Readiness::Immediate)
 }
 
 #[test]
@@ -25,7 +25,7 @@ fn second_controller_listener_accepts_the_configured_user() {
     assert!(bench.log_in(&other_mechanism).is_err());
     let configured = credentials(SCRAM, "node", "secret");
     bench.log_in(&configured).expect("authenticated");
-    assert_eq!(bench.name(), Ok("User:node".to_owned()));
+    assert_eq!(bench.principal(), Ok("User:node".to_owned()));
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn client_listener_rejects_the_user_of_its_login_module() {
 #[test]
 fn metadata_credentials_replace_configured_password() {
     let mut bench = node("CONTROLLER,CLIENTS");
-    bench.records(&[scram_user("node", "new")]);
+    bench.apply_records(&[scram_user("node", "new")]);
     assert!(bench.log_in(&credentials(SCRAM, "node", "secret")).is_err());
     let new = credentials(SCRAM, "node", "new");
     bench.log_in(&new).expect("authenticated");

@@ -10,31 +10,31 @@ const REQUEST: RequestId = RequestId {
     sequence: 0,
 };
 
-fn restarted_controller(snapshot: &[Record]) -> Bench {
+fn restarted_controller(snapshot: &[Record]) -> Fixture {
     let mut bench = node_user::node("CONTROLLER,CLIENTS");
-    bench.records(snapshot);
-    bench.knows.is_controller = true;
-    bench.knows.is_caught_up.store(false, Ordering::Relaxed);
-    let entropy = Arc::new(Counting(Mutex::new(0)));
-    bench.guard = Guard::new(
-        Arc::new(Tells),
+    bench.apply_records(snapshot);
+    bench.source.is_controller = true;
+    bench.source.is_caught_up.store(false, Ordering::Relaxed);
+    let entropy = Arc::new(CountingEntropy(Mutex::new(0)));
+    bench.guard = SaslGuard::new(
+        Arc::new(EchoPrincipal),
         entropy,
         Readiness::Immediate,
-        bench.knows.clone(),
+        bench.source.clone(),
     );
     bench
 }
 
 /// Replays the rest of the log, and returns the replies to held requests.
-fn catch_up(bench: &Bench, log: &[Record]) -> Vec<Output> {
-    bench.records(log);
-    bench.knows.is_caught_up.store(true, Ordering::Relaxed);
+fn catch_up(bench: &Fixture, log: &[Record]) -> Vec<Output> {
+    bench.apply_records(log);
+    bench.source.is_caught_up.store(true, Ordering::Relaxed);
     let mut out = Vec::new();
     bench.guard.tick(bench.now, &mut out);
     out
 }
 
-fn is_held<R: Request + Default>(bench: &Bench) -> bool {
+fn is_held<R: Request + Default>(bench: &Fixture) -> bool {
     let (request, mut out) = (encoded(1, &R::default()), Vec::new());
     let reply = bench
         .guard
@@ -67,7 +67,7 @@ fn snapshot_user_may_vote_but_other_requests_await_verification() {
             [Output::Reply(_, Reply::Close(_))] => assert!(!is_valid),
             other => panic!("{other:?}"),
         }
-        assert_eq!(bench.name().is_ok(), is_valid);
+        assert_eq!(bench.principal().is_ok(), is_valid);
     }
 }
 
@@ -75,14 +75,18 @@ fn snapshot_user_may_vote_but_other_requests_await_verification() {
 fn authentication_completed_after_catch_up_is_verified() {
     let mut bench = restarted_controller(&[scram_user("alice", "secret")]);
     bench.handshake(1, SCRAM.name());
-    let mut client = Attempt::new(&credentials(SCRAM, "alice", "secret"), "client".to_owned());
-    let challenge = bench.authenticate(client.first()).expect("a challenge");
+    let mut client = SaslClient::new(&credentials(SCRAM, "alice", "secret"), "client".to_owned());
+    let challenge = bench
+        .authenticate(client.initial_response())
+        .expect("a challenge");
     catch_up(&bench, &[removal("alice")]);
-    let proof = client.next(&challenge.auth_bytes).expect("valid");
+    let proof = client
+        .evaluate_challenge(&challenge.auth_bytes)
+        .expect("valid");
     bench
         .authenticate(proof.expect("a proof"))
         .expect("provisional");
-    assert!(bench.name().is_err());
+    assert!(bench.principal().is_err());
 }
 
 #[test]

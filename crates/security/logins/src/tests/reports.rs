@@ -2,13 +2,13 @@
 
 use super::*;
 
-fn take_reports(bench: &Bench) -> Vec<String> {
-    std::mem::take(&mut bench.knows.reports.lock().expect("not poisoned"))
+fn take_reports(bench: &Fixture) -> Vec<String> {
+    std::mem::take(&mut bench.source.reports.lock().expect("not poisoned"))
 }
 
 #[test]
 fn client_text_is_escaped_and_truncated() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     let long = format!("a\nb{}", "c".repeat(20_000));
     bench.handshake(1, &long);
     for mechanism in [Mechanism::Plain, SCRAM] {
@@ -27,7 +27,7 @@ fn client_text_is_escaped_and_truncated() {
 
 #[test]
 fn failures_are_rate_limited_and_successes_are_not() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     let wrong = credentials(Mechanism::Plain, "alice", "wrong");
     for _ in 0..100 {
         assert!(bench.log_in(&wrong).is_err());
@@ -43,7 +43,7 @@ fn failures_are_rate_limited_and_successes_are_not() {
 
 #[test]
 fn delegation_token_is_reported_by_id_without_hmac() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     let expires = bench.now.wall.0 + 100_000;
     let token = DelegationTokenRecord {
         owner: "User:alice".into(),
@@ -52,7 +52,7 @@ fn delegation_token_is_reported_by_id_without_hmac() {
         expiration_timestamp: expires,
         ..DelegationTokenRecord::default()
     };
-    bench.records(&[token.into()]);
+    bench.apply_records(&[token.into()]);
     let hmac = DelegationTokenKey::new(&token_secret()).password("id").0;
     for (user, password) in [(&*hmac, "id"), ("id", "wrong"), ("id", &*hmac)] {
         let token = Credentials {
@@ -69,11 +69,11 @@ fn delegation_token_is_reported_by_id_without_hmac() {
 
 #[test]
 fn rejected_oauth_token_is_reported_once_before_acknowledgement() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     bench.now.wall.0 += 3_600_000;
     bench.handshake(1, "OAUTHBEARER");
     let expired = credentials(Mechanism::OauthBearer, "", TOKEN);
-    let first = Attempt::new(&expired, String::new()).first();
+    let first = SaslClient::new(&expired, String::new()).initial_response();
     bench.authenticate(first).expect("an error challenge");
     let expected = "User:ANONYMOUS OAUTHBEARER: its token is not valid: it has expired";
     assert_eq!(take_reports(&bench), [expected]);
@@ -83,7 +83,7 @@ fn rejected_oauth_token_is_reported_once_before_acknowledgement() {
 
 #[test]
 fn expired_oauth_token_is_valid_for_remaining_clock_skew() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     bench.now.wall.0 += 55_000;
     let response = bench.log_in(&credentials(Mechanism::OauthBearer, "", TOKEN));
     assert_eq!(response.expect("authenticated").session_lifetime_ms, 20_000);
@@ -94,8 +94,8 @@ fn short_rsa_key_is_reported_with_its_size() {
     let modulus = format!("{}8", "_".repeat(170));
     let keys = format!(r#"{{"keys":[{{"kty":"RSA","n":"{modulus}","e":"AQAB"}}]}}"#);
     let keys = KeySet::parse(keys.as_bytes()).expect("a key set");
-    let bench = Bench::new(Readiness::Immediate);
-    let rules = &bench.knows.sasl.tokens.as_ref().expect("OAuth").rules;
+    let bench = Fixture::new(Readiness::Immediate);
+    let rules = &bench.source.sasl.tokens.as_ref().expect("OAuth").rules;
     // The header is {"alg":"RS256"}.
     let checked = rules.check("eyJhbGciOiJSUzI1NiJ9.e30.AAAA", &keys, bench.now.wall);
     let why = checked.expect_err("rejected");
@@ -104,7 +104,7 @@ fn short_rsa_key_is_reported_with_its_size() {
 
 #[test]
 fn suppressed_failures_are_reported_at_window_end_and_shutdown() {
-    let mut bench = Bench::new(Readiness::Immediate);
+    let mut bench = Fixture::new(Readiness::Immediate);
     let wrong = credentials(Mechanism::Plain, "alice", "wrong");
     for is_stopping in [false, true] {
         for _ in 0..100 {

@@ -73,7 +73,7 @@ fn decrypt_3des(
 }
 
 fn corrupt(error: impl std::fmt::Display) -> StoreError {
-    StoreError::Damaged(format!("the encrypted private key: {error}"))
+    StoreError::Corrupt(format!("the encrypted private key: {error}"))
 }
 
 pub(super) fn unsupported(encryption: &str) -> StoreError {

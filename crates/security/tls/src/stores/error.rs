@@ -27,6 +27,5 @@ pub enum StoreError {
     #[error("{0}")]
     Unsupported(String),
     #[error("it is corrupt: {0}")]
-    // RENAME Damaged Corrupt
-    Damaged(String),
+    Corrupt(String),
 }

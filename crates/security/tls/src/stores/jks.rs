@@ -21,32 +21,29 @@ const KEY_PROTECTOR: &str = "1.3.6.1.4.1.42.2.17.1.1";
 const DIGEST_BYTES: usize = 20;
 
 /// An encrypted private key and its certificate chain.
-// RENAME Protected KeyEntry
-struct Protected<'a> {
+struct KeyEntry<'a> {
     key: &'a [u8],
     chain: Vec<&'a [u8]>,
 }
 
 #[derive(Default)]
 struct Entries<'a> {
-    keys: Vec<Protected<'a>>,
+    keys: Vec<KeyEntry<'a>>,
     trusted: Vec<&'a [u8]>,
 }
 
 /// A cursor over the unread bytes. It never allocates based on an untrusted length.
-// RENAME Rest Cursor
-struct Rest<'a>(&'a [u8]);
+struct Cursor<'a>(&'a [u8]);
 
-impl<'a> Rest<'a> {
+impl<'a> Cursor<'a> {
     fn take(&mut self, len: usize) -> Result<&'a [u8], StoreError> {
-        let short = || StoreError::Damaged("the file is truncated".to_owned());
+        let short = || StoreError::Corrupt("the file is truncated".to_owned());
         let (taken, rest) = self.0.split_at_checked(len).ok_or_else(short)?;
         self.0 = rest;
         Ok(taken)
     }
 
-    // RENAME number read_u32
-    fn number(&mut self) -> Result<u32, StoreError> {
+    fn read_u32(&mut self) -> Result<u32, StoreError> {
         let bytes = self.take(4)?;
         Ok(bytes
             .iter()
@@ -62,7 +59,7 @@ impl<'a> Rest<'a> {
     }
 
     fn bytes(&mut self) -> Result<&'a [u8], StoreError> {
-        let len = self.number()? as usize;
+        let len = self.read_u32()? as usize;
         self.take(len)
     }
 
@@ -79,7 +76,7 @@ fn utf16(password: &str) -> Vec<u8> {
 }
 
 fn read<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Entries<'a>, StoreError> {
-    let short = || StoreError::Damaged("the file is truncated".to_owned());
+    let short = || StoreError::Corrupt("the file is truncated".to_owned());
     let end = bytes.len().checked_sub(DIGEST_BYTES).ok_or_else(short)?;
     let (content, digest) = bytes.split_at(end);
     if let Some(password) = password {
@@ -91,33 +88,33 @@ fn read<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Entries<'a>, Stor
             return Err(StoreError::PasswordWrong);
         }
     }
-    let mut rest = Rest(content);
-    let _magic = rest.number()?;
-    let version = rest.number()?;
+    let mut rest = Cursor(content);
+    let _magic = rest.read_u32()?;
+    let version = rest.read_u32()?;
     if !(1..=2).contains(&version) {
-        return Err(StoreError::Damaged(format!(
+        return Err(StoreError::Corrupt(format!(
             "version {version} is not known"
         )));
     }
-    let count = rest.number()?;
+    let count = rest.read_u32()?;
     let mut entries = Entries::default();
     for _ in 0..count {
-        let tag = rest.number()?;
+        let tag = rest.read_u32()?;
         let _name = rest.text()?;
         let _time = rest.take(8)?;
         match tag {
             PRIVATE_KEY => {
                 let key = rest.bytes()?;
-                let certificates = rest.number()?;
+                let certificates = rest.read_u32()?;
                 let mut chain = Vec::new();
                 for _ in 0..certificates {
                     chain.push(rest.certificate(version)?);
                 }
-                entries.keys.push(Protected { key, chain });
+                entries.keys.push(KeyEntry { key, chain });
             }
             TRUSTED_CERTIFICATE => entries.trusted.push(rest.certificate(version)?),
             _ => {
-                return Err(StoreError::Damaged(format!(
+                return Err(StoreError::Corrupt(format!(
                     "entries of kind {tag} are not known"
                 )));
             }
@@ -128,10 +125,9 @@ fn read<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Entries<'a>, Stor
 
 /// Decrypts a key. It is XORed with a chain of SHA-1 digests seeded by the salt, and followed by a
 /// checksum of the plaintext.
-// RENAME unprotected decrypt_key
-fn unprotected(key: &[u8], password: &str) -> Result<Vec<u8>, StoreError> {
+fn decrypt_key(key: &[u8], password: &str) -> Result<Vec<u8>, StoreError> {
     let damaged =
-        |error: pkcs8::der::Error| StoreError::Damaged(format!("its private key: {error}"));
+        |error: pkcs8::der::Error| StoreError::Corrupt(format!("its private key: {error}"));
     let mut reader = SliceReader::new(key).map_err(damaged)?;
     let (algorithm, data) = reader
         .sequence(|inner| {
@@ -145,9 +141,9 @@ fn unprotected(key: &[u8], password: &str) -> Result<Vec<u8>, StoreError> {
             "its private key is encrypted with {}, which JKS does not know",
             algorithm.oid
         );
-        return Err(StoreError::Damaged(why));
+        return Err(StoreError::Corrupt(why));
     }
-    let short = || StoreError::Damaged("its private key is too short".to_owned());
+    let short = || StoreError::Corrupt("its private key is too short".to_owned());
     let (salt, rest) = data
         .as_bytes()
         .split_at_checked(DIGEST_BYTES)
@@ -182,7 +178,7 @@ pub(crate) fn identity(
     let found = entries.keys.first().ok_or(StoreError::NoKey)?;
     let password = key_password.ok_or(StoreError::PasswordMissing)?;
     Ok(Identity {
-        key: PrivatePkcs8KeyDer::from(unprotected(found.key, password)?).into(),
+        key: PrivatePkcs8KeyDer::from(decrypt_key(found.key, password)?).into(),
         chain: found.chain.iter().map(|der| der.to_vec().into()).collect(),
     })
 }

@@ -39,8 +39,7 @@ enum Format {
 }
 
 impl Format {
-    // RENAME of detect
-    fn of(bytes: &[u8]) -> Result<Self, StoreError> {
+    fn detect(bytes: &[u8]) -> Result<Self, StoreError> {
         match bytes {
             [] => Err(StoreError::Empty),
             [0xfe, 0xed, 0xfe, 0xed, ..] => Ok(Self::Jks),
@@ -63,7 +62,7 @@ pub fn identity(
     key_password: Option<&str>,
 ) -> Result<Identity, StoreError> {
     let of_key = key_password.or(store_password);
-    let identity = match Format::of(bytes)? {
+    let identity = match Format::detect(bytes)? {
         Format::Pem => pem::identity(bytes, bytes, key_password)?,
         Format::Pkcs12 => pkcs12::identity(bytes, store_password)?,
         Format::Jks => jks::identity(bytes, store_password, of_key)?,
@@ -76,8 +75,7 @@ pub fn identity(
 
 /// Reads a private key and its chain from PEM strings, as in `ssl.keystore.key` and
 /// `ssl.keystore.certificate.chain`.
-// RENAME identity_of_texts identity_from_pem
-pub fn identity_of_texts(
+pub fn identity_from_pem(
     key: &str,
     chain: &str,
     key_password: Option<&str>,
@@ -93,7 +91,7 @@ pub fn trusted(
     bytes: &[u8],
     store_password: Option<&str>,
 ) -> Result<Vec<CertificateDer<'static>>, StoreError> {
-    let found = match Format::of(bytes)? {
+    let found = match Format::detect(bytes)? {
         Format::Pem => pem::certificates(bytes)?,
         Format::Pkcs12 => pkcs12::trusted(bytes, store_password)?,
         Format::Jks => jks::trusted(bytes, store_password)?,
@@ -102,7 +100,7 @@ pub fn trusted(
         .iter()
         .position(|der| crate::certificate::parse(der).is_none())
     {
-        return Err(StoreError::Damaged(format!(
+        return Err(StoreError::Corrupt(format!(
             "certificate {} is not well-formed X.509",
             index + 1
         )));

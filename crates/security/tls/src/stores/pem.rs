@@ -26,7 +26,7 @@ type Section = (String, Vec<u8>);
 
 fn sections(bytes: &[u8]) -> Result<Vec<Section>, StoreError> {
     let text = String::from_utf8_lossy(bytes);
-    let damaged = |why: String| StoreError::Damaged(why);
+    let damaged = |why: String| StoreError::Corrupt(why);
     let mut found = Vec::new();
     for piece in text.split(BEGIN).skip(1) {
         let named = piece.split_once(DASHES);

@@ -6,14 +6,13 @@ use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 
 use super::{Identity, StoreError};
 
-// RENAME refused to_store_error
-fn refused(error: Error, password: Option<&str>) -> StoreError {
+fn to_store_error(error: Error, password: Option<&str>) -> StoreError {
     match error {
         Error::MacError(_) | Error::UnpadError | Error::Pkcs5Error(_) if password.is_none() => {
             StoreError::PasswordMissing
         }
         Error::MacError(_) | Error::UnpadError | Error::Pkcs5Error(_) => StoreError::PasswordWrong,
-        other => StoreError::Damaged(other.to_string()),
+        other => StoreError::Corrupt(other.to_string()),
     }
 }
 
@@ -24,7 +23,7 @@ fn owned(certificate: &Certificate) -> CertificateDer<'static> {
 pub(crate) fn identity(bytes: &[u8], password: Option<&str>) -> Result<Identity, StoreError> {
     let text = password.unwrap_or_default();
     let store = KeyStore::from_pkcs12(bytes, text, Pkcs12ImportPolicy::Strict)
-        .map_err(|error| refused(error, password))?;
+        .map_err(|error| to_store_error(error, password))?;
     let Some((_, found)) = store.private_key_chain() else {
         let archive = Pkcs12Archive::from_pkcs12(bytes, text);
         let has_key = archive.is_ok_and(|archive| !archive.keys.is_empty());
@@ -48,7 +47,7 @@ pub(crate) fn trusted(
 ) -> Result<Vec<CertificateDer<'static>>, StoreError> {
     let text = password.unwrap_or_default();
     let archive =
-        Pkcs12Archive::from_pkcs12(bytes, text).map_err(|error| refused(error, password))?;
+        Pkcs12Archive::from_pkcs12(bytes, text).map_err(|error| to_store_error(error, password))?;
     let marked = archive.certs.iter().any(|bag| bag.trusted);
     if archive.keys.is_empty() && !marked {
         return Ok(archive.certs.iter().map(|bag| owned(&bag.cert)).collect());

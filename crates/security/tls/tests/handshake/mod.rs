@@ -9,7 +9,7 @@ use tls::rustls::time_provider::TimeProvider;
 use tls::rustls::{
     ClientConfig, ClientConnection, Connection, HandshakeKind, ServerConfig, ServerConnection,
 };
-use tls::{ClientTls, Identity, Offered, ServerTls, client_config, server_config};
+use tls::{ClientTls, EnabledProtocols, Identity, ServerTls, client_config, server_config};
 
 /// A time in 2065, when only the files that were issued for one day have expired.
 pub(crate) const NOW: UnixTime = UnixTime::since_unix_epoch(Duration::from_secs(3_000_000_000));
@@ -53,7 +53,7 @@ pub(crate) fn server(identity: Identity, trusted: Vec<CertificateDer<'static>>) 
         trusted,
         revocation_lists: None,
         requires_certificate: true,
-        offered: Offered::default(),
+        offered: EnabledProtocols::default(),
     }
 }
 
@@ -64,7 +64,7 @@ pub(crate) fn client(identity: Identity, trusted: Vec<CertificateDer<'static>>) 
         revocation_lists: None,
         identity: Some(identity),
         verifies_host: false,
-        offered: Offered::default(),
+        offered: EnabledProtocols::default(),
     }
 }
 
@@ -91,8 +91,10 @@ impl Pair {
         let mut client = Connection::from(client.expect("a connection"));
         let mut server = Connection::from(server.expect("a connection"));
         while client.wants_write() || server.wants_write() {
-            transfer(&mut client, &mut server).map_err(|error| tls::why_client_failed(&error))?;
-            transfer(&mut server, &mut client).map_err(|error| tls::why_server_failed(&error))?;
+            transfer(&mut client, &mut server)
+                .map_err(|error| tls::explain_client_failure(&error))?;
+            transfer(&mut server, &mut client)
+                .map_err(|error| tls::explain_server_failure(&error))?;
         }
         assert!(!client.is_handshaking() && !server.is_handshaking());
         Ok(server.handshake_kind().expect("a handshake"))

@@ -4,10 +4,10 @@
 use types::{Offset, TopicPartition};
 
 use super::claim::Claim;
-use crate::environment::Environment;
+use crate::environment::DirectoryState;
 use crate::error::LogError;
 
-impl Environment {
+impl DirectoryState {
     /// Durably records the offset below which a log is clean, unless the claim was revoked.
     ///
     /// A log revokes the claim before it resets its entry. The reset either sees this write in
@@ -18,7 +18,7 @@ impl Environment {
         offset: Offset,
         claim: &Claim,
     ) -> Result<(), LogError> {
-        self.cleaned.update(self, partition, |cleaned| {
+        self.cleaner_offsets.update(self, partition, |cleaned| {
             if claim.is_revoked() {
                 cleaned
             } else {
@@ -28,9 +28,8 @@ impl Environment {
     }
 
     /// Gives a log an entry if it has none, without marking any record as clean.
-    // RENAME note_compacted ensure_cleaner_entry
-    pub(super) fn note_compacted(&self, partition: &TopicPartition) -> Result<(), LogError> {
-        self.cleaned
+    pub(super) fn ensure_cleaner_entry(&self, partition: &TopicPartition) -> Result<(), LogError> {
+        self.cleaner_offsets
             .update(self, partition, |cleaned| cleaned.or(Some(Offset::ZERO)))
     }
 
@@ -40,12 +39,12 @@ impl Environment {
         partition: &TopicPartition,
         offset: Offset,
     ) -> Result<(), LogError> {
-        self.cleaned
+        self.cleaner_offsets
             .update(self, partition, |cleaned| cleaned.min(Some(offset)))
     }
 
     /// Removes a log's entry, so that a new log of the same name does not inherit it.
     pub(crate) fn forget_cleaned(&self, partition: &TopicPartition) -> Result<(), LogError> {
-        self.cleaned.update(self, partition, |_| None)
+        self.cleaner_offsets.update(self, partition, |_| None)
     }
 }

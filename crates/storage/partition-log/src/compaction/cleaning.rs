@@ -12,19 +12,21 @@ use records::{AppendLimits, Batch, BatchError};
 use types::{Offset, ProducerId, Timestamp};
 
 use super::claim::Claim;
-use super::copying::{Met, Output, Source, Walk, damaged, is_changed_log};
-use super::filter::{Group, LastBatch, Rules};
+use super::copying::{
+    CleanedSegment, ReadItem, SegmentReader, SourceSegment, corruption_error,
+    is_caused_by_log_change,
+};
+use super::filter::{BatchFilter, GroupContext, LastBatch};
 use super::offset_map::OffsetMap;
 use super::selection::{Footprint, group};
-use super::transactions::Transactions;
+use super::transactions::TransactionTracker;
 use crate::config::LogConfig;
 use crate::error::LogError;
 use crate::files::LogFiles;
 
 /// Statistics of a completed cleaning.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-// RENAME Cleaned CleaningStats
-pub struct Cleaned {
+pub struct CleaningStats {
     /// The first dirty offset before the cleaning.
     pub from: Offset,
     /// The first dirty offset after the cleaning.
@@ -45,7 +47,7 @@ pub enum CleaningProgress {
     /// Another step is needed. Contains the number of bytes read and written by this step.
     Continue(u64),
     /// The cleaning is complete.
-    Done(Cleaned),
+    Done(CleaningStats),
     /// The cleaning was aborted for the given reason, usually because the log changed.
     Abandoned(&'static str),
 }
@@ -56,17 +58,17 @@ pub struct Cleaning {
     pub(super) files: LogFiles,
     pub(super) config: Arc<LogConfig>,
     /// The segments from the start of the log to the end of the dirty range.
-    pub(super) sources: Vec<Source>,
+    pub(super) sources: Vec<SourceSegment>,
     /// The dirty offset range.
     pub(super) range: Range<Offset>,
-    pub(super) rules: Rules,
+    pub(super) rules: BatchFilter,
     /// Legacy tombstones are retained in segments that were appended to after this time.
     pub(super) old_tombstones_since: Timestamp,
     /// The log's truncation counter when the cleaning began.
     pub(super) truncations: u64,
     pub(super) file: Arc<dyn File>,
     step_bytes: AtomicU64,
-    work: Mutex<Work>,
+    work: Mutex<CleaningState>,
 }
 
 impl std::fmt::Debug for Cleaning {
@@ -79,32 +81,30 @@ impl std::fmt::Debug for Cleaning {
 }
 
 /// The mutable state of a cleaning.
-// RENAME Work CleaningState
-pub(super) struct Work {
+pub(super) struct CleaningState {
     pub(super) map: OffsetMap,
-    pub(super) stage: Stage,
+    pub(super) stage: Phase,
     /// Aborted transactions for the second pass.
     pub(super) aborted: Vec<AbortedTransaction>,
     pub(super) groups: Vec<Range<usize>>,
     /// The bases of replaced segments whose files the next step removes.
     pub(super) replaced: Vec<Offset>,
-    pub(super) totals: Cleaned,
+    pub(super) totals: CleaningStats,
     /// Bytes read and written since progress was last reported.
     pub(super) bytes: u64,
     pub(super) error: Option<LogError>,
 }
 
 #[derive(Default)]
-// RENAME Stage Phase
-pub(super) enum Stage {
+pub(super) enum Phase {
     /// Building the offset map.
-    Mapping(Walk, Transactions),
+    Mapping(SegmentReader, TransactionTracker),
     /// The offset map is complete, and the first segment group is next.
     Mapped,
     /// Writing a new segment.
-    Copying(Box<Copying>),
+    Copying(Box<GroupCopy>),
     /// The new segment is ready to replace the old ones.
-    Copied(Box<Copying>),
+    Copied(Box<GroupCopy>),
     /// All segments are replaced, and the checkpoint must be written.
     Closing,
     #[default]
@@ -112,26 +112,23 @@ pub(super) enum Stage {
 }
 
 /// The state of copying one group of segments into a new segment.
-// RENAME Copying GroupCopy
-pub(super) struct Copying {
+pub(super) struct GroupCopy {
     /// Index into the cleaning's `groups`.
-    // RENAME place group_index
-    pub(super) place: usize,
-    pub(super) walk: Walk,
-    pub(super) transactions: Transactions,
-    pub(super) group: Group,
-    pub(super) output: Output,
+    pub(super) group_index: usize,
+    pub(super) walk: SegmentReader,
+    pub(super) transactions: TransactionTracker,
+    pub(super) group: GroupContext,
+    pub(super) output: CleanedSegment,
 }
 
 /// The inputs of a cleaning, collected under the partition lock.
-// RENAME Begun CleaningInputs
-pub(super) struct Begun {
+pub(super) struct CleaningInputs {
     pub(super) claim: Arc<Claim>,
     pub(super) files: LogFiles,
     pub(super) config: Arc<LogConfig>,
-    pub(super) sources: Vec<Source>,
+    pub(super) sources: Vec<SourceSegment>,
     pub(super) range: Range<Offset>,
-    pub(super) rules: Rules,
+    pub(super) rules: BatchFilter,
     pub(super) old_tombstones_since: Timestamp,
     pub(super) truncations: u64,
     pub(super) file: Arc<dyn File>,
@@ -140,22 +137,25 @@ pub(super) struct Begun {
 }
 
 impl Cleaning {
-    pub(super) fn new(begun: Begun) -> Self {
+    pub(super) fn new(begun: CleaningInputs) -> Self {
         let Range { start, end } = begun.range;
         let places = begun.sources.len();
         // A partially cleaned segment is read again from its start.
         let first = begun.sources.partition_point(|source| source.end <= start);
         let ahead = begun.aborted.iter().copied();
         let ahead = ahead.filter(|it| it.last_offset >= start).collect();
-        let work = Work {
+        let work = CleaningState {
             map: begun.map,
-            stage: Stage::Mapping(Walk::over(first..places), Transactions::new(ahead)),
+            stage: Phase::Mapping(
+                SegmentReader::over(first..places),
+                TransactionTracker::new(ahead),
+            ),
             aborted: begun.aborted,
             groups: Vec::new(),
             replaced: Vec::new(),
-            totals: Cleaned {
+            totals: CleaningStats {
                 from: start,
-                ..Cleaned::default()
+                ..CleaningStats::default()
             },
             bytes: 0,
             error: None,
@@ -181,11 +181,11 @@ impl Cleaning {
         self.step_bytes.store(bytes.max(1), Ordering::Relaxed);
     }
 
-    pub(super) fn work(&self) -> MutexGuard<'_, Work> {
+    pub(super) fn work(&self) -> MutexGuard<'_, CleaningState> {
         self.work.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn step(&self, work: &mut Work) -> Result<(), LogError> {
+    fn step(&self, work: &mut CleaningState) -> Result<(), LogError> {
         // Readers already hold these files open. Waiting for `file.delete.delay.ms` would keep the
         // whole old log on disk next to its copy.
         for base in std::mem::take(&mut work.replaced) {
@@ -194,28 +194,28 @@ impl Cleaning {
         let bytes_max = self.step_bytes.load(Ordering::Relaxed);
         while work.bytes < bytes_max {
             let goes_on = match &mut work.stage {
-                Stage::Mapping(walk, transactions) => {
+                Phase::Mapping(walk, transactions) => {
                     self.map_next(walk, transactions, &mut work.map, &mut work.bytes)?
                 }
-                Stage::Copying(copying) => {
+                Phase::Copying(copying) => {
                     let (bytes, totals) = (&mut work.bytes, &mut work.totals);
                     self.copy_next(copying, &work.map, bytes, totals)?
                 }
-                Stage::Closing => {
+                Phase::Closing => {
                     self.close(work.totals.below)?;
-                    work.stage = Stage::Closed;
+                    work.stage = Phase::Closed;
                     return Ok(());
                 }
-                Stage::Mapped | Stage::Copied(_) | Stage::Closed => return Ok(()),
+                Phase::Mapped | Phase::Copied(_) | Phase::Closed => return Ok(()),
             };
             if !goes_on {
                 work.stage = match std::mem::take(&mut work.stage) {
-                    Stage::Copying(copying) => Stage::Copied(copying),
+                    Phase::Copying(copying) => Phase::Copied(copying),
                     _ => {
                         self.group_segments(work);
                         let environment = &self.files.environment;
                         environment.write_recovery_point(&self.files.partition, self.range.end)?;
-                        Stage::Mapped
+                        Phase::Mapped
                     }
                 };
                 return Ok(());
@@ -228,20 +228,20 @@ impl Cleaning {
     /// range or when the map is full.
     fn map_next(
         &self,
-        walk: &mut Walk,
-        transactions: &mut Transactions,
+        walk: &mut SegmentReader,
+        transactions: &mut TransactionTracker,
         map: &mut OffsetMap,
         bytes: &mut u64,
     ) -> Result<bool, LogError> {
         let batch = match walk.next(&self.files, &self.sources)? {
-            Met::Batch(batch) => batch,
-            Met::SegmentEnd(place) => {
+            ReadItem::Batch(batch) => batch,
+            ReadItem::SegmentEnd(place) => {
                 // The last records of a segment may have been compacted away.
                 let end = self.sources.get(place).map_or(Offset::ZERO, |it| it.end);
-                map.pass(end + -1);
+                map.update_latest_offset(end + -1);
                 return Ok(true);
             }
-            Met::End => return Ok(false),
+            ReadItem::End => return Ok(false),
         };
         let (header, from) = (batch.header(), self.range.start);
         *bytes += header.size_in_bytes() as u64;
@@ -265,13 +265,13 @@ impl Cleaning {
             noted.map_err(|error| malformed(&batch, &error))?;
         }
         if !is_full && header.last_offset() >= from {
-            map.pass(header.last_offset());
+            map.update_latest_offset(header.last_offset());
         }
         Ok(!is_full)
     }
 
     /// Groups the segments that start within the mapped range. Each group becomes one new segment.
-    fn group_segments(&self, work: &mut Work) {
+    fn group_segments(&self, work: &mut CleaningState) {
         let below = work.map.latest().map_or(self.range.start, Offset::next);
         let sources = self.sources.iter().take_while(|it| it.base < below);
         let footprints: Vec<_> = sources
@@ -291,18 +291,18 @@ impl Cleaning {
     /// Filters and copies the next batch. Returns `false` when the new segment is complete.
     fn copy_next(
         &self,
-        copying: &mut Copying,
+        copying: &mut GroupCopy,
         map: &OffsetMap,
         bytes: &mut u64,
-        totals: &mut Cleaned,
+        totals: &mut CleaningStats,
     ) -> Result<bool, LogError> {
         let batch = match copying.walk.next(&self.files, &self.sources)? {
-            Met::Batch(batch) => batch,
-            Met::SegmentEnd(place) => {
+            ReadItem::Batch(batch) => batch,
+            ReadItem::SegmentEnd(place) => {
                 copying.group.keeps_old_tombstones = self.keeps_old_tombstones(place + 1);
                 return Ok(true);
             }
-            Met::End => {
+            ReadItem::End => {
                 let aborted = copying.transactions.take_kept();
                 *bytes += copying.output.finish(&self.files, &aborted)?;
                 return Ok(false);
@@ -312,7 +312,7 @@ impl Cleaning {
         map.prefetch(&batch);
         let judged = self
             .rules
-            .judge(&copying.group, map, &mut copying.transactions, &batch)
+            .filter(&copying.group, map, &mut copying.transactions, &batch)
             .map_err(|error| malformed(&batch, &error))?;
         totals.without_key += judged.without_key;
         let horizons = [totals.next_delete_horizon, judged.delete_horizon];
@@ -333,10 +333,10 @@ impl Cleaning {
         &self,
         places: &Range<usize>,
         producers: BTreeMap<ProducerId, LastBatch>,
-    ) -> Group {
+    ) -> GroupContext {
         let last = places.end.checked_sub(1);
         let last = last.and_then(|last| self.sources.get(last));
-        Group {
+        GroupContext {
             end: last.map_or(self.range.end, |last| last.end),
             producers,
             keeps_old_tombstones: self.keeps_old_tombstones(places.start),
@@ -353,7 +353,7 @@ impl Cleaning {
 
 fn malformed(batch: &Batch, error: &BatchError) -> LogError {
     let header = batch.header();
-    damaged(header.base_offset..header.next_offset(), error.to_string())
+    corruption_error(header.base_offset..header.next_offset(), error.to_string())
 }
 
 /// Maximum decompressed size of a batch. It matches the limit for produced batches.
@@ -373,7 +373,7 @@ impl Job for Cleaning {
         match self.step(&mut work) {
             Err(LogError::Storage { operation, source }) => {
                 let error = LogError::Storage { operation, source };
-                if is_changed_log(&error) {
+                if is_caused_by_log_change(&error) {
                     work.error = Some(error);
                     return Ok(());
                 }

@@ -10,7 +10,7 @@ use records::Batch;
 use types::{Offset, Timestamp};
 
 use crate::config::LogConfig;
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
 use crate::names::{CLEANED, FileKind, file_name};
 use crate::scan::BatchScan;
@@ -21,8 +21,7 @@ const WRITE_BYTES: usize = 1 << 20;
 
 /// A source segment's state when the cleaning began.
 #[derive(Clone, Debug)]
-// RENAME Source SourceSegment
-pub(super) struct Source {
+pub(super) struct SourceSegment {
     pub(super) base: Offset,
     /// Base offset of the next segment.
     pub(super) end: Offset,
@@ -35,8 +34,7 @@ pub(super) struct Source {
 }
 
 /// An item returned by [`SegmentReader::next`].
-// RENAME Met ReadItem
-pub(super) enum Met {
+pub(super) enum ReadItem {
     Batch(Batch),
     /// The end of the source segment with this index.
     SegmentEnd(usize),
@@ -45,27 +43,29 @@ pub(super) enum Met {
 
 /// Reads the batches of a range of source segments.
 #[derive(Default)]
-// RENAME Walk SegmentReader
-pub(super) struct Walk {
-    // RENAME place index
-    place: usize,
+pub(super) struct SegmentReader {
+    index: usize,
     end: usize,
     /// The scan of the current segment, and the next expected offset.
     open: Option<(BatchScan, Offset)>,
 }
 
-impl Walk {
+impl SegmentReader {
     pub(super) fn over(places: std::ops::Range<usize>) -> Self {
         Self {
-            place: places.start,
+            index: places.start,
             end: places.end,
             open: None,
         }
     }
 
-    pub(super) fn next(&mut self, files: &LogFiles, sources: &[Source]) -> Result<Met, LogError> {
-        let Some(source) = sources.get(self.place).filter(|_| self.place < self.end) else {
-            return Ok(Met::End);
+    pub(super) fn next(
+        &mut self,
+        files: &LogFiles,
+        sources: &[SourceSegment],
+    ) -> Result<ReadItem, LogError> {
+        let Some(source) = sources.get(self.index).filter(|_| self.index < self.end) else {
+            return Ok(ReadItem::End);
         };
         let (mut scan, expected) = match self.open.take() {
             Some(open) => open,
@@ -74,21 +74,20 @@ impl Walk {
         match scan.next(source.base, expected)? {
             Some(Ok(batch)) => {
                 self.open = Some((scan, batch.header().next_offset()));
-                Ok(Met::Batch(batch))
+                Ok(ReadItem::Batch(batch))
             }
-            Some(Err(bad)) => Err(damaged(expected..source.end, bad.reason)),
+            Some(Err(bad)) => Err(corruption_error(expected..source.end, bad.reason)),
             None => {
-                self.place += 1;
-                Ok(Met::SegmentEnd(self.place - 1))
+                self.index += 1;
+                Ok(ReadItem::SegmentEnd(self.index - 1))
             }
         }
     }
 }
 
-// RENAME damaged corruption_error
-pub(super) fn damaged(offsets: std::ops::Range<Offset>, reason: String) -> LogError {
+pub(super) fn corruption_error(offsets: std::ops::Range<Offset>, reason: String) -> LogError {
     let end = offsets.end.max(offsets.start.next());
-    LogError::Damaged {
+    LogError::Corrupt {
         offsets: offsets.start..end,
         reason,
     }
@@ -96,22 +95,23 @@ pub(super) fn damaged(offsets: std::ops::Range<Offset>, reason: String) -> LogEr
 
 /// Opens a segment without the file cache, where it could displace its replacement, which has the
 /// same key.
-fn open(files: &LogFiles, source: &Source) -> Result<BatchScan, LogError> {
+fn open(files: &LogFiles, source: &SourceSegment) -> Result<BatchScan, LogError> {
     let path = files.path(&file_name(source.base, FileKind::Log));
     let file = files.disk().open(&path, OpenMode::Read);
-    let file = file.doing(|| format!("opening {}", path.display()))?;
-    let there = file.len().doing(|| format!("reading {}", path.display()))?;
+    let file = file.context(|| format!("opening {}", path.display()))?;
+    let there = file
+        .len()
+        .context(|| format!("reading {}", path.display()))?;
     if there < source.size {
         let reason = format!("{} ends after {there} bytes", path.display());
-        return Err(damaged(source.base..source.end, reason));
+        return Err(corruption_error(source.base..source.end, reason));
     }
     Ok(BatchScan::new(file, 0, source.size))
 }
 
 /// A segment that compaction is writing. Its files have Kafka's `.cleaned` suffix.
 #[derive(Debug)]
-// RENAME Output CleanedSegment
-pub(super) struct Output {
+pub(super) struct CleanedSegment {
     pub(super) segment: Segment,
     log: Arc<dyn File>,
     offsets: Arc<dyn File>,
@@ -121,7 +121,7 @@ pub(super) struct Output {
     written: u64,
 }
 
-impl Output {
+impl CleanedSegment {
     /// The kinds of files to create, in the order in which they are renamed.
     pub(super) const KINDS: [FileKind; 4] = [
         FileKind::Log,
@@ -133,13 +133,13 @@ impl Output {
     /// Creates the files for the segment that replaces `replaced`. Must be called under the
     /// partition lock, so that no file appears in the directory of a log that was deleted and
     /// recreated.
-    pub(super) fn create(files: &LogFiles, replaced: &[Source]) -> Result<Self, LogError> {
+    pub(super) fn create(files: &LogFiles, replaced: &[SourceSegment]) -> Result<Self, LogError> {
         let first = replaced.first();
         let base = first.map_or(Offset::ZERO, |first| first.base);
         let create = |kind| {
             let path = files.path(&format!("{}{CLEANED}", file_name(base, kind)));
             let file = files.disk().open(&path, OpenMode::Truncate);
-            file.doing(|| format!("creating {}", path.display()))
+            file.context(|| format!("creating {}", path.display()))
         };
         let has_aborted = replaced.iter().any(|source| source.has_aborted);
         let mut segment = Segment::new(base, first.map_or(Timestamp::NONE, |first| first.created));
@@ -178,7 +178,7 @@ impl Output {
                 Ok(len) if kind != FileKind::Log || len == self.segment.size => continue,
                 Ok(len) => format!("has {len} bytes instead of {}", self.segment.size),
                 Err(error) if error.kind() == ErrorKind::NotFound => "is missing".to_owned(),
-                Err(error) => return Err(error).doing(|| format!("opening {}", path.display())),
+                Err(error) => return Err(error).context(|| format!("opening {}", path.display())),
             };
             return Err(LogError::Inconsistent(format!(
                 "the compacted segment {} {problem}: keeping the old segments",
@@ -223,7 +223,7 @@ impl Output {
         }
         self.log
             .write_all_at(&[&self.pending], self.written)
-            .doing(operation)?;
+            .context(operation)?;
         self.written += bytes;
         self.pending.clear();
         if self.segment.has_many_unsaved_entries() {
@@ -256,12 +256,12 @@ impl Output {
         if let Some(file) = &self.transactions {
             let entries: Vec<_> = aborted.iter().map(AbortedTransaction::encode).collect();
             let entries: Vec<&[u8]> = entries.iter().map(<[u8; _]>::as_slice).collect();
-            file.write_all_at(&entries, 0).doing(doing)?;
+            file.write_all_at(&entries, 0).context(doing)?;
             self.segment.has_aborted = !aborted.is_empty();
         }
         let files = [&self.log, &self.offsets, &self.times];
         for file in files.into_iter().chain(&self.transactions) {
-            file.sync_data().doing(doing)?;
+            file.sync_data().context(doing)?;
         }
         self.pending = Vec::new();
         Ok(bytes)
@@ -270,8 +270,7 @@ impl Output {
 
 /// Returns whether an error stems from a missing or shortened file. That indicates a truncated or
 /// deleted log, not a disk failure.
-// RENAME is_changed_log is_caused_by_log_change
-pub(super) fn is_changed_log(error: &LogError) -> bool {
+pub(super) fn is_caused_by_log_change(error: &LogError) -> bool {
     let kind = match error {
         LogError::Storage { source, .. } => source.kind(),
         _ => return false,

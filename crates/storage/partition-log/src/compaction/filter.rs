@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use records::{Batch, BatchError, BatchHeader, RecordKey, RetainTerms, Retained};
+use records::{Batch, BatchError, BatchHeader, RecordKey, RetainOptions, Retained};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use super::milliseconds;
 use super::offset_map::OffsetMap;
-use super::transactions::Transactions;
+use super::transactions::TransactionTracker;
 
 /// A producer's latest batch, which is retained to preserve its sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -20,8 +20,7 @@ pub(super) struct LastBatch {
 }
 
 impl LastBatch {
-    // RENAME is matches
-    fn is(&self, header: &BatchHeader) -> bool {
+    fn matches(&self, header: &BatchHeader) -> bool {
         match self.last_offset {
             Some(offset) => header.last_offset() == offset,
             None => header.is_control() && header.producer_epoch == self.epoch,
@@ -31,8 +30,7 @@ impl LastBatch {
 
 /// The filter settings that apply to a whole cleaning.
 #[derive(Debug)]
-// RENAME Rules BatchFilter
-pub(super) struct Rules {
+pub(super) struct BatchFilter {
     pub(super) now: Timestamp,
     pub(super) delete_retention: Duration,
     /// Whether expired tombstones and markers are retained.
@@ -46,8 +44,7 @@ pub(super) struct Rules {
 
 /// The filter settings that apply to one group of segments.
 #[derive(Debug)]
-// RENAME Group GroupContext
-pub(super) struct Group {
+pub(super) struct GroupContext {
     /// Base offset of the segment after the group.
     pub(super) end: Offset,
     pub(super) producers: BTreeMap<ProducerId, LastBatch>,
@@ -57,8 +54,7 @@ pub(super) struct Group {
 
 /// The result of filtering a batch.
 #[derive(Debug)]
-// RENAME Judged FilterResult
-pub(super) struct Judged {
+pub(super) struct FilterResult {
     /// The batch to write, or `None` if it is removed entirely.
     pub(super) batch: Option<Batch>,
     /// Number of records that were removed because they have no key.
@@ -67,16 +63,15 @@ pub(super) struct Judged {
     pub(super) delete_horizon: Option<Timestamp>,
 }
 
-impl Rules {
+impl BatchFilter {
     /// Filters a batch. Must be called for every batch, in offset order.
-    // RENAME judge filter
-    pub(super) fn judge(
+    pub(super) fn filter(
         &self,
-        group: &Group,
+        group: &GroupContext,
         map: &OffsetMap,
-        transactions: &mut Transactions,
+        transactions: &mut TransactionTracker,
         batch: &Batch,
-    ) -> Result<Judged, BatchError> {
+    ) -> Result<FilterResult, BatchError> {
         let header = batch.header();
         let is_control = header.is_control();
         let is_over = match is_control {
@@ -87,7 +82,7 @@ impl Rules {
         let has_expired = !self.keeps_tombstones && horizon.is_some_and(|it| it <= self.now);
         let removes_all = is_over && (!is_control || has_expired);
         let mut without_key = 0;
-        let terms = RetainTerms {
+        let terms = RetainOptions {
             inflated_bytes_max: self.inflated_bytes_max,
             delete_horizon: Timestamp(
                 self.now
@@ -109,11 +104,11 @@ impl Rules {
         let batch = match left {
             Retained::Whole => Some(batch.clone()),
             Retained::Rewritten(left) => Some(left),
-            Retained::Nothing if self.must_stay(group, header) => Some(batch.emptied()?),
+            Retained::Nothing if self.must_retain_empty(group, header) => Some(batch.emptied()?),
             Retained::Nothing => None,
         };
         let pending = batch.as_ref().filter(|_| !has_expired);
-        Ok(Judged {
+        Ok(FilterResult {
             delete_horizon: pending.and_then(|batch| batch.header().delete_horizon()),
             batch,
             without_key,
@@ -122,10 +117,9 @@ impl Rules {
 
     /// Returns whether an empty batch must be retained, because it carries producer state, marks an
     /// epoch boundary, or preserves the end offset of a segment or of the cleaned range.
-    // RENAME must_stay must_retain_empty
-    fn must_stay(&self, group: &Group, header: &BatchHeader) -> bool {
+    fn must_retain_empty(&self, group: &GroupContext, header: &BatchHeader) -> bool {
         let last = group.producers.get(&header.producer_id);
-        let is_last = header.has_producer() && last.is_some_and(|last| last.is(header));
+        let is_last = header.has_producer() && last.is_some_and(|last| last.matches(header));
         let end = header.next_offset();
         is_last || end == self.below || end == group.end || self.borders_an_epoch(header)
     }

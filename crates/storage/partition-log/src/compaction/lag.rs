@@ -15,9 +15,10 @@ impl PartitionLog {
     /// Rolls the active segment if its first record is older than `max.compaction.lag.ms`, so that
     /// the limit also holds for a partition without new records.
     pub fn roll_if_overdue(&mut self, now: Now) -> Result<(), LogError> {
-        let wall = self.files.environment.bounded_wall(now);
+        let wall = self.files.environment.retention_time(now);
         let count = self.segments.len();
-        let may_roll = self.config.compacted && !self.files.is_closed() && self.damaged.is_empty();
+        let may_roll =
+            self.config.compacted && !self.files.is_closed() && self.corrupt_ranges.is_empty();
         if may_roll && self.is_overdue(count.saturating_sub(1)..count, wall)? {
             self.ensure_writer()?;
             self.roll(self.log_end, now)?;
@@ -28,7 +29,7 @@ impl PartitionLog {
     /// Returns the largest timestamp in the last non-empty segment.
     pub fn newest_timestamp(&mut self) -> Result<Option<Timestamp>, LogError> {
         let last = self.segments.iter().rposition(|segment| segment.size > 0);
-        last.map(|index| Ok(self.largest_in(index)?.timestamp))
+        last.map(|index| Ok(self.max_timestamp_in(index)?.timestamp))
             .transpose()
     }
 
@@ -78,7 +79,8 @@ impl PartitionLog {
         };
         if segment.first_timestamp.is_none() {
             let file = self.files.open(segment.base, FileKind::Log)?;
-            let first = HeaderScan::new(file, segment.size).at(0, segment.base, segment.base)?;
+            let first =
+                HeaderScan::new(file, segment.size).read_at(0, segment.base, segment.base)?;
             segment.first_timestamp = first.ok().map(|header| header.max_timestamp);
         }
         Ok(Some(

@@ -24,7 +24,7 @@ use std::time::Duration;
 use types::{Now, Offset};
 
 pub(crate) use claim::ClaimSlot;
-pub use cleaning::{Cleaned, Cleaning, CleaningProgress};
+pub use cleaning::{Cleaning, CleaningProgress, CleaningStats};
 pub use selection::Cleanable;
 
 use crate::error::LogError;
@@ -32,8 +32,7 @@ use crate::log::PartitionLog;
 
 /// Resource limits and options for one cleaning.
 #[derive(Clone, Copy, PartialEq, Debug)]
-// RENAME CleaningTerms CleaningOptions
-pub struct CleaningTerms {
+pub struct CleaningOptions {
     /// Maximum size of the offset map in bytes (`log.cleaner.dedupe.buffer.size`).
     pub keys_bytes_max: u64,
     /// Maximum load factor of the offset map (`log.cleaner.io.buffer.load.factor`).
@@ -53,7 +52,7 @@ impl PartitionLog {
         stable_end: Offset,
         now: Now,
     ) -> Result<Option<Cleanable>, LogError> {
-        let wall = self.files.environment.bounded_wall(now);
+        let wall = self.files.environment.retention_time(now);
         let active = self.active_segment_base();
         let from = self.first_dirty();
         if !self.config.compacted || self.segments.len() < 2 {
@@ -94,16 +93,17 @@ impl PartitionLog {
 
     /// Durably records that the log has gaps from compaction, before a follower appends after one.
     /// Recovery and repair accept them from then on, whatever `cleanup.policy` is.
-    // RENAME note_gap mark_compacted
-    pub(crate) fn note_gap(&mut self) -> Result<(), LogError> {
+    pub(crate) fn mark_compacted(&mut self) -> Result<(), LogError> {
         self.ensure_directory()?;
-        self.files.environment.note_compacted(&self.files.partition)
+        self.files
+            .environment
+            .ensure_cleaner_entry(&self.files.partition)
     }
 
     /// Returns the first dirty offset. A checkpoint outside the log is ignored.
     fn first_dirty(&self) -> Offset {
         let environment = &self.files.environment;
-        let cleaned = environment.cleaned.get(&self.files.partition);
+        let cleaned = environment.cleaner_offsets.get(&self.files.partition);
         let inside = cleaned.filter(|offset| (self.log_start..=self.log_end).contains(offset));
         inside.unwrap_or(self.log_start)
     }
@@ -111,7 +111,7 @@ impl PartitionLog {
     /// Returns the offset below which compaction has removed records.
     pub(crate) fn cleaned_end(&self) -> Offset {
         let environment = &self.files.environment;
-        let written = environment.cleaned.get(&self.files.partition);
+        let written = environment.cleaner_offsets.get(&self.files.partition);
         written.map_or(self.cleaned_end, |written| written.max(self.cleaned_end))
     }
 
@@ -127,21 +127,23 @@ impl PartitionLog {
     #[must_use]
     pub fn was_cleaned(&self) -> bool {
         let environment = &self.files.environment;
-        environment.cleaned.get(&self.files.partition).is_some()
+        environment
+            .cleaner_offsets
+            .get(&self.files.partition)
+            .is_some()
     }
 
     /// Returns whether compaction may have left offset gaps: `cleanup.policy` includes `compact`,
     /// or did when this log or the replica it was copied from was cleaned.
     #[must_use]
-    // RENAME may_have_holes may_have_gaps
-    pub fn may_have_holes(&self) -> bool {
+    pub fn may_have_gaps(&self) -> bool {
         self.config.compacted || self.was_cleaned()
     }
 
     /// Returns whether the log was cleaned up to `end`, so that a gap below it is not data loss.
     pub(crate) fn is_cleaned_to(&self, end: Offset) -> bool {
         let environment = &self.files.environment;
-        let cleaned = environment.cleaned.get(&self.files.partition);
+        let cleaned = environment.cleaner_offsets.get(&self.files.partition);
         cleaned.is_some_and(|cleaned| end <= cleaned)
     }
 }

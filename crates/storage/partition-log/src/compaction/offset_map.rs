@@ -17,11 +17,9 @@ const SLOT_BYTES: u64 = size_of::<Slot>() as u64;
 /// Maximum size of the map, which in Kafka is limited by the size of a Java array.
 const BYTES_MAX: u64 = i32::MAX as u64;
 /// Minimum number of slots for prefetching. Smaller maps fit into the CPU cache.
-// RENAME PREFETCHED_FROM PREFETCH_SLOTS_MIN
-const PREFETCHED_FROM: usize = 20_000;
+const PREFETCH_SLOTS_MIN: usize = 20_000;
 /// Maximum number of keys prefetched per batch.
-// RENAME PREFETCHED_MAX PREFETCH_KEYS_MAX
-const PREFETCHED_MAX: usize = 2048;
+const PREFETCH_KEYS_MAX: usize = 2048;
 
 /// A fixed-size hash table with linear probing. A slot takes 24 bytes, as in Kafka, so the same
 /// settings allow the same number of keys.
@@ -78,15 +76,15 @@ impl OffsetMap {
     /// overlap, whereas each lookup would wait for its own. Compressed batches are skipped to avoid
     /// decompressing them twice.
     pub(super) fn prefetch(&self, batch: &Batch) {
-        if self.slots.len() < PREFETCHED_FROM || batch.header().is_compressed() {
+        if self.slots.len() < PREFETCH_SLOTS_MIN || batch.header().is_compressed() {
             return;
         }
-        let mut places = Vec::with_capacity(PREFETCHED_MAX);
+        let mut places = Vec::with_capacity(PREFETCH_KEYS_MAX);
         // The caller reads the same records, and reports those that are malformed.
         let _ = batch.for_each_key(INFLATED_BYTES_MAX, |record| {
             places.extend(record.key.map(|key| self.hash(key).0));
             match places.len() {
-                PREFETCHED_MAX => ControlFlow::Break(()),
+                PREFETCH_KEYS_MAX => ControlFlow::Break(()),
                 _ => ControlFlow::Continue(()),
             }
         });
@@ -134,8 +132,7 @@ impl OffsetMap {
     }
 
     /// Records that all offsets up to and including `offset` have been mapped.
-    // RENAME pass update_latest_offset
-    pub(super) fn pass(&mut self, offset: Offset) {
+    pub(super) fn update_latest_offset(&mut self, offset: Offset) {
         self.latest = self.latest.max(Some(offset));
     }
 

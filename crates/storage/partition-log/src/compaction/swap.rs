@@ -11,13 +11,13 @@ use std::sync::Arc;
 use types::{Now, Offset, Timestamp};
 
 use super::cleaning::{
-    Begun, Cleaning, CleaningProgress, Copying, INFLATED_BYTES_MAX, Stage, Work,
+    Cleaning, CleaningInputs, CleaningProgress, CleaningState, GroupCopy, INFLATED_BYTES_MAX, Phase,
 };
-use super::copying::{Output, Source, Walk, is_changed_log};
-use super::filter::{LastBatch, Rules};
+use super::copying::{CleanedSegment, SegmentReader, SourceSegment, is_caused_by_log_change};
+use super::filter::{BatchFilter, LastBatch};
 use super::offset_map::OffsetMap;
-use super::transactions::Transactions;
-use super::{Cleanable, CleaningTerms, milliseconds};
+use super::transactions::TransactionTracker;
+use super::{Cleanable, CleaningOptions, milliseconds};
 use crate::error::LogError;
 use crate::log::PartitionLog;
 use crate::names::{CLEANED, FileKind, SWAP, file_name};
@@ -36,10 +36,10 @@ impl PartitionLog {
     pub fn begin_cleaning(
         &mut self,
         cleanable: &Cleanable,
-        terms: &CleaningTerms,
+        terms: &CleaningOptions,
         now: Now,
     ) -> Result<Cleaning, LogError> {
-        if let Some(damage) = self.damaged.first() {
+        if let Some(damage) = self.corrupt_ranges.first() {
             return Err(damage.error());
         }
         let claim = self.cleaning.acquire().ok_or_else(|| {
@@ -59,13 +59,13 @@ impl PartitionLog {
             Timestamp(last.appended.0.saturating_sub(retention))
         });
         let offsets = u64::try_from(below - from).unwrap_or(0);
-        let begun = Begun {
+        let begun = CleaningInputs {
             claim,
             files: self.files.clone(),
             config: Arc::clone(&self.config),
             range: from..below,
-            rules: Rules {
-                now: self.files.environment.bounded_wall(now),
+            rules: BatchFilter {
+                now: self.files.environment.retention_time(now),
                 delete_retention: self.config.delete_retention_ms,
                 keeps_tombstones: terms.keeps_tombstones,
                 inflated_bytes_max: INFLATED_BYTES_MAX,
@@ -95,9 +95,9 @@ impl PartitionLog {
         Ok(starts.filter(|start| *start > Offset::ZERO).collect())
     }
 
-    fn source(&self, place: usize) -> Option<Source> {
+    fn source(&self, place: usize) -> Option<SourceSegment> {
         let segment = self.segments.get(place)?;
-        Some(Source {
+        Some(SourceSegment {
             base: segment.base,
             end: self.segment_end(place),
             size: segment.size,
@@ -141,8 +141,8 @@ impl PartitionLog {
         let stage = std::mem::take(&mut work.stage);
         let has_failed = progress.as_ref().is_err_and(LogError::is_disk_failure);
         if self.exists && !self.files.is_closed() && !has_failed {
-            if let Stage::Copying(copying) | Stage::Copied(copying) = stage {
-                Output::discard(&self.files, copying.output.segment.base)?;
+            if let Phase::Copying(copying) | Phase::Copied(copying) = stage {
+                CleanedSegment::discard(&self.files, copying.output.segment.base)?;
             }
             self.drop_below_start(now)?;
         }
@@ -152,36 +152,39 @@ impl PartitionLog {
     fn advance(
         &mut self,
         cleaning: &Cleaning,
-        work: &mut Work,
+        work: &mut CleaningState,
         now: Now,
     ) -> Result<CleaningProgress, LogError> {
         if let Some(reason) = self.changed_since(cleaning) {
             return Ok(CleaningProgress::Abandoned(reason));
         }
         if let Some(error) = work.error.take() {
-            return match is_changed_log(&error) {
+            return match is_caused_by_log_change(&error) {
                 true => Ok(CleaningProgress::Abandoned(DELETED)),
                 false => Err(error),
             };
         }
-        if let Some(damage) = self.damaged.first() {
+        if let Some(damage) = self.corrupt_ranges.first() {
             return Err(damage.error());
         }
-        if let Stage::Copied(copying) = &work.stage {
+        if let Phase::Copied(copying) = &work.stage {
             copying.output.verify(&self.files)?;
         }
         match std::mem::take(&mut work.stage) {
-            Stage::Mapped => {
-                self.begin_group(cleaning, work, 0, Transactions::new(work.aborted.clone()))?
-            }
-            Stage::Copied(copying) => {
-                let place = copying.place;
+            Phase::Mapped => self.begin_group(
+                cleaning,
+                work,
+                0,
+                TransactionTracker::new(work.aborted.clone()),
+            )?,
+            Phase::Copied(copying) => {
+                let place = copying.group_index;
                 let Some(transactions) = self.replace(cleaning, work, copying, now)? else {
                     return Ok(CleaningProgress::Abandoned(DELETED));
                 };
                 self.begin_group(cleaning, work, place + 1, transactions)?;
             }
-            Stage::Closed => {
+            Phase::Closed => {
                 self.unflushed_swap = false;
                 self.next_delete_horizon = work.totals.next_delete_horizon;
                 return Ok(CleaningProgress::Done(work.totals));
@@ -207,12 +210,12 @@ impl PartitionLog {
     fn begin_group(
         &mut self,
         cleaning: &Cleaning,
-        work: &mut Work,
+        work: &mut CleaningState,
         place: usize,
-        transactions: Transactions,
+        transactions: TransactionTracker,
     ) -> Result<(), LogError> {
         let Some(places) = work.groups.get(place).cloned() else {
-            work.stage = Stage::Closing;
+            work.stage = Phase::Closing;
             return Ok(());
         };
         let producers = self.producers()?.iter().map(|producer| {
@@ -224,12 +227,12 @@ impl PartitionLog {
         });
         let group = cleaning.group(&places, producers.collect());
         let replaced = cleaning.sources.get(places.clone()).unwrap_or_default();
-        work.stage = Stage::Copying(Box::new(Copying {
-            place,
-            walk: Walk::over(places),
+        work.stage = Phase::Copying(Box::new(GroupCopy {
+            group_index: place,
+            walk: SegmentReader::over(places),
             transactions,
             group,
-            output: Output::create(&self.files, replaced)?,
+            output: CleanedSegment::create(&self.files, replaced)?,
         }));
         Ok(())
     }
@@ -239,22 +242,26 @@ impl PartitionLog {
     fn replace(
         &mut self,
         cleaning: &Cleaning,
-        work: &mut Work,
-        copying: Box<Copying>,
+        work: &mut CleaningState,
+        copying: Box<GroupCopy>,
         now: Now,
-    ) -> Result<Option<Transactions>, LogError> {
-        let places = work.groups.get(copying.place).cloned().unwrap_or_default();
+    ) -> Result<Option<TransactionTracker>, LogError> {
+        let places = work
+            .groups
+            .get(copying.group_index)
+            .cloned()
+            .unwrap_or_default();
         let replaced = cleaning.sources.get(places).unwrap_or_default();
         let base = copying.output.segment.base;
         let first = self.segment_at(base).map(|(place, _)| place);
-        let is_same = |(segment, source): (&Segment, &Source)| {
+        let is_same = |(segment, source): (&Segment, &SourceSegment)| {
             segment.base == source.base && segment.size == source.size
         };
         let there = first.and_then(|first| self.segments.get(first..first + replaced.len()));
         let Some(first) =
             first.filter(|_| there.is_some_and(|there| there.iter().zip(replaced).all(is_same)))
         else {
-            work.stage = Stage::Copied(copying);
+            work.stage = Phase::Copied(copying);
             return Ok(None);
         };
         assert!(
@@ -267,7 +274,7 @@ impl PartitionLog {
         self.unflushed_swap = true;
         self.swap_files(&copying.output, replaced, now)?;
         work.replaced = replaced.iter().map(|source| source.base).collect();
-        let Copying {
+        let GroupCopy {
             transactions,
             output,
             ..
@@ -284,8 +291,8 @@ impl PartitionLog {
 
     fn swap_files(
         &mut self,
-        output: &Output,
-        replaced: &[Source],
+        output: &CleanedSegment,
+        replaced: &[SourceSegment],
         now: Now,
     ) -> Result<(), LogError> {
         let base = output.segment.base;
@@ -304,20 +311,20 @@ impl PartitionLog {
 
     fn complete_swap(
         &mut self,
-        output: &Output,
-        replaced: &[Source],
+        output: &CleanedSegment,
+        replaced: &[SourceSegment],
         now: Now,
     ) -> Result<(), LogError> {
         let base = output.segment.base;
         for source in replaced {
             // The producer snapshot at the new segment's base offset remains valid.
             let kinds: &[FileKind] = match source.base == base {
-                true => &Output::KINDS,
+                true => &CleanedSegment::KINDS,
                 false => &FileKind::ALL,
             };
             // The next step removes the files. The scheduled removal is a fallback in case the
             // cleaning ends first.
-            self.drop_later(source.base, kinds, now)?;
+            self.schedule_segment_removal(source.base, kinds, now)?;
         }
         for kind in output.kinds() {
             let name = file_name(base, kind);

@@ -10,8 +10,7 @@ use types::ProducerId;
 use crate::state::parse_marker;
 
 #[derive(Debug)]
-// RENAME Aborted OpenAbortedTransaction
-struct Aborted {
+struct OpenAbortedTransaction {
     transaction: AbortedTransaction,
     has_batches: bool,
 }
@@ -19,17 +18,16 @@ struct Aborted {
 /// The transactions that are open at the cleaner's position, like Kafka's
 /// `CleanedTransactionMetadata`.
 #[derive(Debug, Default)]
-// RENAME Transactions TransactionTracker
-pub(super) struct Transactions {
+pub(super) struct TransactionTracker {
     /// Aborted transactions that have not started yet, in descending order of first offset.
     ahead: Vec<AbortedTransaction>,
-    aborted: BTreeMap<ProducerId, Aborted>,
+    aborted: BTreeMap<ProducerId, OpenAbortedTransaction>,
     committed: BTreeSet<ProducerId>,
     /// Aborted transactions that still have batches, for the new segment's transaction index.
     kept: Vec<AbortedTransaction>,
 }
 
-impl Transactions {
+impl TransactionTracker {
     /// Creates a tracker from all aborted transactions in the range to be read.
     pub(super) fn new(mut aborted: Vec<AbortedTransaction>) -> Self {
         aborted.sort_by_key(|transaction| std::cmp::Reverse(transaction.first_offset));
@@ -42,7 +40,7 @@ impl Transactions {
     fn begin_up_to(&mut self, header: &BatchHeader) {
         let begins = |next: &AbortedTransaction| next.first_offset <= header.last_offset();
         while let Some(transaction) = self.ahead.pop_if(|next| begins(next)) {
-            let begun = Aborted {
+            let begun = OpenAbortedTransaction {
                 transaction,
                 has_batches: false,
             };

@@ -8,14 +8,14 @@ use environment::{File, Job, OpenMode};
 use types::Offset;
 
 use super::{LogDirectory, identity};
-use crate::environment::Environment;
-use crate::error::{Doing, LogError};
+use crate::environment::DirectoryState;
+use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 
 /// A disk job that writes high watermarks, recovery points and log start offsets as they are when
 /// it runs. It does nothing after its directory has been closed or dropped.
 pub struct Checkpoint {
-    environment: Arc<Environment>,
+    environment: Arc<DirectoryState>,
     file: Arc<dyn File>,
 }
 
@@ -55,7 +55,7 @@ impl LogDirectory {
             None => {
                 let path = self.path().join(identity::FILE);
                 let opened = self.disk().open(&path, OpenMode::Read);
-                let file = opened.doing(|| format!("opening {}", path.display()))?;
+                let file = opened.context(|| format!("opening {}", path.display()))?;
                 self.disk_handle.get_or_init(|| file)
             }
         };
@@ -85,11 +85,10 @@ impl Drop for LogDirectory {
 
 impl PartitionLog {
     /// Records the high watermark for the next checkpoint. A truncation lowers it again.
-    // RENAME note_high_watermark record_high_watermark
-    pub fn note_high_watermark(&self, offset: Offset) {
+    pub fn record_high_watermark(&self, offset: Offset) {
         if self.exists {
             let environment = &self.files.environment;
-            environment.note_high_watermark(&self.files.partition, offset);
+            environment.record_high_watermark(&self.files.partition, offset);
         }
     }
 }

@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use types::{Offset, TopicPartition};
 
 use super::{ListedDirectory, Restart};
-use crate::environment::Environment;
+use crate::environment::DirectoryState;
 use crate::names::DirectoryKind;
 
 /// The offsets that logs must reach when they are first opened. Its lock is a leaf.
@@ -35,7 +35,7 @@ impl ExpectedEnds {
     }
 
     /// Drops the checkpoint entries of logs that were renamed for deletion just before a crash.
-    pub(super) fn forget_deleted(&self, listed: &[ListedDirectory], environment: &Environment) {
+    pub(super) fn forget_deleted(&self, listed: &[ListedDirectory], environment: &DirectoryState) {
         let named = |kinds: &[DirectoryKind]| -> BTreeSet<&TopicPartition> {
             let matching = listed.iter().filter(|it| kinds.contains(&it.kind));
             matching.map(|it| &it.partition).collect()

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use environment::{Disk, DiskUsage};
 use types::{DirectoryId, Instant};
 
-use crate::environment::Environment;
-use crate::error::{Doing, LogError};
+use crate::environment::DirectoryState;
+use crate::error::{IoContext, LogError};
 
 /// A handle to a log directory. It does not keep the directory open or locked.
 #[derive(Clone, Debug)]
 pub struct DirectoryHandle {
-    pub(super) environment: Arc<Environment>,
+    pub(super) environment: Arc<DirectoryState>,
     pub(super) id: DirectoryId,
 }
 
@@ -33,7 +33,7 @@ impl DirectoryHandle {
     pub fn usage(&self) -> Result<DiskUsage, LogError> {
         self.disk()
             .usage(self.path())
-            .doing(|| format!("reading the free space of {}", self.path().display()))
+            .context(|| format!("reading the free space of {}", self.path().display()))
     }
 
     /// Returns whether an append was rejected and the volume still reports too little free space.

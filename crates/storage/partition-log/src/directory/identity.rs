@@ -6,8 +6,8 @@ use environment::{Disk, Entropy};
 use types::{BrokerId, DirectoryId, Uuid};
 
 use super::read_if_present;
-use crate::error::{Doing, LogError};
-use crate::text::{property, write_properties};
+use crate::error::{IoContext, LogError};
+use crate::text_files::{property, write_properties};
 
 pub(super) const FILE: &str = "meta.properties";
 
@@ -31,8 +31,7 @@ pub(crate) struct Identity {
 
 impl Identity {
     /// Reads and validates `meta.properties`, or creates it if the directory has no partitions.
-    // RENAME take load_or_create
-    pub(crate) fn take(
+    pub(crate) fn load_or_create(
         disk: &dyn Disk,
         entropy: &dyn Entropy,
         path: &Path,
@@ -56,7 +55,7 @@ impl Identity {
             return Ok(identity);
         };
         let text = String::from_utf8_lossy(&content);
-        let stored = Stored::parse(&text).ok_or_else(|| {
+        let stored = MetaProperties::parse(&text).ok_or_else(|| {
             LogError::Inconsistent(format!(
                 "{} has no valid version or node ID: restore it from a backup",
                 path.join(FILE).display()
@@ -115,25 +114,24 @@ impl Identity {
         ]);
         let path = path.join(FILE);
         disk.write_atomically(&path, &write_properties(&properties))
-            .doing(|| format!("writing {}", path.display()))
+            .context(|| format!("writing {}", path.display()))
     }
 }
 
 /// Returns the cluster ID from the `meta.properties` in `path`, if it is readable.
 pub(crate) fn stored_cluster_id(disk: &dyn Disk, path: &Path) -> Option<String> {
     let content = disk.read(&path.join(FILE)).ok()?;
-    Stored::parse(&String::from_utf8_lossy(&content))?.cluster_id
+    MetaProperties::parse(&String::from_utf8_lossy(&content))?.cluster_id
 }
 
-// RENAME Stored MetaProperties
-struct Stored {
+struct MetaProperties {
     version: u8,
     cluster_id: Option<String>,
     node_id: BrokerId,
     directory_id: Option<DirectoryId>,
 }
 
-impl Stored {
+impl MetaProperties {
     fn parse(text: &str) -> Option<Self> {
         let version = property(text, "version")?.parse().ok()?;
         let node = match version {

@@ -7,7 +7,7 @@ use std::sync::PoisonError;
 use environment::OpenMode;
 
 use super::{DirectoryHandle, read_if_present};
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 
 const LOSSES: &str = ".highwater-losses";
 /// Size limit in bytes. When it is exceeded, the oldest lines are dropped.
@@ -40,7 +40,7 @@ impl DirectoryHandle {
             let kept: String = lines.iter().map(|line| format!("{line}\n")).collect();
             self.disk()
                 .write_atomically(&path, kept.as_bytes())
-                .doing(|| format!("writing {}", path.display()))?;
+                .context(|| format!("writing {}", path.display()))?;
         }
         let append = || {
             let file = self.disk().open(&path, OpenMode::Create)?;
@@ -48,6 +48,6 @@ impl DirectoryHandle {
             file.sync_data()?;
             self.disk().sync_dir(self.path())
         };
-        append().doing(|| format!("writing {}", path.display()))
+        append().context(|| format!("writing {}", path.display()))
     }
 }

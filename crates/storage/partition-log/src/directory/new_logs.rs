@@ -16,10 +16,10 @@ use types::{PartitionIndex, TopicId, TopicName, TopicPartition};
 
 use super::restart::Restart;
 use super::{DirectoryHandle, read_if_present};
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::files::allow_missing;
 use crate::names::PARTITION_METADATA;
-use crate::text;
+use crate::text_files;
 
 const FILE: &str = ".highwater-new-logs";
 
@@ -33,18 +33,16 @@ pub(crate) struct NewLogs {
 struct State {
     /// Opened on the first write.
     file: Option<Arc<dyn File>>,
-    // RENAME named topic_ids
-    named: BTreeMap<TopicPartition, TopicId>,
+    topic_ids: BTreeMap<TopicPartition, TopicId>,
 }
 
 impl DirectoryHandle {
     /// Durably records the topic IDs of logs that are about to be created (blocking), so that they
     /// need no individual flushes. If this fails, each log flushes its own topic ID.
-    // RENAME name_new_logs register_new_logs
-    pub fn name_new_logs(&self, logs: &[(TopicPartition, TopicId)]) -> Result<(), LogError> {
+    pub fn register_new_logs(&self, logs: &[(TopicPartition, TopicId)]) -> Result<(), LogError> {
         let (disk, path) = (self.disk(), self.path());
         let written = self.environment.new_logs.state().write(disk, path, logs);
-        written.doing(|| format!("writing {}", path.join(FILE).display()))
+        written.context(|| format!("writing {}", path.join(FILE).display()))
     }
 }
 
@@ -52,15 +50,17 @@ impl NewLogs {
     /// Processes the file left by the previous run. After a machine crash, restores lost
     /// `partition.metadata` files. After a warm restart, keeps the entries, because those files may
     /// still be unflushed.
-    // RENAME find load
-    pub(super) fn find(disk: &dyn Disk, path: &Path, restart: Restart) -> Result<Self, LogError> {
+    pub(super) fn load(disk: &dyn Disk, path: &Path, restart: Restart) -> Result<Self, LogError> {
         let file = path.join(FILE);
         let Some(content) = read_if_present(disk, &file)? else {
             return Ok(Self::default());
         };
         let named = read(&content);
         if matches!(restart, Restart::Warm { .. }) {
-            let state = State { file: None, named };
+            let state = State {
+                file: None,
+                topic_ids: named,
+            };
             return Ok(Self {
                 state: Mutex::new(state),
             });
@@ -70,7 +70,8 @@ impl NewLogs {
                 write_if_lost(disk, &path.join(partition.to_string()), *id)?;
             }
         }
-        allow_missing(disk.remove_file(&file)).doing(|| format!("removing {}", file.display()))?;
+        allow_missing(disk.remove_file(&file))
+            .context(|| format!("removing {}", file.display()))?;
         Ok(Self::default())
     }
 
@@ -79,9 +80,8 @@ impl NewLogs {
     }
 
     /// Returns whether the partition is listed with this topic ID.
-    // RENAME holds contains
-    pub(crate) fn holds(&self, partition: &TopicPartition, topic_id: TopicId) -> bool {
-        self.state().named.get(partition) == Some(&topic_id)
+    pub(crate) fn contains(&self, partition: &TopicPartition, topic_id: TopicId) -> bool {
+        self.state().topic_ids.get(partition) == Some(&topic_id)
     }
 }
 
@@ -93,7 +93,7 @@ impl State {
         logs: &[(TopicPartition, TopicId)],
     ) -> io::Result<()> {
         let is_other = |(log, id): &(TopicPartition, TopicId)| {
-            self.named.get(log).is_some_and(|known| known != id)
+            self.topic_ids.get(log).is_some_and(|known| known != id)
         };
         // Make the rename of the previous topic's directory durable, so that it cannot reappear
         // under the new topic ID.
@@ -115,7 +115,7 @@ impl State {
             disk.sync_dir(path)?;
         }
         self.file = Some(file);
-        self.named.extend(logs.iter().cloned());
+        self.topic_ids.extend(logs.iter().cloned());
         Ok(())
     }
 }
@@ -141,12 +141,12 @@ fn read(content: &[u8]) -> BTreeMap<TopicPartition, TopicId> {
 fn write_if_lost(disk: &dyn Disk, directory: &Path, id: TopicId) -> Result<(), LogError> {
     let path = directory.join(PARTITION_METADATA);
     let there = read_if_present(disk, &path)?;
-    let is_lost = there.is_none_or(|there| text::read_partition_metadata(&there).is_none());
+    let is_lost = there.is_none_or(|there| text_files::read_partition_metadata(&there).is_none());
     if !is_lost || !disk.exists(directory) {
         return Ok(());
     }
-    disk.write_atomically(&path, &text::write_partition_metadata(id))
-        .doing(|| format!("writing {}", path.display()))
+    disk.write_atomically(&path, &text_files::write_partition_metadata(id))
+        .context(|| format!("writing {}", path.display()))
 }
 
 #[cfg(test)]

@@ -17,8 +17,7 @@ use crate::file_cache::FileCache;
 pub struct OfflineDirectory {
     pub path: PathBuf,
     /// The error and its remedy.
-    // RENAME why reason
-    pub why: String,
+    pub reason: String,
 }
 
 /// The log directories of a node, in the order of `log.dirs`.
@@ -49,11 +48,11 @@ impl OpenedDirectories {
         for path in paths {
             match LogDirectory::open(Arc::clone(files), entropy, path, identity) {
                 Ok(directory) => opened.open.push(directory),
-                Err(error) => opened.give_up(path, error)?,
+                Err(error) => opened.mark_offline(path, error)?,
             }
         }
-        opened.check_identities()?;
-        opened.check_any()?;
+        opened.check_unique_ids()?;
+        opened.check_any_online()?;
         Ok(opened)
     }
 
@@ -63,27 +62,25 @@ impl OpenedDirectories {
             return Ok(found);
         }
         let offline = self.offline.iter().find(|offline| offline.path == path);
-        let why = offline.map_or("it is not opened", |offline| offline.why.as_str());
+        let why = offline.map_or("it is not opened", |offline| offline.reason.as_str());
         Err(LogError::Inconsistent(format!(
             "the metadata log directory {} cannot be used, and a controller needs it: {why}",
             path.display()
         )))
     }
 
-    // RENAME give_up mark_offline
-    fn give_up(&mut self, path: &Path, error: LogError) -> Result<(), LogError> {
+    fn mark_offline(&mut self, path: &Path, error: LogError) -> Result<(), LogError> {
         let Some(remedy) = remedy(&error) else {
             return Err(error);
         };
         self.offline.push(OfflineDirectory {
             path: path.to_owned(),
-            why: format!("{error}. {remedy}"),
+            reason: format!("{error}. {remedy}"),
         });
         Ok(())
     }
 
-    // RENAME check_identities check_unique_ids
-    fn check_identities(&self) -> Result<(), LogError> {
+    fn check_unique_ids(&self) -> Result<(), LogError> {
         let mut seen = BTreeMap::new();
         for directory in &self.open {
             if let Some(other) = seen.insert(directory.id(), directory) {
@@ -99,12 +96,11 @@ impl OpenedDirectories {
         Ok(())
     }
 
-    // RENAME check_any check_any_online
-    fn check_any(&self) -> Result<(), LogError> {
+    fn check_any_online(&self) -> Result<(), LogError> {
         if !self.open.is_empty() {
             return Ok(());
         }
-        let all: Vec<&str> = self.offline.iter().map(|it| it.why.as_str()).collect();
+        let all: Vec<&str> = self.offline.iter().map(|it| it.reason.as_str()).collect();
         Err(LogError::Inconsistent(format!(
             "none of log.dirs can be used: {}",
             all.join("; ")

@@ -7,9 +7,9 @@ use environment::Disk;
 use types::BrokerEpoch;
 
 use super::read_if_present;
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::files::allow_missing;
-use crate::text::{property, write_properties};
+use crate::text_files::{property, write_properties};
 
 const CLEAN: &str = ".kafka_cleanshutdown";
 const RUNNING: &str = ".highwater-running";
@@ -54,8 +54,7 @@ impl Restart {
     }
 
     /// Reads both markers, then writes the running marker and removes the clean shutdown marker.
-    // RENAME find detect
-    pub(super) fn find(
+    pub(super) fn detect(
         disk: &dyn Disk,
         path: &Path,
         boot: Option<&str>,
@@ -68,7 +67,7 @@ impl Restart {
             (Some(marker), _) => Self::Clean {
                 broker_epoch: clean_epoch(&marker),
             },
-            (None, Some(marker)) => warm(&String::from_utf8_lossy(&marker), boot),
+            (None, Some(marker)) => parse_running_marker(&String::from_utf8_lossy(&marker), boot),
             (None, None) => Self::Unclean,
         };
         // Write the running marker first. If a crash leaves both markers, the clean one is still
@@ -78,15 +77,14 @@ impl Restart {
         write_running(disk, path, boot, restart.broker_epoch())?;
         let clean = path.join(CLEAN);
         allow_missing(disk.remove_file(&clean))
-            .doing(|| format!("removing {}", clean.display()))?;
+            .context(|| format!("removing {}", clean.display()))?;
         disk.sync_dir(path)
-            .doing(|| format!("flushing {}", path.display()))?;
+            .context(|| format!("flushing {}", path.display()))?;
         Ok(restart)
     }
 }
 
-// RENAME warm parse_running_marker
-fn warm(marker: &str, boot: Option<&str>) -> Restart {
+fn parse_running_marker(marker: &str, boot: Option<&str>) -> Restart {
     let same_boot = boot.is_some() && property(marker, "boot.id") == boot;
     let epoch = property(marker, "broker.epoch").and_then(|epoch| epoch.parse().ok());
     match epoch {
@@ -138,13 +136,12 @@ pub(super) fn write_running(
         ("broker.epoch", &epoch),
     ]);
     disk.write_atomically(&path, &marker)
-        .doing(|| format!("writing {}", path.display()))
+        .context(|| format!("writing {}", path.display()))
 }
 
 /// Removes the running marker, so that the next start counts as unclean. Errors are ignored,
 /// because the disk has already failed.
-// RENAME forget_running remove_running
-pub(super) fn forget_running(disk: &dyn Disk, path: &Path) {
+pub(super) fn remove_running(disk: &dyn Disk, path: &Path) {
     let _ = disk.remove_file(&path.join(RUNNING));
     let _ = disk.sync_dir(path);
 }
@@ -162,9 +159,9 @@ pub(super) fn write_clean(
     };
     let clean = path.join(CLEAN);
     disk.write_atomically(&clean, marker.as_bytes())
-        .doing(|| format!("writing {}", clean.display()))?;
+        .context(|| format!("writing {}", clean.display()))?;
     let running = path.join(RUNNING);
-    allow_missing(disk.remove_file(&running)).doing(|| format!("removing {}", running.display()))
+    allow_missing(disk.remove_file(&running)).context(|| format!("removing {}", running.display()))
 }
 
 #[cfg(test)]
@@ -189,19 +186,22 @@ mod tests {
     fn restart_is_warm_only_with_same_boot_id() {
         let marker = "version=1\nboot.id=b1\nbroker.epoch=7\n";
         assert_eq!(
-            warm(marker, Some("b1")),
+            parse_running_marker(marker, Some("b1")),
             Restart::Warm {
                 broker_epoch: BrokerEpoch(7)
             }
         );
-        assert_eq!(warm(marker, Some("b2")), Restart::Unclean);
-        assert_eq!(warm(marker, None), Restart::Unclean);
+        assert_eq!(parse_running_marker(marker, Some("b2")), Restart::Unclean);
+        assert_eq!(parse_running_marker(marker, None), Restart::Unclean);
         assert_eq!(
-            warm("boot.id=\nbroker.epoch=7", Some("")),
+            parse_running_marker("boot.id=\nbroker.epoch=7", Some("")),
             Restart::Warm {
                 broker_epoch: BrokerEpoch(7)
             }
         );
-        assert_eq!(warm("boot.id=b1", Some("b1")), Restart::Unclean);
+        assert_eq!(
+            parse_running_marker("boot.id=b1", Some("b1")),
+            Restart::Unclean
+        );
     }
 }

@@ -11,14 +11,13 @@ use environment::Disk;
 use types::{PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 use super::{ListedDirectory, read_if_present};
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::names::{DirectoryKind, PARTITION_METADATA};
-use crate::text::{self, property, write_properties};
+use crate::text_files::{self, property, write_properties};
 
 /// File in a stray directory that stores when it became stray and whether a metadata record has
 /// removed it.
-// RENAME NOTE STATE_FILE
-const NOTE: &str = ".highwater-stray";
+const STATE_FILE: &str = ".highwater-stray";
 
 /// The strays of one log directory. The lock is a leaf lock, and is held while state files are
 /// written.
@@ -39,8 +38,7 @@ struct Stray {
 
 impl Strays {
     /// Loads the stray directories among `listed`.
-    // RENAME find load
-    pub(super) fn find(
+    pub(super) fn load(
         disk: &dyn Disk,
         path: &Path,
         listed: &[ListedDirectory],
@@ -68,8 +66,7 @@ impl Strays {
     }
 
     /// Marks the strays of a topic, or of one of its partitions, as removed by a metadata record.
-    // RENAME note_removed mark_removed
-    pub(super) fn note_removed(
+    pub(super) fn mark_removed(
         &self,
         disk: &dyn Disk,
         topic_id: TopicId,
@@ -130,20 +127,22 @@ impl Stray {
             ("set.aside.ms", &since),
             ("removed", if self.removed { "true" } else { "false" }),
         ]);
-        let path = self.path.join(NOTE);
+        let path = self.path.join(STATE_FILE);
         disk.write_atomically(&path, &note)
-            .doing(|| format!("writing {}", path.display()))
+            .context(|| format!("writing {}", path.display()))
     }
 }
 
 fn read(disk: &dyn Disk, path: PathBuf, partition: &TopicPartition) -> Result<Stray, LogError> {
     let metadata = read_if_present(disk, &path.join(PARTITION_METADATA))?;
-    let note = read_if_present(disk, &path.join(NOTE))?.unwrap_or_default();
+    let note = read_if_present(disk, &path.join(STATE_FILE))?.unwrap_or_default();
     let note = String::from_utf8_lossy(&note);
     let since = property(&note, "set.aside.ms").and_then(|text| text.parse().ok());
     Ok(Stray {
         partition: partition.partition,
-        topic_id: metadata.as_deref().and_then(text::read_partition_metadata),
+        topic_id: metadata
+            .as_deref()
+            .and_then(text_files::read_partition_metadata),
         since: since.map(Timestamp),
         removed: property(&note, "removed") == Some("true"),
         path,

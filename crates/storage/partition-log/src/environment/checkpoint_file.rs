@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex};
 
 use types::{Offset, TopicPartition};
 
-use super::{Environment, lock};
-use crate::error::{Doing, LogError};
-use crate::text;
+use super::{DirectoryState, lock};
+use crate::error::{IoContext, LogError};
+use crate::text_files;
 
 /// The content of a checkpoint file.
 pub(crate) type Offsets = BTreeMap<TopicPartition, Offset>;
@@ -66,7 +66,7 @@ impl CheckpointFile {
     /// `choose` and then calls `guarantees` either sees the new content or has influenced it.
     pub(super) fn replace(
         &self,
-        environment: &Environment,
+        environment: &DirectoryState,
         choose: impl FnOnce(&Offsets) -> Option<Offsets>,
     ) -> Result<(), LogError> {
         let _writer = lock(&self.writer);
@@ -78,21 +78,21 @@ impl CheckpointFile {
             Arc::clone(versions.in_flight.insert(Arc::new(offsets)))
         };
         let path = environment.path.join(self.name);
-        let content = text::write_offsets(offsets.iter());
+        let content = text_files::write_offsets(offsets.iter());
         let written = environment.files.disk().write_atomically(&path, &content);
         let mut versions = lock(&self.versions);
         versions.in_flight = None;
         if written.is_ok() {
             versions.durable = offsets;
         }
-        written.doing(|| format!("writing {}", path.display()))
+        written.context(|| format!("writing {}", path.display()))
     }
 
     /// Durably applies `change` to the entry of a partition. Waits for the disk only if that
     /// changes the entry, now or after the write in flight.
     pub(crate) fn update(
         &self,
-        environment: &Environment,
+        environment: &DirectoryState,
         partition: &TopicPartition,
         change: impl Fn(Option<Offset>) -> Option<Offset>,
     ) -> Result<(), LogError> {

@@ -11,8 +11,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use types::{Offset, TopicPartition};
 
 use super::checkpoint_file::{CheckpointFile, Offsets};
-use super::{Environment, lock};
-use crate::error::{Doing, LogError};
+use super::{DirectoryState, lock};
+use crate::error::{IoContext, LogError};
 use crate::files::allow_missing;
 
 pub(crate) const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
@@ -24,8 +24,7 @@ pub(crate) const CLEANER_OFFSETS: &str = "cleaner-offset-checkpoint";
 #[derive(Debug)]
 pub(crate) struct Checkpoints {
     /// A leaf lock, never held during I/O.
-    // RENAME known logs
-    known: Mutex<BTreeMap<TopicPartition, Known>>,
+    logs: Mutex<BTreeMap<TopicPartition, LogOffsets>>,
     recovery_points: CheckpointFile,
     log_starts: CheckpointFile,
     high_watermarks: CheckpointFile,
@@ -37,8 +36,7 @@ pub(crate) struct Checkpoints {
 
 /// The latest published offsets and state of one log.
 #[derive(Clone, Copy, Debug, Default)]
-// RENAME Known LogOffsets
-pub(crate) struct Known {
+pub(crate) struct LogOffsets {
     /// `None` if the log was deleted.
     pub(crate) recovery_point: Option<Offset>,
     /// The log start offset, unless it is zero.
@@ -71,7 +69,7 @@ enum Kind {
 impl Kind {
     const ALL: [Self; 3] = [Self::HighWatermarks, Self::RecoveryPoints, Self::LogStarts];
 
-    fn offset(self, known: &Known) -> Option<Offset> {
+    fn offset(self, known: &LogOffsets) -> Option<Offset> {
         match self {
             Self::HighWatermarks => known.high_watermark,
             Self::RecoveryPoints => known.recovery_point,
@@ -87,7 +85,7 @@ impl Checkpoints {
         log_starts: Vec<(TopicPartition, Offset)>,
         high_watermarks: Vec<(TopicPartition, Offset)>,
     ) -> Self {
-        let mut known = BTreeMap::<_, Known>::new();
+        let mut known = BTreeMap::<_, LogOffsets>::new();
         for (partition, offset) in &recovery_points {
             known.entry(partition.clone()).or_default().recovery_point = Some(*offset);
         }
@@ -95,7 +93,7 @@ impl Checkpoints {
             known.entry(partition.clone()).or_default().log_start = Some(*offset);
         }
         Self {
-            known: Mutex::new(known),
+            logs: Mutex::new(known),
             recovery_points: CheckpointFile::new(RECOVERY_POINTS, recovery_points),
             log_starts: CheckpointFile::new(LOG_STARTS, log_starts),
             high_watermarks: CheckpointFile::new(HIGH_WATERMARKS, high_watermarks),
@@ -112,9 +110,8 @@ impl Checkpoints {
         }
     }
 
-    // RENAME noted current_offsets
-    fn noted(&self, kind: Kind) -> Offsets {
-        let known = lock(&self.known);
+    fn current_offsets(&self, kind: Kind) -> Offsets {
+        let known = lock(&self.logs);
         let entries = known.iter();
         entries
             .filter_map(|(partition, known)| Some((partition.clone(), kind.offset(known)?)))
@@ -122,8 +119,8 @@ impl Checkpoints {
     }
 
     /// Updates the offsets of a log. Returns `false` if the log is unknown.
-    fn change(&self, partition: &TopicPartition, change: impl FnOnce(&mut Known)) -> bool {
-        lock(&self.known).get_mut(partition).map(change).is_some()
+    fn change(&self, partition: &TopicPartition, change: impl FnOnce(&mut LogOffsets)) -> bool {
+        lock(&self.logs).get_mut(partition).map(change).is_some()
     }
 
     /// Prevents all periodic writes that have not begun.
@@ -140,24 +137,22 @@ impl Checkpoints {
     }
 }
 
-impl Environment {
+impl DirectoryState {
     /// Returns the published offsets of a log, which initially come from the checkpoint files.
-    // RENAME known log_offsets
-    pub(crate) fn known(&self, partition: &TopicPartition) -> Known {
-        let known = lock(&self.checkpoints.known);
+    pub(crate) fn log_offsets(&self, partition: &TopicPartition) -> LogOffsets {
+        let known = lock(&self.checkpoints.logs);
         known.get(partition).copied().unwrap_or_default()
     }
 
     /// Publishes the offsets of a log for the next checkpoint.
-    // RENAME note publish_log_state
-    pub(crate) fn note(
+    pub(crate) fn publish_log_state(
         &self,
         partition: &TopicPartition,
         recovery_point: Offset,
         log_start: Option<Offset>,
         state: LogState,
     ) {
-        let mut known = lock(&self.checkpoints.known);
+        let mut known = lock(&self.checkpoints.logs);
         let entry = match known.get_mut(partition) {
             Some(entry) => entry,
             None => known.entry(partition.clone()).or_default(),
@@ -168,8 +163,7 @@ impl Environment {
     }
 
     /// Records the high watermark of a log for the next checkpoint.
-    // RENAME note_high_watermark record_high_watermark
-    pub(crate) fn note_high_watermark(&self, partition: &TopicPartition, offset: Offset) {
+    pub(crate) fn record_high_watermark(&self, partition: &TopicPartition, offset: Offset) {
         self.checkpoints
             .change(partition, |known| known.high_watermark = Some(offset));
     }
@@ -229,7 +223,7 @@ impl Environment {
         partition: &TopicPartition,
         offset: Offset,
     ) -> Result<(), LogError> {
-        if self.known(partition).recovery_point.is_none() {
+        if self.log_offsets(partition).recovery_point.is_none() {
             return Ok(());
         }
         self.write_unless(Kind::RecoveryPoints, partition, |it| it >= Some(offset))
@@ -237,10 +231,13 @@ impl Environment {
 
     /// Lowers all high watermarks to the recovery points after a machine crash. The records above
     /// may be gone, and other replicas may have been told to truncate them.
-    // RENAME believe_what_is_flushed cap_high_watermarks_at_recovery_points
-    pub(crate) fn believe_what_is_flushed(&self) -> Result<(), LogError> {
+    pub(crate) fn cap_high_watermarks_at_recovery_points(&self) -> Result<(), LogError> {
         let marks = &self.checkpoints.high_watermarks;
-        let flushed = |partition: &_| self.known(partition).recovery_point.unwrap_or(Offset::ZERO);
+        let flushed = |partition: &_| {
+            self.log_offsets(partition)
+                .recovery_point
+                .unwrap_or(Offset::ZERO)
+        };
         if marks.lower_in_memory(flushed) {
             marks.replace(self, |lowered| Some(lowered.clone()))?;
         }
@@ -257,7 +254,7 @@ impl Environment {
         });
         let is_absent = |file: &CheckpointFile| file.guarantees(partition, |it| it.is_none());
         if is_absent(&checkpoints.recovery_points) && is_absent(&checkpoints.log_starts) {
-            lock(&checkpoints.known).remove(partition);
+            lock(&checkpoints.logs).remove(partition);
         }
     }
 
@@ -270,7 +267,7 @@ impl Environment {
         });
         self.write_unless(Kind::RecoveryPoints, partition, |it| it.is_none())?;
         self.write_unless(Kind::LogStarts, partition, |it| it.is_none())?;
-        lock(&checkpoints.known).remove(partition);
+        lock(&checkpoints.logs).remove(partition);
         let marks = &checkpoints.high_watermarks;
         marks.update(self, partition, |_| None)?;
         self.forget_cleaned(partition)
@@ -278,13 +275,13 @@ impl Environment {
 
     /// Writes the current recovery points and log start offsets.
     pub(crate) fn write_checkpoints(&self) -> Result<(), LogError> {
-        self.write_noted(Kind::RecoveryPoints)?;
-        self.write_noted(Kind::LogStarts)
+        self.write_current(Kind::RecoveryPoints)?;
+        self.write_current(Kind::LogStarts)
     }
 
     /// Writes the current high watermarks.
     pub(crate) fn write_high_watermarks(&self) -> Result<(), LogError> {
-        self.write_noted(Kind::HighWatermarks)
+        self.write_current(Kind::HighWatermarks)
     }
 
     /// Writes all three files. Skips the remaining ones if the directory is released meanwhile.
@@ -294,7 +291,7 @@ impl Environment {
             self.flush_prerequisites(kind)?;
             checkpoints.file(kind).replace(self, |_| {
                 let is_cancelled = checkpoints.is_cancelled.load(Ordering::SeqCst);
-                (!is_cancelled).then(|| checkpoints.noted(kind))
+                (!is_cancelled).then(|| checkpoints.current_offsets(kind))
             })?;
         }
         Ok(())
@@ -313,17 +310,16 @@ impl Environment {
         for directory in unflushed {
             // The log may have been deleted since.
             allow_missing(self.files.disk().sync_dir(&directory))
-                .doing(|| format!("flushing {}", directory.display()))?;
+                .context(|| format!("flushing {}", directory.display()))?;
             lock(&self.checkpoints.unflushed).remove(&directory);
         }
         Ok(())
     }
 
-    // RENAME write_noted write_current
-    fn write_noted(&self, kind: Kind) -> Result<(), LogError> {
+    fn write_current(&self, kind: Kind) -> Result<(), LogError> {
         self.flush_prerequisites(kind)?;
         let file = self.checkpoints.file(kind);
-        file.replace(self, |_| Some(self.checkpoints.noted(kind)))
+        file.replace(self, |_| Some(self.checkpoints.current_offsets(kind)))
     }
 
     /// Writes a file unless its entry for `partition` is certain to satisfy `condition`.
@@ -336,13 +332,13 @@ impl Environment {
         if self.checkpoints.file(kind).guarantees(partition, condition) {
             return Ok(());
         }
-        self.write_noted(kind)
+        self.write_current(kind)
     }
 
     /// Returns whether any log other than the metadata log is still open.
     pub(crate) fn any_open(&self) -> bool {
-        let apart = lock(&self.apart).clone();
-        let known = lock(&self.checkpoints.known);
+        let apart = lock(&self.metadata_partition).clone();
+        let known = lock(&self.checkpoints.logs);
         let mut others = known
             .iter()
             .filter(|(partition, _)| apart.as_ref() != Some(partition));
@@ -350,6 +346,6 @@ impl Environment {
     }
 
     pub(crate) fn is_opened(&self, partition: &TopicPartition) -> bool {
-        self.known(partition).state != LogState::Unopened
+        self.log_offsets(partition).state != LogState::Unopened
     }
 }

@@ -4,16 +4,15 @@
 use records::{Batch, BatchHeader};
 use types::LeaderEpoch;
 
-use super::rebuilt::Rebuilt;
+use super::state::RecoveryState;
 use crate::error::LogError;
 use crate::log::PartitionLog;
 use crate::names::FileKind;
-use crate::scan::{Bad, BatchScan};
+use crate::scan::{BatchScan, InvalidBytes};
 
 /// How many batches may confirm a new leader epoch. With only one, a lowered epoch in that batch
 /// would be blamed on the intact batch before it.
-// RENAME WITNESSES CONFIRMING_BATCHES
-const WITNESSES: usize = 2;
+const CONFIRMING_BATCHES: usize = 2;
 
 impl PartitionLog {
     /// Returns `batch` unless its surroundings contradict its header. `scan` is positioned after it.
@@ -23,8 +22,8 @@ impl PartitionLog {
         batch: Batch,
         scan: &BatchScan,
         warm: bool,
-        rebuilt: &Rebuilt,
-    ) -> Result<Result<Batch, Bad>, LogError> {
+        rebuilt: &RecoveryState,
+    ) -> Result<Result<Batch, InvalidBytes>, LogError> {
         let header = batch.header();
         let reason = if self.leaves_unconfirmed_gap(index, header, scan)? {
             "the base offset of a batch contradicts the one after it"
@@ -35,7 +34,7 @@ impl PartitionLog {
         } else {
             return Ok(Ok(batch));
         };
-        Ok(Err(Bad {
+        Ok(Err(InvalidBytes {
             position: self.segments.get(index).map_or(0, |segment| segment.size),
             reason: reason.into(),
         }))
@@ -54,7 +53,7 @@ impl PartitionLog {
         }
         let is_confirmed = match scan.peek(self.base_of(index), self.log_end)? {
             Some(next) => next.base_offset >= header.next_offset(),
-            None => self.may_have_holes() || header.base_offset == self.recovery_point,
+            None => self.may_have_gaps() || header.base_offset == self.recovery_point,
         };
         Ok(!is_confirmed)
     }
@@ -78,12 +77,12 @@ impl PartitionLog {
         header: &BatchHeader,
         scan: &BatchScan,
         warm: bool,
-        rebuilt: &Rebuilt,
+        rebuilt: &RecoveryState,
     ) -> Result<bool, LogError> {
         let epoch = header.leader_epoch;
         let previous = rebuilt.epochs.latest();
         let previous = previous.map_or(LeaderEpoch::NONE, |entry| entry.epoch);
-        let written = rebuilt.written.entries();
+        let written = rebuilt.checkpointed_epochs.entries();
         if epoch <= previous || written.iter().any(|entry| entry.epoch == epoch) {
             return Ok(false);
         }
@@ -109,7 +108,7 @@ impl PartitionLog {
         scan: &BatchScan,
     ) -> Result<Vec<LeaderEpoch>, LogError> {
         let (mut scan, mut epochs) = (scan.fork(), Vec::new());
-        while epochs.len() < WITNESSES {
+        while epochs.len() < CONFIRMING_BATCHES {
             match scan.next(self.base_of(index), header.next_offset())? {
                 Some(Ok(batch)) if !batch.is_old_format() => {
                     epochs.push(batch.header().leader_epoch);

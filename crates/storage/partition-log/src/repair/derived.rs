@@ -6,7 +6,7 @@ use std::ops::Range;
 use log_state::{ProducerView, Producers};
 use types::Offset;
 
-use crate::error::{Doing, LogError};
+use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
 
@@ -31,7 +31,10 @@ impl PartitionLog {
         let Some(first) = self.segment_of(repaired.start).filter(|it| *it >= live) else {
             return Ok(());
         };
-        let starts = self.damaged.iter().map(|damage| damage.offsets.start);
+        let starts = self
+            .corrupt_ranges
+            .iter()
+            .map(|damage| damage.offsets.start);
         let next_damage = starts.filter(|start| *start >= repaired.end).min();
         let stop = next_damage.unwrap_or(Offset::MAX);
         let changed = self.base_of(first)..repaired.end;
@@ -113,7 +116,7 @@ impl PartitionLog {
             for (kind, content) in &snapshot.files {
                 let path = self.files.path(&file_name(snapshot.offset, *kind));
                 disk.write_atomically(&path, content)
-                    .doing(|| format!("writing {}", path.display()))?;
+                    .context(|| format!("writing {}", path.display()))?;
             }
         }
         Ok(())

@@ -14,8 +14,7 @@ use crate::state::parse_marker;
 
 /// The part of a transaction that lies within the slice.
 #[derive(Clone, Copy, Debug, Default)]
-// RENAME Seen TransactionSpan
-struct Seen {
+struct TransactionSpan {
     /// The marker of the producer's previous transaction.
     previous_marker: Option<Offset>,
     first_record: Option<Offset>,
@@ -24,9 +23,9 @@ struct Seen {
 /// The transactions of one slice.
 #[derive(Debug, Default)]
 pub(super) struct Markers {
-    open: BTreeMap<ProducerId, Seen>,
+    open: BTreeMap<ProducerId, TransactionSpan>,
     /// Aborted transactions by the offset of their marker.
-    aborted: BTreeMap<Offset, (ProducerId, Seen)>,
+    aborted: BTreeMap<Offset, (ProducerId, TransactionSpan)>,
 }
 
 impl Markers {
@@ -44,7 +43,7 @@ impl Markers {
             if !marker.committed {
                 self.aborted.insert(offset, (header.producer_id, *seen));
             }
-            *seen = Seen {
+            *seen = TransactionSpan {
                 previous_marker: Some(offset),
                 first_record: None,
             };
@@ -84,7 +83,7 @@ impl PartitionLog {
         let Some((index, _)) = self.segment_at(segment) else {
             return Ok(());
         };
-        if !self.damaged.is_empty() || index < self.first_live_segment() {
+        if !self.corrupt_ranges.is_empty() || index < self.first_live_segment() {
             return Ok(());
         }
         let entries = self.read_aborted(index)?;

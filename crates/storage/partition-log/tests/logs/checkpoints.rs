@@ -16,7 +16,7 @@ fn with_pending_checkpoint() -> (Fixture, Checkpoint) {
     let mut fixture = Fixture::new(small_config());
     fill_with_pairs(&mut fixture, 10);
     fixture.flush();
-    fixture.log().note_high_watermark(Offset(20));
+    fixture.log().record_high_watermark(Offset(20));
     let checkpoint = fixture.directory().begin_checkpoint().unwrap();
     (fixture, checkpoint)
 }
@@ -47,7 +47,7 @@ fn appends_rolls_and_flushes_do_not_wait_for_checkpoint() {
     gate.during(
         || directory.write_high_watermarks().unwrap(),
         |_| {
-            fixture.log().note_high_watermark(Offset(80));
+            fixture.log().record_high_watermark(Offset(80));
             assert_eq!(directory.checkpointed_high_watermark(&partition()), None);
         },
     );

@@ -16,14 +16,13 @@ use crate::support::dying_disk::DyingDisk;
 use crate::support::{CountingEntropy, MemoryDisk, ROOT, Rng, log_path, partition};
 use environment::Job as _;
 use partition_log::{
-    Cleaned, CleaningProgress, CleaningTerms, ClusterIdentity, FileCache, FlushScope, LeaderBatch,
-    LogConfig, LogDirectory, LogError, PartitionLog, ReadRequest,
+    CleaningOptions, CleaningProgress, CleaningStats, ClusterIdentity, FileCache, FlushScope,
+    LeaderBatch, LogConfig, LogDirectory, LogError, PartitionLog, ReadRequest,
 };
 use records::{Batch, BatchBuilder};
 use types::{BrokerId, LeaderEpoch, Now, Offset, Timestamp, TopicId};
 
-// RENAME TERMS OPTIONS
-const TERMS: CleaningTerms = CleaningTerms {
+const OPTIONS: CleaningOptions = CleaningOptions {
     keys_bytes_max: 1 << 20,
     load_factor: 0.9,
     hash_key: [3; 16],
@@ -32,10 +31,9 @@ const TERMS: CleaningTerms = CleaningTerms {
 const DAY: i64 = 24 * 3600 * 1000;
 
 /// A record's key and value. A tombstone has no value.
-// RENAME Pair KeyValue
-type Pair = (Option<u8>, Option<String>);
+type KeyValue = (Option<u8>, Option<String>);
 /// The records of a log, keyed by offset.
-type Records = BTreeMap<i64, Pair>;
+type Records = BTreeMap<i64, KeyValue>;
 
 fn config() -> LogConfig {
     LogConfig {
@@ -85,7 +83,7 @@ impl CompactionFixture {
         let id = Some(TopicId::from_u128(4711));
         let opened = directory.open_log(&partition(), id, Arc::clone(&self.config), self.now);
         let (log, recovery) = opened.unwrap();
-        assert!(recovery.damaged.is_empty(), "{recovery:?}");
+        assert!(recovery.corrupt_ranges.is_empty(), "{recovery:?}");
         self.log = Some(log);
         self.directory = Some(directory);
     }
@@ -102,13 +100,12 @@ impl CompactionFixture {
         self.log.as_mut().unwrap()
     }
 
-    // RENAME pass advance_time
-    fn pass(&mut self, time: Duration) {
+    fn advance_time(&mut self, time: Duration) {
         self.now.instant = self.now.instant + time;
         self.now.wall.0 += i64::try_from(time.as_millis()).unwrap();
     }
 
-    fn append(&mut self, records: &[Pair]) {
+    fn append(&mut self, records: &[KeyValue]) {
         let mut builder = BatchBuilder::new(Offset(0));
         for (key, value) in records {
             let key = key.map(|key| [key]);
@@ -139,8 +136,8 @@ impl CompactionFixture {
     fn clean(
         &mut self,
         stable_end: i64,
-        terms: &CleaningTerms,
-    ) -> Result<Option<Cleaned>, LogError> {
+        terms: &CleaningOptions,
+    ) -> Result<Option<CleaningStats>, LogError> {
         let now = self.now;
         let log = self.log();
         let Some(cleanable) = log.cleanable(Offset(stable_end), now)? else {
@@ -274,7 +271,7 @@ fn compaction_retains_latest_record_per_key() {
         let mut end = 0;
         for round in 0..12 {
             for _ in 0..rng.next_below(40) {
-                let records: Vec<Pair> = (0..1 + rng.next_below(5))
+                let records: Vec<KeyValue> = (0..1 + rng.next_below(5))
                     .map(|_| {
                         let key =
                             (!rng.one_in(20)).then(|| u8::try_from(rng.next_below(30)).unwrap());
@@ -300,9 +297,9 @@ fn compaction_retains_latest_record_per_key() {
                 end
             };
             let keys = 24 * (3 + rng.next_below(40));
-            let terms = CleaningTerms {
+            let terms = CleaningOptions {
                 keys_bytes_max: if rng.one_in(2) { keys } else { 1 << 20 },
-                ..TERMS
+                ..OPTIONS
             };
             let segments = fixture.bases();
             if let Some(cleaned) = fixture.clean(stable_end, &terms).unwrap() {
@@ -317,7 +314,7 @@ fn compaction_retains_latest_record_per_key() {
             );
             assert_eq!(fixture.log().log_end_offset().0, end);
             assert!(end == 0 || !fixture.has_leftovers());
-            fixture.pass(Duration::from_secs(rng.next_below(40) * 3600));
+            fixture.advance_time(Duration::from_secs(rng.next_below(40) * 3600));
             let instant = fixture.now.instant;
             fixture.log().take_removal(instant).run().unwrap();
         }
@@ -348,7 +345,7 @@ fn newest(records: &Records) -> BTreeMap<Option<u8>, Option<String>> {
 fn crash_at_any_point_of_cleaning_loses_no_records() {
     let mut intact = filled_with(60);
     let before = intact.records();
-    intact.clean(i64::MAX, &TERMS).unwrap().unwrap();
+    intact.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
     let clean = intact.records();
     assert!(clean.len() < 40, "{}", clean.len());
     let mut crashes = 0;
@@ -356,7 +353,7 @@ fn crash_at_any_point_of_cleaning_loses_no_records() {
         for seed in [0, 1] {
             let mut fixture = filled_with(60);
             fixture.disk.die_after(changes);
-            let outcome = fixture.clean(i64::MAX, &TERMS);
+            let outcome = fixture.clean(i64::MAX, &OPTIONS);
             fixture.disk.die_after(u64::MAX);
             if outcome.is_ok() {
                 assert!(crashes > 20, "{crashes}");
@@ -387,7 +384,7 @@ fn crash_at_any_point_of_cleaning_loses_no_records() {
             );
             assert_eq!(fixture.log().log_end_offset(), Offset(120));
             fixture.flush();
-            fixture.clean(i64::MAX, &TERMS).unwrap();
+            fixture.clean(i64::MAX, &OPTIONS).unwrap();
             assert!(fixture.records() == clean, "after {changes} changes");
         }
     }
@@ -396,7 +393,7 @@ fn crash_at_any_point_of_cleaning_loses_no_records() {
 #[test]
 fn compacted_log_survives_loss_of_checkpoints() {
     let mut fixture = filled();
-    fixture.clean(i64::MAX, &TERMS).unwrap().unwrap();
+    fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
     let clean = fixture.records();
     fixture.log = None;
     fixture.directory = None;
@@ -415,7 +412,7 @@ fn compacted_log_survives_loss_of_checkpoints() {
 #[test]
 fn replaced_segments_are_removed_during_cleaning() {
     let mut fixture = filled();
-    let cleaned = fixture.clean(i64::MAX, &TERMS).unwrap().unwrap();
+    let cleaned = fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
     assert!(cleaned.bytes_after < cleaned.bytes_before);
     let mut deleted = fixture.names();
     deleted.retain(|name| name.ends_with(".deleted"));
@@ -428,12 +425,12 @@ fn full_disk_aborts_cleaning_without_data_loss() {
         let mut fixture = filled();
         let before = fixture.records();
         fixture.disk.disk.limit_space(Some(space));
-        let error = fixture.clean(i64::MAX, &TERMS).unwrap_err();
+        let error = fixture.clean(i64::MAX, &OPTIONS).unwrap_err();
         assert!(matches!(error, LogError::DiskFull { .. }), "{error}");
         let there = fixture.records();
         assert!(newest(&there) == newest(&before));
         fixture.disk.disk.limit_space(None);
-        fixture.clean(i64::MAX, &TERMS).unwrap().unwrap();
+        fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
         assert!(fixture.records().len() < 40 && !fixture.has_leftovers());
     }
 }
@@ -467,7 +464,7 @@ fn concurrent_log_change_is_not_overwritten_by_cleaning() {
             let now = fixture.now;
             let log = fixture.log();
             let cleanable = log.cleanable(Offset::MAX, now).unwrap().unwrap();
-            let cleaning = log.begin_cleaning(&cleanable, &TERMS, now).unwrap();
+            let cleaning = log.begin_cleaning(&cleanable, &OPTIONS, now).unwrap();
             cleaning.set_step_bytes(1000);
             for _ in 0..steps {
                 cleaning.run().unwrap();
@@ -513,7 +510,7 @@ fn toggling_cleanup_policy_during_cleaning_keeps_latest_values() {
         let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
         let cleaning = fixture
             .log()
-            .begin_cleaning(&cleanable, &TERMS, now)
+            .begin_cleaning(&cleanable, &OPTIONS, now)
             .unwrap();
         cleaning.set_step_bytes(1000);
         for _ in 0..steps {
@@ -536,7 +533,7 @@ fn toggling_cleanup_policy_during_cleaning_keeps_latest_values() {
                 break;
             }
         }
-        fixture.clean(i64::MAX, &TERMS).unwrap();
+        fixture.clean(i64::MAX, &OPTIONS).unwrap();
         let left = fixture.records();
         assert!(newest(&left) == newest(&there), "after {steps} steps");
         assert!(left.len() < 40 && !fixture.has_leftovers());
@@ -554,9 +551,9 @@ fn key_larger_than_all_buffers_is_compacted() {
     }
     fixture.append(&[(Some(1), Some("another key".into()))]);
     fixture.flush();
-    let terms = CleaningTerms {
+    let terms = CleaningOptions {
         keys_bytes_max: 24 * 3,
-        ..TERMS
+        ..OPTIONS
     };
     fixture.clean(i64::MAX, &terms).unwrap().unwrap();
     let offsets: Vec<i64> = fixture.records().into_keys().collect();
@@ -566,7 +563,7 @@ fn key_larger_than_all_buffers_is_compacted() {
 #[test]
 fn truncation_below_cleaned_offset_empties_log() {
     let mut fixture = filled();
-    fixture.clean(i64::MAX, &TERMS).unwrap().unwrap();
+    fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
     fixture.restart_clean();
     let now = fixture.now;
     // Compaction removed the record of key 0 at offset 20 in favor of records that are now
@@ -584,8 +581,8 @@ fn corrupt_log_is_not_cleaned() {
     content[100] ^= 1;
     fixture.disk.disk.set_content(&path, content);
     let before = fixture.names();
-    let error = fixture.clean(i64::MAX, &TERMS).unwrap_err();
-    assert!(matches!(error, LogError::Damaged { .. }), "{error}");
+    let error = fixture.clean(i64::MAX, &OPTIONS).unwrap_err();
+    assert!(matches!(error, LogError::Corrupt { .. }), "{error}");
     assert_eq!(fixture.names(), before);
 }
 
@@ -600,7 +597,7 @@ fn compaction_lags_and_last_stable_offset_control_cleanable_range() {
     };
     fixture.log().set_config(Arc::new(young));
     assert!(fixture.log().cleanable(Offset::MAX, now).unwrap().is_none());
-    fixture.pass(Duration::from_secs(3601));
+    fixture.advance_time(Duration::from_secs(3601));
     let now = fixture.now;
     let found = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
     assert!(!found.is_overdue && found.is_due(0.99) && !found.is_due(1.0));

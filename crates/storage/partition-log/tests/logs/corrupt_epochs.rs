@@ -17,7 +17,7 @@ fn build() -> Fixture {
     for epoch in EPOCHS {
         fixture.append(epoch, &[&"x".repeat(62), "second"]);
     }
-    assert!(logs(&fixture).len() > 2);
+    assert!(segment_bases(&fixture).len() > 2);
     fixture
 }
 
@@ -27,7 +27,10 @@ fn offset_of(batch: usize) -> Offset {
 
 fn overwrite_epoch(fixture: &Fixture, batch: usize, epoch: i32) {
     let offset = offset_of(batch).0;
-    let base = logs(fixture).into_iter().rfind(|it| *it <= offset).unwrap();
+    let base = segment_bases(fixture)
+        .into_iter()
+        .rfind(|it| *it <= offset)
+        .unwrap();
     let path = segment_path(base, "log");
     let mut content = fixture.disk.content(&path);
     let size = Batch::first(&content.clone().into()).unwrap().bytes().len();
@@ -51,7 +54,7 @@ fn epoch_higher_than_following_batches_is_corrupt() {
         fixture.open();
         assert_eq!(latest_epoch(&mut fixture), LeaderEpoch(5), "batch {batch}");
         let corrupt = offset_of(batch)..offset_of(batch + 1);
-        assert_eq!(fixture.log().damaged(), [corrupt]);
+        assert_eq!(fixture.log().corrupt_ranges(), [corrupt]);
         repair_all(&mut fixture, &mut intact, 1);
         assert_eq!(fixture.values(), intact.values());
         assert_eq!(
@@ -72,7 +75,7 @@ fn epoch_of_last_flushed_batch_is_checked_against_checkpoint() {
     fixture.open();
     assert_eq!(latest_epoch(&mut fixture), LeaderEpoch(5));
     let corrupt = offset_of(last)..offset_of(last + 1);
-    assert_eq!(fixture.log().damaged(), [corrupt]);
+    assert_eq!(fixture.log().corrupt_ranges(), [corrupt]);
 }
 
 #[test]
@@ -81,7 +84,7 @@ fn lowered_epoch_does_not_mark_preceding_batch_corrupt() {
     fixture.crash_process();
     overwrite_epoch(&fixture, 21, 4);
     fixture.open();
-    assert_eq!(fixture.log().damaged(), []);
+    assert_eq!(fixture.log().corrupt_ranges(), []);
     let epochs = fixture.log().epochs().unwrap();
     assert_eq!(epochs.epoch_for_offset(offset_of(20)), Some(LeaderEpoch(5)));
     fixture.flush();

@@ -7,7 +7,7 @@ use partition_log::{LeaderBatch, LogError};
 use records::{Batch, BatchBuilder, EndTransactionMarker};
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use crate::support::scrubbing::{batches_of, logs, repair_all, scrub};
+use crate::support::scrubbing::{batches_of, repair_all, scrub, segment_bases};
 use crate::support::{Fixture, log_path, segment_path, small_config};
 
 const END: i64 = 120;
@@ -68,7 +68,10 @@ fn remove_files(fixture: &Fixture, is_lost: impl Fn(&str) -> bool) {
 
 /// Flips a bit in the last byte of the batch at `offset`.
 fn corrupt_batch(fixture: &Fixture, intact: &mut Fixture, offset: i64) {
-    let base = logs(fixture).into_iter().rfind(|it| *it <= offset).unwrap();
+    let base = segment_bases(fixture)
+        .into_iter()
+        .rfind(|it| *it <= offset)
+        .unwrap();
     let batches = batches_of(intact, Offset(base), Offset(offset + 1));
     let end: usize = batches.iter().map(|batch| batch.bytes().len()).sum();
     let path = segment_path(base, "log");
@@ -112,7 +115,7 @@ fn malformed_transaction_index_is_rebuilt() {
     for fault in faults {
         let mut fixture = transactional_log();
         let expected = aborted(&mut fixture);
-        let path = segment_path(logs(&fixture)[1], "txnindex");
+        let path = segment_path(segment_bases(&fixture)[1], "txnindex");
         let mut content = fixture.disk.content(&path);
         fault(&mut content);
         fixture.disk.set_content(&path, content);
@@ -179,7 +182,7 @@ fn repair_restores_transactions_and_producers() {
             }
             fixture.open();
             scrub(&mut fixture, 1 << 20);
-            assert!(!fixture.log().damaged().is_empty(), "{case}");
+            assert!(!fixture.log().corrupt_ranges().is_empty(), "{case}");
             producers(&mut fixture);
             repair_all(&mut fixture, &mut intact, 1);
             for _ in 0..2 {
@@ -199,7 +202,7 @@ fn recovered_without_marker(intact: &mut Fixture, offset: i64) -> Fixture {
     corrupt_batch(&fixture, intact, offset);
     fixture.open();
     assert_eq!(
-        fixture.log().damaged(),
+        fixture.log().corrupt_ranges(),
         [Offset(offset)..Offset(offset + 1)]
     );
     fixture
@@ -213,7 +216,7 @@ fn repaired_commit_and_abort_markers_take_effect() {
         repair_all(&mut fixture, &mut intact, 1);
         assert_eq!(aborted(&mut fixture), aborted(&mut intact), "{offset}");
         // Truncation loads the snapshot of the second segment.
-        let (base, now) = (Offset(logs(&fixture)[1]), fixture.now);
+        let (base, now) = (Offset(segment_bases(&fixture)[1]), fixture.now);
         let mut truncated = transactional_log();
         truncated.log().truncate_to(base, now).unwrap();
         fixture.log().truncate_to(base, now).unwrap();
@@ -230,7 +233,7 @@ fn transaction_whose_marker_may_be_corrupt_is_not_readable_as_committed() {
     let mut intact = transactional_log();
     let mut fixture = recovered_without_marker(&mut intact, 7);
     let undecided = fixture.log().aborted_in(Offset(0)..Offset(6));
-    assert!(matches!(undecided, Err(LogError::Damaged { .. })));
+    assert!(matches!(undecided, Err(LogError::Corrupt { .. })));
     assert!(fixture.log().aborted_in(Offset(0)..Offset(5)).is_ok());
     assert!(fixture.log().aborted_in(Offset(8)..Offset(END)).is_ok());
 }

@@ -131,13 +131,19 @@ fn stray_log_is_deleted_only_after_removal_record_and_retention() {
     assert_eq!(delete(&directory, later(100 * KEPT_MS)), 0);
     // Neither does the removal of another topic or another partition.
     let (this, other) = (TopicId::from_u128(4711), TopicId::from_u128(1));
-    directory.note_removed(other, None, later(1)).unwrap();
+    directory
+        .mark_strays_removed(other, None, later(1))
+        .unwrap();
     let partition = Some(PartitionIndex(9));
-    directory.note_removed(this, partition, later(1)).unwrap();
+    directory
+        .mark_strays_removed(this, partition, later(1))
+        .unwrap();
     assert_eq!(delete(&directory, later(100 * KEPT_MS)), 0);
     // After a matching removal, the stray is kept for the retention time, even across a restart.
     let partition = Some(PartitionIndex(0));
-    directory.note_removed(this, partition, later(1)).unwrap();
+    directory
+        .mark_strays_removed(this, partition, later(1))
+        .unwrap();
     drop(directory);
     let directory = fixture.open_directory();
     assert_eq!(delete(&directory, later(KEPT_MS - 1)), 0);

@@ -404,7 +404,7 @@ fn kafka_and_highwater_take_over_each_others_log_directory() {
     let directory = open_directory(&root, 1);
     assert_eq!(directory.restart(), Restart::Unclean);
     let mut log = open_log(&directory, "orders", id);
-    assert!(log.damaged().is_empty());
+    assert!(log.corrupt_ranges().is_empty());
     assert_eq!(values(&mut log), expected);
     write(&mut log, epoch + 5, "tail", 20);
     expected.extend(values(&mut log).into_iter().skip(1000));

@@ -13,7 +13,7 @@ use crate::support::{CountingEntropy, Rng};
 use bytes::Bytes;
 use environment::Job as _;
 use partition_log::{
-    CleaningProgress, CleaningTerms, ClusterIdentity, FileCache, LeaderBatch, LogConfig,
+    CleaningOptions, CleaningProgress, ClusterIdentity, FileCache, LeaderBatch, LogConfig,
     LogDirectory, PartitionLog,
 };
 use records::{Batch, BatchBuilder, Compression, EndTransactionMarker, Record};
@@ -156,7 +156,7 @@ fn close(directory: LogDirectory, mut log: PartitionLog) {
 }
 
 fn clean(log: &mut PartitionLog, keys_bytes_max: u64, now: Now) -> (i64, i64) {
-    let terms = CleaningTerms {
+    let terms = CleaningOptions {
         keys_bytes_max,
         load_factor: 0.9,
         hash_key: [5; 16],
@@ -174,11 +174,10 @@ fn clean(log: &mut PartitionLog, keys_bytes_max: u64, now: Now) -> (i64, i64) {
 
 /// The compared header fields: last offset, leader epoch, producer ID, base sequence and delete
 /// horizon.
-// RENAME Head HeaderFields
-type Head = (i64, i32, i64, i32, Option<Timestamp>);
+type HeaderFields = (i64, i32, i64, i32, Option<Timestamp>);
 
 /// Returns all records in a partition directory, each with its batch's header fields.
-fn records(log: &Path) -> Vec<(Head, Record)> {
+fn records(log: &Path) -> Vec<(HeaderFields, Record)> {
     let mut files: Vec<_> = std::fs::read_dir(log)
         .unwrap()
         .map(|it| it.unwrap().path())

@@ -42,8 +42,7 @@ fn lost_indexes_are_rebuilt() {
 }
 
 /// Computes the content of an unflushed time index after a crash.
-// RENAME Left IndexFault
-type Left = fn(&[u8]) -> Vec<u8>;
+type IndexFault = fn(&[u8]) -> Vec<u8>;
 
 #[test]
 fn corrupt_time_index_affects_neither_retention_nor_lookups() {
@@ -63,7 +62,7 @@ fn corrupt_time_index_affects_neither_retention_nor_lookups() {
         retention_ms: Some(Duration::from_secs(100)),
         ..small_config()
     };
-    let all: [Left; 4] = [zeroes, nothing, beginning, end];
+    let all: [IndexFault; 4] = [zeroes, nothing, beginning, end];
     for (kind, left) in all.into_iter().enumerate() {
         for retention_comes_first in [false, true] {
             let mut fixture = Fixture::new(config.clone());
@@ -263,7 +262,7 @@ fn cleanly_closed_log_loads_producers_despite_corruption() {
     fixture.disk.set_content(&path, content);
     fixture.open();
     fixture.log().producers().unwrap();
-    let found = fixture.log().damaged();
+    let found = fixture.log().corrupt_ranges();
     assert_eq!(found.len(), 1, "{found:?}");
     assert_eq!(found[0].start, Offset(0));
     assert_eq!(fixture.log().log_end_offset(), Offset(8));
@@ -292,5 +291,5 @@ fn epochs_are_rebuilt_from_batches_around_corruption() {
         .map(|it| (it.epoch.0, it.start_offset.0))
         .collect();
     assert_eq!(epochs, [(1, 1), (2, 4)]);
-    assert_eq!(fixture.log().damaged()[0].start, Offset(0));
+    assert_eq!(fixture.log().corrupt_ranges()[0].start, Offset(0));
 }

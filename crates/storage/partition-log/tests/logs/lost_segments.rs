@@ -20,7 +20,7 @@ fn read(fixture: &mut Fixture, from: i64) -> Result<Offset, LogError> {
 #[test]
 fn lost_middle_segments_are_reported_and_repaired() {
     let mut intact = filled(40);
-    let bases = logs(&intact);
+    let bases = segment_bases(&intact);
     for (count, is_emptied) in [(1, false), (2, false), (1, true)] {
         let mut fixture = filled(40);
         fixture.close_clean();
@@ -33,22 +33,22 @@ fn lost_middle_segments_are_reported_and_repaired() {
         }
         fixture.open();
         let lost = Offset(bases[1])..Offset(bases[count + 1]);
-        assert_eq!(fixture.recovery.damaged, std::slice::from_ref(&lost));
+        assert_eq!(fixture.recovery.corrupt_ranges, std::slice::from_ref(&lost));
         fixture.restart_clean();
         assert_eq!(read(&mut fixture, 0).unwrap(), lost.start);
         let error = read(&mut fixture, bases[1]).unwrap_err();
-        assert!(matches!(error, LogError::Damaged { .. }), "{error}");
+        assert!(matches!(error, LogError::Corrupt { .. }), "{error}");
         repair_all(&mut fixture, &mut intact, 1);
         fixture.restart_clean();
         assert_eq!(fixture.values(), intact.values());
-        assert_eq!(logs(&fixture), bases, "segments keep their size");
+        assert_eq!(segment_bases(&fixture), bases, "segments keep their size");
     }
 }
 
 #[test]
 fn lost_first_segment_is_reported() {
     let mut fixture = filled(40);
-    let second = Offset(logs(&fixture)[1]);
+    let second = Offset(segment_bases(&fixture)[1]);
     fixture.close_clean();
     fixture.disk.remove_file(&segment_path(0, "log")).unwrap();
     fixture.open();
@@ -95,7 +95,7 @@ fn checkpoints_of_deleted_log_do_not_apply_to_successor() {
 #[test]
 fn truncation_into_gap_between_segments_ends_before_gap() {
     let mut fixture = filled(40);
-    let gap = logs(&fixture)[1];
+    let gap = segment_bases(&fixture)[1];
     fixture.close_clean();
     for suffix in ["log", "index", "timeindex"] {
         fixture

@@ -7,8 +7,6 @@ mod append;
 mod checkpoints;
 mod compaction;
 mod corrupt_epochs;
-// RENAME cuts truncation
-mod cuts;
 mod derived_state;
 mod directory;
 mod flush;
@@ -16,8 +14,7 @@ mod kafka;
 mod kafka_compaction;
 mod lost_files;
 mod lost_segments;
-// RENAME misplaced misdirected_writes
-mod misplaced;
+mod misdirected_writes;
 mod model;
 mod new_logs;
 mod old_formats;
@@ -31,5 +28,5 @@ mod restored;
 mod retention;
 mod scrub;
 mod support;
-// RENAME times time_lookup
-mod times;
+mod time_lookup;
+mod truncation;

@@ -208,7 +208,7 @@ impl Run {
         self.fixture.crash_machine(&mut self.rng);
         self.fixture.open();
         assert!(
-            self.fixture.recovery.damaged.is_empty(),
+            self.fixture.recovery.corrupt_ranges.is_empty(),
             "{:?}",
             self.fixture.recovery
         );
@@ -293,8 +293,11 @@ impl Run {
                 self.fixture.directory().write_checkpoints().unwrap();
                 self.fixture.crash_process();
                 self.fixture.open();
-                assert!(self.fixture.recovery.damaged.is_empty());
-                assert_eq!(self.fixture.recovery.cut_bytes, 0, "only the process died");
+                assert!(self.fixture.recovery.corrupt_ranges.is_empty());
+                assert_eq!(
+                    self.fixture.recovery.truncated_bytes, 0,
+                    "only the process died"
+                );
                 self.flushed = self.flushed.min(self.fixture.log().recovery_point().0);
             }
             20 => self.crash_machine(),

@@ -34,7 +34,11 @@ fn registered_new_logs_are_created_without_flush() {
     let fixture = Fixture::new(small_config());
     let named: Vec<_> = (1..50).map(|it| (numbered(it), ID)).collect();
     let before = fixture.disk.sync_count();
-    fixture.directory().handle().name_new_logs(&named).unwrap();
+    fixture
+        .directory()
+        .handle()
+        .register_new_logs(&named)
+        .unwrap();
     let flushes = fixture.disk.sync_count() - before;
     assert!(flushes <= 2, "{flushes} flushes to register the logs");
     let mut logs: Vec<_> = (1..50).map(|it| open(&fixture, it, ID)).collect();
@@ -56,7 +60,7 @@ fn topic_id_of_new_log_survives_machine_crash() {
         fixture
             .directory()
             .handle()
-            .name_new_logs(&[(numbered(1), ID)])
+            .register_new_logs(&[(numbered(1), ID)])
             .unwrap();
         let mut log = open(&fixture, 1, ID);
         append(&fixture, &mut log);
@@ -93,7 +97,7 @@ fn new_logs_file_is_removed_after_clean_shutdown() {
         fixture
             .directory()
             .handle()
-            .name_new_logs(&[(numbered(1), ID)])
+            .register_new_logs(&[(numbered(1), ID)])
             .unwrap();
         let mut log = open(&fixture, 1, ID);
         append(&fixture, &mut log);

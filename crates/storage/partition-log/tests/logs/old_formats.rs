@@ -152,11 +152,11 @@ fn legacy_messages_survive_crashes() {
         fixture.crash_process();
         fixture.open();
         assert!(fixture.recovery.scanned);
-        assert_eq!(fixture.recovery.damaged, []);
+        assert_eq!(fixture.recovery.corrupt_ranges, []);
         assert_eq!(read(&mut fixture, 0), expected(0, 22));
         fixture.crash_machine(&mut Rng::new(7));
         fixture.open();
-        assert_eq!(fixture.recovery.damaged, []);
+        assert_eq!(fixture.recovery.corrupt_ranges, []);
         assert_eq!(read(&mut fixture, 0), expected(0, 22));
     });
 }
@@ -200,7 +200,7 @@ fn corrupt_legacy_message_is_reported_and_rest_is_readable() {
         content[first + 40] ^= 1;
         fixture.disk.set_content(&path, content);
         fixture.open();
-        let [damaged] = &fixture.recovery.damaged[..] else {
+        let [damaged] = &fixture.recovery.corrupt_ranges[..] else {
             panic!("{:?}", fixture.recovery);
         };
         let (start, end) = (damaged.start, damaged.end.0);
@@ -212,6 +212,6 @@ fn corrupt_legacy_message_is_reported_and_rest_is_readable() {
             at_least_one: true,
         };
         let error = fixture.log().read(&request).unwrap_err();
-        assert!(matches!(error, LogError::Damaged { .. }), "{error}");
+        assert!(matches!(error, LogError::Corrupt { .. }), "{error}");
     });
 }

@@ -38,7 +38,7 @@ fn copy_up_to(fixture: &mut Fixture, end: i64) {
 
 fn emptied() -> (Fixture, Vec<i64>) {
     let mut fixture = filled(40);
-    let (bases, now) = (logs(&fixture), fixture.now);
+    let (bases, now) = (segment_bases(&fixture), fixture.now);
     fixture.log().begin_copy(now).unwrap();
     (fixture, bases)
 }

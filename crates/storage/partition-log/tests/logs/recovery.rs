@@ -41,7 +41,7 @@ fn torn_tail_is_truncated_to_batch_boundary() {
         let lost = usize::from(cut > 0) + usize::from(cut > 145);
         assert!(intact.len() - left.len() <= 2 * lost, "{cut}");
         assert_eq!(
-            torn.recovery.cut_bytes > 0,
+            torn.recovery.truncated_bytes > 0,
             cut > 0 && cut % 145 != 0 && left.len() < intact.len()
         );
         torn.append(1, &["after"]);
@@ -50,8 +50,7 @@ fn torn_tail_is_truncated_to_batch_boundary() {
     }
 }
 
-// RENAME damage flip_bit
-fn damage(fixture: &Fixture, segment: i64, at: usize) {
+fn flip_bit(fixture: &Fixture, segment: i64, at: usize) {
     let path = segment_path(segment, "log");
     let mut content = fixture.disk.content(&path);
     content[at] ^= 0x40;
@@ -77,10 +76,10 @@ fn corruption_below_recovery_point_is_reported_not_truncated() {
         fixture.directory().write_checkpoints().unwrap();
         fill_with_pairs(&mut fixture, 3);
         fixture.crash_machine(&mut Rng::new(3));
-        damage(&fixture, 0, 5 * size + place);
+        flip_bit(&fixture, 0, 5 * size + place);
         fixture.open();
         assert_eq!(
-            fixture.recovery.damaged,
+            fixture.recovery.corrupt_ranges,
             [Offset(10)..Offset(12)],
             "{place}"
         );
@@ -95,7 +94,7 @@ fn corruption_below_recovery_point_is_reported_not_truncated() {
                 at_least_one: true,
             };
             let error = fixture.log().read(&request).unwrap_err();
-            assert!(matches!(error, LogError::Damaged { .. }), "{error}");
+            assert!(matches!(error, LogError::Corrupt { .. }), "{error}");
         }
         let request = ReadRequest {
             from: Offset(4),
@@ -111,7 +110,7 @@ fn corruption_below_recovery_point_is_reported_not_truncated() {
         fixture.append(1, &["after"]);
         fixture.restart_clean();
         assert_eq!(
-            fixture.recovery.damaged,
+            fixture.recovery.corrupt_ranges,
             [Offset(10)..Offset(12)],
             "after a clean restart"
         );
@@ -120,7 +119,7 @@ fn corruption_below_recovery_point_is_reported_not_truncated() {
         fixture.crash_process();
         fixture.open();
         assert_eq!(
-            fixture.recovery.damaged,
+            fixture.recovery.corrupt_ranges,
             [Offset(10)..Offset(12)],
             "after recovery"
         );
@@ -136,7 +135,7 @@ fn corruption_in_older_segment_is_found_when_snapshots_are_lost() {
     let end = fixture.log().log_end_offset();
     fixture.crash_process();
     // Corrupt the first batch's length, so that the next batch cannot be found from its header.
-    damage(&fixture, 0, 10);
+    flip_bit(&fixture, 0, 10);
     let names = fixture.disk.names(&log_path());
     let snapshots = names.iter().filter(|name| name.ends_with(".snapshot"));
     assert!(snapshots.clone().count() > 1, "{names:?}");
@@ -146,7 +145,7 @@ fn corruption_in_older_segment_is_found_when_snapshots_are_lost() {
     fixture.disk.crash_machine(&mut Rng::new(3));
     fixture.open();
     assert_eq!(fixture.log().log_end_offset(), end);
-    let damaged = fixture.log().damaged();
+    let damaged = fixture.log().corrupt_ranges();
     assert_eq!(damaged.len(), 1, "{damaged:?}");
     assert_eq!(damaged[0].start, Offset(0));
 }
@@ -166,8 +165,8 @@ fn records_before_unknown_corruption_are_readable() {
     fixture.close_clean();
     // Corrupt the length of a batch in the middle of the first segment, and of the first batch of
     // the second.
-    damage(&fixture, 0, 3 * size + 10);
-    damage(&fixture, base, 10);
+    flip_bit(&fixture, 0, 3 * size + 10);
+    flip_bit(&fixture, base, 10);
     fixture.open();
     for (from, end, up_to, bytes_max) in [
         // The corruption lies within the size limit, which is smaller than the segment.
@@ -205,8 +204,8 @@ fn lost_flushed_tail_is_reported_and_its_offsets_are_not_reused() {
         let content = fixture.disk.content(&path);
         fixture.disk.set_content(&path, content[..keep].to_vec());
         fixture.open();
-        let start = fixture.recovery.damaged[0].start.0;
-        assert_eq!(fixture.recovery.damaged, [Offset(start)..Offset(20)]);
+        let start = fixture.recovery.corrupt_ranges[0].start.0;
+        assert_eq!(fixture.recovery.corrupt_ranges, [Offset(start)..Offset(20)]);
         assert_eq!(fixture.log().log_end_offset(), Offset(20));
         assert_eq!(fixture.values_in(0, start), intact[..start as usize]);
         assert_eq!(fixture.append(1, &["after"]).first_offset, Offset(20));
@@ -223,9 +222,9 @@ fn warm_restart_treats_invalid_bytes_mid_log_as_corruption() {
     fill_with_pairs(&mut fixture, 30);
     let intact = fixture.values();
     fixture.crash_process();
-    damage(&fixture, 0, 350);
+    flip_bit(&fixture, 0, 350);
     fixture.open();
-    assert_eq!(fixture.recovery.damaged, [Offset(4)..Offset(6)]);
+    assert_eq!(fixture.recovery.corrupt_ranges, [Offset(4)..Offset(6)]);
     assert_eq!(fixture.values_in(6, 60), intact[6..]);
 
     let mut fixture = Fixture::new(small_config());
@@ -233,7 +232,7 @@ fn warm_restart_treats_invalid_bytes_mid_log_as_corruption() {
     fixture.crash_machine(&mut Rng::new(1));
     // Nothing was flushed before the machine crash, so the log ends at the first invalid byte.
     fixture.open();
-    assert!(fixture.recovery.damaged.is_empty());
+    assert!(fixture.recovery.corrupt_ranges.is_empty());
 }
 
 #[test]
@@ -244,7 +243,7 @@ fn read_error_while_skipping_corruption_loses_no_intact_batch() {
         let batch_size = fixture.log().size_bytes() as usize / 3;
         fixture.crash_process();
         // The length of the second batch is corrupt, so recovery searches for the third.
-        damage(&fixture, 0, batch_size + 10);
+        flip_bit(&fixture, 0, batch_size + 10);
         let directory = fixture.open_directory();
         let countdown = fixture.disk.reads_until_failure.clone();
         countdown.store(failing_read, Ordering::Relaxed);
@@ -278,9 +277,12 @@ fn epoch_starting_in_corrupt_batch_keeps_its_start_offset() {
         fixture.directory().write_checkpoints().unwrap();
         fixture.crash_process();
         let at = usize::try_from((start - segment) / 2 * 145).unwrap();
-        damage(&fixture, segment.0, at + 100);
+        flip_bit(&fixture, segment.0, at + 100);
         fixture.open();
-        assert_eq!(fixture.recovery.damaged, [start..Offset(start.0 + 2)]);
+        assert_eq!(
+            fixture.recovery.corrupt_ranges,
+            [start..Offset(start.0 + 2)]
+        );
         let epochs = fixture.log().epochs().unwrap();
         assert_eq!(epochs.epoch_for_offset(start), Some(LeaderEpoch(3)));
         assert_eq!(

@@ -5,8 +5,7 @@ use partition_log::LogConfig;
 
 const MIB: usize = 1 << 20;
 
-// RENAME stage_with fixture_with
-fn stage_with(bytes: usize, config: LogConfig) -> Fixture {
+fn fixture_with(bytes: usize, config: LogConfig) -> Fixture {
     let mut fixture = Fixture::new(config);
     for _ in 0..bytes / MIB {
         fixture.append(0, &[&"x".repeat(MIB)]);
@@ -16,7 +15,7 @@ fn stage_with(bytes: usize, config: LogConfig) -> Fixture {
 
 #[test]
 fn idle_log_releases_preallocated_space() {
-    let mut fixture = stage_with(3 * MIB, LogConfig::default());
+    let mut fixture = fixture_with(3 * MIB, LogConfig::default());
     assert!(fixture.disk.reserved() > 0);
     fixture.log().release_unused_space().unwrap();
     fixture.append(0, &["it is in use"]);
@@ -30,7 +29,7 @@ fn idle_log_releases_preallocated_space() {
 
 #[test]
 fn preallocated_space_is_released_on_unload_and_after_crash() {
-    let mut fixture = stage_with(3 * MIB, LogConfig::default());
+    let mut fixture = fixture_with(3 * MIB, LogConfig::default());
     fixture.log().release_memory().unwrap();
     assert_eq!(fixture.disk.reserved(), 0);
     fixture.append(0, &[&"x".repeat(MIB)]);
@@ -60,7 +59,7 @@ fn preallocate_setting_keeps_whole_segment_reserved() {
         segment_bytes: 8 * MIB as u64,
         ..LogConfig::default()
     };
-    let mut fixture = stage_with(MIB, config);
+    let mut fixture = fixture_with(MIB, config);
     for _ in 0..3 {
         fixture.log().release_unused_space().unwrap();
     }

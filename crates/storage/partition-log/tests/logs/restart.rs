@@ -152,9 +152,17 @@ fn clean_start_reads_no_segment() {
 /// The pending registration is discarded once it has completed, or if data may have been lost.
 #[test]
 fn pending_registration_survives_restart_without_data_loss() {
-    let asked = |fixture: &mut Fixture| fixture.directory().asked().map(str::to_owned);
+    let asked = |fixture: &mut Fixture| {
+        fixture
+            .directory()
+            .pending_registration()
+            .map(str::to_owned)
+    };
     let mut fixture = Fixture::new(small_config());
-    fixture.directory().note_asked("first").unwrap();
+    fixture
+        .directory()
+        .save_pending_registration("first")
+        .unwrap();
     fixture.crash_process();
     fixture.open();
     assert_eq!(asked(&mut fixture), None, "no previous broker epoch");
@@ -166,7 +174,10 @@ fn pending_registration_survives_restart_without_data_loss() {
     fixture.crash_process();
     fixture.open();
     assert_eq!(asked(&mut fixture), None);
-    fixture.directory().note_asked("second run=7").unwrap();
+    fixture
+        .directory()
+        .save_pending_registration("second run=7")
+        .unwrap();
     for restart in [
         Fixture::crash_process,
         Fixture::crash_process,

@@ -30,7 +30,7 @@ fn log_restored_from_older_backup_recovers_and_accepts_writes() {
         }
         fixture.open();
         // The missing offsets are reported for repair, and are not assigned again.
-        assert_eq!(fixture.recovery.damaged, [Offset(6)..end]);
+        assert_eq!(fixture.recovery.corrupt_ranges, [Offset(6)..end]);
         assert_eq!(fixture.append(0, &["new"]).first_offset, end);
         fixture.restart_clean();
         assert_eq!(fixture.values_in(0, 6), old);

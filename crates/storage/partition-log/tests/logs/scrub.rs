@@ -23,7 +23,7 @@ fn scrub_reads_intact_log_once_and_finds_nothing() {
 fn any_corrupt_byte_is_found_isolated_and_repaired() {
     let mut intact = filled(40);
     let values = intact.values();
-    let bases = logs(&intact);
+    let bases = segment_bases(&intact);
     assert!(bases.len() > 3);
     for &base in &bases {
         let content = intact.disk.content(&segment_path(base, "log"));
@@ -42,7 +42,7 @@ fn any_corrupt_byte_is_found_isolated_and_repaired() {
                 .collect();
             for offset in 0..80 {
                 let read = fixture.log().header_at(Offset(offset));
-                let is_damaged = matches!(read, Err(LogError::Damaged { .. }));
+                let is_damaged = matches!(read, Err(LogError::Corrupt { .. }));
                 assert_eq!(
                     is_damaged,
                     known.contains(&offset),
@@ -52,7 +52,7 @@ fn any_corrupt_byte_is_found_isolated_and_repaired() {
             assert_eq!(scrub(&mut fixture, 700).0, Vec::new(), "found once");
             if at % 2 == 0 {
                 fixture.restart_clean();
-                assert_eq!(fixture.log().damaged(), found);
+                assert_eq!(fixture.log().corrupt_ranges(), found);
             }
             repair_all(&mut fixture, &mut intact, if at % 3 == 0 { 1 } else { 100 });
             assert_eq!(fixture.disk.content(&segment_path(base, "log")), content);
@@ -69,23 +69,23 @@ fn any_corrupt_byte_is_found_isolated_and_repaired() {
 #[test]
 fn corruption_found_on_full_disk_is_repaired() {
     let (mut fixture, mut intact) = (filled(12), filled(12));
-    let path = segment_path(logs(&fixture)[0], "log");
+    let path = segment_path(segment_bases(&fixture)[0], "log");
     let mut content = fixture.disk.content(&path);
     content[80] ^= 1;
     fixture.disk.set_content(&path, content);
     fixture.disk.limit_space(Some(0));
     let (found, _) = scrub(&mut fixture, 1 << 20);
     assert_eq!(found.len(), 1);
-    assert_eq!(fixture.log().damaged(), found);
+    assert_eq!(fixture.log().corrupt_ranges(), found);
     repair_all(&mut fixture, &mut intact, 100);
-    assert_eq!(fixture.log().damaged(), []);
+    assert_eq!(fixture.log().corrupt_ranges(), []);
 }
 
 #[test]
 fn segment_with_lost_tail_is_repaired() {
     let mut intact = filled(40);
     let values = intact.values();
-    for &base in &logs(&intact)[1..3] {
+    for &base in &segment_bases(&intact)[1..3] {
         let content = intact.disk.content(&segment_path(base, "log"));
         for cut in [1, 100, 145, 145 * 2, content.len()] {
             let mut fixture = filled(40);
@@ -157,7 +157,7 @@ fn repair_rejects_batches_that_differ_from_original() {
 #[test]
 fn concurrent_truncation_invalidates_scrub_and_repair() {
     let mut fixture = filled(40);
-    let path = segment_path(*logs(&fixture).last().unwrap(), "log");
+    let path = segment_path(*segment_bases(&fixture).last().unwrap(), "log");
     let mut content = fixture.disk.content(&path);
     let at = content.len() - 100;
     content[at] ^= 1;
@@ -190,7 +190,7 @@ fn concurrent_truncation_invalidates_scrub_and_repair() {
 #[test]
 fn partially_truncated_corrupt_range_is_repaired() {
     let mut intact = filled(38);
-    let base = logs(&intact).last().copied().unwrap();
+    let base = segment_bases(&intact).last().copied().unwrap();
     let path = segment_path(base, "log");
     let content = intact.disk.content(&path);
     for (from, end) in (0..8).flat_map(|from| (from + 1..9).map(move |end| (from, end))) {
@@ -212,7 +212,7 @@ fn partially_truncated_corrupt_range_is_repaired() {
             if restarts {
                 fixture.restart_clean();
             }
-            repair_joined(&mut fixture, &mut intact, (from, end, 0));
+            repair_with_widening(&mut fixture, &mut intact, (from, end, 0));
             assert_eq!(fixture.disk.content(&path), content[..145 * end]);
             assert_eq!(scrub(&mut fixture, 700).0, Vec::new());
             assert_eq!(fixture.values().len(), usize::try_from(cut).unwrap() + 2);
@@ -243,7 +243,7 @@ fn read_does_not_mistake_corrupt_base_offset_for_gap() {
             let read = fixture.log().read(&request);
             let begins_before = from < 20;
             let is_right = match &read {
-                Err(LogError::Damaged { .. }) => true,
+                Err(LogError::Corrupt { .. }) => true,
                 Ok(read) => begins_before && !read.records.is_empty(),
                 Err(_) => false,
             };
@@ -290,7 +290,7 @@ fn repair_restores_start_of_uncheckpointed_epoch() {
     content[end_of_second - 1] ^= 1;
     fixture.disk.set_content(&path, content);
     fixture.open();
-    assert_eq!(fixture.log().damaged(), [Offset(1)..Offset(2)]);
+    assert_eq!(fixture.log().corrupt_ranges(), [Offset(1)..Offset(2)]);
     repair_all(&mut fixture, &mut intact, 1);
     fixture.restart_clean();
     assert_eq!(

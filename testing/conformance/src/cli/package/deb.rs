@@ -13,8 +13,7 @@ const SETTINGS: &str = "etc/highwater/server.properties";
 const SCRIPTS: [&str; 3] = ["postinst", "prerm", "postrm"];
 
 /// Release files and their installation paths.
-// RENAME PLACES INSTALL_PATHS
-const PLACES: [(&str, &str); 9] = [
+const INSTALL_PATHS: [(&str, &str); 9] = [
     ("highwater", "usr/bin/highwater"),
     ("server.properties", SETTINGS),
     (
@@ -46,11 +45,11 @@ impl Release {
     pub(super) fn deb(&self) -> Result<PathBuf, String> {
         let tree = self.packages().join("deb");
         drop(fs::remove_dir_all(&tree));
-        for (from, to) in PLACES {
-            copy(&self.folder.join(from), &tree.join(to))?;
+        for (from, to) in INSTALL_PATHS {
+            copy(&self.dir.join(from), &tree.join(to))?;
         }
         let pages = tree.join("usr/share/man/man1");
-        for page in files(&self.folder.join("man"))? {
+        for page in files(&self.dir.join("man"))? {
             copy(&page, &pages.join(page.file_name().unwrap_or_default()))?;
         }
         run(Run::new("gzip").args(["-9n"]).args(files(&pages)?))?;

@@ -9,8 +9,7 @@ use serde_json::Value;
 
 use crate::steps::cargo;
 
-// RENAME WORDS LICENCE_FILE_PREFIXES
-const WORDS: [&str; 4] = ["LICENSE", "LICENCE", "COPYRIGHT", "NOTICE"];
+const LICENCE_FILE_PREFIXES: [&str; 4] = ["LICENSE", "LICENCE", "COPYRIGHT", "NOTICE"];
 
 /// Returns a list of the crates and their licences, followed by each distinct licence text.
 pub(super) fn text() -> Result<String, String> {
@@ -95,7 +94,10 @@ fn licence_files(folder: &Path) -> Vec<PathBuf> {
             let path = entry.path();
             if path.is_dir() {
                 waiting.push(path);
-            } else if WORDS.iter().any(|word| name.starts_with(word)) {
+            } else if LICENCE_FILE_PREFIXES
+                .iter()
+                .any(|word| name.starts_with(word))
+            {
                 found.push(path);
             }
         }

@@ -36,7 +36,7 @@ pub(super) fn run(only: &[String]) -> Result<(), String> {
     let release = Release::build()?;
     let packages = Packages {
         debian: release.deb()?,
-        folder: release.packages().to_owned(),
+        dir: release.packages().to_owned(),
     };
     let mut steps = Steps::default();
     for (name, check) in CHECKS.iter().filter(|(name, _)| is_wanted(name)) {

@@ -15,8 +15,7 @@ const SHELLS: [&str; 3] = ["bash", "fish", "zsh"];
 
 /// A directory with all files of a release.
 pub(super) struct Release {
-    // RENAME folder dir
-    pub(super) folder: PathBuf,
+    pub(super) dir: PathBuf,
 }
 
 impl Release {
@@ -49,13 +48,13 @@ impl Release {
             let script = docs(&["completions", shell])?.text();
             write(&folder.join("completions").join(shell), &script)?;
         }
-        Ok(Self { folder })
+        Ok(Self { dir: folder })
     }
 
     /// Creates a `tar.gz` archive and returns its path.
     pub(super) fn archive(&self) -> Result<PathBuf, String> {
-        let archive = self.folder.with_added_extension("tar.gz");
-        let name = self.folder.file_name().unwrap_or_default();
+        let archive = self.dir.with_added_extension("tar.gz");
+        let name = self.dir.file_name().unwrap_or_default();
         let run = Run::new("tar")
             .args(["--sort=name", "--owner=0", "--group=0", "--numeric-owner"])
             .args(["-C".as_ref(), self.packages().as_os_str()])
@@ -66,23 +65,22 @@ impl Release {
 
     /// Returns the output directory for packages.
     pub(super) fn packages(&self) -> &Path {
-        self.folder.parent().unwrap_or(&self.folder)
+        self.dir.parent().unwrap_or(&self.dir)
     }
 }
 
 pub(super) fn copy(from: &Path, to: &Path) -> Result<(), String> {
-    make_folder_of(to)?;
+    create_parent_dir(to)?;
     let copied = fs::copy(from, to).map(drop);
     copied.map_err(|error| format!("{} to {}: {error}", from.display(), to.display()))
 }
 
 pub(super) fn write(path: &Path, text: &str) -> Result<(), String> {
-    make_folder_of(path)?;
+    create_parent_dir(path)?;
     fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-// RENAME make_folder_of create_parent_dir
-fn make_folder_of(path: &Path) -> Result<(), String> {
+fn create_parent_dir(path: &Path) -> Result<(), String> {
     let folder = path.parent().unwrap_or(path);
     fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))
 }

@@ -35,14 +35,11 @@ use crate::clients::wire::Connection;
 use crate::harness::brokers::Kind;
 
 /// Timeout for one response, after which the next broker is tried. This skips paused brokers.
-// RENAME ANSWER_LIMIT RESPONSE_TIMEOUT
-const ANSWER_LIMIT: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The `timeout_ms` of requests to the controller.
-// RENAME CHANGE_LIMIT_MS CONTROLLER_TIMEOUT_MS
-const CHANGE_LIMIT_MS: i32 = 15_000;
+const CONTROLLER_TIMEOUT_MS: i32 = 15_000;
 /// Timeout for a change to propagate to the brokers.
-// RENAME SEEN_LIMIT PROPAGATION_TIMEOUT
-const SEEN_LIMIT: Duration = Duration::from_secs(30);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
 /// Config resource types.
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -54,8 +51,7 @@ pub struct Admin {
     /// Index of the broker to try first, normally the last one that responded.
     first: Cell<usize>,
     /// Whether the brokers run Kafka 3, which lacks the KRaft-only APIs in ZooKeeper mode.
-    // RENAME is_old is_kafka_3
-    is_old: bool,
+    is_kafka_3: bool,
 }
 
 impl Admin {
@@ -64,22 +60,20 @@ impl Admin {
         Self {
             addresses,
             first: Cell::new(0),
-            is_old: false,
+            is_kafka_3: false,
         }
     }
 
     /// Restricts the client to requests that `kind` supports.
     #[must_use]
-    // RENAME speaking_to for_kind
-    pub fn speaking_to(mut self, kind: &Kind) -> Self {
-        self.is_old = kind.is_old();
+    pub fn for_kind(mut self, kind: &Kind) -> Self {
+        self.is_kafka_3 = kind.is_kafka_3();
         self
     }
 
-    // RENAME alone for_broker
-    fn alone(&self, address: &str) -> Self {
+    fn for_broker(&self, address: &str) -> Self {
         Self {
-            is_old: self.is_old,
+            is_kafka_3: self.is_kafka_3,
             ..Self::of(vec![address.to_owned()])
         }
     }
@@ -92,7 +86,7 @@ impl Admin {
             let Some(address) = self.addresses.get(at) else {
                 continue;
             };
-            let response = Connection::open_within(address, ANSWER_LIMIT)
+            let response = Connection::open_with_timeout(address, RESPONSE_TIMEOUT)
                 .and_then(|mut connection| connection.call(version, request));
             match response {
                 Ok(response) => {
@@ -109,7 +103,7 @@ impl Admin {
     pub fn brokers(&self) -> Result<Vec<i32>, Failure> {
         let request = DescribeClusterRequest::default();
         let response = self.call(1, &request)?;
-        checked(response.error_code)?;
+        check_error_code(response.error_code)?;
         Ok(response
             .brokers
             .iter()
@@ -121,7 +115,7 @@ impl Admin {
     /// active controller.
     pub fn controller(&self) -> Result<i32, Failure> {
         let response = self.call(1, &DescribeClusterRequest::default())?;
-        checked(response.error_code)?;
+        check_error_code(response.error_code)?;
         match response.controller_id {
             none if none < 0 => Err("no controller is active".to_owned()),
             id => Ok(id),
@@ -130,9 +124,8 @@ impl Admin {
 
     /// Directs further requests to the active controller if the brokers do not forward them (Kafka
     /// 3).
-    // RENAME turn_to_controller prefer_controller
-    fn turn_to_controller(&self) -> Result<(), Failure> {
-        if !self.is_old {
+    fn prefer_controller(&self) -> Result<(), Failure> {
+        if !self.is_kafka_3 {
             return Ok(());
         }
         let response = self.call(1, &DescribeClusterRequest::default())?;
@@ -167,13 +160,13 @@ impl Admin {
             }],
         };
         let response = self.call(1, &request)?;
-        checked(response.error_code)?;
+        check_error_code(response.error_code)?;
         let partition = response
             .topics
             .first()
             .and_then(|topic| topic.partitions.first());
         let partition = partition.ok_or("no quorum is described")?;
-        checked(partition.error_code)?;
+        check_error_code(partition.error_code)?;
         if partition.leader_id < 0 {
             return Err("no controller is active".to_owned());
         }
@@ -190,7 +183,7 @@ impl Admin {
 
     /// Describes a topic, as seen by the first broker that responds.
     pub fn topic(&self, name: &str) -> Result<TopicView, Failure> {
-        if self.is_old {
+        if self.is_kafka_3 {
             return self.topic_by_metadata(name);
         }
         let request = DescribeTopicPartitionsRequest {
@@ -203,7 +196,7 @@ impl Admin {
             .into_iter()
             .next()
             .ok_or("no topic is described")?;
-        checked(topic.error_code)?;
+        check_error_code(topic.error_code)?;
         let partitions = topic.partitions.into_iter().map(|found| {
             let mut isr = found.isr_nodes;
             isr.sort_unstable();
@@ -238,7 +231,7 @@ impl Admin {
             .into_iter()
             .next()
             .ok_or("no topic is described")?;
-        checked(topic.error_code)?;
+        check_error_code(topic.error_code)?;
         let mut partitions: Vec<_> = topic
             .partitions
             .into_iter()
@@ -304,35 +297,34 @@ impl Admin {
     pub fn create(&self, topic: &NewTopic) -> Result<(), Failure> {
         let request = CreateTopicsRequest {
             topics: vec![topic.request()],
-            timeout_ms: CHANGE_LIMIT_MS,
+            timeout_ms: CONTROLLER_TIMEOUT_MS,
             validate_only: false,
         };
         let ask = || -> Result<_, Failure> {
-            self.turn_to_controller()?;
+            self.prefer_controller()?;
             let response = self.call(7, &request)?;
             // Kafka 3 may report a stale controller.
-            let is_elsewhere = response
-                .topics
-                .iter()
-                .any(|topic| self.is_old && topic.error_code == ErrorCode::NotController.code());
+            let is_elsewhere = response.topics.iter().any(|topic| {
+                self.is_kafka_3 && topic.error_code == ErrorCode::NotController.code()
+            });
             Ok((!is_elsewhere).then_some(response))
         };
         let response = match ask()? {
             Some(response) => response,
-            None => until(SEEN_LIMIT, "a controller creates the topic", ask)?,
+            None => until(PROPAGATION_TIMEOUT, "a controller creates the topic", ask)?,
         };
         for made in &response.topics {
-            checked_with(made.error_code, made.error_message.as_ref())?;
+            check_error(made.error_code, made.error_message.as_ref())?;
         }
         for address in &self.addresses {
-            let one = self.alone(address);
-            until(SEEN_LIMIT, "the new topic has leaders", || {
+            let one = self.for_broker(address);
+            until(PROPAGATION_TIMEOUT, "the new topic has leaders", || {
                 let seen = one.topic(topic.name())?.partitions;
                 let led = seen
                     .iter()
                     .filter(|partition| partition.leader >= 0)
                     .count();
-                Ok((led == topic.count()).then_some(()))
+                Ok((led == topic.partition_count()).then_some(()))
             })?;
         }
         Ok(())
@@ -352,7 +344,7 @@ impl Admin {
     pub fn set_broker(&self, broker: i32, name: &str, value: &str) -> Result<(), Failure> {
         let address = self.addresses.get(usize::try_from(broker).unwrap_or(0));
         let address = address.ok_or("there is no such broker")?;
-        self.alone(address)
+        self.for_broker(address)
             .set(BROKER, &broker.to_string(), name, value)
     }
 
@@ -362,12 +354,12 @@ impl Admin {
                 name: Some(text(topic)),
                 ..DeleteTopicState::default()
             }],
-            timeout_ms: CHANGE_LIMIT_MS,
+            timeout_ms: CONTROLLER_TIMEOUT_MS,
             ..DeleteTopicsRequest::default()
         };
-        self.turn_to_controller()?;
+        self.prefer_controller()?;
         for removed in &self.call(6, &request)?.responses {
-            checked_with(removed.error_code, removed.error_message.as_ref())?;
+            check_error(removed.error_code, removed.error_message.as_ref())?;
         }
         Ok(())
     }
@@ -381,9 +373,9 @@ impl Admin {
             producer_epoch: -1,
             ..InitProducerIdRequest::default()
         };
-        until(SEEN_LIMIT, "a producer id", || {
+        until(PROPAGATION_TIMEOUT, "a producer id", || {
             let response = self.call(4, &request)?;
-            checked(response.error_code)?;
+            check_error_code(response.error_code)?;
             Ok(Some(response.producer_id))
         })
     }
@@ -404,7 +396,7 @@ impl Admin {
         };
         let response = self.call(1, &request)?;
         for changed in &response.responses {
-            checked_with(changed.error_code, changed.error_message.as_ref())?;
+            check_error(changed.error_code, changed.error_message.as_ref())?;
         }
         Ok(())
     }
@@ -418,35 +410,34 @@ impl Admin {
                 replicas: Some(replicas.to_vec()),
             });
         let request = AlterPartitionReassignmentsRequest {
-            timeout_ms: CHANGE_LIMIT_MS,
+            timeout_ms: CONTROLLER_TIMEOUT_MS,
             allow_replication_factor_change: true,
             topics: vec![ReassignableTopic {
                 name: text(topic),
                 partitions: partitions.collect(),
             }],
         };
-        self.turn_to_controller()?;
-        let response = self.call(i16::from(!self.is_old), &request)?;
-        checked_with(response.error_code, response.error_message.as_ref())?;
+        self.prefer_controller()?;
+        let response = self.call(i16::from(!self.is_kafka_3), &request)?;
+        check_error(response.error_code, response.error_message.as_ref())?;
         for partition in response
             .responses
             .iter()
             .flat_map(|topic| &topic.partitions)
         {
-            checked_with(partition.error_code, partition.error_message.as_ref())?;
+            check_error(partition.error_code, partition.error_message.as_ref())?;
         }
         Ok(())
     }
 
     /// Returns the number of partitions that are being reassigned.
-    // RENAME moving reassignment_count
-    pub fn moving(&self) -> Result<usize, Failure> {
+    pub fn reassignment_count(&self) -> Result<usize, Failure> {
         let request = ListPartitionReassignmentsRequest {
-            timeout_ms: CHANGE_LIMIT_MS,
+            timeout_ms: CONTROLLER_TIMEOUT_MS,
             topics: None,
         };
         let response = self.call(0, &request)?;
-        checked(response.error_code)?;
+        check_error_code(response.error_code)?;
         Ok(response
             .topics
             .iter()
@@ -462,35 +453,34 @@ impl Admin {
                 topic: text(topic),
                 partitions: partitions.to_vec(),
             }]),
-            timeout_ms: CHANGE_LIMIT_MS,
+            timeout_ms: CONTROLLER_TIMEOUT_MS,
         };
-        self.turn_to_controller()?;
+        self.prefer_controller()?;
         let response = self.call(2, &request)?;
-        checked(response.error_code)?;
+        check_error_code(response.error_code)?;
         let results = response.replica_election_results.iter();
         for result in results.flat_map(|topic| &topic.partition_result) {
             if result.error_code != ErrorCode::ElectionNotNeeded.code() {
-                checked_with(result.error_code, result.error_message.as_ref())?;
+                check_error(result.error_code, result.error_message.as_ref())?;
             }
         }
         Ok(())
     }
 
     /// Increases a topic's partition count to `partitions`.
-    // RENAME grow create_partitions
-    pub fn grow(&self, topic: &str, partitions: i32) -> Result<(), Failure> {
+    pub fn create_partitions(&self, topic: &str, partitions: i32) -> Result<(), Failure> {
         let request = CreatePartitionsRequest {
             topics: vec![CreatePartitionsTopic {
                 name: text(topic),
                 count: partitions,
                 assignments: None,
             }],
-            timeout_ms: CHANGE_LIMIT_MS,
+            timeout_ms: CONTROLLER_TIMEOUT_MS,
             validate_only: false,
         };
         let response = self.call(3, &request)?;
         for grown in &response.results {
-            checked_with(grown.error_code, grown.error_message.as_ref())?;
+            check_error(grown.error_code, grown.error_message.as_ref())?;
         }
         Ok(())
     }
@@ -501,13 +491,13 @@ impl Admin {
             coordinator_keys: vec![text(group)],
             ..FindCoordinatorRequest::default()
         };
-        until(SEEN_LIMIT, "a coordinator", || {
+        until(PROPAGATION_TIMEOUT, "a coordinator", || {
             let response = self.call(4, &request)?;
             let found = response
                 .coordinators
                 .first()
                 .ok_or("no coordinator is named")?;
-            checked(found.error_code)?;
+            check_error_code(found.error_code)?;
             Ok(Some(found.node_id))
         })
     }
@@ -532,7 +522,7 @@ impl Admin {
             .first()
             .and_then(|topic| topic.partitions.first());
         let found = found.ok_or("no offset is listed")?;
-        checked(found.error_code)?;
+        check_error_code(found.error_code)?;
         Ok(found.offset)
     }
 }
@@ -541,13 +531,11 @@ fn text(text: &str) -> Text {
     Text::from(text)
 }
 
-// RENAME checked check_error_code
-fn checked(code: i16) -> Result<(), Failure> {
-    checked_with(code, None)
+fn check_error_code(code: i16) -> Result<(), Failure> {
+    check_error(code, None)
 }
 
-// RENAME checked_with check_error
-fn checked_with(code: i16, message: Option<&Text>) -> Result<(), Failure> {
+fn check_error(code: i16, message: Option<&Text>) -> Result<(), Failure> {
     if code == 0 {
         return Ok(());
     }

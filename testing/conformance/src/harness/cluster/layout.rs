@@ -39,8 +39,7 @@ pub struct Layout {
     /// Number of ZooKeeper servers, or zero to use a Raft quorum.
     pub zookeepers: usize,
     /// Additional options for the ZooKeeper servers.
-    // RENAME ensemble zookeeper_options
-    pub ensemble: ServerOptions,
+    pub zookeeper_options: ServerOptions,
     /// Security of client and inter-node connections.
     pub security: Security,
 }
@@ -57,7 +56,7 @@ impl Layout {
             settings: Vec::new(),
             features: Vec::new(),
             zookeepers: 0,
-            ensemble: ServerOptions::default(),
+            zookeeper_options: ServerOptions::default(),
             security: Security::Plaintext,
         }
     }

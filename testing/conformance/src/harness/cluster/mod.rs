@@ -6,8 +6,7 @@ mod layout;
 mod names;
 mod network;
 mod node;
-// RENAME patience polling
-mod patience;
+mod polling;
 pub(crate) mod security;
 mod views;
 
@@ -26,13 +25,12 @@ pub use admin::Admin;
 pub use layout::{Controllers, Layout, Store};
 pub use network::Network;
 pub use node::Node;
-pub use patience::{throughout, until};
+pub use polling::{throughout, until};
 pub use security::Security;
 pub use views::{NewTopic, PartitionView, QuorumView, TopicView};
 
 /// Timeout for all brokers to register and a controller to become active.
-// RENAME FORM_LIMIT FORMATION_TIMEOUT
-const FORM_LIMIT: Duration = Duration::from_secs(300);
+const FORMATION_TIMEOUT: Duration = Duration::from_secs(300);
 /// Node ID of the first dedicated controller.
 pub const FIRST_CONTROLLER: i32 = 100;
 /// Port for clients and followers in a networked cluster.
@@ -44,14 +42,12 @@ const CLUSTER_ID: &str = "aGlnaHdhdGVyLXRlc3RzMw";
 #[derive(Debug)]
 pub struct Cluster {
     kind: Kind,
-    // RENAME folder dir
-    folder: PathBuf,
+    dir: PathBuf,
     keep: bool,
     nodes: Vec<Node>,
     network: Option<Network>,
     layout: Layout,
-    // RENAME ensemble zookeeper
-    ensemble: Option<ZookeeperServers>,
+    zookeeper: Option<ZookeeperServers>,
 }
 
 impl Cluster {
@@ -86,48 +82,48 @@ impl Cluster {
         };
         let network = match layout.networked {
             // One spare address lets a host be replaced.
-            true => Some(Network::make(layout.brokers + separate + 1)?),
+            true => Some(Network::create(layout.brokers + separate + 1)?),
             false => None,
         };
         let mut cluster = Self {
             kind: kind.clone(),
-            folder,
+            dir: folder,
             keep: false,
             nodes: Vec::new(),
             network,
             layout: layout.clone(),
-            ensemble: None,
+            zookeeper: None,
         };
         if layout.zookeepers > 0 {
             let zookeeper = zookeeper().map_err(|missing| missing.to_string())?;
-            let address = cluster.network.as_ref().map(Network::outside);
+            let address = cluster.network.as_ref().map(Network::host_address);
             let ensemble = zookeeper.start_at(
-                &cluster.folder,
+                &cluster.dir,
                 layout.zookeepers,
                 address,
-                &layout.ensemble,
+                &layout.zookeeper_options,
             )?;
-            cluster.ensemble = Some(ensemble);
+            cluster.zookeeper = Some(ensemble);
         }
         let mut seats = Vec::new();
         for place in 0..layout.brokers {
             let is_controller = match layout.controllers {
-                Controllers::Combined => cluster.ensemble.is_none(),
+                Controllers::Combined => cluster.zookeeper.is_none(),
                 Controllers::First(count) => place < count,
                 Controllers::Separate(_) => false,
             };
             let id = layout.first_id + id_of(place);
-            seats.push(cluster.seat(place, id, true, is_controller)?);
+            seats.push(cluster.allocate_node(place, id, true, is_controller)?);
         }
         for place in 0..separate {
             let id = FIRST_CONTROLLER + id_of(place);
-            seats.push(cluster.seat(layout.brokers + place, id, false, true)?);
+            seats.push(cluster.allocate_node(layout.brokers + place, id, false, true)?);
         }
         let hosts = seats
             .iter()
             .filter_map(|seat| seat.client.or(seat.controller));
         let hosts = hosts.map(|address| address.ip().to_string()).collect();
-        let protection = layout.security.prepare(kind, &cluster.folder, hosts)?;
+        let protection = layout.security.prepare(kind, &cluster.dir, hosts)?;
         cluster
             .layout
             .settings
@@ -140,40 +136,39 @@ impl Cluster {
     }
 
     /// Returns the `server.properties` line that selects the metadata store.
-    fn store(&self, seats: &[&Seat]) -> String {
-        match &self.ensemble {
-            Some(ensemble) => format!("zookeeper.connect={}\n", ensemble.connect_of_brokers()),
+    fn store(&self, seats: &[&NodeSpec]) -> String {
+        match &self.zookeeper {
+            Some(ensemble) => format!("zookeeper.connect={}\n", ensemble.broker_connect()),
             None => format!("controller.quorum.voters={}\n", voters(seats)),
         }
     }
 
     /// Allocates the addresses of a new node.
-    // RENAME seat allocate_node
-    fn seat(
+    fn allocate_node(
         &self,
         place: usize,
         id: i32,
         is_broker: bool,
         is_controller: bool,
-    ) -> Result<Seat, Failure> {
+    ) -> Result<NodeSpec, Failure> {
         let address = |port: u16| match &self.network {
             Some(network) => Ok(SocketAddr::new(network.address(place), port)),
             None => free_address(),
         };
         let is_secure = is_broker && self.layout.security != Security::Plaintext;
-        Ok(Seat {
+        Ok(NodeSpec {
             id,
-            place,
+            index: place,
             client: is_broker.then(|| address(CLIENT_PORT)).transpose()?,
             secure: is_secure.then(|| address(9094)).transpose()?,
             controller: is_controller.then(|| address(9093)).transpose()?,
-            shares: self.ensemble.is_some(),
+            shares_client_listener: self.zookeeper.is_some(),
         })
     }
 
     /// Writes a node's configuration and formats its storage if necessary.
-    fn add(&mut self, seat: Seat, store: &str) -> Result<(), Failure> {
-        let folder = self.folder.join(format!("node-{}", seat.id));
+    fn add(&mut self, seat: NodeSpec, store: &str) -> Result<(), Failure> {
+        let folder = self.dir.join(format!("node-{}", seat.id));
         std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
         let data = folder.join("data").display().to_string();
         let mut text = seat.settings(store, &data, self.layout.brokers);
@@ -184,10 +179,10 @@ impl Cluster {
         let namespace = self
             .network
             .as_ref()
-            .map(|network| network.namespace(seat.place));
+            .map(|network| network.namespace(seat.index));
         let node = Node::new(self.kind.clone(), seat, folder, namespace);
         node.configure(&text)?;
-        if self.ensemble.is_none() {
+        if self.zookeeper.is_none() {
             node.format(CLUSTER_ID, &self.layout.features)?;
         }
         self.nodes.push(node);
@@ -202,11 +197,11 @@ impl Cluster {
         }
         let brokers = self.nodes.iter().filter(|node| node.is_broker()).count();
         let id = self.layout.first_id + id_of(brokers);
-        let seats: Vec<&Seat> = self.nodes.iter().map(Node::seat).collect();
+        let seats: Vec<&NodeSpec> = self.nodes.iter().map(Node::spec).collect();
         let store = self.store(&seats);
-        let seat = self.seat(self.nodes.len(), id, true, false)?;
+        let seat = self.allocate_node(self.nodes.len(), id, true, false)?;
         self.add(seat, &store)?;
-        self.node(id)?.up()?;
+        self.node(id)?.start()?;
         Ok(id)
     }
 
@@ -214,10 +209,10 @@ impl Cluster {
     /// timeout or if a node exits.
     pub fn wait_until_formed(&mut self) -> Result<(), Failure> {
         let brokers = self.running_brokers();
-        let end = Instant::now() + FORM_LIMIT;
+        let end = Instant::now() + FORMATION_TIMEOUT;
         loop {
             for node in &mut self.nodes {
-                node.complain_if_ended()?;
+                node.check_not_exited()?;
             }
             let known = |node: &&Node| {
                 let reported = Admin::of(vec![node.bootstrap()]).brokers();
@@ -236,7 +231,7 @@ impl Cluster {
                     "{} cluster of {} brokers did not form: {}",
                     self.kind.name(),
                     brokers.len(),
-                    self.folder.display()
+                    self.dir.display()
                 ));
             }
             std::thread::sleep(Duration::from_millis(20));
@@ -245,33 +240,30 @@ impl Cluster {
 
     /// Returns the ID of the active controller.
     pub fn active_controller(&self) -> Result<i32, Failure> {
-        match &self.ensemble {
+        match &self.zookeeper {
             Some(_) => self.admin().controller(),
             None => Ok(self.admin().quorum()?.leader),
         }
     }
 
     /// Returns the cluster's ZooKeeper servers. Fails if the cluster uses a Raft quorum.
-    // RENAME ensemble zookeeper
-    pub fn ensemble(&mut self) -> Result<&mut ZookeeperServers, Failure> {
+    pub fn zookeeper(&mut self) -> Result<&mut ZookeeperServers, Failure> {
         let missing = "the cluster does not use ZooKeeper";
-        self.ensemble.as_mut().ok_or_else(|| missing.to_owned())
+        self.zookeeper.as_mut().ok_or_else(|| missing.to_owned())
     }
 
     /// Switches all nodes to `kind` at their next start. They keep their directories and metadata
     /// store.
-    // RENAME become_kind set_kind
-    pub fn become_kind(&mut self, kind: &Kind) {
+    pub fn set_kind(&mut self, kind: &Kind) {
         self.kind = kind.clone();
         for node in &mut self.nodes {
-            node.become_kind(kind.clone());
+            node.set_kind(kind.clone());
         }
     }
 
     #[must_use]
-    // RENAME folder dir
-    pub fn folder(&self) -> &Path {
-        &self.folder
+    pub fn dir(&self) -> &Path {
+        &self.dir
     }
 
     #[must_use]
@@ -326,11 +318,11 @@ impl Cluster {
     #[must_use]
     pub fn client(&self, run: Run) -> Run {
         let running = self.nodes.iter().filter(|node| node.is_running());
-        let addresses = running.filter_map(|node| node.seat().secure.or(node.seat().client));
+        let addresses = running.filter_map(|node| node.spec().secure.or(node.spec().client));
         let addresses: Vec<String> = addresses.map(|address| address.to_string()).collect();
         self.layout
             .security
-            .admit(run, &self.folder)
+            .configure_client(run, &self.dir)
             .args([addresses.join(",")])
     }
 
@@ -342,7 +334,7 @@ impl Cluster {
             .nodes
             .iter()
             .filter(|node| running.contains(&node.id()));
-        Admin::of(there.map(Node::bootstrap).collect()).speaking_to(&self.kind)
+        Admin::of(there.map(Node::bootstrap).collect()).for_kind(&self.kind)
     }
 
     /// Returns a partition's high watermark, as reported by its leader.
@@ -360,8 +352,7 @@ impl Cluster {
 
     /// Returns an admin client that connects directly to all controllers except `id`.
     #[must_use]
-    // RENAME controllers_but controllers_except
-    pub fn controllers_but(&self, id: i32) -> Admin {
+    pub fn controllers_except(&self, id: i32) -> Admin {
         let others = self
             .nodes
             .iter()
@@ -383,42 +374,39 @@ impl Cluster {
     }
 
     /// Drops all traffic between two nodes in both directions. Clients can still reach both.
-    // RENAME cut disconnect
-    pub fn cut(&mut self, one: i32, other: i32) -> Result<(), Failure> {
-        let (one, other) = (self.place(one)?, self.place(other)?);
-        self.network()?.cut(one, other)
+    pub fn disconnect(&mut self, one: i32, other: i32) -> Result<(), Failure> {
+        let (one, other) = (self.node_index(one)?, self.node_index(other)?);
+        self.network()?.disconnect(one, other)
     }
 
     /// Drops all traffic to and from a node, including client traffic.
     pub fn isolate(&mut self, id: i32) -> Result<(), Failure> {
-        let place = self.place(id)?;
+        let place = self.node_index(id)?;
         self.network()?.isolate(place)
     }
 
     /// Drops a node's outgoing traffic to node `to`, or to all destinations if `to` is `None`.
-    // RENAME mute block_outgoing
-    pub fn mute(&mut self, id: i32, to: Option<i32>) -> Result<(), Failure> {
-        let from = self.place(id)?;
-        let to = to.map(|to| self.place(to)).transpose()?;
-        self.network()?.lose(Some(from), to)
+    pub fn block_outgoing(&mut self, id: i32, to: Option<i32>) -> Result<(), Failure> {
+        let from = self.node_index(id)?;
+        let to = to.map(|to| self.node_index(to)).transpose()?;
+        self.network()?.block(Some(from), to)
     }
 
     /// Drops all incoming traffic of a node. Outgoing traffic is unaffected.
-    // RENAME deafen block_incoming
-    pub fn deafen(&mut self, id: i32) -> Result<(), Failure> {
-        let place = self.place(id)?;
-        self.network()?.lose(None, Some(place))
+    pub fn block_incoming(&mut self, id: i32) -> Result<(), Failure> {
+        let place = self.node_index(id)?;
+        self.network()?.block(None, Some(place))
     }
 
     /// Drops packets from node `from` to the client port of node `to`, which followers fetch from.
     pub fn block_fetches(&mut self, from: i32, to: i32) -> Result<(), Failure> {
-        let (from, to) = (self.place(from)?, self.place(to)?);
+        let (from, to) = (self.node_index(from)?, self.node_index(to)?);
         self.network()?.block_port(from, to, CLIENT_PORT)
     }
 
     /// Limits a node's incoming bandwidth until [`Cluster::heal`] is called.
     pub fn limit_bandwidth(&mut self, id: i32, kilobits_per_second: u32) -> Result<(), Failure> {
-        let place = self.place(id)?;
+        let place = self.node_index(id)?;
         self.network()?.limit_bandwidth(place, kilobits_per_second)
     }
 
@@ -432,17 +420,16 @@ impl Cluster {
         self.network.as_mut().ok_or_else(|| missing.to_owned())
     }
 
-    // RENAME place node_index
-    fn place(&self, id: i32) -> Result<usize, Failure> {
+    fn node_index(&self, id: i32) -> Result<usize, Failure> {
         let node = self.nodes.iter().find(|node| node.id() == id);
         let node = node.ok_or_else(|| format!("there is no node {id}"))?;
-        Ok(node.seat().place)
+        Ok(node.spec().index)
     }
 
     /// Keeps the directory after the cluster is dropped, for debugging.
     pub fn keep(&mut self) -> String {
         self.keep = true;
-        self.folder.display().to_string()
+        self.dir.display().to_string()
     }
 }
 
@@ -453,27 +440,24 @@ impl Drop for Cluster {
         }
         if !self.keep && std::env::var_os("KEEP_BROKERS").is_none() {
             // A leftover directory under the target directory is harmless.
-            drop(std::fs::remove_dir_all(&self.folder));
+            drop(std::fs::remove_dir_all(&self.dir));
         }
     }
 }
 
 /// A node's ID and listener addresses, which determine its roles.
 #[derive(Clone, Debug)]
-// RENAME Seat NodeSpec
-pub(crate) struct Seat {
+pub(crate) struct NodeSpec {
     pub(crate) id: i32,
-    // RENAME place index
-    place: usize,
+    index: usize,
     pub(crate) client: Option<SocketAddr>,
     secure: Option<SocketAddr>,
     pub(crate) controller: Option<SocketAddr>,
     /// Whether the controller shares the client listener, as in ZooKeeper mode.
-    // RENAME shares shares_client_listener
-    pub(crate) shares: bool,
+    pub(crate) shares_client_listener: bool,
 }
 
-impl Seat {
+impl NodeSpec {
     /// Returns the base configuration, which is the same for both products.
     fn settings(&self, store: &str, data: &str, brokers: usize) -> String {
         let named = |name: &str, address: Option<SocketAddr>| {
@@ -528,7 +512,7 @@ impl Seat {
     }
 }
 
-fn voters(seats: &[&Seat]) -> String {
+fn voters(seats: &[&NodeSpec]) -> String {
     let voters = seats.iter().filter_map(|seat| {
         seat.controller
             .map(|address| format!("{}@{address}", seat.id))

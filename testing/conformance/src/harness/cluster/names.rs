@@ -9,7 +9,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
 
-use super::{Cluster, Node, Seat};
+use super::{Cluster, Node, NodeSpec};
 use crate::Failure;
 
 /// Bind-mounts the resolver files from the directory `$0`, then runs the remaining arguments.
@@ -22,17 +22,17 @@ impl Cluster {
         self.write_hosts()?;
         self.write_resolver_file("nsswitch.conf", "hosts: dns files\n")?;
         self.restore_name_server()?;
-        let seats: Vec<&Seat> = self.nodes.iter().map(Node::seat).collect();
+        let seats: Vec<&NodeSpec> = self.nodes.iter().map(Node::spec).collect();
         let by_address = self.store(&seats);
         let mut by_name = by_address.clone();
         for (address, name) in self.names()? {
             by_name = by_name.replace(&format!("{address}:"), &format!("{name}:"));
         }
-        let folder = self.folder.display().to_string();
+        let folder = self.dir.display().to_string();
         for node in &mut self.nodes {
             node.replace_in_settings(&by_address, &by_name)?;
             let words = ["sh", "-c", WITH_RESOLVER_FILES, &folder];
-            node.run_within(words.map(str::to_owned).into());
+            node.add_wrapper(words.map(str::to_owned).into());
         }
         Ok(())
     }
@@ -41,7 +41,7 @@ impl Cluster {
     pub fn silence_name_server(&mut self) -> Result<(), Failure> {
         let unused = self.nodes.len() + 1;
         let network = self.network()?;
-        network.lose(None, Some(unused))?;
+        network.block(None, Some(unused))?;
         let address = network.address(unused);
         self.set_name_server(address)
     }
@@ -55,7 +55,7 @@ impl Cluster {
     /// address. Can be called only once per cluster.
     pub fn replace_host(&mut self, id: i32) -> Result<(), Failure> {
         self.isolate(id)?;
-        let (old, spare) = (self.place(id)?, self.nodes.len());
+        let (old, spare) = (self.node_index(id)?, self.nodes.len());
         let network = self.network()?;
         let (from, to) = (network.address(old), network.address(spare));
         let namespaces = (network.namespace(old), network.namespace(spare));
@@ -68,13 +68,13 @@ impl Cluster {
     }
 
     fn names(&mut self) -> Result<Vec<(IpAddr, String)>, Failure> {
-        let places = self.nodes.iter().map(|node| (node.seat().place, node.id()));
+        let places = self.nodes.iter().map(|node| (node.spec().index, node.id()));
         let places: Vec<(usize, i32)> = places.collect();
         let network = self.network()?;
         let nodes = places
             .into_iter()
             .map(|(place, id)| (network.address(place), format!("node-{id}.test")));
-        let ensemble = (network.outside(), "zookeeper.test".to_owned());
+        let ensemble = (network.host_address(), "zookeeper.test".to_owned());
         Ok(nodes.chain([ensemble]).collect())
     }
 
@@ -94,7 +94,7 @@ impl Cluster {
 
     /// Writes in place, because a bind mount does not follow a rename.
     fn write_resolver_file(&self, name: &str, text: &str) -> Result<(), Failure> {
-        let path = self.folder.join(name);
+        let path = self.dir.join(name);
         fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))
     }
 }

@@ -17,14 +17,12 @@ pub struct Network {
     prefix: [u8; 3],
     nodes: usize,
     /// Commands that undo the active faults.
-    // RENAME repairs undo_commands
-    repairs: Vec<String>,
+    undo_commands: Vec<String>,
 }
 
 impl Network {
     /// Creates a network for `nodes` nodes. Requires root, `ip` and network namespaces.
-    // RENAME make create
-    pub fn make(nodes: usize) -> Result<Self, Failure> {
+    pub fn create(nodes: usize) -> Result<Self, Failure> {
         if nodes > 60 {
             return Err("a network supports at most 60 nodes".to_owned());
         }
@@ -38,9 +36,9 @@ impl Network {
                     name,
                     prefix: [10, 50 + byte(id / 200 + attempt) % 200, byte(id)],
                     nodes,
-                    repairs: Vec::new(),
+                    undo_commands: Vec::new(),
                 };
-                network.lay()?;
+                network.create_links()?;
                 return Ok(network);
             }
         }
@@ -48,22 +46,23 @@ impl Network {
     }
 
     /// Returns the host's address as seen from the nodes.
-    // RENAME outside host_address
-    pub fn outside(&self) -> IpAddr {
-        self.at(0, 2)
+    pub fn host_address(&self) -> IpAddr {
+        self.link_address(0, 2)
     }
 
-    // RENAME lay create_links
-    fn lay(&self) -> Result<(), Failure> {
+    fn create_links(&self) -> Result<(), Failure> {
         let router = self.router();
         self.on_router("sysctl -q -w net.ipv4.ip_forward=1")?;
         for cable in 0..=self.nodes {
-            let (inner, outer) = (self.cable(cable, 'r'), self.cable(cable, 'n'));
+            let (inner, outer) = (
+                self.interface_name(cable, 'r'),
+                self.interface_name(cable, 'n'),
+            );
             ip(&[
                 "link", "add", &inner, "type", "veth", "peer", "name", &outer,
             ])?;
             ip(&["link", "set", &inner, "netns", &router])?;
-            let (gateway, end) = (self.at(cable, 1), self.at(cable, 2));
+            let (gateway, end) = (self.link_address(cable, 1), self.link_address(cable, 2));
             let gateway_net = format!("{gateway}/30");
             ip(&["-n", &router, "addr", "add", &gateway_net, "dev", &inner])?;
             ip(&["-n", &router, "link", "set", &inner, "up"])?;
@@ -96,13 +95,11 @@ impl Network {
         format!("{}r", self.name)
     }
 
-    // RENAME cable interface_name
-    fn cable(&self, number: usize, end: char) -> String {
+    fn interface_name(&self, number: usize, end: char) -> String {
         format!("{}{end}{number}", self.name)
     }
 
-    // RENAME at link_address
-    fn at(&self, cable: usize, end: u8) -> IpAddr {
+    fn link_address(&self, cable: usize, end: u8) -> IpAddr {
         let [a, b, c] = self.prefix;
         let last = u8::try_from(cable * 4).unwrap_or(0) + end;
         IpAddr::V4(Ipv4Addr::new(a, b, c, last))
@@ -115,25 +112,23 @@ impl Network {
 
     #[must_use]
     pub fn address(&self, place: usize) -> IpAddr {
-        self.at(place + 1, 2)
+        self.link_address(place + 1, 2)
     }
 
     /// Drops all packets between two nodes.
-    // RENAME cut disconnect
-    pub fn cut(&mut self, one: usize, other: usize) -> Result<(), Failure> {
-        self.lose(Some(one), Some(other))?;
-        self.lose(Some(other), Some(one))
+    pub fn disconnect(&mut self, one: usize, other: usize) -> Result<(), Failure> {
+        self.block(Some(one), Some(other))?;
+        self.block(Some(other), Some(one))
     }
 
     /// Drops all packets to and from a node.
     pub fn isolate(&mut self, node: usize) -> Result<(), Failure> {
-        self.lose(Some(node), None)?;
-        self.lose(None, Some(node))
+        self.block(Some(node), None)?;
+        self.block(None, Some(node))
     }
 
     /// Drops all packets in one direction. `None` matches any address.
-    // RENAME lose block
-    pub fn lose(&mut self, from: Option<usize>, to: Option<usize>) -> Result<(), Failure> {
+    pub fn block(&mut self, from: Option<usize>, to: Option<usize>) -> Result<(), Failure> {
         let all = |place: Option<usize>| {
             place.map_or("all".to_owned(), |place| self.address(place).to_string())
         };
@@ -153,14 +148,14 @@ impl Network {
         place: usize,
         kilobits_per_second: u32,
     ) -> Result<(), Failure> {
-        let cable = self.cable(place + 1, 'r');
+        let cable = self.interface_name(place + 1, 'r');
         let limit = format!("rate {kilobits_per_second}kbit burst 4kb latency 200ms");
         self.add_fault("tc qdisc", &format!("dev {cable} root tbf {limit}"))
     }
 
     /// Removes all faults.
     pub fn heal(&mut self) -> Result<(), Failure> {
-        for command in std::mem::take(&mut self.repairs) {
+        for command in std::mem::take(&mut self.undo_commands) {
             self.on_router(&command)?;
         }
         Ok(())
@@ -172,7 +167,8 @@ impl Network {
 
     fn add_fault(&mut self, command: &str, arguments: &str) -> Result<(), Failure> {
         self.on_router(&format!("{command} add {arguments}"))?;
-        self.repairs.push(format!("{command} del {arguments}"));
+        self.undo_commands
+            .push(format!("{command} del {arguments}"));
         Ok(())
     }
 
@@ -187,7 +183,7 @@ impl Network {
 impl Drop for Network {
     fn drop(&mut self) {
         // Ignore errors: leftovers have unique names and do not affect later runs.
-        drop(ip(&["link", "del", &self.cable(0, 'n')]));
+        drop(ip(&["link", "del", &self.interface_name(0, 'n')]));
         for place in 0..self.nodes {
             drop(ip(&["netns", "del", &self.namespace(place)]));
         }
@@ -213,7 +209,7 @@ mod tests {
     /// Passes without checking anything if root or network namespaces are unavailable.
     #[test]
     fn isolated_node_is_unreachable_until_healed() {
-        let Ok(mut network) = Network::make(1) else {
+        let Ok(mut network) = Network::create(1) else {
             return;
         };
         let program = "import socket\ns=socket.create_server(('0.0.0.0',9092))\nwhile True:\n c,_=s.accept()\n c.send(b'x')";

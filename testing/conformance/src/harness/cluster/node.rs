@@ -4,68 +4,67 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use super::Seat;
+use super::NodeSpec;
 use crate::Failure;
-use crate::harness::brokers::{Kind, answers};
-use crate::harness::process::{Output, Run, Running, signal};
+use crate::harness::brokers::{Kind, is_responding};
+use crate::harness::process::{BackgroundProcess, Output, Run, signal};
 
-// RENAME START_LIMIT START_TIMEOUT
-const START_LIMIT: Duration = Duration::from_secs(240);
-// RENAME STOP_LIMIT STOP_TIMEOUT
-const STOP_LIMIT: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(240);
+const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Heap size per Kafka node. It is small because three nodes share a machine with their clients.
 const KAFKA_HEAP: &str = "512m";
 
 #[derive(Debug)]
 pub struct Node {
     kind: Kind,
-    // RENAME seat spec
-    seat: Seat,
-    // RENAME folder dir
-    folder: PathBuf,
+    spec: NodeSpec,
+    dir: PathBuf,
     /// Wrapper command that runs the node, or empty to run it directly.
-    // RENAME within wrapper
-    within: Vec<String>,
-    running: Option<Running>,
+    wrapper: Vec<String>,
+    running: Option<BackgroundProcess>,
     paused: bool,
     /// Additional environment variables.
     environment: Vec<(String, String)>,
 }
 
 impl Node {
-    pub(crate) fn new(kind: Kind, seat: Seat, folder: PathBuf, namespace: Option<String>) -> Self {
+    pub(crate) fn new(
+        kind: Kind,
+        seat: NodeSpec,
+        folder: PathBuf,
+        namespace: Option<String>,
+    ) -> Self {
         let within = namespace
             .iter()
             .flat_map(|name| ["ip", "netns", "exec", name]);
         Self {
             kind,
-            seat,
-            folder,
-            within: within.map(str::to_owned).collect(),
+            spec: seat,
+            dir: folder,
+            wrapper: within.map(str::to_owned).collect(),
             running: None,
             paused: false,
             environment: Vec::new(),
         }
     }
 
-    // RENAME seat spec
-    pub(crate) fn seat(&self) -> &Seat {
-        &self.seat
+    pub(crate) fn spec(&self) -> &NodeSpec {
+        &self.spec
     }
 
     #[must_use]
     pub fn id(&self) -> i32 {
-        self.seat.id
+        self.spec.id
     }
 
     #[must_use]
     pub fn is_broker(&self) -> bool {
-        self.seat.client.is_some()
+        self.spec.client.is_some()
     }
 
     #[must_use]
     pub fn is_controller(&self) -> bool {
-        self.seat.controller.is_some() || self.seat.shares
+        self.spec.controller.is_some() || self.spec.shares_client_listener
     }
 
     /// Returns whether the node was started and not stopped by [`Node::kill`] or [`Node::stop`].
@@ -83,7 +82,7 @@ impl Node {
     /// Returns the client address, or an empty string for a dedicated controller.
     #[must_use]
     pub fn bootstrap(&self) -> String {
-        self.seat
+        self.spec
             .client
             .map(|address| address.to_string())
             .unwrap_or_default()
@@ -92,8 +91,11 @@ impl Node {
     /// Returns the controller address, or an empty string for a broker-only node.
     #[must_use]
     pub fn controller(&self) -> String {
-        let shared = self.seat.client.filter(|_| self.seat.shares);
-        self.seat
+        let shared = self
+            .spec
+            .client
+            .filter(|_| self.spec.shares_client_listener);
+        self.spec
             .controller
             .or(shared)
             .map(|address| address.to_string())
@@ -103,7 +105,7 @@ impl Node {
     /// Returns the process ID, or `None` if the node is not running.
     #[must_use]
     pub fn process_id(&self) -> Option<u32> {
-        self.running.as_ref().map(Running::id)
+        self.running.as_ref().map(BackgroundProcess::id)
     }
 
     #[must_use]
@@ -112,21 +114,19 @@ impl Node {
     }
 
     /// Switches the node to `kind` at its next start. It keeps its directory.
-    // RENAME become_kind set_kind
-    pub fn become_kind(&mut self, kind: Kind) {
+    pub fn set_kind(&mut self, kind: Kind) {
         self.kind = kind;
     }
 
     /// Returns the log directory.
     #[must_use]
     pub fn data(&self) -> PathBuf {
-        self.folder.join("data")
+        self.dir.join("data")
     }
 
     #[must_use]
-    // RENAME folder dir
-    pub fn folder(&self) -> &Path {
-        &self.folder
+    pub fn dir(&self) -> &Path {
+        &self.dir
     }
 
     /// Returns the directory of a partition's log.
@@ -143,11 +143,11 @@ impl Node {
     }
 
     fn log(&self) -> PathBuf {
-        self.folder.join("node.log")
+        self.dir.join("node.log")
     }
 
     fn properties(&self) -> PathBuf {
-        self.folder.join("server.properties")
+        self.dir.join("server.properties")
     }
 
     /// Overwrites `server.properties`. Takes effect at the next start.
@@ -170,12 +170,12 @@ impl Node {
 
     /// Moves the node to another network namespace at its next start.
     pub(super) fn relocate(&mut self, place: usize, ip: IpAddr, (from, to): &(String, String)) {
-        let seat = &mut self.seat;
-        seat.place = place;
+        let seat = &mut self.spec;
+        seat.index = place;
         for address in [&mut seat.client, &mut seat.secure, &mut seat.controller] {
             address.iter_mut().for_each(|address| address.set_ip(ip));
         }
-        for word in self.within.iter_mut().filter(|word| *word == from) {
+        for word in self.wrapper.iter_mut().filter(|word| *word == from) {
             word.clone_from(to);
         }
     }
@@ -186,9 +186,8 @@ impl Node {
     }
 
     /// Adds a wrapper command for future starts.
-    // RENAME run_within add_wrapper
-    pub(crate) fn run_within(&mut self, words: Vec<String>) {
-        self.within.extend(words);
+    pub(crate) fn add_wrapper(&mut self, words: Vec<String>) {
+        self.wrapper.extend(words);
     }
 
     /// Adds a client-only listener. Takes effect at the next start.
@@ -230,28 +229,27 @@ impl Node {
         for (name, value) in &self.environment {
             run = run.env(name, value);
         }
-        let within: Vec<&str> = self.within.iter().map(String::as_str).collect();
-        self.running = Some(run.within(&within).start(&self.log())?);
+        let within: Vec<&str> = self.wrapper.iter().map(String::as_str).collect();
+        self.running = Some(run.wrapped_in(&within).start(&self.log())?);
         self.paused = false;
         Ok(())
     }
 
     /// Starts the node and waits until it responds.
-    // RENAME up start
-    pub fn up(&mut self) -> Result<(), Failure> {
+    pub fn start(&mut self) -> Result<(), Failure> {
         self.spawn()?;
         self.wait_until_up()
     }
 
     /// Waits until the node responds. Fails on timeout or if it exits.
     pub fn wait_until_up(&mut self) -> Result<(), Failure> {
-        let address = self.seat.client.or(self.seat.controller);
+        let address = self.spec.client.or(self.spec.controller);
         let address = address.ok_or("a node without a listener")?;
-        let end = Instant::now() + START_LIMIT;
-        while !answers(address) {
-            self.complain_if_ended()?;
+        let end = Instant::now() + START_TIMEOUT;
+        while !is_responding(address) {
+            self.check_not_exited()?;
             if Instant::now() > end {
-                return Err(self.complaint("failed to start"));
+                return Err(self.failure_message("failed to start"));
             }
             std::thread::sleep(Duration::from_millis(10));
         }
@@ -259,21 +257,19 @@ impl Node {
     }
 
     /// Fails if the node has exited unexpectedly.
-    // RENAME complain_if_ended check_not_exited
-    pub(crate) fn complain_if_ended(&mut self) -> Result<(), Failure> {
+    pub(crate) fn check_not_exited(&mut self) -> Result<(), Failure> {
         let ended = self
             .running
             .as_mut()
             .is_some_and(|running| !running.is_alive());
         if ended {
-            Err(self.complaint("exited"))
+            Err(self.failure_message("exited"))
         } else {
             Ok(())
         }
     }
 
-    // RENAME complaint failure_message
-    fn complaint(&self, what: &str) -> Failure {
+    fn failure_message(&self, what: &str) -> Failure {
         let log = self.log_text();
         let lines: Vec<&str> = log.lines().collect();
         let tail = lines
@@ -288,7 +284,9 @@ impl Node {
     }
 
     pub fn is_alive(&mut self) -> bool {
-        self.running.as_mut().is_some_and(Running::is_alive)
+        self.running
+            .as_mut()
+            .is_some_and(BackgroundProcess::is_alive)
     }
 
     /// Kills the node with SIGKILL, even if it is paused.
@@ -323,17 +321,17 @@ impl Node {
         let Some(mut running) = self.running.take() else {
             return Ok(());
         };
-        if running.terminate(STOP_LIMIT) {
+        if running.terminate(STOP_TIMEOUT) {
             Ok(())
         } else {
-            Err(self.complaint("did not stop"))
+            Err(self.failure_message("did not stop"))
         }
     }
 
     /// Makes a killed node treat its next start as following a power loss, in which unflushed data
     /// may have been lost. Does nothing for Kafka, which assumes this after every kill.
     pub fn lose_power(&self) -> Result<(), Failure> {
-        if !self.kind.is_ours() {
+        if !self.kind.is_highwater() {
             return Ok(());
         }
         let path = self.data().join(".highwater-running");
@@ -343,8 +341,7 @@ impl Node {
     }
 
     /// Truncates a partition's log inside its last batch, to simulate a torn write.
-    // RENAME tear tear_last_batch
-    pub fn tear(&self, topic: &str, partition: i32) -> Result<(), Failure> {
+    pub fn tear_last_batch(&self, topic: &str, partition: i32) -> Result<(), Failure> {
         let segments = self.segments(topic, partition)?;
         let path = segments.last().ok_or("there is no segment")?;
         let bytes = read(path)?;

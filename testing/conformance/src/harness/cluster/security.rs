@@ -40,7 +40,11 @@ impl Security {
         let (protocols, replication, logins) = match self {
             Self::Plaintext => return Ok(String::new()),
             Self::Ssl => ("SSL,CONTROLLER:PLAINTEXT", "PLAINTEXT", String::new()),
-            Self::SaslSsl => ("SASL_SSL,CONTROLLER:SASL_SSL", LISTENER, logins(kind)),
+            Self::SaslSsl => (
+                "SASL_SSL,CONTROLLER:SASL_SSL",
+                LISTENER,
+                sasl_settings(kind),
+            ),
         };
         let (tls, _) = create_certificate(folder, hosts)?;
         Ok(format!(
@@ -50,8 +54,7 @@ impl Security {
     }
 
     /// Passes the cluster's certificate and the client credentials to a client program.
-    // RENAME admit configure_client
-    pub(super) fn admit(self, run: Run, folder: &Path) -> Run {
+    pub(super) fn configure_client(self, run: Run, folder: &Path) -> Run {
         let trusting = |run: Run| run.env("CLIENT_TRUSTS", certificate(folder));
         match self {
             Self::Plaintext => run,
@@ -63,10 +66,9 @@ impl Security {
     }
 }
 
-// RENAME logins sasl_settings
-fn logins(kind: &Kind) -> String {
+fn sasl_settings(kind: &Kind) -> String {
     // Kafka's controllers cannot use SCRAM with each other.
-    let between_nodes = if kind.is_ours() {
+    let between_nodes = if kind.is_highwater() {
         "SCRAM-SHA-512"
     } else {
         "PLAIN"

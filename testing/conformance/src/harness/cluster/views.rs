@@ -113,8 +113,7 @@ impl NewTopic {
         }
     }
 
-    // RENAME count partition_count
-    pub(super) fn count(&self) -> usize {
+    pub(super) fn partition_count(&self) -> usize {
         match self.assignment.len() {
             0 => usize::try_from(self.partitions).unwrap_or(0),
             count => count,

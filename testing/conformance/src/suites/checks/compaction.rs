@@ -36,13 +36,11 @@ const UPDATES: usize = 300;
 const FILLERS: usize = 24;
 const FILLER_BYTES: usize = 64 << 10;
 /// Timeout for the cleaner to compact a topic.
-// RENAME CLEAN_LIMIT CLEAN_TIMEOUT
-const CLEAN_LIMIT: Duration = Duration::from_secs(120);
+const CLEAN_TIMEOUT: Duration = Duration::from_secs(120);
 const INVALID_RECORD: i16 = 87;
 
 /// Key and value by offset.
-// RENAME Left LogContents
-type Left = BTreeMap<i64, (String, Option<String>)>;
+type LogContents = BTreeMap<i64, (String, Option<String>)>;
 
 /// Starts a broker of the same implementation that cleans eagerly, and then the other
 /// implementation on its log directory.
@@ -51,12 +49,12 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         Ok(java) => java,
         Err(missing) => return vec![Outcome::skipped("compaction", missing)],
     };
-    let other = match broker.kind().is_ours() {
+    let other = match broker.kind().is_highwater() {
         true => Ok(Kind::Kafka(java.clone())),
         false => highwater(),
     };
     let started = other.and_then(|other| {
-        let features: &[&str] = if broker.kind().is_ours() {
+        let features: &[&str] = if broker.kind().is_highwater() {
             &[]
         } else {
             &UNSUPPORTED
@@ -71,15 +69,15 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     let mut outcomes = vec![
         Outcome::of(
             "compaction: a record without a key is refused",
-            refuses_no_key(&broker),
+            rejects_record_without_key(&broker),
         ),
         Outcome::of(
             "compaction: Kafka's LogCompactionTester",
-            kafka_s_tester(java, &broker),
+            run_compaction_tester(java, &broker),
         ),
     ];
-    let mut expected = Left::new();
-    let cleaned = round(&broker, &mut expected);
+    let mut expected = LogContents::new();
+    let cleaned = run_update_round(&broker, &mut expected);
     outcomes.push(Outcome::of(
         "compaction: of each key the newest record stays",
         cleaned.and_then(|()| broker.stop()),
@@ -96,19 +94,21 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         ));
     }
     let name = "compaction: the other kind of broker goes on with the cleaned log";
-    outcomes.push(Outcome::of(name, goes_on(other, &broker, &mut expected)));
+    outcomes.push(Outcome::of(
+        name,
+        check_takeover(other, &broker, &mut expected),
+    ));
     outcomes
 }
 
 /// Checks that the other implementation serves the same records and continues to compact them.
-// RENAME goes_on check_takeover
-fn goes_on(other: Kind, broker: &Broker, expected: &mut Left) -> Result<(), Failure> {
+fn check_takeover(other: Kind, broker: &Broker, expected: &mut LogContents) -> Result<(), Failure> {
     let mut other = Broker::adopt(other, broker)?;
-    compare(&left(&other)?, expected)?;
-    round(&other, expected)?;
+    compare(&read_log(&other)?, expected)?;
+    run_update_round(&other, expected)?;
     other.stop()?;
-    other.up()?;
-    compare(&left(&other)?, expected)
+    other.start_and_wait()?;
+    compare(&read_log(&other)?, expected)
 }
 
 fn now() -> Timestamp {
@@ -122,13 +122,12 @@ fn now() -> Timestamp {
 fn create(broker: &Broker, topic: &str) -> Result<(), Failure> {
     let admin = Admin::of(broker.addresses());
     admin.create(&NewTopic::spread(topic, 1, 1))?;
-    until(CLEAN_LIMIT, "the leader answers", || {
+    until(CLEAN_TIMEOUT, "the leader answers", || {
         admin.high_watermark(topic, 0).map(|_| Some(()))
     })
 }
 
-// RENAME refuses_no_key rejects_record_without_key
-fn refuses_no_key(broker: &Broker) -> Result<(), Failure> {
+fn rejects_record_without_key(broker: &Broker) -> Result<(), Failure> {
     let topic = "without-keys";
     create(broker, topic)?;
     let mut batch = BatchBuilder::new(Offset(0));
@@ -143,8 +142,7 @@ fn refuses_no_key(broker: &Broker) -> Result<(), Failure> {
 
 /// Runs Kafka's `LogCompactionTester`, which produces updates and tombstones to its own topics and
 /// verifies what it consumes.
-// RENAME kafka_s_tester run_compaction_tester
-fn kafka_s_tester(java: &Java, broker: &Broker) -> Result<(), Failure> {
+fn run_compaction_tester(java: &Java, broker: &Broker) -> Result<(), Failure> {
     // The tool leaves its produced and consumed data behind in the temporary directory.
     let folder = broker.data().with_file_name("tester");
     std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
@@ -155,13 +153,12 @@ fn kafka_s_tester(java: &Java, broker: &Broker) -> Result<(), Failure> {
         .args(["--bootstrap-server", &broker.bootstrap()])
         .args(["--messages", "200000", "--duplicates", "20"])
         .args(["--percent-deletes", "10", "--topics", "2", "--sleep", "5"]);
-    run.limit_seconds(300).output()?.success().map(drop)
+    run.timeout_seconds(300).output()?.success().map(drop)
 }
 
 /// Produces a round of updates, waits for compaction, and checks that only the latest records and
 /// those of earlier rounds remain.
-// RENAME round run_update_round
-fn round(broker: &Broker, expected: &mut Left) -> Result<(), Failure> {
+fn run_update_round(broker: &Broker, expected: &mut LogContents) -> Result<(), Failure> {
     if expected.is_empty() {
         create(broker, TOPIC)?;
     }
@@ -199,16 +196,15 @@ fn round(broker: &Broker, expected: &mut Left) -> Result<(), Failure> {
         let record = (format!("filler-{since}-{number}"), Some(filler.clone()));
         send(&[record], Compression::None)?;
     }
-    until(CLEAN_LIMIT, "the topic is clean", || {
-        let left = left(broker)?;
+    until(CLEAN_TIMEOUT, "the topic is clean", || {
+        let left = read_log(broker)?;
         Ok((left.len() <= expected.len()).then_some(()))
     })?;
-    compare(&left(broker)?, expected)
+    compare(&read_log(broker)?, expected)
 }
 
-// RENAME left read_log
-fn left(broker: &Broker) -> Result<Left, Failure> {
-    let mut left = Left::new();
+fn read_log(broker: &Broker) -> Result<LogContents, Failure> {
+    let mut left = LogContents::new();
     read(&broker.bootstrap(), TOPIC, Offset(0), |record| {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let key = record.key.as_deref().map(text).unwrap_or_default();
@@ -218,7 +214,7 @@ fn left(broker: &Broker) -> Result<Left, Failure> {
     Ok(left)
 }
 
-fn compare(left: &Left, expected: &Left) -> Result<(), Failure> {
+fn compare(left: &LogContents, expected: &LogContents) -> Result<(), Failure> {
     let differs = |(offset, record): &(&i64, &(String, Option<String>))| {
         left.get(*offset).is_none_or(|there| there != *record)
     };

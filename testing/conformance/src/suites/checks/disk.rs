@@ -18,11 +18,9 @@ const TOPIC: &str = "disk";
 const LEDGER: &str = "disk-ledger";
 
 /// Timeout of the open transaction. Whichever broker is its coordinator at that time aborts it.
-// RENAME OPEN_MS OPEN_TRANSACTION_TIMEOUT_MS
-const OPEN_MS: i32 = 20_000;
+const OPEN_TRANSACTION_TIMEOUT_MS: i32 = 20_000;
 /// Maximum time to wait for that abort.
-// RENAME LEDGER_LIMIT ABORT_TIMEOUT
-const LEDGER_LIMIT: Duration = Duration::from_secs(90);
+const ABORT_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Disables the Kafka features that Highwater does not support yet, because a broker must support
 /// every feature that is enabled in its cluster.
@@ -81,18 +79,18 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         "disk: kafka-dump-log reads producer snapshots",
         snapshot,
     ));
-    outcomes.push(if broker.kind().is_ours() {
-        let opened = opens(kcat, Kind::Kafka(java.clone()), broker);
+    outcomes.push(if broker.kind().is_highwater() {
+        let opened = check_takeover(kcat, Kind::Kafka(java.clone()), broker);
         Outcome::of("disk: Kafka opens what this broker wrote", opened)
     } else {
         Outcome::of(
             "disk: Highwater opens what this broker wrote",
-            highwater_opens(kcat, broker.kind()),
+            check_takeover_by_highwater(kcat, broker.kind()),
         )
     });
     outcomes.push(Outcome::of(
         "disk: comes back after a clean stop",
-        comes_back(kcat, broker),
+        check_restart(kcat, broker),
     ));
     outcomes
 }
@@ -107,7 +105,7 @@ fn write(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
         .args(["-G", "disk-group", "-q", "-c", "5000"]);
     let run = run.args(["-X", "auto.offset.reset=earliest", TOPIC]);
     run.output()?.success()?;
-    write_outside(kcat, broker, "before\n")?;
+    write_non_transactional(kcat, broker, "before\n")?;
     let bootstrap = broker.bootstrap();
     for (id, result) in [
         ("committed", TransactionResult::Commit),
@@ -117,14 +115,13 @@ fn write(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
         transactor.write(LEDGER, id)?;
         transactor.end(result)?;
     }
-    let mut open = Transactor::begin(&bootstrap, "open", OPEN_MS)?;
+    let mut open = Transactor::begin(&bootstrap, "open", OPEN_TRANSACTION_TIMEOUT_MS)?;
     open.write(LEDGER, "open")?;
-    write_outside(kcat, broker, "after\n")
+    write_non_transactional(kcat, broker, "after\n")
 }
 
 /// Produces a non-transactional record to the partition that the transactions use.
-// RENAME write_outside write_non_transactional
-fn write_outside(kcat: &Kcat, broker: &Broker, line: &str) -> Result<(), Failure> {
+fn write_non_transactional(kcat: &Kcat, broker: &Broker, line: &str) -> Result<(), Failure> {
     let run = kcat.run(&broker.bootstrap());
     let run = run.args(["-P", "-t", LEDGER, "-p", "0"]);
     run.stdin(line.to_owned()).output()?.success().map(drop)
@@ -132,9 +129,8 @@ fn write_outside(kcat: &Kcat, broker: &Broker, line: &str) -> Result<(), Failure
 
 /// Checks that a consumer sees only committed records, and reaches the log end once the open
 /// transaction is aborted.
-// RENAME reads_ledger check_committed_records
-fn reads_ledger(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
-    until(LEDGER_LIMIT, "the open transaction is aborted", || {
+fn check_committed_records(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
+    until(ABORT_TIMEOUT, "the open transaction is aborted", || {
         let lines = consume(kcat, broker, LEDGER)?;
         let lines: Vec<&str> = lines.lines().collect();
         match lines.as_slice() {
@@ -144,29 +140,26 @@ fn reads_ledger(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
     })
 }
 
-// RENAME comes_back check_restart
-fn comes_back(kcat: &Kcat, broker: &mut Broker) -> Result<(), Failure> {
-    broker.up()?;
+fn check_restart(kcat: &Kcat, broker: &mut Broker) -> Result<(), Failure> {
+    broker.start_and_wait()?;
     let lines = consume(kcat, broker, TOPIC)?.lines().count();
     expect(lines == 5000, format!("{lines} of 5000 records"))
 }
 
 /// Checks that Highwater starts from the log directory of a Kafka broker with [`UNSUPPORTED`]
 /// features disabled.
-// RENAME highwater_opens check_takeover_by_highwater
-fn highwater_opens(kcat: &Kcat, kafka: &Kind) -> Result<(), Failure> {
+fn check_takeover_by_highwater(kcat: &Kcat, kafka: &Kind) -> Result<(), Failure> {
     let mut broker = Broker::start_with(kafka.clone(), &[], &UNSUPPORTED)?;
     write(kcat, &broker)?;
     broker.stop()?;
-    opens(kcat, highwater()?, &broker)
+    check_takeover(kcat, highwater()?, &broker)
 }
 
 /// Checks that a broker of `kind` serves the same records from a copy of the log directory and
 /// accepts new ones.
-// RENAME opens check_takeover
-fn opens(kcat: &Kcat, kind: Kind, broker: &Broker) -> Result<(), Failure> {
+fn check_takeover(kcat: &Kcat, kind: Kind, broker: &Broker) -> Result<(), Failure> {
     let other = Broker::adopt(kind, broker)?;
-    reads_ledger(kcat, &other)?;
+    check_committed_records(kcat, &other)?;
     let lines = consume(kcat, &other, TOPIC)?.lines().count();
     expect(lines == 5000, format!("{lines} of 5000 records"))?;
     produce(kcat, &other, TOPIC, &numbers(5000, 5100), &["acks=all"])?;
@@ -223,7 +216,7 @@ pub(super) fn dump(
     let run = java
         .run("org.apache.kafka.tools.DumpLogSegments")
         .args(["--files", &list]);
-    let output = run.args(options).limit_seconds(120).output()?.success()?;
+    let output = run.args(options).timeout_seconds(120).output()?.success()?;
     let text = output.all();
     let bad = [
         "isvalid: false",

@@ -9,7 +9,7 @@ use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicPro
 use records::{Batch, BatchBuilder};
 use types::{Offset, Timestamp};
 
-use super::{Check, expect, make};
+use super::{Check, expect, run_checks};
 use crate::Failure;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::Broker;
@@ -24,23 +24,22 @@ const PRODUCE_VERSION: i16 = 9;
 const CHECKS: [Check<()>; 2] = [
     Check {
         name: "partitions take turns when an answer is full",
-        run: |(), broker, topic| turns(broker, topic, 500),
+        run: |(), broker, topic| check_partition_rotation(broker, topic, 500),
     },
     Check {
         name: "what did not fit comes with the next fetch",
-        run: |(), broker, topic| turns(broker, topic, 1_500),
+        run: |(), broker, topic| check_partition_rotation(broker, topic, 1_500),
     },
 ];
 
 pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
-    make("wire fetch", &Ok(()), &CHECKS, broker)
+    run_checks("wire fetch", &Ok(()), &CHECKS, broker)
 }
 
 /// Fetches from three partitions with three 1,000-byte batches each, with responses limited to
 /// `max_bytes` (but at least one batch). The other partitions must not starve until the first is
 /// drained.
-// RENAME turns check_partition_rotation
-fn turns(broker: &Broker, topic: &str, max_bytes: i32) -> Result<(), Failure> {
+fn check_partition_rotation(broker: &Broker, topic: &str, max_bytes: i32) -> Result<(), Failure> {
     let mut connection = Connection::open(&broker.bootstrap())?;
     create(&mut connection, topic)?;
     broker.lead(topic)?;

@@ -14,26 +14,25 @@ use crate::harness::brokers::Broker;
 use crate::report::Outcome;
 use crate::{Failure, root};
 
-use requests::make_topic;
+use requests::create_topic;
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// Sends a series of requests and records every response.
-type Scenario = fn(&mut Stage) -> Result<(), Failure>;
+type Scenario = fn(&mut Fixture) -> Result<(), Failure>;
 
 const SCENARIOS: [(&str, Scenario); 7] = [
-    ("groups-that-do-not-exist", scenarios::missing),
+    ("groups-that-do-not-exist", scenarios::missing_groups),
     ("offsets-without-members", scenarios::offsets),
-    ("joins-that-are-refused", scenarios::refused_joins),
-    ("the-life-of-a-member", scenarios::life),
+    ("joins-that-are-refused", scenarios::rejected_joins),
+    ("the-life-of-a-member", scenarios::member_lifecycle),
     ("static-members", scenarios::static_members),
     ("two-members-rebalance", scenarios::rebalance),
     ("groups-are-deleted", scenarios::deletion),
 ];
 
 /// The connection and transcript of one scenario.
-// RENAME Stage Fixture
-struct Stage {
+struct Fixture {
     bootstrap: String,
     connection: Connection,
     topic_id: protocol::Uuid,
@@ -42,7 +41,7 @@ struct Stage {
 
 pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
     // All scenarios talk to a single broker, so it must coordinate every group.
-    let made = make_topic(&broker.bootstrap()).and_then(|topic_id| {
+    let made = create_topic(&broker.bootstrap()).and_then(|topic_id| {
         broker.lead(requests::TOPIC)?;
         broker.lead(OFFSETS_TOPIC)?;
         Ok(topic_id)
@@ -53,19 +52,18 @@ pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
             let bootstrap = broker.bootstrap();
             let connection = Connection::open(&bootstrap)?;
             let transcript = Transcript::default();
-            // RENAME stage fixture
-            let mut stage = Stage {
+            let mut fixture = Fixture {
                 bootstrap,
                 connection,
                 topic_id,
                 transcript,
             };
-            let played = scenario(&mut stage);
-            let said = stage
+            let played = scenario(&mut fixture);
+            let said = fixture
                 .transcript
                 .text()
                 .replace(&topic_id.to_string(), "<the topic's id>");
-            played.and_then(|()| compare(name, &said, broker.kind().is_ours()))
+            played.and_then(|()| compare(name, &said, broker.kind().is_highwater()))
         });
         outcomes.push(Outcome::of(
             format!("wire: {}", name.replace('-', " ")),
@@ -75,29 +73,27 @@ pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
     outcomes
 }
 
-// RENAME golden golden_path
-fn golden(name: &str) -> PathBuf {
+fn golden_path(name: &str) -> PathBuf {
     root()
         .join("testing/conformance/golden/groups")
         .join(format!("{name}.txt"))
 }
 
 /// Compares a transcript with Kafka's, line by line.
-// RENAME said transcript
-fn compare(name: &str, said: &str, is_ours: bool) -> Result<(), Failure> {
-    let path = golden(name);
+fn compare(name: &str, transcript: &str, is_ours: bool) -> Result<(), Failure> {
+    let path = golden_path(name);
     let at = |error: std::io::Error| format!("{}: {error}", path.display());
     if !is_ours && std::env::var_os("UPDATE_GOLDEN").is_some() {
-        return fs::write(&path, said).map_err(at);
+        return fs::write(&path, transcript).map_err(at);
     }
     let expected = fs::read_to_string(&path).map_err(at)?;
-    let lines = said
+    let lines = transcript
         .lines()
         .zip(expected.lines())
         .find(|(said, expected)| said != expected);
     match lines {
         Some((said, expected)) => Err(format!("actual:   {said}\nexpected: {expected}")),
-        None if said.lines().count() != expected.lines().count() => {
+        None if transcript.lines().count() != expected.lines().count() => {
             Err("the transcript has the wrong number of lines".into())
         }
         None => Ok(()),
@@ -111,7 +107,7 @@ mod tests {
     #[test]
     fn every_scenario_has_golden_file() {
         for (name, _) in SCENARIOS {
-            assert!(golden(name).exists(), "{name}");
+            assert!(golden_path(name).exists(), "{name}");
         }
     }
 }

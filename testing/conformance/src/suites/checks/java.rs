@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Check, Clients, expect, make, program};
+use super::{Check, Clients, expect, program_outcomes, run_checks};
 use crate::Failure;
 use crate::harness::brokers::Broker;
 use crate::harness::cluster::{NewTopic, until};
@@ -15,7 +15,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     match &clients.java {
         Ok(java) => {
             let run = java.checks().args(["checks", &broker.bootstrap(), "java"]);
-            program("java client", run.limit_seconds(600).output())
+            program_outcomes("java client", run.timeout_seconds(600).output())
         }
         Err(missing) => vec![Outcome::skipped("java client", missing)],
     }
@@ -23,9 +23,14 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
 
 /// Runs the command-line tool checks.
 pub(super) fn tools_suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
-    let mut outcomes = make("java tools", &clients.java, &CHECKS, broker);
-    if broker.is_among_others() {
-        outcomes.extend(make("java tools", &clients.java, &AMONG_OTHERS, broker));
+    let mut outcomes = run_checks("java tools", &clients.java, &CHECKS, broker);
+    if broker.is_in_cluster() {
+        outcomes.extend(run_checks(
+            "java tools",
+            &clients.java,
+            &MULTI_BROKER_CHECKS,
+            broker,
+        ));
     }
     outcomes
 }
@@ -59,7 +64,7 @@ const CHECKS: [Check<Java>; 25] = [
     },
     Check {
         name: "topics --describe",
-        run: |j, b, _| says(topics(j, b).args(["--describe"]), "PartitionCount: 5"),
+        run: |j, b, _| expect_output(topics(j, b).args(["--describe"]), "PartitionCount: 5"),
     },
     Check {
         name: "console-producer and console-consumer",
@@ -71,15 +76,15 @@ const CHECKS: [Check<Java>; 25] = [
     },
     Check {
         name: "get-offsets, latest",
-        run: |j, b, _| sum_of_offsets(j, b, "-1", 2000),
+        run: |j, b, _| check_offset_sum(j, b, "-1", 2000),
     },
     Check {
         name: "get-offsets, earliest",
-        run: |j, b, _| sum_of_offsets(j, b, "-2", 0),
+        run: |j, b, _| check_offset_sum(j, b, "-2", 0),
     },
     Check {
         name: "get-offsets, max timestamp",
-        run: |j, b, _| says(offsets(j, b, "-3"), "tools:"),
+        run: |j, b, _| expect_output(offsets(j, b, "-3"), "tools:"),
     },
     Check {
         name: "console-consumer in a group",
@@ -87,7 +92,7 @@ const CHECKS: [Check<Java>; 25] = [
     },
     Check {
         name: "consumer-groups --list",
-        run: |j, b, _| says(groups(j, b).args(["--list"]), "tools-group"),
+        run: |j, b, _| expect_output(groups(j, b).args(["--list"]), "tools-group"),
     },
     Check {
         name: "consumer-groups --describe",
@@ -96,7 +101,7 @@ const CHECKS: [Check<Java>; 25] = [
     Check {
         name: "consumer-groups --describe --state",
         run: |j, b, _| {
-            says(
+            expect_output(
                 groups(j, b).args(["--describe", "--state", "--group", "tools-group"]),
                 "Empty",
             )
@@ -109,7 +114,7 @@ const CHECKS: [Check<Java>; 25] = [
     Check {
         name: "consumer-groups --delete",
         run: |j, b, _| {
-            says(
+            expect_output(
                 groups(j, b).args(["--delete", "--group", "tools-group"]),
                 "successful",
             )
@@ -130,7 +135,7 @@ const CHECKS: [Check<Java>; 25] = [
     Check {
         name: "log-dirs --describe",
         run: |j, b, _| {
-            says(
+            expect_output(
                 tool(j, b, "LogDirsCommand").args(["--describe", "--topic-list", TOPIC]),
                 "\"partition\":\"tools-0\"",
             )
@@ -139,7 +144,7 @@ const CHECKS: [Check<Java>; 25] = [
     Check {
         name: "metadata-quorum describe --status",
         run: |j, b, _| {
-            says(
+            expect_output(
                 tool(j, b, "MetadataQuorumCommand").args(["describe", "--status"]),
                 "LeaderId: ",
             )
@@ -160,8 +165,7 @@ const CHECKS: [Check<Java>; 25] = [
 ];
 
 /// Checks that need more than one broker.
-// RENAME AMONG_OTHERS MULTI_BROKER_CHECKS
-const AMONG_OTHERS: [Check<Java>; 2] = [
+const MULTI_BROKER_CHECKS: [Check<Java>; 2] = [
     Check {
         name: "reassign-partitions with log_dirs",
         run: reassign,
@@ -190,18 +194,17 @@ fn offsets(java: &Java, broker: &Broker, time: &str) -> Run {
 }
 
 /// Runs a tool and checks that its output contains `text`, regardless of the exit code.
-// RENAME says expect_output
-fn says(run: Run, text: &str) -> Result<(), Failure> {
+fn expect_output(run: Run, text: &str) -> Result<(), Failure> {
     let output = run.output()?;
     if output.all().contains(text) {
         Ok(())
     } else {
-        Err(output.complaint())
+        Err(output.failure_message())
     }
 }
 
 fn api_versions(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    says(
+    expect_output(
         tool(java, broker, "BrokerApiVersionsCommand"),
         "Produce(0): 0 to 13 [usable: 13]",
     )
@@ -209,7 +212,7 @@ fn api_versions(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure
 
 fn cluster_id(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     let run = java.run(&format!("{TOOLS}.ClusterTool"));
-    says(
+    expect_output(
         run.args(["cluster-id", "--bootstrap-server", &broker.bootstrap()]),
         "Cluster ID: ",
     )
@@ -221,7 +224,7 @@ fn reassign(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failur
     let cluster = broker.cluster()?;
     cluster.admin().create(&NewTopic::placed(unique, &[&[0]]))?;
     let directory = cluster.node(1)?.data().display().to_string();
-    let file = cluster.folder().join("reassign.json");
+    let file = cluster.dir().join("reassign.json");
     let text = format!(
         "{{\"version\":1,\"partitions\":[{{\"topic\":\"{unique}\",\"partition\":0,\"replicas\":[1],\
          \"log_dirs\":[\"{directory}\"]}}]}}"
@@ -234,10 +237,10 @@ fn reassign(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failur
             .args([&file])
     };
     let moved = format!("moving log directory to {directory} for replica {unique}-0 with broker 1");
-    says(tool("--execute"), &moved)?;
+    expect_output(tool("--execute"), &moved)?;
     let completed = format!("Reassignment of partition {unique}-0 is completed.");
     until(Duration::from_secs(30), "the move is completed", || {
-        says(tool("--verify"), &completed).map(Some)
+        expect_output(tool("--verify"), &completed).map(Some)
     })
 }
 
@@ -259,7 +262,7 @@ fn unregister(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> 
     for via in &up {
         let bootstrap = cluster.node(*via)?.bootstrap();
         let run = tool(["unregister", &unregister], &bootstrap);
-        says(run, &format!("Broker {id} is no longer registered"))?;
+        expect_output(run, &format!("Broker {id} is no longer registered"))?;
         let listed = tool(["list-endpoints", "--include-fenced-brokers"], &bootstrap);
         let listed = listed.output()?.success()?.text();
         let begins_with = |line: &&str| line.split_whitespace().next() == Some(&id);
@@ -269,22 +272,22 @@ fn unregister(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> 
         )?;
         // Unregistering the same broker again must fail.
         let run = tool(["unregister", &unregister], &bootstrap);
-        says(run, "BrokerIdNotRegisteredException")?;
-        cluster.node(gone)?.up()?;
+        expect_output(run, "BrokerIdNotRegisteredException")?;
+        cluster.node(gone)?.start()?;
         cluster.wait_until_formed()?;
         cluster.node(gone)?.stop()?;
     }
-    cluster.node(gone)?.up()?;
+    cluster.node(gone)?.start()?;
     cluster.wait_until_formed()
 }
 
 fn create(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     let sizes = ["--create", "--partitions", "3", "--replication-factor", "1"];
-    says(topics(java, broker).args(sizes), "Created topic tools")
+    expect_output(topics(java, broker).args(sizes), "Created topic tools")
 }
 
 fn create_again(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    says(topics(java, broker).args(["--create"]), "already exists")
+    expect_output(topics(java, broker).args(["--create"]), "already exists")
 }
 
 fn alter(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
@@ -299,8 +302,7 @@ fn lines(count: usize) -> String {
     (0..count).map(|n| format!("k{n}:v{n}\n")).collect()
 }
 
-// RENAME feed console_produce
-fn feed(
+fn console_produce(
     java: &Java,
     broker: &Broker,
     topic: &str,
@@ -321,8 +323,7 @@ fn feed(
         .map(drop)
 }
 
-// RENAME different_values count_distinct_values
-fn different_values(java: &Java, broker: &Broker, topic: &str) -> Result<usize, Failure> {
+fn count_distinct_values(java: &Java, broker: &Broker, topic: &str) -> Result<usize, Failure> {
     let run =
         tool(java, broker, "consumer.ConsoleConsumer").args(["--topic", topic, "--from-beginning"]);
     let text = run.args(["--timeout-ms", "8000"]).output()?.text();
@@ -333,18 +334,21 @@ fn different_values(java: &Java, broker: &Broker, topic: &str) -> Result<usize, 
 }
 
 fn console(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    feed(java, broker, TOPIC, 1000, &[])?;
-    let values = different_values(java, broker, TOPIC)?;
+    console_produce(java, broker, TOPIC, 1000, &[])?;
+    let values = count_distinct_values(java, broker, TOPIC)?;
     expect(values == 1000, format!("{values} of 1000 values came back"))
 }
 
 fn console_zstd(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    feed(java, broker, TOPIC, 1000, &["--compression-codec", "zstd"])
+    console_produce(java, broker, TOPIC, 1000, &["--compression-codec", "zstd"])
 }
 
-// RENAME sum_of_offsets check_offset_sum
-// RENAME wanted expected
-fn sum_of_offsets(java: &Java, broker: &Broker, time: &str, wanted: i64) -> Result<(), Failure> {
+fn check_offset_sum(
+    java: &Java,
+    broker: &Broker,
+    time: &str,
+    expected: i64,
+) -> Result<(), Failure> {
     let text = offsets(java, broker, time).output()?.success()?.text();
     let offset = |line: &str| {
         line.rsplit(':')
@@ -353,8 +357,8 @@ fn sum_of_offsets(java: &Java, broker: &Broker, time: &str, wanted: i64) -> Resu
     };
     let sum: i64 = text.lines().filter_map(offset).sum();
     expect(
-        sum == wanted,
-        format!("the offsets add up to {sum}, not {wanted}"),
+        sum == expected,
+        format!("the offsets add up to {sum}, not {expected}"),
     )
 }
 
@@ -369,7 +373,7 @@ fn console_group(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failur
         "--timeout-ms",
         "20000",
     ]);
-    says(run, "Processed a total of 2000 messages")
+    expect_output(run, "Processed a total of 2000 messages")
 }
 
 fn describe_group(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
@@ -424,11 +428,11 @@ fn configs(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
         "--add-config",
         "retention.ms=3600000,max.message.bytes=2000000",
     ];
-    says(
+    expect_output(
         config_tool(java, broker).args(change),
         "Completed updating config",
     )?;
-    says(
+    expect_output(
         config_tool(java, broker).args(["--describe"]),
         "retention.ms=3600000",
     )
@@ -436,7 +440,7 @@ fn configs(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
 
 fn bad_config(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     let change = ["--alter", "--add-config", "cleanup.policy=nonsense"];
-    says(
+    expect_output(
         config_tool(java, broker).args(change),
         "InvalidConfigurationException",
     )
@@ -450,7 +454,7 @@ fn delete_records(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failu
     let run = tool(java, broker, "DeleteRecordsCommand")
         .args(["--offset-json-file"])
         .args([file]);
-    says(run, "low_watermark: 10")
+    expect_output(run, "low_watermark: 10")
 }
 
 fn producer_perf(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
@@ -466,7 +470,7 @@ fn producer_perf(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failur
         "--throughput",
         "-1",
     ]);
-    says(
+    expect_output(
         run.args(["--producer-props", &bootstrap, "acks=all"]),
         "50000 records sent",
     )
@@ -487,7 +491,7 @@ fn verifiable(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Fail
     let run =
         tool(java, broker, "VerifiableConsumer").args(["--topic", unique, "--group-id", unique]);
     let run = run.args(["--max-messages", "5000", "--reset-policy", "earliest"]);
-    let text = run.limit_seconds(40).output()?.text();
+    let text = run.timeout_seconds(40).output()?.text();
     let count = |line: &str| {
         let (_, rest) = line.split_once("\"records_consumed\",\"count\":")?;
         rest.split([',', '}']).next()?.parse::<u32>().ok()

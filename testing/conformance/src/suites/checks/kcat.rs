@@ -1,6 +1,6 @@
 //! Checks with kcat: producing, consuming and listing metadata.
 
-use super::{Check, Clients, expect, make};
+use super::{Check, Clients, expect, run_checks};
 use crate::Failure;
 use crate::harness::brokers::Broker;
 use crate::harness::process::{Output, Run};
@@ -8,7 +8,7 @@ use crate::report::Outcome;
 use crate::tools::Kcat;
 
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
-    make("kcat", &clients.kcat, &CHECKS, broker)
+    run_checks("kcat", &clients.kcat, &CHECKS, broker)
 }
 
 /// Runs the subset of checks that belongs to the smoke test.
@@ -72,15 +72,15 @@ const CHECKS: [Check<Kcat>; 15] = [
     },
     Check {
         name: "keys, headers and null values",
-        run: fields,
+        run: record_fields,
     },
     Check {
         name: "reading ends at the end of an empty partition",
-        run: empty,
+        run: empty_partition,
     },
     Check {
         name: "offsets by time",
-        run: by_time,
+        run: offsets_by_timestamp,
     },
     Check {
         name: "reading from an offset, and the last ones",
@@ -92,7 +92,7 @@ const CHECKS: [Check<Kcat>; 15] = [
     },
     Check {
         name: "kill -9 loses nothing that was acknowledged",
-        run: killed,
+        run: survives_kill,
     },
 ];
 
@@ -130,10 +130,8 @@ fn sorted(text: &str) -> Vec<&str> {
     lines
 }
 
-// RENAME same_lines expect_same_lines
-// RENAME wanted expected
-fn same_lines(got: &str, wanted: &str) -> Result<(), Failure> {
-    let (got, wanted) = (sorted(got), sorted(wanted));
+fn expect_same_lines(got: &str, expected: &str) -> Result<(), Failure> {
+    let (got, wanted) = (sorted(got), sorted(expected));
     expect(
         got == wanted,
         format!(
@@ -173,7 +171,7 @@ fn round_trip(kcat: &Kcat, broker: &Broker, topic: &str, codec: &str) -> Result<
     let text = numbers(0, 10_000);
     let codec = format!("compression.codec={codec}");
     produce(kcat, broker, topic, &text, &[&codec, "acks=all"])?;
-    same_lines(&consume(kcat, broker, topic)?, &text)
+    expect_same_lines(&consume(kcat, broker, topic)?, &text)
 }
 
 fn idempotent(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
@@ -204,13 +202,12 @@ fn with_acks(kcat: &Kcat, broker: &Broker, topic: &str, acks: &str) -> Result<()
         let got = consume(kcat, broker, topic)?;
         let wanted = format!("first\n{text}");
         if got.lines().count() == 1001 || std::time::Instant::now() > end {
-            return same_lines(&got, &wanted);
+            return expect_same_lines(&got, &wanted);
         }
     }
 }
 
-// RENAME fields record_fields
-fn fields(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
+fn record_fields(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run = kcat.run(&broker.bootstrap());
     let run = run.args([
         "-P", "-t", topic, "-p", "0", "-K", ":", "-Z", "-H", "a=1", "-H", "b=2",
@@ -224,8 +221,7 @@ fn fields(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> 
     )
 }
 
-// RENAME empty empty_partition
-fn empty(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
+fn empty_partition(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run = kcat
         .run(&broker.bootstrap())
         .args(["-P", "-t", topic, "-p", "0"]);
@@ -233,7 +229,7 @@ fn empty(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run =
         kcat.run(&broker.bootstrap())
             .args(["-C", "-t", topic, "-p", "1", "-o", "beginning", "-e"]);
-    let output = run.limit_seconds(20).output()?.success()?;
+    let output = run.timeout_seconds(20).output()?.success()?;
     expect(output.stdout.is_empty(), "an empty partition has records")?;
     expect(
         output.all().contains("Reached end of topic"),
@@ -241,8 +237,7 @@ fn empty(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     )
 }
 
-// RENAME by_time offsets_by_timestamp
-fn by_time(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
+fn offsets_by_timestamp(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run = kcat
         .run(&broker.bootstrap())
         .args(["-P", "-t", topic, "-p", "0"]);
@@ -303,19 +298,18 @@ fn group(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
         Ok(run.output()?.success()?.text())
     };
     produce(kcat, broker, topic, &numbers(0, 100), &[])?;
-    same_lines(&member("100")?, &numbers(0, 100))?;
+    expect_same_lines(&member("100")?, &numbers(0, 100))?;
     produce(kcat, broker, topic, &numbers(100, 150), &[])?;
-    same_lines(&member("50")?, &numbers(100, 150))
+    expect_same_lines(&member("50")?, &numbers(100, 150))
 }
 
 /// Checks that acknowledged records survive `kill -9` and a restart.
-// RENAME killed survives_kill
-pub(crate) fn killed(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
+pub(crate) fn survives_kill(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let text = numbers(0, 20_000);
     produce(kcat, broker, topic, &text, &["acks=all"])?;
     broker.kill();
-    broker.up()?;
-    same_lines(&consume(kcat, broker, topic)?, &text)?;
+    broker.start_and_wait()?;
+    expect_same_lines(&consume(kcat, broker, topic)?, &text)?;
     produce(kcat, broker, topic, &numbers(20_000, 20_100), &["acks=all"])?;
-    same_lines(&consume(kcat, broker, topic)?, &numbers(0, 20_100))
+    expect_same_lines(&consume(kcat, broker, topic)?, &numbers(0, 20_100))
 }

@@ -1,6 +1,6 @@
 //! Checks SASL authentication for every client and mechanism, with valid and invalid credentials.
 
-use super::authorization::Authorization;
+use super::authorization::AuthorizationServer;
 use super::{Clients, expect};
 use crate::Failure;
 use crate::harness::brokers::{Broker, Kind};
@@ -13,18 +13,14 @@ const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule req
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 const USER: &str = "alice";
 const PASSWORD: &str = "alice-secret";
-// RENAME TOKENS OAUTH
-const TOKENS: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
-// RENAME ALL MECHANISMS
-const ALL: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", BEARER];
+const OAUTH: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
+const MECHANISMS: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", BEARER];
 /// Prefix of the JVM properties (`.urls`, `.files`) that list the URLs and files allowed in OAuth
 /// settings.
-// RENAME ALLOWED ALLOW_LIST_PROPERTY
-const ALLOWED: &str = "org.apache.kafka.sasl.oauthbearer.allowed";
+const ALLOW_LIST_PROPERTY: &str = "org.apache.kafka.sasl.oauthbearer.allowed";
 const BEARER: &str = "OAUTHBEARER";
 /// Maximum length of client output in a failure message.
-// RENAME SHOWN_CHARACTERS MAX_OUTPUT_CHARS
-const SHOWN_CHARACTERS: usize = 300;
+const MAX_OUTPUT_CHARS: usize = 300;
 
 /// Builds a client command from the mechanism, user and password.
 type Program<'a> = Box<dyn Fn(&str, &str, &str) -> Run + 'a>;
@@ -35,7 +31,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         Ok(java) => java,
         Err(missing) => return vec![Outcome::skipped("logins", missing)],
     };
-    let server = Authorization::start(&target().join("brokers"));
+    let server = AuthorizationServer::start(&target().join("brokers"));
     let started = server.and_then(|server| Ok((start(broker, &server)?, server)));
     let (secure, server) = match started {
         Ok(started) => started,
@@ -43,11 +39,11 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     };
     let mut outcomes = vec![Outcome::of(
         "logins: kafka-configs makes users of SCRAM",
-        make_users(java, &secure),
+        create_scram_users(java, &secure),
     )];
     for (client, program) in programs(clients, &secure) {
-        for mechanism in ALL {
-            let forged = server.forged();
+        for mechanism in MECHANISMS {
+            let forged = server.forged_token();
             let passwords = match *mechanism {
                 BEARER => [
                     (&*server.token, "IN", "a token"),
@@ -62,8 +58,12 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
                 let name = format!("logins: {client}, {mechanism}, {what}");
                 outcomes.push(match &program {
                     Ok(program) => {
-                        let run = program(mechanism, USER, password).limit_seconds(60);
-                        Outcome::of(name, run.output().and_then(|it| says(&it, expected)))
+                        let run = program(mechanism, USER, password).timeout_seconds(60);
+                        Outcome::of(
+                            name,
+                            run.output()
+                                .and_then(|it| expect_authentication(&it, expected)),
+                        )
                     }
                     Err(missing) => Outcome::skipped(name, missing),
                 });
@@ -73,8 +73,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     outcomes
 }
 
-// RENAME beside template
-fn start(beside: &Broker, server: &Authorization) -> Result<Broker, Failure> {
+fn start(template: &Broker, server: &AuthorizationServer) -> Result<Broker, Failure> {
     let plain = format!(
         "listener.name.plaintext.plain.sasl.jaas.config={PLAIN} username=\"admin\" password=\"admin-secret\" \
          user_admin=\"admin-secret\" user_{USER}=\"{PASSWORD}\";"
@@ -84,12 +83,12 @@ fn start(beside: &Broker, server: &Authorization) -> Result<Broker, Failure> {
     let of_mechanisms = [
         of_scram("256"),
         of_scram("512"),
-        format!("listener.name.plaintext.oauthbearer.sasl.jaas.config={TOKENS};"),
+        format!("listener.name.plaintext.oauthbearer.sasl.jaas.config={OAUTH};"),
         "listener.name.plaintext.oauthbearer.sasl.server.callback.handler.class=\
          org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
             .to_owned(),
-        format!("sasl.oauthbearer.jwks.endpoint.url={}", server.keys),
-        format!("{ALLOWED}.urls={}", server.keys),
+        format!("sasl.oauthbearer.jwks.endpoint.url={}", server.jwks_url),
+        format!("{ALLOW_LIST_PROPERTY}.urls={}", server.jwks_url),
         "sasl.oauthbearer.expected.audience=kafka".to_owned(),
         format!("sasl.oauthbearer.expected.issuer={}", server.issuer),
     ];
@@ -101,25 +100,24 @@ fn start(beside: &Broker, server: &Authorization) -> Result<Broker, Failure> {
     ];
     settings.extend(of_mechanisms.iter().map(String::as_str));
     // Kafka reads this setting only from a JVM system property.
-    let kind = match beside.kind() {
-        Kind::Kafka(java) => {
-            Kind::Kafka(java.with_option(format!("-D{ALLOWED}.urls={}", server.keys)))
-        }
+    let kind = match template.kind() {
+        Kind::Kafka(java) => Kind::Kafka(
+            java.with_option(format!("-D{ALLOW_LIST_PROPERTY}.urls={}", server.jwks_url)),
+        ),
         ours @ Kind::Highwater(_) => ours.clone(),
     };
     Broker::start(kind, &settings)
 }
 
 /// Writes a Java client properties file and returns its path.
-// RENAME client_file write_client_config
-fn client_file(broker: &Broker, mechanism: &str, user: &str, password: &str) -> String {
+fn write_client_config(broker: &Broker, mechanism: &str, user: &str, password: &str) -> String {
     let path = broker.data().with_file_name("client.properties");
     let secret = match mechanism {
         BEARER => {
             let token = token_file(broker);
             drop(std::fs::write(&token, password));
             format!(
-                "{TOKENS};\nsasl.oauthbearer.token.endpoint.url=file://{token}\n\
+                "{OAUTH};\nsasl.oauthbearer.token.endpoint.url=file://{token}\n\
                  sasl.login.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"
             )
         }
@@ -141,9 +139,8 @@ fn token_file(broker: &Broker) -> String {
 }
 
 /// Creates SCRAM credentials one mechanism at a time, because the tool cannot add both at once.
-// RENAME make_users create_scram_users
-fn make_users(java: &Java, broker: &Broker) -> Result<(), Failure> {
-    let admin = client_file(broker, "PLAIN", "admin", "admin-secret");
+fn create_scram_users(java: &Java, broker: &Broker) -> Result<(), Failure> {
+    let admin = write_client_config(broker, "PLAIN", "admin", "admin-secret");
     for mechanism in ["SCRAM-SHA-256", "SCRAM-SHA-512"] {
         java.run("org.apache.kafka.tools.ConfigCommand")
             .args(["--bootstrap-server", &broker.bootstrap()])
@@ -164,11 +161,11 @@ fn programs<'a>(
     let bootstrap = broker.bootstrap();
     let java = clients.java.as_ref().map(|java| -> Program<'a> {
         Box::new(move |mechanism, user, password| {
-            let file = client_file(broker, mechanism, user, password);
+            let file = write_client_config(broker, mechanism, user, password);
             let token = token_file(broker);
             let java = java
-                .with_option(format!("-D{ALLOWED}.urls=file://{token}"))
-                .with_option(format!("-D{ALLOWED}.files={token}"));
+                .with_option(format!("-D{ALLOW_LIST_PROPERTY}.urls=file://{token}"))
+                .with_option(format!("-D{ALLOW_LIST_PROPERTY}.files={token}"));
             java.run("org.apache.kafka.tools.TopicCommand")
                 .args(["--bootstrap-server", &broker.bootstrap()])
                 .args(["--command-config", &file, "--list"])
@@ -215,8 +212,7 @@ fn programs<'a>(
 
 /// Checks that the client was accepted (`IN`) or rejected (`REFUSED`) as expected. The Java tools
 /// report a rejection with their own messages.
-// RENAME says expect_authentication
-fn says(output: &Output, expected: &str) -> Result<(), Failure> {
+fn expect_authentication(output: &Output, expected: &str) -> Result<(), Failure> {
     let text = output.all();
     let is_refused = [
         "REFUSED",
@@ -228,8 +224,8 @@ fn says(output: &Output, expected: &str) -> Result<(), Failure> {
     let said = match (output.is_success(), is_refused) {
         (_, true) => "REFUSED",
         (true, false) => "IN",
-        (false, false) => return Err(output.complaint()),
+        (false, false) => return Err(output.failure_message()),
     };
-    let shown: String = text.chars().take(SHOWN_CHARACTERS).collect();
+    let shown: String = text.chars().take(MAX_OUTPUT_CHARS).collect();
     expect(said == expected, format!("{said}: {shown}"))
 }

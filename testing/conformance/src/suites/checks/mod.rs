@@ -45,8 +45,7 @@ struct Check<C> {
 }
 
 /// Runs the checks of one client, passing each a unique name for its topics and groups.
-// RENAME make run_checks
-fn make<C>(
+fn run_checks<C>(
     client: &str,
     tool: &Result<C, Missing>,
     checks: &[Check<C>],
@@ -67,10 +66,12 @@ fn make<C>(
 }
 
 /// Fails with `message` unless `condition` holds.
-// RENAME held condition
-// RENAME what message
-fn expect(held: bool, what: impl Into<String>) -> Result<(), Failure> {
-    if held { Ok(()) } else { Err(what.into()) }
+fn expect(condition: bool, message: impl Into<String>) -> Result<(), Failure> {
+    if condition {
+        Ok(())
+    } else {
+        Err(message.into())
+    }
 }
 
 /// Runs the kcat smoke test: produce and consume round trips, and recovery from `kill -9`.
@@ -89,8 +90,7 @@ pub(crate) fn bad_input(broker: &mut Broker) -> Vec<Outcome> {
 }
 
 /// Parses the outcomes that a client program printed, and adds a failure if it did not finish.
-// RENAME program program_outcomes
-pub(crate) fn program(client: &str, output: Result<Output, Failure>) -> Vec<Outcome> {
+pub(crate) fn program_outcomes(client: &str, output: Result<Output, Failure>) -> Vec<Outcome> {
     let output = match output {
         Ok(output) => output,
         Err(why) => return vec![Outcome::of::<()>(client, Err(why))],
@@ -98,7 +98,7 @@ pub(crate) fn program(client: &str, output: Result<Output, Failure>) -> Vec<Outc
     let mut outcomes = parse(client, &output.text());
     if !output.is_success() || outcomes.is_empty() {
         let name = format!("{client}: runs to its end");
-        outcomes.push(Outcome::of::<()>(name, Err(output.complaint())));
+        outcomes.push(Outcome::of::<()>(name, Err(output.failure_message())));
     }
     outcomes
 }

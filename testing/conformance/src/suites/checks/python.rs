@@ -1,6 +1,6 @@
 //! Runs the confluent-kafka and kafka-python checks in `testing/conformance/python`.
 
-use super::{Clients, program};
+use super::{Clients, program_outcomes};
 use crate::harness::brokers::Broker;
 use crate::report::Outcome;
 
@@ -16,7 +16,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
                 let run = python
                     .run(file)
                     .args(["checks", &broker.bootstrap(), prefix]);
-                outcomes.extend(program(client, run.limit_seconds(600).output()));
+                outcomes.extend(program_outcomes(client, run.timeout_seconds(600).output()));
             }
             Err(missing) => outcomes.push(Outcome::skipped(client, missing)),
         }

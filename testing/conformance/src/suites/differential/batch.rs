@@ -9,18 +9,15 @@ use kafka_protocol::records::{
     RecordBatchEncoder, RecordEncodeOptions, TimestampType,
 };
 
-use super::known::Producer;
+use super::context::Producer;
 use crate::Failure;
 
 /// Byte positions of the CRC and of the first byte that it covers.
 const CHECKSUM_AT: usize = 17;
-// RENAME COVERED_FROM CHECKSUM_DATA_AT
-const COVERED_FROM: usize = 21;
+const CHECKSUM_DATA_AT: usize = 21;
 /// Byte positions of the base and maximum timestamps.
-// RENAME OLDEST_AT BASE_TIMESTAMP_AT
-const OLDEST_AT: usize = 27;
-// RENAME NEWEST_AT MAX_TIMESTAMP_AT
-const NEWEST_AT: usize = 35;
+const BASE_TIMESTAMP_AT: usize = 27;
+const MAX_TIMESTAMP_AT: usize = 35;
 /// Byte position of the producer ID, which is followed by the epoch and base sequence.
 const PRODUCER_AT: usize = 43;
 /// Kafka's Java client.
@@ -46,43 +43,34 @@ pub(crate) enum Codec {
 
 /// A defect injected into a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Flaw Defect
-pub(crate) enum Flaw {
+pub(crate) enum Defect {
     /// The CRC is wrong.
-    // RENAME Checksum WrongChecksum
-    Checksum,
+    WrongChecksum,
     /// The last byte is missing.
-    // RENAME CutShort Truncated
-    CutShort,
+    Truncated,
     /// The batch is followed by a copy of itself.
-    // RENAME Twice Duplicated
-    Twice,
+    Duplicated,
     /// The record data is empty.
-    // RENAME Nothing Empty
-    Nothing,
+    Empty,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME RecordShape RecordSpec
-pub(crate) struct RecordShape {
+pub(crate) struct RecordSpec {
     /// Age of the record at the start of the run, in milliseconds.
     pub(crate) age_ms: i64,
     pub(crate) key: Option<u8>,
     /// Size of the value in bytes; negative for a null value.
-    // RENAME bytes value_bytes
-    pub(crate) bytes: i32,
+    pub(crate) value_bytes: i32,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME BatchShape BatchSpec
-pub(crate) struct BatchShape {
+pub(crate) struct BatchSpec {
     pub(crate) codec: Codec,
-    pub(crate) records: Vec<RecordShape>,
-    // RENAME flaw defect
-    pub(crate) flaw: Option<Flaw>,
+    pub(crate) records: Vec<RecordSpec>,
+    pub(crate) defect: Option<Defect>,
 }
 
-impl BatchShape {
+impl BatchSpec {
     #[must_use]
     pub(crate) fn count(&self) -> i32 {
         match self.codec {
@@ -100,7 +88,7 @@ impl BatchShape {
         producer: Option<(Producer, i32)>,
     ) -> Result<Bytes, Failure> {
         let mut bytes = match self.codec {
-            Codec::WrittenBy(library, codec) => written_by(library, codec, now)?,
+            Codec::WrittenBy(library, codec) => captured_batch(library, codec, now)?,
             _ => self.encoded(now)?,
         };
         if let Some((producer, sequence)) = producer {
@@ -111,14 +99,14 @@ impl BatchShape {
             fields.put_i64(producer.id);
             fields.put_i16(producer.epoch);
             fields.put_i32(sequence);
-            seal(&mut bytes);
+            update_crc(&mut bytes);
         }
-        match self.flaw {
+        match self.defect {
             None => {}
-            Some(Flaw::Checksum) => bytes[CHECKSUM_AT] ^= 1,
-            Some(Flaw::CutShort) => bytes.truncate(bytes.len() - 1),
-            Some(Flaw::Twice) => bytes = [&bytes[..], &bytes[..]].concat(),
-            Some(Flaw::Nothing) => bytes.clear(),
+            Some(Defect::WrongChecksum) => bytes[CHECKSUM_AT] ^= 1,
+            Some(Defect::Truncated) => bytes.truncate(bytes.len() - 1),
+            Some(Defect::Duplicated) => bytes = [&bytes[..], &bytes[..]].concat(),
+            Some(Defect::Empty) => bytes.clear(),
         }
         Ok(bytes.into())
     }
@@ -141,7 +129,7 @@ impl BatchShape {
                 sequence: NO_SEQUENCE + i32::try_from(offset).unwrap_or(0),
                 timestamp: now - record.age_ms,
                 key: record.key.map(|key| Bytes::from(vec![key])),
-                value: usize::try_from(record.bytes)
+                value: usize::try_from(record.value_bytes)
                     .ok()
                     .map(|size| vec![b'v'; size].into()),
                 headers: IndexMap::new(),
@@ -195,16 +183,14 @@ fn compressed(plain: &[u8], codec: Compression) -> std::io::Result<Vec<u8>> {
     }
 }
 
-// RENAME seal update_crc
-fn seal(batch: &mut [u8]) {
-    let checksum = crc32c::crc32c(batch.get(COVERED_FROM..).unwrap_or_default());
-    if let Some(field) = batch.get_mut(CHECKSUM_AT..COVERED_FROM) {
+fn update_crc(batch: &mut [u8]) {
+    let checksum = crc32c::crc32c(batch.get(CHECKSUM_DATA_AT..).unwrap_or_default());
+    if let Some(field) = batch.get_mut(CHECKSUM_AT..CHECKSUM_DATA_AT) {
         field.copy_from_slice(&checksum.to_be_bytes());
     }
 }
 
-// RENAME written_by captured_batch
-fn written_by(library: &str, codec: &str, now: i64) -> Result<Vec<u8>, Failure> {
+fn captured_batch(library: &str, codec: &str, now: i64) -> Result<Vec<u8>, Failure> {
     let path = crate::root().join(match library {
         JAVA => format!("crates/formats/records/tests/golden/{codec}-200.bin"),
         _ => format!("testing/conformance/golden/batches/{library}-{codec}.bin"),
@@ -216,14 +202,14 @@ fn written_by(library: &str, codec: &str, now: i64) -> Result<Vec<u8>, Failure> 
     }
     // Shift the header timestamps to `now` so that retention does not delete the segment. Records
     // store only deltas.
-    let newest = timestamp(&bytes, NEWEST_AT);
-    for at in [OLDEST_AT, NEWEST_AT] {
+    let newest = timestamp(&bytes, MAX_TIMESTAMP_AT);
+    for at in [BASE_TIMESTAMP_AT, MAX_TIMESTAMP_AT] {
         let moved = timestamp(&bytes, at) + now - newest;
         if let Some(field) = bytes.get_mut(at..at + 8) {
             field.copy_from_slice(&moved.to_be_bytes());
         }
     }
-    seal(&mut bytes);
+    update_crc(&mut bytes);
     Ok(bytes)
 }
 
@@ -254,15 +240,15 @@ mod tests {
             codecs.map(|codec| Codec::WrittenBy(library, codec))
         });
         for codec in codecs.into_iter().chain(libraries) {
-            let record = RecordShape {
+            let record = RecordSpec {
                 age_ms: 5,
                 key: Some(1),
-                bytes: 100,
+                value_bytes: 100,
             };
-            let shape = BatchShape {
+            let shape = BatchSpec {
                 codec,
                 records: vec![record; 3],
-                flaw: None,
+                defect: None,
             };
             let producer = Producer { id: 77, epoch: 2 };
             let bytes = shape.bytes(1000, Some((producer, 9))).expect("bytes");

@@ -8,9 +8,9 @@ use kafka_protocol::messages::ApiKey;
 use records::{BatchBuilder, Compression};
 use types::{Offset, Timestamp};
 
-use super::answer::{Answer, Said};
 use super::clients::Clients;
 use super::random::Random;
+use super::response::{Exchange, RequestOutcome};
 use super::tree::Value;
 use crate::Failure;
 use crate::clients::partition::{produce, read};
@@ -25,19 +25,18 @@ const KEYS: usize = 25;
 const FILLERS: i64 = 3;
 const FILLER_BYTES: usize = 600_000;
 /// Timeout for the cleaner to compact the log.
-// RENAME CLEAN_LIMIT CLEAN_TIMEOUT
-const CLEAN_LIMIT: Duration = Duration::from_secs(120);
+const CLEAN_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Clients {
     /// Produces the updates for `seed` and waits for the cleaner. Returns the error code of every
     /// batch and the surviving records.
-    pub(super) fn compact(&mut self, seed: u64) -> Result<Vec<Said>, Failure> {
+    pub(super) fn compact(&mut self, seed: u64) -> Result<Vec<Exchange>, Failure> {
         let random = &mut Random::new(seed);
-        let topic = format!("{}compacted", self.known.prefix);
+        let topic = format!("{}compacted", self.context.prefix);
         // The first broker has the only replica.
         let address = self.brokers.first().ok_or("no broker")?.to_string();
         let admin = Admin::of(self.brokers.iter().map(ToString::to_string).collect());
-        let codec = random.one(&["producer", "producer", "uncompressed", "gzip", "zstd"]);
+        let codec = random.choose(&["producer", "producer", "uncompressed", "gzip", "zstd"]);
         let new = NewTopic::placed(&topic, &[&[0]])
             .with("cleanup.policy", "compact")
             .with("segment.bytes", "1048576")
@@ -47,7 +46,10 @@ impl Clients {
         let mut connection = Connection::open(&address)?;
         let mut codes = Vec::new();
         for number in 0..BATCHES {
-            let batch = updates(random, self.known.now + i64::try_from(number).unwrap_or(0));
+            let batch = updates(
+                random,
+                self.context.now + i64::try_from(number).unwrap_or(0),
+            );
             codes.push(produce(&mut connection, &topic, batch)?);
         }
         let end = read(&address, &topic, Offset(0), |_| {})?;
@@ -57,36 +59,40 @@ impl Clients {
                 .collect();
             let mut batch = BatchBuilder::new(Offset(0));
             let key = format!("filler-{number}");
-            let now = Timestamp(self.known.now);
+            let now = Timestamp(self.context.now);
             batch.append(now, Some(key.as_bytes()), Some(&filler), &[]);
             codes.push(produce(&mut connection, &topic, batch.build())?);
         }
-        let left = until(CLEAN_LIMIT, "the log of a compacted topic is clean", || {
-            let (mut keys, mut left, mut is_clean) = (BTreeSet::new(), Vec::new(), true);
-            read(&address, &topic, Offset(0), |record| {
-                if record.offset < end {
-                    is_clean &= keys.insert(record.key.clone());
-                    left.push(Value::of(&record));
-                }
-            })?;
-            Ok(is_clean.then_some(left))
-        })?;
+        let left = until(
+            CLEAN_TIMEOUT,
+            "the log of a compacted topic is clean",
+            || {
+                let (mut keys, mut left, mut is_clean) = (BTreeSet::new(), Vec::new(), true);
+                read(&address, &topic, Offset(0), |record| {
+                    if record.offset < end {
+                        is_clean &= keys.insert(record.key.clone());
+                        left.push(Value::from_debug(&record));
+                    }
+                })?;
+                Ok(is_clean.then_some(left))
+            },
+        )?;
         admin.delete(&topic)?;
         let codes = codes.into_iter().map(Value::leaf).collect();
         let answer = Value::fields([
             ("error_codes", Value::List(codes)),
             ("records", Value::List(left)),
         ]);
-        Ok(vec![Said {
+        Ok(vec![Exchange {
             request: format!("compacted-{:?} v9", ApiKey::Produce),
-            answer: Answer::Message(answer),
+            outcome: RequestOutcome::Message(answer),
         }])
     }
 }
 
 /// Returns a random batch of updates, including some tombstones and a few null keys.
 fn updates(random: &mut Random, now: i64) -> bytes::Bytes {
-    let codec = random.one(&Compression::ALL);
+    let codec = random.choose(&Compression::ALL);
     let mut batch = BatchBuilder::new(Offset(0)).compression(codec);
     for _ in 0..=random.below(5) {
         let key = format!("key-{}", random.below(KEYS));

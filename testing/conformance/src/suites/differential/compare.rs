@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use super::answer::{Answer, Said};
+use super::response::{Exchange, RequestOutcome};
 use super::tree::Value;
 
 /// One field that differs.
@@ -16,16 +16,14 @@ pub(crate) struct Difference {
     pub(crate) kafka: String,
     pub(crate) highwater: String,
     /// The structure in Kafka's response that contains the field.
-    // RENAME within parent
-    pub(crate) within: String,
+    pub(crate) parent: String,
 }
 
 impl Difference {
     /// Returns a key that identifies this difference and stays the same while the sequence is
     /// shrunk.
     #[must_use]
-    // RENAME kind signature
-    pub(crate) fn kind(&self) -> String {
+    pub(crate) fn signature(&self) -> String {
         let name = self.request.split(' ').next().unwrap_or_default();
         let short = |text: &str| match text.len() {
             ..=12 => text.to_owned(),
@@ -47,7 +45,7 @@ impl fmt::Display for Difference {
             field,
             kafka,
             highwater,
-            within,
+            parent: within,
         } = self;
         write!(
             f,
@@ -62,15 +60,19 @@ impl fmt::Display for Difference {
 
 /// Returns all differences between the responses to one step.
 #[must_use]
-pub(crate) fn differences(kafka: &[Said], highwater: &[Said]) -> Vec<Difference> {
+pub(crate) fn differences(kafka: &[Exchange], highwater: &[Exchange]) -> Vec<Difference> {
     let mut found = Vec::new();
     for (kafka, highwater) in kafka.iter().zip(highwater) {
         if kafka.request != highwater.request {
             break;
         }
-        found.extend(between(&kafka.request, &kafka.answer, &highwater.answer));
+        found.extend(compare_outcomes(
+            &kafka.request,
+            &kafka.outcome,
+            &highwater.outcome,
+        ));
     }
-    let requests = |said: &[Said]| {
+    let requests = |said: &[Exchange]| {
         let requests: Vec<&str> = said.iter().map(|said| said.request.as_str()).collect();
         requests.join(", ")
     };
@@ -84,44 +86,45 @@ pub(crate) fn differences(kafka: &[Said], highwater: &[Said]) -> Vec<Difference>
             field: "requests that follow".to_owned(),
             kafka: requests(kafka),
             highwater: requests(highwater),
-            within: String::new(),
+            parent: String::new(),
         });
     }
     found
 }
 
 /// Returns all differences between two outcomes of `request`.
-// RENAME between compare_outcomes
-fn between(request: &str, kafka: &Answer, highwater: &Answer) -> Vec<Difference> {
+fn compare_outcomes(
+    request: &str,
+    kafka: &RequestOutcome,
+    highwater: &RequestOutcome,
+) -> Vec<Difference> {
     let mut found = Vec::new();
     match (kafka, highwater) {
-        (Answer::Message(kafka), Answer::Message(highwater)) => {
-            walk(request, "", (kafka, highwater), &mut found);
+        (RequestOutcome::Message(kafka), RequestOutcome::Message(highwater)) => {
+            compare_values(request, "", (kafka, highwater), &mut found);
         }
         _ if kafka == highwater => {}
         _ => found.push(Difference {
             request: request.to_owned(),
             field: "answer".to_owned(),
-            kafka: said(kafka),
-            highwater: said(highwater),
-            within: String::new(),
+            kafka: describe_outcome(kafka),
+            highwater: describe_outcome(highwater),
+            parent: String::new(),
         }),
     }
     found
 }
 
-// RENAME said describe_outcome
-fn said(answer: &Answer) -> String {
+fn describe_outcome(answer: &RequestOutcome) -> String {
     match answer {
-        Answer::Message(value) => value.to_string(),
-        Answer::Closed => "closed".to_owned(),
-        Answer::Silence => "silence".to_owned(),
-        Answer::Unreadable(why) => format!("unreadable: {why}"),
+        RequestOutcome::Message(value) => value.to_string(),
+        RequestOutcome::Closed => "closed".to_owned(),
+        RequestOutcome::TimedOut => "silence".to_owned(),
+        RequestOutcome::Unreadable(why) => format!("unreadable: {why}"),
     }
 }
 
-// RENAME walk compare_values
-fn walk(request: &str, path: &str, pair: (&Value, &Value), found: &mut Vec<Difference>) {
+fn compare_values(request: &str, path: &str, pair: (&Value, &Value), found: &mut Vec<Difference>) {
     let before = found.len();
     let below = |name: &str| match path {
         "" => name.to_owned(),
@@ -131,12 +134,12 @@ fn walk(request: &str, path: &str, pair: (&Value, &Value), found: &mut Vec<Diffe
         && (is_named(path) || kafka.len() != highwater.len())
         && let (Some(kafka), Some(highwater)) = (by_name(kafka), by_name(highwater))
     {
-        return aligned(request, path, (&kafka, &highwater), found);
+        return compare_by_name(request, path, (&kafka, &highwater), found);
     }
     match pair {
         (Value::List(kafka), Value::List(highwater)) if kafka.len() == highwater.len() => {
             for pair in kafka.iter().zip(highwater) {
-                walk(request, path, pair, found);
+                compare_values(request, path, pair, found);
             }
         }
         (Value::Fields(kafka), Value::Fields(highwater))
@@ -154,12 +157,12 @@ fn walk(request: &str, path: &str, pair: (&Value, &Value), found: &mut Vec<Diffe
                 .any(|(one, other)| is_error(&one.0) && one != other);
             for ((name, kafka), (_, highwater)) in fields {
                 if !errors_differ || is_error(name) {
-                    walk(request, &below(name), (kafka, highwater), found);
+                    compare_values(request, &below(name), (kafka, highwater), found);
                 }
             }
             for difference in found.iter_mut().skip(before) {
-                if difference.within.is_empty() {
-                    difference.within = pair.0.to_string();
+                if difference.parent.is_empty() {
+                    difference.parent = pair.0.to_string();
                 }
             }
         }
@@ -169,7 +172,7 @@ fn walk(request: &str, path: &str, pair: (&Value, &Value), found: &mut Vec<Diffe
             field: path.to_owned(),
             kafka: kafka.to_string(),
             highwater: highwater.to_string(),
-            within: String::new(),
+            parent: String::new(),
         }),
     }
 }
@@ -206,8 +209,7 @@ fn by_name(items: &[Value]) -> Option<BTreeMap<String, &Value>> {
 
 /// Compares elements with the same name. For arrays keyed by name, the path includes it:
 /// `configs["retention.ms"].value`.
-// RENAME aligned compare_by_name
-fn aligned(
+fn compare_by_name(
     request: &str,
     path: &str,
     (kafka, highwater): (&BTreeMap<String, &Value>, &BTreeMap<String, &Value>),
@@ -221,7 +223,7 @@ fn aligned(
             false => path.to_owned(),
         };
         let pair = [kafka, highwater].map(|side| side.get(name).copied().unwrap_or(&none));
-        walk(request, &path, (pair[0], pair[1]), found);
+        compare_values(request, &path, (pair[0], pair[1]), found);
     }
 }
 
@@ -229,10 +231,10 @@ fn aligned(
 mod tests {
     use super::*;
 
-    fn message(code: i16, partitions: usize) -> Answer {
+    fn message(code: i16, partitions: usize) -> RequestOutcome {
         let partition =
             Value::fields([("index", Value::leaf(0)), ("error_code", Value::leaf(code))]);
-        Answer::Message(Value::fields([(
+        RequestOutcome::Message(Value::fields([(
             "partitions",
             Value::List(vec![partition; partitions]),
         )]))
@@ -240,8 +242,11 @@ mod tests {
 
     #[test]
     fn difference_names_field_and_both_values() {
-        assert_eq!(between("Produce v9", &message(0, 1), &message(0, 1)), []);
-        let found = between("Produce v9", &message(0, 1), &message(3, 1));
+        assert_eq!(
+            compare_outcomes("Produce v9", &message(0, 1), &message(0, 1)),
+            []
+        );
+        let found = compare_outcomes("Produce v9", &message(0, 1), &message(3, 1));
         assert_eq!(found.len(), 1);
         assert_eq!(
             found[0].to_string(),
@@ -256,10 +261,10 @@ mod tests {
                 ("offset", Value::leaf(offset)),
                 ("error_code", Value::leaf(code)),
             ];
-            Answer::Message(Value::fields(fields))
+            RequestOutcome::Message(Value::fields(fields))
         };
         let fields = |code, offset| {
-            let found = between("ListOffsets v1", &one(0, 5), &one(code, offset));
+            let found = compare_outcomes("ListOffsets v1", &one(0, 5), &one(code, offset));
             found
                 .into_iter()
                 .map(|difference| difference.field)
@@ -271,10 +276,10 @@ mod tests {
 
     #[test]
     fn arrays_of_different_length_yield_one_difference() {
-        let found = between("Produce v9", &message(0, 2), &message(0, 1));
+        let found = compare_outcomes("Produce v9", &message(0, 2), &message(0, 1));
         assert_eq!(found.len(), 1);
         assert_eq!(found[0].field, "partitions");
-        let found = between("Produce v9", &message(0, 1), &message(0, 0));
+        let found = compare_outcomes("Produce v9", &message(0, 1), &message(0, 0));
         let missing = (found[0].kafka.as_str(), found[0].highwater.as_str());
         assert_eq!(missing, ("{index: 0, error_code: 0}", "none"));
     }
@@ -285,12 +290,12 @@ mod tests {
             let settings = settings.iter().map(|(name, value)| {
                 Value::fields([("name", Value::leaf(name)), ("value", Value::leaf(value))])
             });
-            Answer::Message(Value::fields([(
+            RequestOutcome::Message(Value::fields([(
                 "configs",
                 Value::List(settings.collect()),
             )]))
         };
-        let found = between(
+        let found = compare_outcomes(
             "DescribeConfigs v4",
             &all(&[("a", 1), ("c", 3)]),
             &all(&[("a", 2), ("b", 2), ("c", 3)]),
@@ -306,20 +311,27 @@ mod tests {
                 let name = Value::leaf("\"\"");
                 Value::fields([("topic", name), ("topic_id", Value::leaf(id))])
             });
-            Answer::Message(Value::fields([(
+            RequestOutcome::Message(Value::fields([(
                 "responses",
                 Value::List(topics.collect()),
             )]))
         };
-        let found = between("Fetch v13", &all(&["a", "b", "c"]), &all(&["a", "c"]));
+        let found = compare_outcomes("Fetch v13", &all(&["a", "b", "c"]), &all(&["a", "c"]));
         assert_eq!(found.len(), 1);
         assert_eq!(found[0].kafka, "{topic: \"\", topic_id: b}");
     }
 
     #[test]
     fn closed_connection_differs_from_timeout() {
-        assert_eq!(between("Fetch v4", &Answer::Closed, &Answer::Closed), []);
-        let found = between("Fetch v4", &Answer::Closed, &Answer::Silence);
+        assert_eq!(
+            compare_outcomes("Fetch v4", &RequestOutcome::Closed, &RequestOutcome::Closed),
+            []
+        );
+        let found = compare_outcomes(
+            "Fetch v4",
+            &RequestOutcome::Closed,
+            &RequestOutcome::TimedOut,
+        );
         assert_eq!(found[0].field, "answer");
     }
 }

@@ -6,15 +6,14 @@
 
 use super::compare::Difference;
 use crate::Failure;
-use crate::suites::third_party::fits;
+use crate::suites::third_party::matches_glob;
 
 /// Path relative to the workspace root.
 const FILE: &str = "testing/conformance/golden/differential.txt";
 
 /// One intended difference.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Line Rule
-struct Line {
+struct Rule {
     request: String,
     field: String,
     kafka: String,
@@ -23,10 +22,9 @@ struct Line {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-// RENAME Intended IntendedDifferences
-pub(crate) struct Intended(Vec<Line>);
+pub(crate) struct IntendedDifferences(Vec<Rule>);
 
-impl Intended {
+impl IntendedDifferences {
     /// Reads the file. Fails if it is missing or has a malformed line.
     pub(crate) fn read() -> Result<Self, Failure> {
         let path = crate::root().join(FILE);
@@ -51,7 +49,7 @@ impl Intended {
             let parts = parts().filter(|_| !reason.is_empty());
             let [request, field, kafka, highwater] =
                 parts.ok_or_else(|| format!("{FILE}: malformed rule or missing reason: {line}"))?;
-            lines.push(Line {
+            lines.push(Rule {
                 request,
                 field,
                 kafka,
@@ -66,11 +64,11 @@ impl Intended {
     #[must_use]
     pub(crate) fn reason(&self, difference: &Difference) -> Option<&str> {
         let name = difference.request.split(' ').next().unwrap_or_default();
-        let is_it = |line: &&Line| {
-            fits(&line.request, name)
-                && fits(&line.field, &difference.field)
-                && fits(&line.kafka, &difference.kafka)
-                && fits(&line.highwater, &difference.highwater)
+        let is_it = |line: &&Rule| {
+            matches_glob(&line.request, name)
+                && matches_glob(&line.field, &difference.field)
+                && matches_glob(&line.kafka, &difference.kafka)
+                && matches_glob(&line.highwater, &difference.highwater)
         };
         self.0.iter().find(is_it).map(|line| line.reason.as_str())
     }
@@ -86,14 +84,14 @@ mod tests {
             field: "error_code".to_owned(),
             kafka: kafka.to_owned(),
             highwater: "87".to_owned(),
-            within: String::new(),
+            parent: String::new(),
         }
     }
 
     #[test]
     fn rule_matches_only_its_own_difference() {
         let text = "# The batch is at fault.\nProduce, error_code: -1 | 87\n";
-        let intended = Intended::parse(text).expect("a file");
+        let intended = IntendedDifferences::parse(text).expect("a file");
         assert_eq!(
             intended.reason(&difference("Produce v9", "-1")),
             Some("The batch is at fault.")
@@ -104,12 +102,12 @@ mod tests {
 
     #[test]
     fn malformed_rule_or_rule_without_reason_is_rejected() {
-        assert!(Intended::parse("Produce, error_code: -1 | 87\n").is_err());
-        assert!(Intended::parse("# why\nProduce\n").is_err());
+        assert!(IntendedDifferences::parse("Produce, error_code: -1 | 87\n").is_err());
+        assert!(IntendedDifferences::parse("# why\nProduce\n").is_err());
     }
 
     #[test]
     fn checked_in_file_parses() {
-        Intended::read().expect("the file of the workspace");
+        IntendedDifferences::read().expect("the file of the workspace");
     }
 }

@@ -5,28 +5,23 @@
 //! so it can be replayed on the same clusters. A sequence that shows a difference is shrunk for as
 //! long as the same difference appears.
 
-// RENAME answer response
-mod answer;
-// RENAME ask spec
-mod ask;
 mod batch;
 mod clients;
 mod compacted;
 mod compare;
+mod connection;
+mod context;
 mod generator;
 mod intended;
 mod joining;
-// RENAME known context
-mod known;
-// RENAME link connection
-mod link;
-// RENAME normal normalization
-mod normal;
+mod normalization;
 pub(crate) mod random;
 mod replicas;
 mod requests;
+mod response;
 mod shrink;
 mod side;
+mod spec;
 mod transactions;
 mod tree;
 
@@ -37,14 +32,13 @@ use crate::Failure;
 use crate::harness::brokers::Kind;
 use crate::harness::cluster::{Cluster, Layout};
 
-use ask::{Ask, Step};
 use compare::{Difference, differences};
-use intended::Intended;
+use intended::IntendedDifferences;
 use side::Side;
+use spec::{RequestSpec, Step};
 
 /// Maximum number of replays while shrinking a sequence.
-// RENAME TRIES_MAX MAX_SHRINK_ATTEMPTS
-const TRIES_MAX: usize = 40;
+const MAX_SHRINK_ATTEMPTS: usize = 40;
 /// Settings for both clusters. Nothing may be created or deleted automatically.
 const SETTINGS: [&str; 12] = [
     "log.retention.check.interval.ms=86400000",
@@ -68,16 +62,13 @@ const SETTINGS: [&str; 12] = [
 ];
 /// APIs that the `kafka-protocol` crate cannot encode: StreamsGroupHeartbeat and
 /// UnregisterController.
-// RENAME NOT_ENCODED UNENCODABLE_APIS
-const NOT_ENCODED: [i16; 2] = [88, 94];
+const UNENCODABLE_APIS: [i16; 2] = [88, 94];
 /// Disables the Kafka features that Highwater does not support.
-// RENAME FEATURES DISABLED_FEATURES
-const FEATURES: [&str; 3] = ["group.version=0", "share.version=0", "streams.version=0"];
+const DISABLED_FEATURES: [&str; 3] = ["group.version=0", "share.version=0", "streams.version=0"];
 
 /// Topology of both clusters.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
-// RENAME Shape Topology
-pub enum Shape {
+pub enum Topology {
     /// One combined broker and controller.
     One,
     /// Three combined brokers and controllers.
@@ -86,7 +77,7 @@ pub enum Shape {
     Separate,
 }
 
-impl Shape {
+impl Topology {
     pub const ALL: [Self; 3] = [Self::One, Self::Three, Self::Separate];
 
     /// Returns the value for the `--brokers` option.
@@ -112,27 +103,24 @@ impl Shape {
 
 /// Options of a differential run.
 #[derive(Clone, Debug)]
-// RENAME Choice RunOptions
-pub struct Choice {
+pub struct RunOptions {
     pub seed: u64,
     /// Indexes of the steps to run, or `None` for all.
     pub steps: Option<Vec<usize>>,
     /// How long to keep running consecutive seeds, or `None` for a single seed.
     pub time: Option<Duration>,
-    pub shape: Shape,
+    pub shape: Topology,
 }
 
 /// An unintended difference and how to reproduce it.
 #[derive(Clone, Debug)]
-// RENAME Found Finding
-pub struct Found {
+pub struct Finding {
     pub difference: String,
     /// Command that reproduces the difference.
     pub command: String,
     pub steps: Vec<String>,
     /// Number of seeds that showed this difference.
-    // RENAME times occurrences
-    pub times: usize,
+    pub occurrences: usize,
 }
 
 /// Results of a differential run.
@@ -145,36 +133,31 @@ pub struct Summary {
     /// Number of intended differences seen, by reason.
     pub intended: BTreeMap<String, usize>,
     /// Unintended differences, keyed by their signature.
-    // RENAME found findings
-    pub found: BTreeMap<String, Found>,
+    pub findings: BTreeMap<String, Finding>,
 }
 
 /// The two clusters being compared.
-// RENAME Pair ClusterPair
-struct Pair {
+struct ClusterPair {
     kafka: Side,
     highwater: Side,
-    intended: Intended,
+    intended: IntendedDifferences,
     runs: usize,
     now: i64,
     /// Whether any broker config was altered since the clusters started.
-    // RENAME is_changed is_reconfigured
-    is_changed: bool,
+    is_reconfigured: bool,
 }
 
 /// The result of running one sequence on both clusters.
 #[derive(Default)]
 struct Comparison {
-    // RENAME found differences
-    found: Vec<Difference>,
-    // RENAME taken steps_compared
-    taken: usize,
+    differences: Vec<Difference>,
+    steps_compared: usize,
 }
 
 /// Starts both clusters and runs the selected sequences. Fails if a cluster does not start.
-pub fn run(kafka: &Kind, highwater: &Kind, choice: &Choice) -> Result<Summary, Failure> {
-    let mut pair = Pair::start(kafka, highwater, choice.shape)?;
-    let offered = pair.highwater.offered()?;
+pub fn run(kafka: &Kind, highwater: &Kind, choice: &RunOptions) -> Result<Summary, Failure> {
+    let mut pair = ClusterPair::start(kafka, highwater, choice.shape)?;
+    let offered = pair.highwater.supported_apis()?;
     check_covered(&offered)?;
     let end = choice.time.map(|time| Instant::now() + time);
     let mut summary = Summary::default();
@@ -192,14 +175,14 @@ pub fn run(kafka: &Kind, highwater: &Kind, choice: &Choice) -> Result<Summary, F
         let of = (seed, choice.shape);
         // Kafka's log cleaner can stall after a dynamic reconfiguration, which would block the
         // compaction step.
-        if pair.is_changed && steps.iter().any(|step| matches!(step, Step::Compact(_))) {
-            pair = Pair::start(kafka, highwater, choice.shape)?;
+        if pair.is_reconfigured && steps.iter().any(|step| matches!(step, Step::Compact(_))) {
+            pair = ClusterPair::start(kafka, highwater, choice.shape)?;
         }
-        if let Err(why) = one_sequence(&mut pair, of, (&steps, &all), &mut summary) {
-            let found = Found::new(format!("not comparable: {why}"), of, &steps, &all);
+        if let Err(why) = run_sequence(&mut pair, of, (&steps, &all), &mut summary) {
+            let found = Finding::new(format!("not comparable: {why}"), of, &steps, &all);
             println!("{found}");
-            summary.found.insert(why, found);
-            pair = Pair::start(kafka, highwater, choice.shape)?;
+            summary.findings.insert(why, found);
+            pair = ClusterPair::start(kafka, highwater, choice.shape)?;
         }
         seed += 1;
         if end.is_none_or(|end| Instant::now() > end) {
@@ -211,7 +194,7 @@ pub fn run(kafka: &Kind, highwater: &Kind, choice: &Choice) -> Result<Summary, F
 /// Checks that the generator covers every API that Highwater supports.
 fn check_covered(offered: &[i16]) -> Result<(), Failure> {
     let covered = generator::keys();
-    let is_missing = |key: &&i16| !covered.contains(key) && !NOT_ENCODED.contains(key);
+    let is_missing = |key: &&i16| !covered.contains(key) && !UNENCODABLE_APIS.contains(key);
     let missing: Vec<&i16> = offered.iter().filter(is_missing).collect();
     match missing.is_empty() {
         true => Ok(()),
@@ -222,14 +205,16 @@ fn check_covered(offered: &[i16]) -> Result<(), Failure> {
 }
 
 /// Runs the sequence of one seed, and shrinks it once for each new kind of difference.
-// RENAME one_sequence run_sequence
-fn one_sequence(
-    pair: &mut Pair,
-    (seed, shape): (u64, Shape),
+fn run_sequence(
+    pair: &mut ClusterPair,
+    (seed, shape): (u64, Topology),
     (steps, chosen): (&[Step], &[usize]),
     summary: &mut Summary,
 ) -> Result<(), Failure> {
-    let Comparison { found, taken } = pair.differences(steps, chosen)?;
+    let Comparison {
+        differences: found,
+        steps_compared: taken,
+    } = pair.compare(steps, chosen)?;
     summary.sequences += 1;
     summary.requests += chosen.len();
     // Steps after the first unintended difference are irrelevant.
@@ -239,36 +224,38 @@ fn one_sequence(
         match pair.intended.reason(&difference) {
             Some(reason) => *summary.intended.entry(reason.to_owned()).or_default() += 1,
             None => {
-                new.entry(difference.kind()).or_insert(difference);
+                new.entry(difference.signature()).or_insert(difference);
             }
         }
     }
     for (kind, difference) in new {
-        if let Some(found) = summary.found.get_mut(&kind) {
-            found.times += 1;
+        if let Some(found) = summary.findings.get_mut(&kind) {
+            found.occurrences += 1;
             continue;
         }
         let mut shown = difference;
-        let kept = shrink::shrink(chosen, TRIES_MAX, |steps_left| {
-            let Comparison { found, .. } = pair.differences(steps, steps_left).unwrap_or_default();
+        let kept = shrink::shrink(chosen, MAX_SHRINK_ATTEMPTS, |steps_left| {
+            let Comparison {
+                differences: found, ..
+            } = pair.compare(steps, steps_left).unwrap_or_default();
             let same = found
                 .into_iter()
-                .find(|difference| difference.kind() == kind);
+                .find(|difference| difference.signature() == kind);
             let is_same = same.is_some();
             shown = same.unwrap_or_else(|| shown.clone());
             is_same
         });
-        let found = Found::new(shown.to_string(), (seed, shape), steps, &kept);
+        let found = Finding::new(shown.to_string(), (seed, shape), steps, &kept);
         println!("{found}");
-        summary.found.insert(kind, found);
+        summary.findings.insert(kind, found);
     }
     Ok(())
 }
 
-impl Found {
+impl Finding {
     fn new(
         difference: String,
-        (seed, shape): (u64, Shape),
+        (seed, shape): (u64, Topology),
         steps: &[Step],
         kept: &[usize],
     ) -> Self {
@@ -282,12 +269,12 @@ impl Found {
                 numbers.join(",")
             ),
             steps: shown.map(|(at, step)| format!("{at}: {step:?}")).collect(),
-            times: 1,
+            occurrences: 1,
         }
     }
 }
 
-impl std::fmt::Display for Found {
+impl std::fmt::Display for Finding {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         writeln!(f, "DIFFERENT {}", self.difference)?;
         writeln!(f, "  {}", self.command)?;
@@ -298,36 +285,38 @@ impl std::fmt::Display for Found {
     }
 }
 
-impl Pair {
-    fn start(kafka: &Kind, highwater: &Kind, shape: Shape) -> Result<Self, Failure> {
+impl ClusterPair {
+    fn start(kafka: &Kind, highwater: &Kind, shape: Topology) -> Result<Self, Failure> {
         let layout = shape.layout();
         let mut with_features = layout.clone();
-        with_features.features = FEATURES.map(str::to_owned).into();
+        with_features.features = DISABLED_FEATURES.map(str::to_owned).into();
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let now = now.map_or(0, |since| since.as_millis());
         Ok(Self {
-            kafka: Side::of(Cluster::start(kafka, &with_features)?)?,
-            highwater: Side::of(Cluster::start(highwater, &layout)?)?,
-            intended: Intended::read()?,
+            kafka: Side::new(Cluster::start(kafka, &with_features)?)?,
+            highwater: Side::new(Cluster::start(highwater, &layout)?)?,
+            intended: IntendedDifferences::read()?,
             runs: 0,
             now: i64::try_from(now).unwrap_or(0),
-            is_changed: false,
+            is_reconfigured: false,
         })
     }
 
     /// Runs the chosen steps on both clusters and compares the responses, up to and including the
     /// first step with an unintended difference.
-    // RENAME differences compare
-    fn differences(&mut self, steps: &[Step], chosen: &[usize]) -> Result<Comparison, Failure> {
+    fn compare(&mut self, steps: &[Step], chosen: &[usize]) -> Result<Comparison, Failure> {
         self.runs += 1;
         // Fixed-length names keep byte positions in requests the same across runs.
-        let (prefix, now) = (format!("{}{:06}.", normal::RUN, self.runs), self.now);
+        let (prefix, now) = (
+            format!("{}{:06}.", normalization::RUN_PREFIX, self.runs),
+            self.now,
+        );
         let steps: Vec<&Step> = chosen.iter().filter_map(|step| steps.get(*step)).collect();
-        let mut asks = steps.iter().filter_map(|step| step.ask());
-        self.is_changed |= asks.any(Ask::changes_brokers);
+        let mut asks = steps.iter().filter_map(|step| step.spec());
+        self.is_reconfigured |= asks.any(RequestSpec::alters_broker_configs);
         let (kafka, highwater) = std::thread::scope(|scope| {
-            let kafka = scope.spawn(|| self.kafka.play(&prefix, now, &steps));
-            let highwater = self.highwater.play(&prefix, now, &steps);
+            let kafka = scope.spawn(|| self.kafka.run_steps(&prefix, now, &steps));
+            let highwater = self.highwater.run_steps(&prefix, now, &steps);
             (kafka.join(), highwater)
         });
         let kafka = kafka.map_err(|_| "the client of Kafka panicked")?;
@@ -337,11 +326,11 @@ impl Pair {
         );
         let (mut found, mut taken) = (Vec::new(), 0);
         for (kafka, highwater) in kafka.iter().zip(&highwater) {
-            found.extend(differences(&kafka.said, &highwater.said));
+            found.extend(differences(&kafka.exchanges, &highwater.exchanges));
             // Report steps that time out on both sides: they are slow and test little.
             if let Some(step) = steps
                 .get(taken)
-                .filter(|_| kafka.is_silent() && highwater.is_silent())
+                .filter(|_| kafka.has_timeout() && highwater.has_timeout())
             {
                 println!("both clusters timed out on {step:?}");
             }
@@ -354,6 +343,9 @@ impl Pair {
                 break;
             }
         }
-        Ok(Comparison { found, taken })
+        Ok(Comparison {
+            differences: found,
+            steps_compared: taken,
+        })
     }
 }

@@ -29,26 +29,21 @@ impl Random {
     }
 
     /// Returns a random element. Panics if the slice is empty.
-    // RENAME one choose
-    // RENAME of items
-    pub(crate) fn one<T: Clone>(&mut self, of: &[T]) -> T {
-        of[self.below(of.len())].clone()
+    pub(crate) fn choose<T: Clone>(&mut self, items: &[T]) -> T {
+        items[self.below(items.len())].clone()
     }
 
     /// Returns an element of `usual`, or of `odd` in 8 % of calls.
-    // RENAME mostly choose_mostly
-    pub(crate) fn mostly<T: Clone>(&mut self, usual: &[T], odd: &[T]) -> T {
+    pub(crate) fn choose_mostly<T: Clone>(&mut self, usual: &[T], odd: &[T]) -> T {
         match self.percent(8) {
-            true => self.one(odd),
-            false => self.one(usual),
+            true => self.choose(odd),
+            false => self.choose(usual),
         }
     }
 
     /// Returns a version in `min..=max`.
-    // RENAME least min
-    // RENAME most max
-    pub(crate) fn version(&mut self, least: i16, most: i16) -> i16 {
-        let width = usize::try_from(most - least + 1).unwrap_or(1);
-        least + i16::try_from(self.below(width)).unwrap_or(0)
+    pub(crate) fn version(&mut self, min: i16, max: i16) -> i16 {
+        let width = usize::try_from(max - min + 1).unwrap_or(1);
+        min + i16::try_from(self.below(width)).unwrap_or(0)
     }
 }

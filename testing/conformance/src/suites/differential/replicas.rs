@@ -6,39 +6,33 @@ use std::time::Duration;
 
 use kafka_protocol::messages::ResponseKind;
 
-use super::ask::{Ask, Place, Session, Wanted, When};
 use super::clients::Clients;
 use super::requests::request;
+use super::spec::{FetchSpec, PartitionRef, RequestSpec, Session, TimestampSpec};
 use crate::Failure;
 use crate::harness::cluster::until;
 
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(180);
 /// Maximum number of partitions per topic.
 const PARTITIONS: i32 = 4;
 /// `OFFSET_OUT_OF_RANGE` from a lagging follower, and `OFFSET_NOT_AVAILABLE` from a new leader that
 /// does not know the high watermark yet.
-// RENAME NOT_YET RETRIABLE_ERRORS
-const NOT_YET: [i16; 2] = [1, 78];
+const RETRIABLE_ERRORS: [i16; 2] = [1, 78];
 /// Request versions that identify topics by name and allow fetching from followers.
-// RENAME LIST_OFFSETS LIST_OFFSETS_VERSION
-const LIST_OFFSETS: i16 = 5;
-// RENAME FETCH FETCH_VERSION
-const FETCH: i16 = 12;
+const LIST_OFFSETS_VERSION: i16 = 5;
+const FETCH_VERSION: i16 = 12;
 const CLIENT: u8 = 99;
 
 /// A broker's ListOffsets result for one partition.
 struct LatestOffset {
-    // RENAME place partition
-    place: Place,
+    partition: PartitionRef,
     error: i16,
     end: i64,
 }
 
 /// The log start offset and high watermark that a broker reports for one partition.
 struct LogRange {
-    // RENAME place partition
-    place: Place,
+    partition: PartitionRef,
     error: i16,
     start: i64,
     watermark: i64,
@@ -47,10 +41,10 @@ struct LogRange {
 impl Clients {
     /// Waits until all replicas agree on the high watermark and log start offset.
     pub(super) fn wait_for_replicas(&mut self) -> Result<(), Failure> {
-        if self.brokers.len() == 1 || self.known.topics.is_empty() {
+        if self.brokers.len() == 1 || self.context.topics.is_empty() {
             return Ok(());
         }
-        until(LIMIT, "all replicas know the watermark", || {
+        until(TIMEOUT, "all replicas know the watermark", || {
             Ok(self.replicas_agree()?.then_some(()))
         })
     }
@@ -58,10 +52,15 @@ impl Clients {
     fn replicas_agree(&mut self) -> Result<bool, Failure> {
         let mut ends = BTreeMap::new();
         for broker in 0..self.brokers.len() {
-            for LatestOffset { place, error, end } in self.ends(broker)? {
+            for LatestOffset {
+                partition: place,
+                error,
+                end,
+            } in self.latest_offsets(broker)?
+            {
                 match error {
                     0 => drop(ends.insert(place, end)),
-                    _ if NOT_YET.contains(&error) => return Ok(false),
+                    _ if RETRIABLE_ERRORS.contains(&error) => return Ok(false),
                     // The broker is not the leader.
                     _ => {}
                 }
@@ -70,16 +69,16 @@ impl Clients {
         let mut starts = BTreeMap::new();
         for broker in 0..self.brokers.len() {
             for LogRange {
-                place,
+                partition: place,
                 error,
                 start,
                 watermark,
-            } in self.reads(broker, &ends)?
+            } in self.log_ranges(broker, &ends)?
             {
                 let is_same = error == 0
                     && Some(&watermark) == ends.get(&place)
                     && *starts.entry(place).or_insert(start) == start;
-                if NOT_YET.contains(&error) || error == 0 && !is_same {
+                if RETRIABLE_ERRORS.contains(&error) || error == 0 && !is_same {
                     return Ok(false);
                 }
             }
@@ -88,31 +87,32 @@ impl Clients {
     }
 
     /// Requests the latest offset of every partition from `broker`. Only the leader returns one.
-    // RENAME ends latest_offsets
-    fn ends(&mut self, broker: usize) -> Result<Vec<LatestOffset>, Failure> {
-        let topics = self.known.topics.keys();
+    fn latest_offsets(&mut self, broker: usize) -> Result<Vec<LatestOffset>, Failure> {
+        let topics = self.context.topics.keys();
         let places = topics.flat_map(|topic| {
-            let place = |partition| Place {
+            let place = |partition| PartitionRef {
                 topic: *topic,
-                partition,
+                index: partition,
             };
             (0..PARTITIONS).map(place)
         });
-        // RENAME ask spec
-        let ask = Ask::ListOffsets {
-            of: places.map(|place| (place, When::Special(-1))).collect(),
-            committed: false,
+        let spec = RequestSpec::ListOffsets {
+            partitions: places
+                .map(|place| (place, TimestampSpec::Special(-1)))
+                .collect(),
+            read_committed: false,
         };
-        let ResponseKind::ListOffsets(answer) = self.call_broker(broker, LIST_OFFSETS, &ask)?
+        let ResponseKind::ListOffsets(answer) =
+            self.call_broker(broker, LIST_OFFSETS_VERSION, &spec)?
         else {
             return Err("no offsets".to_owned());
         };
         let mut found = Vec::new();
         for topic in &answer.topics {
             for partition in &topic.partitions {
-                if let Some(place) = self.place(&topic.name.0, partition.partition_index) {
+                if let Some(place) = self.partition_ref(&topic.name.0, partition.partition_index) {
                     found.push(LatestOffset {
-                        place,
+                        partition: place,
                         error: partition.error_code,
                         end: partition.offset,
                     });
@@ -124,36 +124,34 @@ impl Clients {
 
     /// Fetches at the given end offsets to get the broker's log start offset and high watermark for
     /// each partition.
-    // RENAME reads log_ranges
-    fn reads(
+    fn log_ranges(
         &mut self,
         broker: usize,
-        ends: &BTreeMap<Place, i64>,
+        ends: &BTreeMap<PartitionRef, i64>,
     ) -> Result<Vec<LogRange>, Failure> {
-        let from = ends.iter().map(|(place, end)| Wanted {
-            place: *place,
+        let from = ends.iter().map(|(place, end)| FetchSpec {
+            partition: *place,
             offset: *end,
-            bytes_max: 1,
-            epoch: -1,
+            max_bytes: 1,
+            leader_epoch: -1,
         });
-        // RENAME ask spec
-        let ask = Ask::Fetch {
+        let spec = RequestSpec::Fetch {
             session: Session::None,
-            from: from.collect(),
+            partitions: from.collect(),
             forget: Vec::new(),
-            bytes_max: 1,
-            bytes_min: 0,
-            committed: false,
+            max_bytes: 1,
+            min_bytes: 0,
+            read_committed: false,
         };
-        let ResponseKind::Fetch(answer) = self.call_broker(broker, FETCH, &ask)? else {
+        let ResponseKind::Fetch(answer) = self.call_broker(broker, FETCH_VERSION, &spec)? else {
             return Err("no records".to_owned());
         };
         let mut found = Vec::new();
         for topic in &answer.responses {
             for partition in &topic.partitions {
-                if let Some(place) = self.place(&topic.topic.0, partition.partition_index) {
+                if let Some(place) = self.partition_ref(&topic.topic.0, partition.partition_index) {
                     found.push(LogRange {
-                        place,
+                        partition: place,
                         error: partition.error_code,
                         start: partition.log_start_offset,
                         watermark: partition.high_watermark,
@@ -168,21 +166,21 @@ impl Clients {
         &mut self,
         broker: usize,
         version: i16,
-        // RENAME ask spec
-        ask: &Ask,
+        spec: &RequestSpec,
     ) -> Result<ResponseKind, Failure> {
-        let request = request(ask, version, CLIENT, &self.known)?;
-        // RENAME link connection
-        let mut link = self.link(CLIENT, broker)?;
-        let answer = link.call(ask.key(), version, &request);
-        self.keep(CLIENT, broker, link);
+        let request = request(spec, version, CLIENT, &self.context)?;
+        let mut connection = self.take_connection(CLIENT, broker)?;
+        let answer = connection.call(spec.key(), version, &request);
+        self.release_connection(CLIENT, broker, connection);
         answer
     }
 
-    // RENAME place partition_ref
-    fn place(&self, name: &str, partition: i32) -> Option<Place> {
-        let mut topics = self.known.topics.keys().copied();
-        let topic = topics.find(|topic| self.known.topic(*topic).as_str() == name)?;
-        Some(Place { topic, partition })
+    fn partition_ref(&self, name: &str, partition: i32) -> Option<PartitionRef> {
+        let mut topics = self.context.topics.keys().copied();
+        let topic = topics.find(|topic| self.context.topic(*topic).as_str() == name)?;
+        Some(PartitionRef {
+            topic,
+            index: partition,
+        })
     }
 }

@@ -13,78 +13,70 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::answer::{Answer, Said};
-use super::ask::{Ask, Step, Target};
 use super::clients::Clients;
-use super::known::{Known, MARKER};
-use super::link::Link;
+use super::connection::RawConnection;
+use super::context::{MARKER, RunContext};
 use super::requests::request;
+use super::response::{Exchange, RequestOutcome};
+use super::spec::{ConfigResource, RequestSpec, Step};
 use super::transactions;
 use crate::Failure;
 use crate::harness::cluster::{Admin, Cluster, NewTopic, until};
 
 /// Timeout for a change to reach all brokers.
-// RENAME SETTLE_LIMIT SETTLE_TIMEOUT
-const SETTLE_LIMIT: Duration = Duration::from_secs(180);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(180);
 /// The config of the [`MARKER`] topic that serves as a metadata barrier.
-// RENAME MARKED MARKER_CONFIG
-const MARKED: &str = "retention.ms";
+const MARKER_CONFIG: &str = "retention.ms";
 const CONSUMER_OFFSETS: &str = "__consumer_offsets";
 const TRANSACTION_STATE: &str = "__transaction_state";
 /// Config resource type of topics.
-// RENAME TOPIC TOPIC_RESOURCE
-const TOPIC: i8 = 2;
+const TOPIC_RESOURCE: i8 = 2;
 
 /// A running cluster under test.
 #[derive(Debug)]
 pub(crate) struct Side {
     cluster: Cluster,
     brokers: Vec<SocketAddr>,
-    // RENAME marks marker_value
-    marks: i64,
+    marker_value: i64,
 }
 
 /// The exchanges of a group of pipelined steps.
 #[derive(Debug)]
-// RENAME Taken StepResult
-pub(crate) struct Taken {
+pub(crate) struct StepResult {
     pub(crate) steps: usize,
-    // RENAME said exchanges
-    pub(crate) said: Vec<Said>,
+    pub(crate) exchanges: Vec<Exchange>,
 }
 
-impl Taken {
+impl StepResult {
     /// Returns whether any request timed out.
-    // RENAME is_silent has_timeout
-    pub(crate) fn is_silent(&self) -> bool {
-        let mut said = self.said.iter();
-        said.any(|said| said.answer == Answer::Silence)
+    pub(crate) fn has_timeout(&self) -> bool {
+        let mut said = self.exchanges.iter();
+        said.any(|said| said.outcome == RequestOutcome::TimedOut)
     }
 }
 
 impl Side {
     /// Prepares a running cluster: creates the marker topic and waits for the coordinators.
-    // RENAME of new
-    pub(crate) fn of(cluster: Cluster) -> Result<Self, Failure> {
+    pub(crate) fn new(cluster: Cluster) -> Result<Self, Failure> {
         let brokers = cluster.bootstrap();
         let brokers = brokers.split(',').map(|address| address.parse());
         let brokers: Result<Vec<SocketAddr>, _> = brokers.collect();
         let brokers = brokers.map_err(|error| error.to_string())?;
         let admin = cluster.admin();
         admin.create(&NewTopic::placed(MARKER, &[&[0]]))?;
-        until(SETTLE_LIMIT, "groups have coordinators", || {
+        until(SETTLE_TIMEOUT, "groups have coordinators", || {
             admin.coordinator(MARKER).map(Some)
         })?;
-        until(SETTLE_LIMIT, "transactions have coordinators", || {
-            transactions::coordinators_serve(&brokers)
+        until(SETTLE_TIMEOUT, "transactions have coordinators", || {
+            transactions::coordinators_ready(&brokers)
         })?;
         if brokers.len() > 1 {
             place_coordinators(&cluster, CONSUMER_OFFSETS)?;
             place_coordinators(&cluster, TRANSACTION_STATE)?;
         }
-        until(SETTLE_LIMIT, "the coordinators have loaded", || {
-            let transactions = transactions::coordinators_serve(&brokers)?;
-            Ok(transactions.and(coordinators_serve(&brokers)?))
+        until(SETTLE_TIMEOUT, "the coordinators have loaded", || {
+            let transactions = transactions::coordinators_ready(&brokers)?;
+            Ok(transactions.and(group_coordinators_ready(&brokers)?))
         })?;
         // Each broker must get a block of producer IDs from the controller before it can assign
         // one.
@@ -95,16 +87,15 @@ impl Side {
             cluster,
             brokers,
             // The value is used as `retention.ms`, so it must be too large to delete anything.
-            marks: 1 << 40,
+            marker_value: 1 << 40,
         })
     }
 
     /// Returns the API keys that the first broker advertises.
-    // RENAME offered supported_apis
-    pub(crate) fn offered(&self) -> Result<Vec<i16>, Failure> {
+    pub(crate) fn supported_apis(&self) -> Result<Vec<i16>, Failure> {
         let first = self.brokers.first().ok_or("no broker")?;
         let request = RequestKind::ApiVersions(ApiVersionsRequest::default());
-        let answer = Link::open(*first)?.call(ApiKey::ApiVersions, 0, &request)?;
+        let answer = RawConnection::open(*first)?.call(ApiKey::ApiVersions, 0, &request)?;
         let ResponseKind::ApiVersions(answer) = answer else {
             return Err("no versions".to_owned());
         };
@@ -113,36 +104,35 @@ impl Side {
 
     /// Runs the steps with new clients, cleans up, and returns the exchanges. Fails if a request
     /// cannot be encoded or a change does not propagate.
-    // RENAME play run_steps
-    pub(crate) fn play(
+    pub(crate) fn run_steps(
         &mut self,
         prefix: &str,
         now: i64,
         steps: &[&Step],
-    ) -> Result<Vec<Taken>, Failure> {
+    ) -> Result<Vec<StepResult>, Failure> {
         let mut clients = Clients::new(&self.brokers, prefix, now);
         let mut answers = Vec::new();
-        for together in steps.chunk_by(|before, step| step.goes_with(before)) {
-            answers.push(Taken {
+        for together in steps.chunk_by(|before, step| step.is_pipelined_after(before)) {
+            answers.push(StepResult {
                 steps: together.len(),
-                said: clients.take(together)?,
+                exchanges: clients.execute(together)?,
             });
-            let mut asks = together.iter().filter_map(|step| step.ask());
-            if asks.clone().any(Ask::ends_transaction) {
+            let mut asks = together.iter().filter_map(|step| step.spec());
+            if asks.clone().any(RequestSpec::ends_transaction) {
                 clients.wait_for_transactions()?;
             }
-            if asks.clone().any(Ask::changes_metadata) {
+            if asks.clone().any(RequestSpec::changes_metadata) {
                 self.settle()?;
-                if asks.clone().any(Ask::changes_brokers) {
+                if asks.clone().any(RequestSpec::alters_broker_configs) {
                     clients.reconnect();
                 }
-                clients.learn_topics()?;
+                clients.refresh_topic_ids()?;
             }
             if asks.any(|ask| ask.changes_metadata() || ask.changes_records()) {
                 clients.wait_for_replicas()?;
             }
         }
-        self.clean(steps, clients.known())?;
+        self.clean_up(steps, clients.context())?;
         Ok(answers)
     }
 
@@ -153,18 +143,18 @@ impl Side {
         // Completing a reassignment changes metadata too, so wait for that first.
         if self.brokers.len() > 1 {
             let admin = self.cluster.admin();
-            until(SETTLE_LIMIT, "the replicas have moved", || {
-                Ok((admin.moving()? == 0).then_some(()))
+            until(SETTLE_TIMEOUT, "the replicas have moved", || {
+                Ok((admin.reassignment_count()? == 0).then_some(()))
             })?;
         }
         for _ in 0..2 {
-            self.marks += 1;
-            let mark = StrBytes::from_string(self.marks.to_string());
+            self.marker_value += 1;
+            let mark = StrBytes::from_string(self.marker_value.to_string());
             let config = AlterableConfig::default()
-                .with_name(StrBytes::from_static_str(MARKED))
+                .with_name(StrBytes::from_static_str(MARKER_CONFIG))
                 .with_value(Some(mark.clone()));
             let resource = AlterConfigsResource::default()
-                .with_resource_type(TOPIC)
+                .with_resource_type(TOPIC_RESOURCE)
                 .with_resource_name(StrBytes::from_static_str(MARKER))
                 .with_configs(vec![config]);
             let change = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
@@ -176,7 +166,7 @@ impl Side {
                 return Err(format!("the marker update was rejected: {refused:?}"));
             }
             for broker in &self.brokers {
-                wait_for_mark(*broker, &mark)?;
+                wait_for_marker(*broker, &mark)?;
             }
         }
         Ok(())
@@ -191,45 +181,47 @@ impl Side {
         request: &RequestKind,
     ) -> Result<ResponseKind, Failure> {
         let first = *self.brokers.first().ok_or("no broker")?;
-        until(SETTLE_LIMIT, "the first broker answers", || {
-            Link::open(first)?.call(key, version, request).map(Some)
+        until(SETTLE_TIMEOUT, "the first broker answers", || {
+            RawConnection::open(first)?
+                .call(key, version, request)
+                .map(Some)
         })
     }
 
     /// Deletes the run's topics and reverts its cluster-wide changes.
-    // RENAME clean clean_up
-    // RENAME known context
-    fn clean(&mut self, steps: &[&Step], known: &Known) -> Result<(), Failure> {
-        let topics = known.topics.keys().copied().collect();
-        let gone = Ask::DeleteTopics {
+    fn clean_up(&mut self, steps: &[&Step], context: &RunContext) -> Result<(), Failure> {
+        let topics = context.topics.keys().copied().collect();
+        let gone = RequestSpec::DeleteTopics {
             topics,
             by_id: false,
         };
-        self.call(ApiKey::DeleteTopics, 6, &request(&gone, 6, 0, known)?)?;
-        let mut asks = steps.iter().filter_map(|step| step.ask());
+        self.call(ApiKey::DeleteTopics, 6, &request(&gone, 6, 0, context)?)?;
+        let mut asks = steps.iter().filter_map(|step| step.spec());
         let undone = asks.clone().filter_map(|ask| match ask {
-            // RENAME ask spec
-            Ask::Security(ask) => ask.undo().map(Ask::Security),
+            RequestSpec::Security(spec) => spec.undo().map(RequestSpec::Security),
             _ => None,
         });
         let mut is_undone = false;
         for undo in undone {
             let version = undo.key().valid_versions().max;
-            self.call(undo.key(), version, &request(&undo, version, 0, known)?)?;
+            self.call(undo.key(), version, &request(&undo, version, 0, context)?)?;
             is_undone = true;
         }
         if is_undone {
             self.settle()?;
         }
-        if asks.any(Ask::changes_brokers) {
+        if asks.any(RequestSpec::alters_broker_configs) {
             // A request that removes the cluster-level `min.insync.replicas` is rejected entirely.
             let minimum = vec![("min.insync.replicas", Some("1"))];
-            for of in [(Target::Broker(0), Vec::new()), (Target::Cluster, minimum)] {
-                let reset = Ask::Replace {
-                    of: vec![of],
-                    only_check: false,
+            for of in [
+                (ConfigResource::Broker(0), Vec::new()),
+                (ConfigResource::Cluster, minimum),
+            ] {
+                let reset = RequestSpec::AlterConfigs {
+                    resources: vec![of],
+                    validate_only: false,
                 };
-                self.call(ApiKey::AlterConfigs, 2, &request(&reset, 2, 0, known)?)?;
+                self.call(ApiKey::AlterConfigs, 2, &request(&reset, 2, 0, context)?)?;
             }
             self.settle()?;
         }
@@ -239,16 +231,17 @@ impl Side {
 
 /// Reassigns an internal topic so that its partitions have the same leaders in both clusters.
 fn place_coordinators(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
-    // RENAME PLACES ASSIGNMENTS
-    const PLACES: [[i32; 3]; 4] = [[0, 1, 2], [1, 2, 0], [2, 0, 1], [0, 1, 2]];
+    const ASSIGNMENTS: [[i32; 3]; 4] = [[0, 1, 2], [1, 2, 0], [2, 0, 1], [0, 1, 2]];
     let admin = cluster.admin();
-    let moves: Vec<(i32, &[i32])> = (0..).zip(PLACES.iter().map(<[i32; 3]>::as_slice)).collect();
+    let moves: Vec<(i32, &[i32])> = (0..)
+        .zip(ASSIGNMENTS.iter().map(<[i32; 3]>::as_slice))
+        .collect();
     admin.reassign(topic, &moves)?;
-    until(SETTLE_LIMIT, "the replicas have moved", || {
-        Ok((admin.moving()? == 0).then_some(()))
+    until(SETTLE_TIMEOUT, "the replicas have moved", || {
+        Ok((admin.reassignment_count()? == 0).then_some(()))
     })?;
     admin.elect_preferred(topic, &[0, 1, 2, 3])?;
-    until(SETTLE_LIMIT, "the preferred replicas lead", || {
+    until(SETTLE_TIMEOUT, "the preferred replicas lead", || {
         let led = admin.topic(topic)?.partitions;
         let as_placed = led
             .iter()
@@ -258,11 +251,9 @@ fn place_coordinators(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
 }
 
 /// Returns `Some` once the coordinators of all offsets topic partitions are loaded.
-// RENAME coordinators_serve group_coordinators_ready
-fn coordinators_serve(brokers: &[SocketAddr]) -> Result<Option<()>, Failure> {
+fn group_coordinators_ready(brokers: &[SocketAddr]) -> Result<Option<()>, Failure> {
     /// `COORDINATOR_LOAD_IN_PROGRESS`, `COORDINATOR_NOT_AVAILABLE` and `NOT_COORDINATOR`.
-    // RENAME NOT_HERE COORDINATOR_ERRORS
-    const NOT_HERE: [i16; 3] = [14, 15, 16];
+    const COORDINATOR_ERRORS: [i16; 3] = [14, 15, 16];
     let names: Vec<StrBytes> = (0..30)
         .map(|number| StrBytes::from_string(format!("{MARKER}-{number}")))
         .collect();
@@ -271,12 +262,12 @@ fn coordinators_serve(brokers: &[SocketAddr]) -> Result<Option<()>, Failure> {
         let groups = names.iter().cloned().map(GroupId).collect();
         let request = DescribeGroupsRequest::default().with_groups(groups);
         let request = RequestKind::DescribeGroups(request);
-        let answer = Link::open(*broker)?.call(ApiKey::DescribeGroups, 5, &request)?;
+        let answer = RawConnection::open(*broker)?.call(ApiKey::DescribeGroups, 5, &request)?;
         let ResponseKind::DescribeGroups(answer) = answer else {
             return Ok(None);
         };
         for group in answer.groups {
-            if !NOT_HERE.contains(&group.error_code) {
+            if !COORDINATOR_ERRORS.contains(&group.error_code) {
                 missing.retain(|name| *name != group.group_id.0);
             }
         }
@@ -284,20 +275,18 @@ fn coordinators_serve(brokers: &[SocketAddr]) -> Result<Option<()>, Failure> {
     Ok(missing.is_empty().then_some(()))
 }
 
-// RENAME wait_for_mark wait_for_marker
-fn wait_for_mark(broker: SocketAddr, mark: &StrBytes) -> Result<(), Failure> {
-    // RENAME link connection
-    let mut link = Link::open(broker)?;
+fn wait_for_marker(broker: SocketAddr, mark: &StrBytes) -> Result<(), Failure> {
+    let mut connection = RawConnection::open(broker)?;
     let resource = DescribeConfigsResource::default()
-        .with_resource_type(TOPIC)
+        .with_resource_type(TOPIC_RESOURCE)
         .with_resource_name(StrBytes::from_static_str(MARKER))
-        .with_configuration_keys(Some(vec![StrBytes::from_static_str(MARKED)]));
+        .with_configuration_keys(Some(vec![StrBytes::from_static_str(MARKER_CONFIG)]));
     let request = DescribeConfigsRequest::default().with_resources(vec![resource]);
     let request = RequestKind::DescribeConfigs(request);
-    let end = Instant::now() + SETTLE_LIMIT;
+    let end = Instant::now() + SETTLE_TIMEOUT;
     while Instant::now() < end {
-        let Ok(answer) = link.call(ApiKey::DescribeConfigs, 4, &request) else {
-            link = Link::open(broker)?;
+        let Ok(answer) = connection.call(ApiKey::DescribeConfigs, 4, &request) else {
+            connection = RawConnection::open(broker)?;
             continue;
         };
         let ResponseKind::DescribeConfigs(answer) = answer else {

@@ -18,8 +18,7 @@ impl Value {
     /// Parses the derived `Debug` output of `message`. `Some` and other single-value wrappers are
     /// unwrapped.
     #[must_use]
-    // RENAME of from_debug
-    pub(crate) fn of(message: &impl fmt::Debug) -> Self {
+    pub(crate) fn from_debug(message: &impl fmt::Debug) -> Self {
         let text = format!("{message:?}");
         Parser {
             rest: text.chars().peekable(),
@@ -76,7 +75,7 @@ impl Parser<'_> {
         self.skip(&[' ']);
         match self.rest.peek() {
             Some('[') => Value::List(self.items(']')),
-            Some('{') => Value::Fields(self.named()),
+            Some('{') => Value::Fields(self.fields()),
             Some('"') => Value::Leaf(self.quoted()),
             _ => self.word(),
         }
@@ -100,8 +99,7 @@ impl Parser<'_> {
     }
 
     /// Parses named fields up to the closing brace.
-    // RENAME named fields
-    fn named(&mut self) -> Vec<(String, Value)> {
+    fn fields(&mut self) -> Vec<(String, Value)> {
         self.rest.next();
         let mut fields = Vec::new();
         loop {
@@ -159,7 +157,7 @@ impl Parser<'_> {
                 // `Name { … }` starts a struct. Any other word is a leaf.
                 self.skip(&[' ']);
                 match self.rest.peek() {
-                    Some('{') => Value::Fields(self.named()),
+                    Some('{') => Value::Fields(self.fields()),
                     _ => Value::Leaf(word),
                 }
             }
@@ -206,7 +204,7 @@ mod tests {
             none: None,
             others: BTreeMap::new(),
         };
-        let tree = Value::of(&Some(outer));
+        let tree = Value::from_debug(&Some(outer));
         let wanted = Value::fields([
             ("first", Value::leaf(-7)),
             (

@@ -8,7 +8,7 @@ use protocol::ErrorCode;
 
 use super::{admin, produce, read_all};
 use crate::Failure;
-use crate::harness::brokers::{Broker, Kind, small_disk_is_possible};
+use crate::harness::brokers::{Broker, Kind, check_small_disk_support};
 use crate::harness::cluster::{NewTopic, until};
 use crate::report::Outcome;
 
@@ -21,22 +21,21 @@ const RECORD_BYTES: usize = 512 << 10;
 /// More records than fit on the disk.
 const RECORDS_MAX: usize = 64;
 /// Timeout for writes to resume after space is freed.
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Fills the disk once with the default reserve and once without a reserve.
 pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
     let reserved =
         "disks: a full disk rejects writes, and accepts them again when a topic is deleted";
     let to_the_end = "disks: a disk that is full to its last byte loses nothing";
-    if let Err(why) = small_disk_is_possible() {
+    if let Err(why) = check_small_disk_support() {
         return [reserved, to_the_end]
             .map(|name| Outcome::impossible(name, &why))
             .into();
     }
     vec![
-        Outcome::of(reserved, refuses_and_serves_again(kind)),
-        Outcome::of(to_the_end, to_the_last_byte(kind)),
+        Outcome::of(reserved, rejects_writes_then_recovers(kind)),
+        Outcome::of(to_the_end, survives_without_reserve(kind)),
     ]
 }
 
@@ -73,10 +72,9 @@ fn fill(broker: &Broker, topic: &str) -> Result<i64, Failure> {
 }
 
 /// Waits until the broker accepts a record.
-// RENAME takes_again wait_until_writable
-fn takes_again(broker: &Broker, topic: &str) -> Result<(), Failure> {
+fn wait_until_writable(broker: &Broker, topic: &str) -> Result<(), Failure> {
     let value = vec![b'v'; RECORD_BYTES];
-    until(LIMIT, "writes are accepted again", || {
+    until(TIMEOUT, "writes are accepted again", || {
         match produce(broker, topic, &value)? {
             0 => Ok(Some(())),
             code => Err(format!("error {code}")),
@@ -85,8 +83,7 @@ fn takes_again(broker: &Broker, topic: &str) -> Result<(), Failure> {
 }
 
 /// Checks that the topic has all acknowledged records and no rejected ones.
-// RENAME holds check_record_count
-fn holds(broker: &Broker, topic: &str, taken: i64) -> Result<(), Failure> {
+fn check_record_count(broker: &Broker, topic: &str, taken: i64) -> Result<(), Failure> {
     let found = read_all(broker, topic)?;
     if found == taken {
         Ok(())
@@ -97,8 +94,7 @@ fn holds(broker: &Broker, topic: &str, taken: i64) -> Result<(), Failure> {
     }
 }
 
-// RENAME refuses_and_serves_again rejects_writes_then_recovers
-fn refuses_and_serves_again(kind: &Kind) -> Result<(), Failure> {
+fn rejects_writes_then_recovers(kind: &Kind) -> Result<(), Failure> {
     let mut broker = start(kind, "")?;
     let value = vec![b'v'; RECORD_BYTES];
     for _ in 0..4 {
@@ -113,18 +109,17 @@ fn refuses_and_serves_again(kind: &Kind) -> Result<(), Failure> {
     admin.create(&NewTopic::spread("made-while-full", 1, 1))?;
     admin.delete("made-while-full")?;
     admin.topic("kept")?;
-    holds(&broker, "dropped", dropped)?;
-    holds(&broker, "kept", kept)?;
+    check_record_count(&broker, "dropped", dropped)?;
+    check_record_count(&broker, "kept", kept)?;
     admin.delete("dropped")?;
-    takes_again(&broker, "kept")?;
-    holds(&broker, "kept", kept + 1)?;
+    wait_until_writable(&broker, "kept")?;
+    check_record_count(&broker, "kept", kept + 1)?;
     broker.stop()
 }
 
-// RENAME to_the_last_byte survives_without_reserve
-fn to_the_last_byte(kind: &Kind) -> Result<(), Failure> {
+fn survives_without_reserve(kind: &Kind) -> Result<(), Failure> {
     let mut broker = start(kind, "highwater.disk.reserve.bytes=0")?;
-    let filler = seen_by(&broker)?.join("filler");
+    let filler = private_log_dir(&broker)?.join("filler");
     let written = std::fs::write(&filler, vec![0; FILLER_BYTES]);
     written.map_err(|error| format!("{}: {error}", filler.display()))?;
     let taken = fill(&broker, "kept")?;
@@ -135,16 +130,15 @@ fn to_the_last_byte(kind: &Kind) -> Result<(), Failure> {
             more += 1;
         }
     }
-    holds(&broker, "kept", taken + more)?;
+    check_record_count(&broker, "kept", taken + more)?;
     std::fs::remove_file(&filler).map_err(|error| error.to_string())?;
-    takes_again(&broker, "kept")?;
-    holds(&broker, "kept", taken + more + 1)?;
+    wait_until_writable(&broker, "kept")?;
+    check_record_count(&broker, "kept", taken + more + 1)?;
     broker.stop()
 }
 
 /// Returns the path of the log directory in the broker's private mount namespace.
-// RENAME seen_by private_log_dir
-fn seen_by(broker: &Broker) -> Result<PathBuf, Failure> {
+fn private_log_dir(broker: &Broker) -> Result<PathBuf, Failure> {
     let id = broker.process_id().ok_or("the broker does not run")?;
     let data = broker.data();
     let below_root = data.strip_prefix("/").map_err(|error| error.to_string())?;

@@ -17,18 +17,15 @@ use crate::report::Outcome;
 const TOPIC: &str = "kept";
 const RECORDS: i64 = 20;
 /// Timeout for the corruption to be detected and repaired.
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A set of files to remove before a restart.
 struct Loss {
     name: &'static str,
     /// Selects the paths to remove, relative to the log directory.
-    // RENAME takes removes
-    takes: fn(&str) -> bool,
+    removes: fn(&str) -> bool,
     /// Fragments that the startup error must contain. Empty if the broker must start.
-    // RENAME named expected_error
-    named: &'static [&'static str],
+    expected_error: &'static [&'static str],
 }
 
 const METADATA: &str = "__cluster_metadata-0";
@@ -36,42 +33,42 @@ const METADATA: &str = "__cluster_metadata-0";
 const LOSSES: [Loss; 6] = [
     Loss {
         name: "meta.properties",
-        takes: |path| path == "meta.properties",
-        named: &["meta.properties", "restore the file"],
+        removes: |path| path == "meta.properties",
+        expected_error: &["meta.properties", "restore the file"],
     },
     Loss {
         name: "the directory of the metadata log",
-        takes: |path| path == METADATA,
-        named: &[METADATA, "from a backup"],
+        removes: |path| path == METADATA,
+        expected_error: &[METADATA, "from a backup"],
     },
     Loss {
         name: "all files of the metadata log, but not its vote",
-        takes: |path| {
+        removes: |path| {
             let mut parts = path.split('/');
             parts.next() == Some(METADATA)
                 && parts.next().is_some_and(|name| !name.contains("-state"))
         },
-        named: &[METADATA, "from a backup"],
+        expected_error: &[METADATA, "from a backup"],
     },
     Loss {
         name: "the vote of the controller",
-        takes: |path| path.ends_with("quorum-state") || path.ends_with("voter-state"),
-        named: &[],
+        removes: |path| path.ends_with("quorum-state") || path.ends_with("voter-state"),
+        expected_error: &[],
     },
     Loss {
         name: "all checkpoints and markers",
-        takes: |path| {
+        removes: |path| {
             !path.contains('/')
                 && (path.ends_with("-checkpoint")
                     || path.starts_with(".kafka")
                     || path.starts_with(".highwater"))
         },
-        named: &[],
+        expected_error: &[],
     },
     Loss {
         name: "everything beside the segments of the partitions",
-        takes: |path| path.starts_with(TOPIC) && path.contains('/') && !path.ends_with(".log"),
-        named: &[],
+        removes: |path| path.starts_with(TOPIC) && path.contains('/') && !path.ends_with(".log"),
+        expected_error: &[],
     },
 ];
 
@@ -79,8 +76,8 @@ const LOSSES: [Loss; 6] = [
 pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
     const ALL: &str = "disks: missing metadata deletes nothing";
     const DAMAGED: &str = "disks: a metadata log that is corrupt is repaired before the next start";
-    let damaged = Outcome::of(DAMAGED, repairs_damage(kind));
-    let mut broker = match filled(kind, &[]) {
+    let damaged = Outcome::of(DAMAGED, repairs_corruption(kind));
+    let mut broker = match start_with_records(kind, &[]) {
         Ok(broker) => broker,
         Err(why) => return vec![damaged, Outcome::of::<()>(ALL, Err(why))],
     };
@@ -88,7 +85,7 @@ pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
     for (killed, how) in [(false, "a stop"), (true, "a kill")] {
         for loss in &LOSSES {
             let name = format!("{ALL}: {}, after {how}", loss.name);
-            let shown = shown(&mut broker, loss, killed);
+            let shown = check_loss(&mut broker, loss, killed);
             let failed = shown.is_err();
             outcomes.push(Outcome::of(name, shown));
             if failed {
@@ -100,8 +97,7 @@ pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
     outcomes
 }
 
-// RENAME filled start_with_records
-fn filled(kind: &Kind, settings: &[&str]) -> Result<Broker, Failure> {
+fn start_with_records(kind: &Kind, settings: &[&str]) -> Result<Broker, Failure> {
     let broker = Broker::start(kind.clone(), settings)?;
     admin(&broker).create(&NewTopic::spread(TOPIC, 1, 1))?;
     for _ in 0..RECORDS {
@@ -113,8 +109,7 @@ fn filled(kind: &Kind, settings: &[&str]) -> Result<Broker, Failure> {
     Ok(broker)
 }
 
-// RENAME shown check_loss
-fn shown(broker: &mut Broker, loss: &Loss, killed: bool) -> Result<(), Failure> {
+fn check_loss(broker: &mut Broker, loss: &Loss, killed: bool) -> Result<(), Failure> {
     match killed {
         true => broker.kill(),
         false => broker.stop()?,
@@ -122,15 +117,19 @@ fn shown(broker: &mut Broker, loss: &Loss, killed: bool) -> Result<(), Failure> 
     let data = broker.data();
     let before = segments(&data)?;
     let aside = data.with_extension("aside");
-    let taken = take(&data, &aside, loss.takes)?;
+    let taken = move_aside(&data, &aside, loss.removes)?;
     if taken.is_empty() {
         return Err("no files matched".to_owned());
     }
-    if !loss.named.is_empty() {
-        let Err(why) = broker.up() else {
+    if !loss.expected_error.is_empty() {
+        let Err(why) = broker.start_and_wait() else {
             return Err("the broker started despite the missing files".to_owned());
         };
-        if let Some(missing) = loss.named.iter().find(|word| !why.contains(**word)) {
+        if let Some(missing) = loss
+            .expected_error
+            .iter()
+            .find(|word| !why.contains(**word))
+        {
             return Err(format!("\"{missing}\" is not in: {why}"));
         }
         if segments(&data)? != before {
@@ -138,7 +137,7 @@ fn shown(broker: &mut Broker, loss: &Loss, killed: bool) -> Result<(), Failure> 
         }
         restore(&data, &aside, &taken)?;
     }
-    broker.up()?;
+    broker.start_and_wait()?;
     let found = read_all(broker, TOPIC)?;
     if found != RECORDS {
         return Err(format!("{found} of {RECORDS} records are there"));
@@ -150,9 +149,8 @@ fn shown(broker: &mut Broker, loss: &Loss, killed: bool) -> Result<(), Failure> 
 
 /// Checks that a standalone broker detects the corruption while running and replaces the log with a
 /// snapshot, because no other voter could help at the next start.
-// RENAME repairs_damage repairs_corruption
-fn repairs_damage(kind: &Kind) -> Result<(), Failure> {
-    let mut broker = filled(kind, &["highwater.scrub.interval.ms=1000"])?;
+fn repairs_corruption(kind: &Kind) -> Result<(), Failure> {
+    let mut broker = start_with_records(kind, &["highwater.scrub.interval.ms=1000"])?;
     let directory = broker.data().join(METADATA);
     let damage = || -> std::io::Result<()> {
         let path = directory.join("00000000000000000000.log");
@@ -162,14 +160,14 @@ fn repairs_damage(kind: &Kind) -> Result<(), Failure> {
         file.write_all_at(&[byte[0] ^ 0x10], at)
     };
     damage().map_err(|error| format!("{}: {error}", directory.display()))?;
-    until(LIMIT, "a snapshot is written", || {
+    until(TIMEOUT, "a snapshot is written", || {
         let files = fs::read_dir(&directory).map_err(|error| error.to_string())?;
         let mut names = files.flatten().map(|file| file.file_name());
         let found = names.any(|name| name.to_string_lossy().ends_with(".checkpoint"));
         Ok(found.then_some(()))
     })?;
     broker.kill();
-    broker.up()?;
+    broker.start_and_wait()?;
     match read_all(&broker, TOPIC)? {
         RECORDS => Ok(()),
         found => Err(format!("{found} of {RECORDS} records are there")),
@@ -207,13 +205,12 @@ fn paths(data: &Path) -> Result<Vec<String>, Failure> {
 }
 
 /// Moves the selected files to `aside` and returns their paths.
-// RENAME take move_aside
-fn take(data: &Path, aside: &Path, takes: fn(&str) -> bool) -> Result<Vec<String>, Failure> {
+fn move_aside(data: &Path, aside: &Path, takes: fn(&str) -> bool) -> Result<Vec<String>, Failure> {
     let taken: Vec<String> = paths(data)?
         .into_iter()
         .filter(|path| takes(path))
         .collect();
-    moved(data, aside, &taken)?;
+    move_files(data, aside, &taken)?;
     Ok(taken)
 }
 
@@ -222,11 +219,10 @@ fn restore(data: &Path, aside: &Path, taken: &[String]) -> Result<(), Failure> {
         // The failed start may have created a file with this name.
         drop(fs::remove_file(data.join(path)));
     }
-    moved(aside, data, taken)
+    move_files(aside, data, taken)
 }
 
-// RENAME moved move_files
-fn moved(from: &Path, to: &Path, paths: &[String]) -> Result<(), Failure> {
+fn move_files(from: &Path, to: &Path, paths: &[String]) -> Result<(), Failure> {
     for path in paths {
         let target = to.join(path);
         let moved = target

@@ -45,7 +45,12 @@ pub(super) fn cases() -> [Case; 2] {
             GROUP,
             "three-brokers",
             "the cluster has three brokers",
-            |context| run(context, Broker::start_among(context.kind.clone(), &[], 3)?),
+            |context| {
+                run(
+                    context,
+                    Broker::start_in_cluster(context.kind.clone(), &[], 3)?,
+                )
+            },
         ),
     ]
     .map(|case| case.only_on(Store::Quorum))
@@ -82,7 +87,7 @@ fn run(context: &Context<'_>, mut broker: Broker) -> Result<String, Failure> {
     let franz_go = go.run().args(["consume", &bootstrap, TOPIC, &count]);
     let mut problems = Vec::new();
     for (name, consumer) in [("Java", console_consumer), ("franz-go", franz_go)] {
-        let result = sent.check_output(consumer.limit_seconds(300));
+        let result = sent.check_output(consumer.timeout_seconds(300));
         problems.extend(result.err().map(|error| format!("{name}: {error}")));
     }
     let query = kcat
@@ -119,7 +124,7 @@ fn send_lines(input: impl Write, broker: &mut Broker) -> Result<Digest, Failure>
         input.write_all(&line).map_err(write_error)?;
         if !was_killed && sent.bytes >= TOTAL_BYTES / 2 {
             broker.kill();
-            broker.up()?;
+            broker.start_and_wait()?;
             was_killed = true;
         }
     }

@@ -8,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use history::{Entry, Promises};
+use history::{Entry, Guarantees};
 
 use super::fixture::{
     Fixture, RECOVERY_TIMEOUT, durable_topic, wait_for_identical_replicas, with_short_timeouts,
@@ -242,7 +242,7 @@ fn check_reaction_to_disk_fault(fixture: &mut Fixture, plan: &Plan) -> Result<()
 
 /// Adds anomalies and unacknowledged sends to `problems`, and returns the history's statistics.
 fn check_history(entries: &[Entry], problems: &mut Vec<String>) -> String {
-    let report = history::check(entries, &Promises::default());
+    let report = history::check(entries, &Guarantees::default());
     let anomalies = &report.anomalies;
     if anomalies.len() > MAX_REPORTED_ANOMALIES {
         let kinds: BTreeSet<_> = anomalies.iter().map(|anomaly| anomaly.kind).collect();
@@ -273,7 +273,7 @@ fn save_diagnostics(cluster: &mut Cluster, plan: &Plan) {
     drop(fs::remove_dir_all(&dir));
     drop(fs::create_dir_all(&dir));
     drop(fs::rename(
-        cluster.folder().join("history"),
+        cluster.dir().join("history"),
         dir.join("history"),
     ));
     for id in cluster.brokers() {
@@ -324,7 +324,7 @@ fn concurrent_clients(context: &Context<'_>) -> Result<String, Failure> {
     wait_for_progress(&cluster)?;
     cluster.node(0)?.kill();
     wait_for_progress(&cluster)?;
-    cluster.node(0)?.up()?;
+    cluster.node(0)?.start()?;
     cluster.admin().until_in_sync(TOPIC, TIMEOUT)?;
     wait_for_progress(&cluster)?;
     load.finish()?;

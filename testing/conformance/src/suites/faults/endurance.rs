@@ -149,11 +149,11 @@ fn run_round(fixture: &mut Fixture, round: usize, store: Store) -> Result<Incide
     sleep(FAULT_DURATION);
     fixture.check_no_crash()?;
     fixture.repair(id, fault)?;
-    if let Ok(zookeeper) = fixture.cluster.ensemble() {
+    if let Ok(zookeeper) = fixture.cluster.zookeeper() {
         until(
             RECOVERY_TIMEOUT,
             "all ZooKeeper servers are serving",
-            || Ok(zookeeper.is_whole().then_some(())),
+            || Ok(zookeeper.all_have_joined().then_some(())),
         )?;
     }
     fixture.wait_until_in_sync()?;
@@ -204,7 +204,7 @@ fn read_from_replica(
     replicas.sort_by_key(|replica| *replica != id);
     admin.reassign(TOPIC, &[(0, &replicas)])?;
     until(RECOVERY_TIMEOUT, "the reassignment completes", || {
-        Ok((admin.moving()? == 0).then_some(()))
+        Ok((admin.reassignment_count()? == 0).then_some(()))
     })?;
     admin.elect_preferred(TOPIC, &[0])?;
     admin.until_partition(TOPIC, RECOVERY_TIMEOUT, "the replica leads", |view| {
@@ -214,7 +214,7 @@ fn read_from_replica(
     sent.check_output(
         consume
             .args([TOPIC, &sent.lines.to_string()])
-            .limit_seconds(900),
+            .timeout_seconds(900),
     )
 }
 

@@ -120,7 +120,7 @@ impl Fixture {
 
     fn prepare_node(&mut self, id: i32, plan: &Plan) -> Result<(), Failure> {
         let node = self.cluster.node(id)?;
-        let dir = node.folder().display().to_string();
+        let dir = node.dir().display().to_string();
         let mut libraries = Vec::new();
         if plan.has(is_flush_fault) {
             libraries.push(require(&tools::disk_faults())?.display().to_string());
@@ -128,7 +128,7 @@ impl Fixture {
         }
         match plan.setup {
             Setup::Plain | Setup::Flushed | Setup::SmallSegments | Setup::HostNames => {}
-            Setup::TwoDisks if !node.kind().is_ours() => {
+            Setup::TwoDisks if !node.kind().is_highwater() => {
                 return Err(format!(
                     "{SKIPPED}Kafka's directories are already formatted"
                 ));
@@ -140,7 +140,7 @@ impl Fixture {
             }
             Setup::FakeClocks => {
                 libraries.push(require(&tools::faketime())?.display().to_string());
-                write_atomically(&node.folder().join(CLOCK_FILE), "+0\n")?;
+                write_atomically(&node.dir().join(CLOCK_FILE), "+0\n")?;
                 node.set_variable("FAKETIME_TIMESTAMP_FILE", &format!("{dir}/{CLOCK_FILE}"));
                 node.set_variable("FAKETIME_CACHE_DURATION", "1");
                 node.set_variable("FAKETIME_DONT_FAKE_MONOTONIC", "1");
@@ -209,7 +209,7 @@ impl Fixture {
             Fault::Stop => self.cluster.node(id)?.stop()?,
             Fault::Restart => {
                 self.cluster.node(id)?.stop()?;
-                self.cluster.node(id)?.up()?;
+                self.cluster.node(id)?.start()?;
                 self.wait_until_in_sync()?;
             }
             Fault::RollingRestart => {
@@ -219,10 +219,10 @@ impl Fixture {
             }
             Fault::Pause => self.cluster.node(id)?.pause()?,
             Fault::Isolate => self.cluster.isolate(id)?,
-            Fault::DropOutgoing => self.cluster.mute(id, None)?,
-            Fault::DropIncoming => self.cluster.deafen(id)?,
-            Fault::PartitionFrom(peer) => self.cluster.cut(id, self.id(peer))?,
-            Fault::DropPacketsTo(peer) => self.cluster.mute(id, Some(self.id(peer)))?,
+            Fault::DropOutgoing => self.cluster.block_outgoing(id, None)?,
+            Fault::DropIncoming => self.cluster.block_incoming(id)?,
+            Fault::PartitionFrom(peer) => self.cluster.disconnect(id, self.id(peer))?,
+            Fault::DropPacketsTo(peer) => self.cluster.block_outgoing(id, Some(self.id(peer)))?,
             Fault::BlockFetchesOf(peer) => self.cluster.block_fetches(self.id(peer), id)?,
             Fault::SlowLink(rate) => self.cluster.limit_bandwidth(id, rate)?,
             Fault::SilenceNameServer => self.cluster.silence_name_server()?,
@@ -244,13 +244,13 @@ impl Fixture {
             Fault::CorruptLog => self.corrupt_oldest_segments(id)?,
             Fault::ShiftClock(offset) => self.control(id, CLOCK_FILE, &format!("{offset}\n"))?,
             Fault::KillZookeeperLeader | Fault::KillZookeeperFollower => {
-                let zookeeper = self.cluster.ensemble()?;
+                let zookeeper = self.cluster.zookeeper()?;
                 let leader = zookeeper.leader().ok_or("ZooKeeper has no leader")?;
                 let offset = usize::from(fault == Fault::KillZookeeperFollower);
                 zookeeper.kill((leader + offset) % ZOOKEEPER_SERVERS);
             }
             Fault::KillAllZookeepers => {
-                let zookeeper = self.cluster.ensemble()?;
+                let zookeeper = self.cluster.zookeeper()?;
                 (0..ZOOKEEPER_SERVERS).for_each(|server| zookeeper.kill(server));
             }
         }
@@ -275,7 +275,7 @@ impl Fixture {
             Fault::KillZookeeperLeader
             | Fault::KillZookeeperFollower
             | Fault::KillAllZookeepers => {
-                self.cluster.ensemble()?.start_killed()?;
+                self.cluster.zookeeper()?.start_killed()?;
             }
             _ if is_flush_fault(fault) => self.control(id, DISK_FAULT_FILE, "")?,
             _ => {}
@@ -294,7 +294,7 @@ impl Fixture {
     /// Fails if a node has exited by itself, which [`Fixture::repair`] would hide.
     pub(super) fn check_no_crash(&mut self) -> Result<(), Failure> {
         let mut brokers = self.cluster.brokers().into_iter();
-        brokers.try_for_each(|id| self.cluster.node(id)?.complain_if_ended())
+        brokers.try_for_each(|id| self.cluster.node(id)?.check_not_exited())
     }
 
     /// Waits until every node serves requests and every replica of the test topic is in sync.
@@ -309,7 +309,7 @@ impl Fixture {
     pub(super) fn wait_for_voters(&mut self) -> Result<(), Failure> {
         self.cluster.wait_until_formed()?;
         // Kafka 3 on ZooKeeper has no voters.
-        if self.cluster.kind().is_old() {
+        if self.cluster.kind().is_kafka_3() {
             return Ok(());
         }
         until(RECOVERY_TIMEOUT, "all voters have caught up", || {
@@ -344,7 +344,7 @@ impl Fixture {
     }
 
     fn control(&mut self, id: i32, file: &str, command: &str) -> Result<(), Failure> {
-        write_atomically(&self.cluster.node(id)?.folder().join(file), command)
+        write_atomically(&self.cluster.node(id)?.dir().join(file), command)
     }
 }
 

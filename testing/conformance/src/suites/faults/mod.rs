@@ -273,7 +273,7 @@ fn run_case(
             sabotaged: false,
         };
         // Sabotage tests the check and not the broker, so one product is enough.
-        let is_primary = kind.is_ours() || options.only_kafka;
+        let is_primary = kind.is_highwater() || options.only_kafka;
         case.run(context, is_primary && !options.no_sabotage)
     };
     let build = if case.group.is_benchmark {

@@ -95,7 +95,7 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
         TOPICS.map(|(name, ..)| TextProducer::start(&cluster, context.clients, 0, name));
     let producers: Vec<TextProducer> = producers.into_iter().collect::<Result<_, _>>()?;
     let end = Instant::now() + context.duration_or(600);
-    let written_mib = saturate(&cluster.folder().join("ballast"), end)?;
+    let written_mib = saturate(&cluster.dir().join("ballast"), end)?;
     let mut produced_bytes = 0;
     for producer in producers {
         let log = producer.finish()?;

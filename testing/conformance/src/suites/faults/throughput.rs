@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use history::{Entry, Happened, Operation};
+use history::{ClientEvent, Entry, Operation};
 
 use crate::Failure;
 use crate::clients::load::is_acknowledged;
@@ -126,7 +126,7 @@ fn first_warm_second(samples: &BTreeMap<u64, Sample>) -> Option<u64> {
 }
 
 fn is_send(entry: &Entry) -> bool {
-    matches!(entry.what, Happened::Invoke(Operation::Send { .. }))
+    matches!(entry.event, ClientEvent::Invoke(Operation::Send { .. }))
 }
 
 fn acknowledgements(entries: &[Entry]) -> impl Iterator<Item = &Entry> {
@@ -178,7 +178,7 @@ mod tests {
                 at: second * NANOS_PER_SECOND + index * 1000 + delay,
                 client: "c".into(),
                 op,
-                what,
+                event: what,
             };
             let send = Operation::Send {
                 topic: "t".into(),
@@ -189,9 +189,12 @@ mod tests {
                 first: op,
                 count: 1,
             };
-            entries.push(entry(0, Happened::Invoke(send)));
+            entries.push(entry(0, ClientEvent::Invoke(send)));
             if index < acknowledged_in(second) {
-                entries.push(entry(1, Happened::Ok(Outcome::Sent { base_offset: None })));
+                entries.push(entry(
+                    1,
+                    ClientEvent::Ok(Outcome::Sent { base_offset: None }),
+                ));
             }
         }
         entries

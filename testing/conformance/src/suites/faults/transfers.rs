@@ -64,7 +64,7 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
         sleep(Duration::from_secs(3));
         cluster.node(id)?.kill();
         sleep(Duration::from_secs(6));
-        cluster.node(id)?.up()?;
+        cluster.node(id)?.start()?;
         cluster.admin().until_in_sync(ACCOUNTS, TIMEOUT)?;
         wait_until_balanced(context, &bootstrap, rounds)?;
     }
@@ -92,7 +92,7 @@ fn start_processors(
         ("librdkafka", require(&clients.python)?.run("bank.py")),
     ] {
         let run = run.args([&cluster.bootstrap(), ORDERS, ACCOUNTS, "processors", name]);
-        let log = cluster.folder().join(format!("{name}.log"));
+        let log = cluster.dir().join(format!("{name}.log"));
         processors.insert(name, Worker::start(run, &log)?);
     }
     Ok(processors)
@@ -100,7 +100,7 @@ fn start_processors(
 
 fn run_go(context: &Context<'_>, args: [&str; 4]) -> Result<String, Failure> {
     let run = require(&context.clients.go)?.run().args(args);
-    Ok(run.limit_seconds(120).output()?.success()?.text())
+    Ok(run.timeout_seconds(120).output()?.success()?.text())
 }
 
 /// Waits until all orders of `rounds` rounds have been processed.

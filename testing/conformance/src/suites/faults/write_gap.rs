@@ -114,7 +114,7 @@ impl Failover {
     }
 
     fn repetitions(&self, context: &Context<'_>, tuning: Tuning) -> usize {
-        let (requested, default) = if context.kind.is_ours() {
+        let (requested, default) = if context.kind.is_highwater() {
             (context.options.times, self.highwater_times)
         } else {
             (context.options.kafka_times, self.kafka_times)
@@ -130,7 +130,7 @@ impl Failover {
         if let Some(first) = gaps.errors.first() {
             summary += &format!(", {} client errors, the first: {first}", gaps.errors.len());
         }
-        if !context.kind.is_ours() || tuning == Tuning::Untuned {
+        if !context.kind.is_highwater() || tuning == Tuning::Untuned {
             return Ok(summary);
         }
         let (median_limit, worst_limit) = match (context.store, self.zookeeper_limit_ms) {
@@ -170,7 +170,7 @@ impl Gaps {
 
 fn start_producer(fixture: &Fixture, run: Run) -> Result<PacedProducer, Failure> {
     let log = format!("producer-{}.log", fixture.topic);
-    PacedProducer::start(run, &fixture.cluster.folder().join(log))
+    PacedProducer::start(run, &fixture.cluster.dir().join(log))
 }
 
 fn start_franz_go(
@@ -254,7 +254,10 @@ pub(super) fn many_partitions(context: &Context<'_>, row: &Failover) -> Result<S
             .client(go.run().args(["touch"]))
             .args(["many"])
             .args(counts);
-        write.limit_seconds(TIMEOUT.as_secs()).output()?.success()?;
+        write
+            .timeout_seconds(TIMEOUT.as_secs())
+            .output()?
+            .success()?;
         gaps.durations.push(start.elapsed());
     }
     row.judge(context, Tuning::Tuned, &gaps)
@@ -314,7 +317,7 @@ pub(super) fn partial_failure(context: &Context<'_>, plan: &Plan) -> Result<Summ
     if outage.lost_records > 0 {
         text += &format!(", {} records lost", outage.lost_records);
     }
-    if context.kind.is_ours() && !outage.is_acceptable() {
+    if context.kind.is_highwater() && !outage.is_acceptable() {
         return Err(text);
     }
     Ok(Summary {

@@ -7,7 +7,7 @@ use crate::harness::cluster::until;
 use crate::{Failure, root};
 
 use super::system::System;
-use super::{COUNT, Packages, RECORDS, START_LIMIT, expect};
+use super::{COUNT_COMMAND, PRODUCE_COMMAND, Packages, START_TIMEOUT, expect};
 
 const CLUSTER: &str = "4L6g3nShT-eMCtK--X86sw";
 
@@ -36,20 +36,18 @@ const VARIABLES: [(&str, &str); 11] = [
 ];
 
 /// Checks that the image starts a single-node cluster without any settings.
-// RENAME alone default_settings
-pub(super) fn alone(packages: &Packages) -> Result<(), Failure> {
-    let image = Image::build(&packages.folder, "container")?;
+pub(super) fn default_settings(packages: &Packages) -> Result<(), Failure> {
+    let image = Image::build(&packages.dir, "container")?;
     image.start(&[])?;
-    image.system.shell(RECORDS)?;
-    expect(&image.system, COUNT, "1000")?;
+    image.system.shell(PRODUCE_COMMAND)?;
+    expect(&image.system, COUNT_COMMAND, "1000")?;
     image.system.shell("ls -d /var/lib/highwater/orders-*")?;
     image.stop()
 }
 
 /// Checks that the environment variables of Kafka's image have the same effect.
-// RENAME configured kafka_image_settings
-pub(super) fn configured(packages: &Packages) -> Result<(), Failure> {
-    let image = Image::build(&packages.folder, "broker")?;
+pub(super) fn kafka_image_settings(packages: &Packages) -> Result<(), Failure> {
+    let image = Image::build(&packages.dir, "broker")?;
     image.system.shell("echo 127.0.0.1 broker >> /etc/hosts")?;
     image.start(&VARIABLES)?;
     let described = image.system.shell("highwater -o json cluster describe")?;
@@ -95,7 +93,7 @@ impl Image {
                 let (files, folder) = rest.rsplit_once(' ').ok_or("COPY needs a destination")?;
                 self.system.shell(&format!("mkdir -p {folder}"))?;
                 for pattern in files.split(' ') {
-                    let from = self.system.take(&only_match(context, pattern)?)?;
+                    let from = self.system.upload(&only_match(context, pattern)?)?;
                     self.system.shell(&format!("mv {from} {folder}"))?;
                 }
             }
@@ -120,7 +118,7 @@ impl Image {
         run.extend(variables.iter().map(String::as_str));
         run.extend(self.command.iter().map(String::as_str));
         self.system.run(&run).output()?.success()?;
-        let served = until(START_LIMIT, "the image serves clients", || {
+        let served = until(START_TIMEOUT, "the image serves clients", || {
             self.system.shell("highwater topic list").map(Some)
         });
         served.map(drop).map_err(|why| {

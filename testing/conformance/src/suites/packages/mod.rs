@@ -15,13 +15,10 @@ use system::System;
 
 const SETTINGS: &str = "/etc/highwater/server.properties";
 /// Timeout for nodes that start together to serve clients.
-// RENAME START_LIMIT START_TIMEOUT
-const START_LIMIT: Duration = Duration::from_secs(60);
-// RENAME RECORDS PRODUCE_COMMAND
-const RECORDS: &str = "seq 1000 | highwater produce orders";
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+const PRODUCE_COMMAND: &str = "seq 1000 | highwater produce orders";
 /// Consumes and counts the records that [`PRODUCE_COMMAND`] wrote.
-// RENAME COUNT COUNT_COMMAND
-const COUNT: &str = "highwater consume orders --from-beginning --exit-at-end | wc -l";
+const COUNT_COMMAND: &str = "highwater consume orders --from-beginning --exit-at-end | wc -l";
 
 /// The output of `cargo xtask conformance package --build`.
 #[derive(Debug)]
@@ -29,8 +26,7 @@ pub struct Packages {
     /// The Debian package.
     pub debian: PathBuf,
     /// The package directory, which is also the container build context.
-    // RENAME folder dir
-    pub folder: PathBuf,
+    pub dir: PathBuf,
 }
 
 /// A package check. Requires root.
@@ -41,15 +37,15 @@ pub const CHECKS: [(&str, Check); 5] = [
     ("install, start, use and stop one node", one_node),
     ("upgrade a node in use, and remove it", upgrade),
     ("three nodes", three_nodes),
-    ("container without settings", image::alone),
+    ("container without settings", image::default_settings),
     (
         "container with settings of Kafka's image",
-        image::configured,
+        image::kafka_image_settings,
     ),
 ];
 
 fn install(system: &System, package: &Path) -> Result<(), Failure> {
-    let package = system.take(package)?;
+    let package = system.upload(package)?;
     // Keep config files that the user has changed, as unattended upgrades do.
     let options = "--force-confdef --force-confold";
     system.shell(&format!("dpkg {options} --install {package}"))?;
@@ -73,8 +69,8 @@ fn one_node(packages: &Packages) -> Result<(), Failure> {
     expect(&system, "systemctl is-active highwater || true", "inactive")?;
     system.shell("systemctl start highwater")?;
     system.shell("highwater --request-timeout 5 topic create orders")?;
-    system.shell(RECORDS)?;
-    expect(&system, COUNT, "1000")?;
+    system.shell(PRODUCE_COMMAND)?;
+    expect(&system, COUNT_COMMAND, "1000")?;
     let process = "/proc/$(systemctl show --property MainPID --value highwater)";
     expect(&system, &format!("stat --format %U {process}"), "highwater")?;
     let limit = system.shell(&format!("grep 'open files' {process}/limits"))?;
@@ -103,14 +99,14 @@ fn upgrade(packages: &Packages) -> Result<(), Failure> {
     install(&system, &previous(&packages.debian)?)?;
     system.shell(&format!("echo num.partitions=3 >> {SETTINGS}"))?;
     system.shell("systemctl enable --now highwater")?;
-    system.shell(RECORDS)?;
+    system.shell(PRODUCE_COMMAND)?;
     let process = "systemctl show --property MainPID --value highwater";
     let before = system.shell(process)?;
     install(&system, &packages.debian)?;
     if system.shell(process)? == before {
         return Err("the node still runs the previous version".to_owned());
     }
-    expect(&system, COUNT, "1000")?;
+    expect(&system, COUNT_COMMAND, "1000")?;
     expect(
         &system,
         &format!("tail -n 1 {SETTINGS}"),
@@ -160,7 +156,7 @@ fn previous(package: &Path) -> Result<PathBuf, Failure> {
 
 /// Sets up three machines by following the comments in the packaged `server.properties`.
 fn three_nodes(packages: &Packages) -> Result<(), Failure> {
-    let network = Network::make(3)?;
+    let network = Network::create(3)?;
     let names = ["host1", "host2", "host3"];
     let mut systems = Vec::new();
     for (place, name) in names.iter().enumerate() {
@@ -178,7 +174,7 @@ fn three_nodes(packages: &Packages) -> Result<(), Failure> {
         systems.push(system);
     }
     for system in &systems {
-        until(START_LIMIT, "the service has started", || {
+        until(START_TIMEOUT, "the service has started", || {
             let state = system.shell("systemctl is-active highwater || true")?;
             Ok((state == "active").then_some(()))
         })?;
@@ -189,7 +185,7 @@ fn three_nodes(packages: &Packages) -> Result<(), Failure> {
     one.shell("highwater -b host1:9092 topic create orders --partitions 6")?;
     one.shell("seq 1000 | highwater -b host1:9092 produce orders")?;
     three.shell("highwater -b host2:9092 cluster health")?;
-    let count = COUNT.replace("highwater", "highwater -b host3:9092");
+    let count = COUNT_COMMAND.replace("highwater", "highwater -b host3:9092");
     expect(three, &count, "1000")?;
     let describe = "highwater -b host3:9092 -o json topic describe orders";
     let topic = three.shell(describe)?;

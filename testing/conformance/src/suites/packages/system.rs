@@ -6,13 +6,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::harness::cluster::until;
-use crate::harness::process::{Output, Run, Running, signal};
+use crate::harness::process::{BackgroundProcess, Output, Run, signal};
 use crate::tools::debian;
 use crate::{Failure, target};
 
 /// Timeout for systemd to accept commands.
-// RENAME BOOT_LIMIT BOOT_TIMEOUT
-const BOOT_LIMIT: Duration = Duration::from_secs(60);
+const BOOT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Directory in the guest system that receives files from the host.
 const UPLOAD_DIR: &str = "/var/tmp/uploads";
@@ -51,12 +50,10 @@ const TARGET: &str = "[Unit]\nWants=systemd-journald.service\nAfter=systemd-jour
 #[derive(Debug)]
 pub(super) struct System {
     name: String,
-    // RENAME folder dir
-    folder: PathBuf,
-    namespaces: Running,
+    dir: PathBuf,
+    namespaces: BackgroundProcess,
     /// Host PID of the guest's init process.
-    // RENAME first init_pid
-    first: u32,
+    init_pid: u32,
 }
 
 impl System {
@@ -79,19 +76,19 @@ impl System {
         run = run.args(["sh", "-c", BOOT, "sh"]);
         run = run.args([&base, &folder]).args([name]);
         if let Some(network) = network {
-            run = run.within(&["ip", "netns", "exec", network]);
+            run = run.wrapped_in(&["ip", "netns", "exec", network]);
         }
         let namespaces = run.start(&folder.join("log"))?;
-        let first = until(BOOT_LIMIT, "the init process starts", || {
+        let first = until(BOOT_TIMEOUT, "the init process starts", || {
             Ok(child(namespaces.id()))
         });
         let mut system = Self {
             name: name.to_owned(),
-            folder,
-            first: first.unwrap_or_default(),
+            dir: folder,
+            init_pid: first.unwrap_or_default(),
             namespaces,
         };
-        let ready = until(BOOT_LIMIT, "systemd accepts commands", || {
+        let ready = until(BOOT_TIMEOUT, "systemd accepts commands", || {
             let state = system.run(&["systemctl", "is-system-running"]).output()?;
             let state = state.text();
             Ok(["running", "degraded"]
@@ -102,7 +99,7 @@ impl System {
             Ok(()) => Ok(system),
             Err(why) => {
                 let log = system.namespaces.log_text();
-                system.end();
+                system.shut_down();
                 Err(format!("{why}: {log}"))
             }
         }
@@ -110,13 +107,13 @@ impl System {
 
     /// Returns a command that runs as root in the guest.
     pub(super) fn run(&self, command: &[&str]) -> Run {
-        let first = self.first.to_string();
+        let first = self.init_pid.to_string();
         Run::new("nsenter")
             .args(["--target", &first, "--all", "--root", "--wd", "--"])
             .args(["env", "-i", "PATH=/usr/sbin:/usr/bin", "LANG=C.UTF-8"])
             .args(["DEBIAN_FRONTEND=noninteractive"])
             .args(command)
-            .limit_seconds(200)
+            .timeout_seconds(200)
     }
 
     /// Runs a shell command in the guest and returns its trimmed output.
@@ -129,8 +126,7 @@ impl System {
     }
 
     /// Copies a file into the guest system and returns its path there.
-    // RENAME take upload
-    pub(super) fn take(&self, file: &Path) -> Result<String, Failure> {
+    pub(super) fn upload(&self, file: &Path) -> Result<String, Failure> {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let content = std::fs::read(file);
         let content = content.map_err(|error| format!("{}: {error}", file.display()))?;
@@ -145,20 +141,19 @@ impl System {
         Ok(path)
     }
 
-    // RENAME end shut_down
-    fn end(&mut self) {
+    fn shut_down(&mut self) {
         // Killing init kills every process in its PID namespace.
-        if self.first != 0 {
-            drop(signal(self.first, "KILL"));
+        if self.init_pid != 0 {
+            drop(signal(self.init_pid, "KILL"));
         }
-        let _ = self.namespaces.wait(BOOT_LIMIT);
-        drop(std::fs::remove_dir_all(&self.folder));
+        let _ = self.namespaces.wait(BOOT_TIMEOUT);
+        drop(std::fs::remove_dir_all(&self.dir));
     }
 }
 
 impl Drop for System {
     fn drop(&mut self) {
-        self.end();
+        self.shut_down();
     }
 }
 

@@ -1,7 +1,7 @@
 //! Authorization checks for the non-Java clients: each produces to one topic that it may write to
 //! and to one that it may not.
 
-use super::client_file;
+use super::write_client_config;
 use crate::Failure;
 use crate::harness::brokers::Broker;
 use crate::harness::process::{Output, Run};
@@ -19,8 +19,7 @@ type Program<'a> = Box<dyn Fn(&str) -> Run + 'a>;
 
 /// Returns one result line per library and topic. A library that is not installed is skipped,
 /// except in CI, where that is an error.
-// RENAME answers run_cases
-pub(super) fn answers(broker: &Broker, java: &Java) -> Result<Vec<String>, Failure> {
+pub(super) fn run_cases(broker: &Broker, java: &Java) -> Result<Vec<String>, Failure> {
     prepare(broker, java)?;
     let mut answers = Vec::new();
     for (library, program) in programs(&broker.bootstrap()) {
@@ -33,7 +32,7 @@ pub(super) fn answers(broker: &Broker, java: &Java) -> Result<Vec<String>, Failu
             }
         };
         for (topic, expected) in TOPICS {
-            let output = program(topic).limit_seconds(90).output()?;
+            let output = program(topic).timeout_seconds(90).output()?;
             let said = output.text().trim().to_owned();
             let said = match said.as_str() {
                 said if said == expected => said.to_owned(),
@@ -46,7 +45,7 @@ pub(super) fn answers(broker: &Broker, java: &Java) -> Result<Vec<String>, Failu
 }
 
 fn prepare(broker: &Broker, java: &Java) -> Result<(), Failure> {
-    let admin = client_file(broker, "admin")?;
+    let admin = write_client_config(broker, "admin")?;
     let tool = |class: &str| {
         let run = java.run(class).args(["--command-config", &admin]);
         run.args(["--bootstrap-server", &broker.bootstrap()])

@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 
-use super::LIMIT;
+use super::TIMEOUT;
 use crate::Failure;
 use crate::harness::brokers::{Kind, free_address};
 use crate::harness::cluster::{Cluster, Layout, Store, until};
@@ -20,17 +20,15 @@ const RELOADED: &str = "listener BROKER uses its new certificates";
 const SCP: &str = "#!/bin/sh\nexec cp \"$1\" \"machines/${2%%:*}/${2##*/}\"\n";
 
 /// A cluster and its administrator's machine.
-// RENAME Site Fixture
-pub(super) struct Site {
+pub(super) struct Fixture {
     pub(super) cluster: Cluster,
     /// The administrator's working directory.
-    // RENAME folder dir
-    pub(super) folder: PathBuf,
+    pub(super) dir: PathBuf,
     /// Maps each node ID and port in the manual to a loopback address.
     addresses: BTreeMap<(i32, u16), String>,
 }
 
-impl Site {
+impl Fixture {
     /// Configures three plaintext nodes, but does not start them.
     pub(super) fn prepare(kind: &Kind, store: Store) -> Result<Self, Failure> {
         let Kind::Highwater(program) = kind else {
@@ -42,12 +40,12 @@ impl Site {
         };
         layout.first_id = NODES[0];
         let mut cluster = Cluster::prepare(kind, &layout.with("min.insync.replicas=2"))?;
-        let folder = cluster.folder().join("administrator");
+        let folder = cluster.dir().join("administrator");
         install_programs(&folder, program).map_err(|error| error.to_string())?;
         let mut addresses = BTreeMap::new();
         for id in NODES {
             let node = cluster.node(id)?;
-            symlink(node.folder(), folder.join(format!("machines/host{id}")))
+            symlink(node.dir(), folder.join(format!("machines/host{id}")))
                 .map_err(|error| error.to_string())?;
             addresses.insert((id, 9092), node.bootstrap());
             addresses.insert((id, 9093), node.controller());
@@ -57,7 +55,7 @@ impl Site {
         }
         Ok(Self {
             cluster,
-            folder,
+            dir: folder,
             addresses,
         })
     }
@@ -77,8 +75,8 @@ impl Site {
         let script = format!("PATH=$PWD/bin:$PATH\n{}", self.localize(script));
         Run::new("sh")
             .args(["-e", "-c", &script])
-            .folder(&self.folder)
-            .limit_seconds(LIMIT.as_secs())
+            .current_dir(&self.dir)
+            .timeout_seconds(TIMEOUT.as_secs())
             .output()
             .and_then(Output::success)
             .map(|output| output.text())
@@ -89,7 +87,7 @@ impl Site {
         for id in NODES {
             let lines = self.localize(&lines.replace("://:", &format!("://host{id}:")));
             let node = self.cluster.node(id)?;
-            node.set(&lines.replace("/etc/highwater", &node.folder().display().to_string()))?;
+            node.set(&lines.replace("/etc/highwater", &node.dir().display().to_string()))?;
         }
         Ok(())
     }
@@ -118,13 +116,13 @@ impl Site {
 
     /// Waits until `cluster health` passes. Uses the secure listener once the administrator exists.
     fn await_health(&self, id: i32) -> Result<(), Failure> {
-        let connection = if self.folder.join("admin.properties").exists() {
+        let connection = if self.dir.join("admin.properties").exists() {
             format!("-b host{id}:9094 --command-config admin.properties")
         } else {
             format!("-b host{id}:9092")
         };
         until(
-            LIMIT,
+            TIMEOUT,
             &format!("the cluster is healthy after node {id} restarted"),
             || {
                 self.shell(&format!("highwater {connection} cluster health"))
@@ -155,8 +153,8 @@ impl Site {
     }
 
     fn await_log(&mut self, id: i32, text: &str, count: usize) -> Result<(), Failure> {
-        until(LIMIT, &format!("node {id} logs \"{text}\""), || {
-            let alive = self.cluster.node(id)?.complain_if_ended();
+        until(TIMEOUT, &format!("node {id} logs \"{text}\""), || {
+            let alive = self.cluster.node(id)?.check_not_exited();
             Ok((alive.is_err() || self.count_in_log(id, text)? >= count).then_some(alive))
         })?
     }

@@ -11,15 +11,14 @@ use crate::harness::cluster::Store;
 use crate::report::Outcome;
 use crate::tools::{self, Java};
 use crate::{Failure, root};
-use fixture::Site;
+use fixture::Fixture;
 use page::Step;
 use producer::Producer;
 
 /// The page, relative to the workspace.
 pub(crate) const PAGE: &str = "docs/secure-a-cluster.md";
 /// Timeout for each step. It is generous so that the test passes on an overloaded machine.
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The procedures that run under load, in order. Replacing the CA includes renewing the certificates,
 /// and the restarts of the last procedure make all nodes and clients use the new ones.
@@ -82,7 +81,7 @@ fn run(kind: &Kind, java: &Java, store: Store, scenario: Scenario) -> Result<(),
         page,
         store,
         java,
-        fixture: Site::prepare(kind, store)?,
+        fixture: Fixture::prepare(kind, store)?,
         producer: None,
         written: Vec::new(),
     };
@@ -124,7 +123,7 @@ struct Runner<'a> {
     page: String,
     store: Store,
     java: &'a Java,
-    fixture: Site,
+    fixture: Fixture,
     producer: Option<Producer>,
     /// The records of all producers that have finished.
     written: Vec<String>,

@@ -6,11 +6,11 @@ use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use super::LIMIT;
-use super::fixture::Site;
+use super::TIMEOUT;
+use super::fixture::Fixture;
 use crate::Failure;
 use crate::harness::cluster::until;
-use crate::harness::process::Running;
+use crate::harness::process::BackgroundProcess;
 use crate::tools::Java;
 
 const RECORD_INTERVAL: Duration = Duration::from_millis(5);
@@ -25,7 +25,7 @@ const CLIENT_DEFAULTS: [&str; 4] = [
 /// A running producer. Its records are `NAME-0`, `NAME-1` and so on.
 pub(super) struct Producer {
     name: String,
-    process: Running,
+    process: BackgroundProcess,
     /// Dropping this closes the process's standard input.
     stop: Sender<()>,
     feeder: JoinHandle<usize>,
@@ -33,8 +33,8 @@ pub(super) struct Producer {
 
 impl Producer {
     /// Starts a producer, as the user `shop` if its client file exists, and waits for its first record.
-    pub(super) fn start(java: &Java, fixture: &Site, name: String) -> Result<Self, Failure> {
-        let is_secure = fixture.folder.join("shop.properties").exists();
+    pub(super) fn start(java: &Java, fixture: &Fixture, name: String) -> Result<Self, Failure> {
+        let is_secure = fixture.dir.join("shop.properties").exists();
         let port = if is_secure { 9094 } else { 9092 };
         let brokers = fixture.localize(&format!("host1:{port},host2:{port},host3:{port}"));
         let client_file = if is_secure {
@@ -47,8 +47,8 @@ impl Producer {
             .args(["--bootstrap-server", &brokers, "--topic", "orders"])
             .args(CLIENT_DEFAULTS)
             .args(client_file)
-            .folder(&fixture.folder)
-            .start_fed(&fixture.folder.join(format!("{name}.log")))?;
+            .current_dir(&fixture.dir)
+            .start_with_stdin(&fixture.dir.join(format!("{name}.log")))?;
         let (stop, stopped) = mpsc::channel();
         let prefix = name.clone();
         let feeder = std::thread::spawn(move || feed(input, &prefix, &stopped));
@@ -60,7 +60,7 @@ impl Producer {
         let read = format!(
             "highwater -b {brokers} {reader} consume orders --from-beginning --exit-at-end"
         );
-        until(LIMIT, &format!("the producer {name} writes"), || {
+        until(TIMEOUT, &format!("the producer {name} writes"), || {
             Ok(fixture
                 .shell(&read)?
                 .contains(&format!("{name}-0\n"))
@@ -82,7 +82,7 @@ impl Producer {
             .feeder
             .join()
             .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-        match self.process.wait(LIMIT) {
+        match self.process.wait(TIMEOUT) {
             Some(0) => Ok((0..count)
                 .map(|number| format!("{}-{number}", self.name))
                 .collect()),

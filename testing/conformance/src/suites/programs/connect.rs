@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{Found, INPUT, OUTPUT, Pipeline, Site, http};
+use super::{Fixture, INPUT, InstalledProgram, OUTPUT, Pipeline, http};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::brokers::free_address;
@@ -18,8 +18,7 @@ use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
 /// Maven coordinates of the Kafka Connect runtime.
 pub(super) const RUNTIME: [&str; 3] = ["org.apache.kafka", "connect-runtime", KAFKA_VERSION];
 /// Timeout for a worker to accept a connector or start a task.
-// RENAME TAKE_LIMIT ASSIGNMENT_TIMEOUT
-const TAKE_LIMIT: Duration = Duration::from_secs(120);
+const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Workers of one Connect cluster.
 pub(super) struct Workers {
@@ -27,8 +26,7 @@ pub(super) struct Workers {
     /// Kafka Connect's `exactly.once.source.support`.
     exactly_once: &'static str,
     /// Each worker's REST address, indexed by worker number.
-    // RENAME served rest_addresses
-    served: RefCell<Vec<SocketAddr>>,
+    rest_addresses: RefCell<Vec<SocketAddr>>,
 }
 
 impl Workers {
@@ -36,14 +34,14 @@ impl Workers {
         Self {
             program,
             exactly_once: "disabled",
-            served: RefCell::default(),
+            rest_addresses: RefCell::default(),
         }
     }
 
     /// Returns the command for a new worker.
-    pub(super) fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure> {
+    pub(super) fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         let serve = free_address()?;
-        let mut served = self.served.borrow_mut();
+        let mut served = self.rest_addresses.borrow_mut();
         served.truncate(number);
         served.push(serve);
         let bootstrap = fixture.bootstrap();
@@ -66,45 +64,52 @@ impl Workers {
     /// Creates a connector, retrying until the first worker accepts it.
     pub(super) fn create(&self, name: &str, settings: &Value) -> Result<(), Failure> {
         let path = format!("/connectors/{name}/config");
-        let first = self.served.borrow().first().copied();
+        let first = self.rest_addresses.borrow().first().copied();
         let first = first.ok_or("there is no worker")?;
         until(
-            TAKE_LIMIT,
+            ASSIGNMENT_TIMEOUT,
             &format!("the connector {name} is created"),
             || http::send("PUT", first, &path, &settings.to_string()).map(|_| Some(())),
         )
     }
 
     /// Returns the number of the worker that runs a connector's first task.
-    // RENAME of_task task_owner
-    pub(super) fn of_task(&self, connector: &str) -> Result<usize, Failure> {
-        let served = self.served.borrow();
+    pub(super) fn task_owner(&self, connector: &str) -> Result<usize, Failure> {
+        let served = self.rest_addresses.borrow();
         let first = served.first().ok_or("there is no worker")?;
         let path = format!("/connectors/{connector}/status");
-        until(TAKE_LIMIT, &format!("a worker runs {connector}"), || {
-            let status = http::send("GET", *first, &path, "")?;
-            let status: Value = serde_json::from_str(&status).map_err(|error| error.to_string())?;
-            let runs = status["tasks"][0]["worker_id"].as_str();
-            let is_it = |address: &SocketAddr| runs == Some(&address.to_string());
-            Ok(served.iter().position(is_it))
-        })
+        until(
+            ASSIGNMENT_TIMEOUT,
+            &format!("a worker runs {connector}"),
+            || {
+                let status = http::send("GET", *first, &path, "")?;
+                let status: Value =
+                    serde_json::from_str(&status).map_err(|error| error.to_string())?;
+                let runs = status["tasks"][0]["worker_id"].as_str();
+                let is_it = |address: &SocketAddr| runs == Some(&address.to_string());
+                Ok(served.iter().position(is_it))
+            },
+        )
     }
 }
 
-pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
+pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
     let program = java_program("connect", &[RUNTIME])?;
     let version = format!("Kafka Connect {}", program.version);
-    Ok(Found::pipeline(version, Files(Workers::new(program))))
+    Ok(InstalledProgram::pipeline(
+        version,
+        Files(Workers::new(program)),
+    ))
 }
 
 struct Files(Workers);
 
 impl Pipeline for Files {
-    fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure> {
+    fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         self.0.worker(fixture, number)
     }
 
-    fn after_workers(&self, fixture: &mut Site<'_>) -> Result<(), Failure> {
+    fn after_workers(&self, fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         let folder = fixture.path("files");
         std::fs::create_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
         let files = [0, 1, 2, 3].map(|partition| format!("{INPUT}-{partition}"));
@@ -121,35 +126,35 @@ impl Pipeline for Files {
     }
 }
 
-pub(super) fn find_exact(_: &Clients) -> Result<Found, Missing> {
+pub(super) fn find_exact(_: &Clients) -> Result<InstalledProgram, Missing> {
     let program = java_program("connect", &[RUNTIME])?;
     let version = format!("Kafka Connect {}", program.version);
     let workers = Workers {
         exactly_once: "enabled",
         ..Workers::new(program)
     };
-    Ok(Found::pipeline(version, ExactFiles(workers)))
+    Ok(InstalledProgram::pipeline(version, ExactFiles(workers)))
 }
 
 /// A separate writer appends to files, and an exactly-once source copies each line to a record.
 struct ExactFiles(Workers);
 
 impl Pipeline for ExactFiles {
-    fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure> {
+    fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         self.0.worker(fixture, number)
     }
 
-    fn writer(&self, fixture: &Site<'_>) -> Result<Run, Failure> {
+    fn writer(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
         let run = self.0.program.run("LinesWriter");
         Ok(run.args([fixture.path("files")]).args([fixture.pace_us()]))
     }
 
-    fn before_workers(&self, fixture: &mut Site<'_>) -> Result<(), Failure> {
+    fn before_workers(&self, fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         let folder = fixture.path("files");
         std::fs::create_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))
     }
 
-    fn after_workers(&self, fixture: &mut Site<'_>) -> Result<(), Failure> {
+    fn after_workers(&self, fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         self.0.create(
             "source",
             &json!({
@@ -159,11 +164,11 @@ impl Pipeline for ExactFiles {
         )
     }
 
-    fn busy_worker(&self, _: &Site<'_>) -> Result<usize, Failure> {
-        self.0.of_task("source")
+    fn busy_worker(&self, _: &Fixture<'_>) -> Result<usize, Failure> {
+        self.0.task_owner("source")
     }
 
-    fn is_exact(&self) -> bool {
+    fn is_exactly_once(&self) -> bool {
         true
     }
 }

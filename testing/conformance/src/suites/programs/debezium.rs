@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::connect::{RUNTIME, Workers};
-use super::{Found, OUTPUT, Pipeline, Site};
+use super::{Fixture, InstalledProgram, OUTPUT, Pipeline};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::brokers::free_address;
@@ -17,8 +17,7 @@ use crate::tools::{JavaProgram, Missing, Postgres, java_program, postgres};
 const CONNECTOR: [&str; 3] = ["io.debezium", "debezium-connector-postgres", "3.7.1.Final"];
 
 /// Timeout for the database to start.
-// RENAME START_LIMIT START_TIMEOUT
-const START_LIMIT: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 struct Debezium {
     workers: Workers,
@@ -28,7 +27,7 @@ struct Debezium {
     port: Cell<u16>,
 }
 
-pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
+pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
     let postgres = postgres()?;
     let program = java_program("debezium", &[CONNECTOR, RUNTIME])?;
     let version = format!("Debezium {}, {}", program.version, postgres.version);
@@ -38,7 +37,7 @@ pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
         postgres,
         port: Cell::default(),
     };
-    Ok(Found::pipeline(version, debezium))
+    Ok(InstalledProgram::pipeline(version, debezium))
 }
 
 impl Debezium {
@@ -49,26 +48,26 @@ impl Debezium {
 }
 
 impl Pipeline for Debezium {
-    fn before_workers(&self, fixture: &mut Site<'_>) -> Result<(), Failure> {
+    fn before_workers(&self, fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         let data = fixture.path("database");
         self.postgres.create(&data)?;
         self.port.set(free_address()?.port());
         let server = self
             .postgres
             .server(&data, self.port.get(), &["wal_level=logical"]);
-        fixture.start_beside("database", server)?;
-        until(START_LIMIT, "the database has a table", || {
+        fixture.start_helper("database", server)?;
+        until(START_TIMEOUT, "the database has a table", || {
             let create = self.program.run("Rows").args([self.url()]);
             create.output().and_then(Output::success).map(Some)
         })?;
         Ok(())
     }
 
-    fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure> {
+    fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         self.workers.worker(fixture, number)
     }
 
-    fn after_workers(&self, _fixture: &mut Site<'_>) -> Result<(), Failure> {
+    fn after_workers(&self, _fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         let json = "org.apache.kafka.connect.json.JsonConverter";
         let settings = json!({
             "connector.class": "io.debezium.connector.postgresql.PostgresConnector",
@@ -95,11 +94,11 @@ impl Pipeline for Debezium {
         self.workers.create("debezium", &settings)
     }
 
-    fn busy_worker(&self, _fixture: &Site<'_>) -> Result<usize, Failure> {
-        self.workers.of_task("debezium")
+    fn busy_worker(&self, _fixture: &Fixture<'_>) -> Result<usize, Failure> {
+        self.workers.task_owner("debezium")
     }
 
-    fn writer(&self, fixture: &Site<'_>) -> Result<Run, Failure> {
+    fn writer(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
         let run = self.program.run("Rows").args([self.url()]);
         Ok(run.args([fixture.pace_us()]))
     }

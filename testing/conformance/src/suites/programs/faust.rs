@@ -1,7 +1,7 @@
 //! Faust: two workers run `testing/conformance/python/faust_copy.py`, which copies one topic to
 //! another.
 
-use super::{Found, INPUT, OUTPUT, Pipeline, Site};
+use super::{Fixture, INPUT, InstalledProgram, OUTPUT, Pipeline};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::process::Run;
@@ -9,13 +9,16 @@ use crate::tools::{self, Missing, Python};
 
 struct Faust(Python);
 
-pub(super) fn find(_clients: &Clients) -> Result<Found, Missing> {
+pub(super) fn find(_clients: &Clients) -> Result<InstalledProgram, Missing> {
     let python = tools::faust()?;
-    Ok(Found::pipeline(python.version.clone(), Faust(python)))
+    Ok(InstalledProgram::pipeline(
+        python.version.clone(),
+        Faust(python),
+    ))
 }
 
 impl Pipeline for Faust {
-    fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure> {
+    fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         let folder = fixture.path(&format!("faust-{number}"));
         let run = self.0.run("faust_copy.py");
         Ok(run

@@ -7,7 +7,7 @@ use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::brokers::Kind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic};
-use crate::harness::process::{Output, Run, Running};
+use crate::harness::process::{BackgroundProcess, Output, Run};
 
 /// The source topic, with 4 partitions.
 pub const INPUT: &str = "input";
@@ -18,15 +18,13 @@ const PACE_US: &str = "10000";
 
 /// The cluster and helper processes of one program.
 #[derive(Debug)]
-// RENAME Site Fixture
-pub struct Site<'a> {
+pub struct Fixture<'a> {
     pub cluster: Cluster,
     clients: &'a Clients,
-    // RENAME beside helpers
-    beside: Vec<Running>,
+    helpers: Vec<BackgroundProcess>,
 }
 
-impl<'a> Site<'a> {
+impl<'a> Fixture<'a> {
     /// Starts three brokers and creates the topics.
     pub fn new(kind: &Kind, clients: &'a Clients) -> Result<Self, Failure> {
         Self::of(Cluster::start(kind, &Layout::combined(3))?, clients)
@@ -44,7 +42,7 @@ impl<'a> Site<'a> {
         Ok(Self {
             cluster,
             clients,
-            beside: Vec::new(),
+            helpers: Vec::new(),
         })
     }
 
@@ -64,15 +62,14 @@ impl<'a> Site<'a> {
     /// Returns a path in the cluster's directory, which is deleted after the test.
     #[must_use]
     pub fn path(&self, name: &str) -> PathBuf {
-        self.cluster.folder().join(name)
+        self.cluster.dir().join(name)
     }
 
     /// Starts a helper process, such as a database, that runs until the test ends. It logs to
     /// `NAME.log`.
-    // RENAME start_beside start_helper
-    pub fn start_beside(&mut self, name: &str, run: Run) -> Result<(), Failure> {
+    pub fn start_helper(&mut self, name: &str, run: Run) -> Result<(), Failure> {
         let running = run.start(&self.path(&format!("{name}.log")))?;
-        self.beside.push(running);
+        self.helpers.push(running);
         Ok(())
     }
 

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 
-use super::{Found, Pipeline, Site};
+use super::{Fixture, InstalledProgram, Pipeline};
 use crate::clients::Clients;
 use crate::harness::brokers::free_address;
 use crate::harness::process::Run;
@@ -28,16 +28,16 @@ struct Flink {
     manager: Cell<u16>,
 }
 
-pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
+pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
     find_with("AT_LEAST_ONCE")
 }
 
 /// Uses exactly-once delivery, with one transaction per checkpoint.
-pub(super) fn find_exact(_: &Clients) -> Result<Found, Missing> {
+pub(super) fn find_exact(_: &Clients) -> Result<InstalledProgram, Missing> {
     find_with("EXACTLY_ONCE")
 }
 
-fn find_with(guarantee: &'static str) -> Result<Found, Missing> {
+fn find_with(guarantee: &'static str) -> Result<InstalledProgram, Missing> {
     let artifact = |name| ["org.apache.flink", name, FLINK];
     let artifacts = [
         artifact("flink-clients"),
@@ -54,12 +54,12 @@ fn find_with(guarantee: &'static str) -> Result<Found, Missing> {
         guarantee,
         manager,
     };
-    Ok(Found::pipeline(version, flink))
+    Ok(InstalledProgram::pipeline(version, flink))
 }
 
 impl Flink {
     /// Returns the command for a Flink process with the shared settings.
-    fn run(&self, fixture: &Site<'_>, class: &str) -> Run {
+    fn run(&self, fixture: &Fixture<'_>, class: &str) -> Run {
         let settings = root().join("testing/conformance/java/flink");
         let folder = fixture.path("flink").display().to_string();
         let run = self.program.run(class).env("JDK_JAVA_OPTIONS", OPTIONS);
@@ -72,7 +72,7 @@ impl Flink {
 }
 
 impl Pipeline for Flink {
-    fn before_workers(&self, fixture: &mut Site<'_>) -> Result<(), Failure> {
+    fn before_workers(&self, fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         let folder = fixture.path("flink");
         std::fs::create_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
         self.manager.set(free_address()?.port());
@@ -84,15 +84,15 @@ impl Pipeline for Flink {
             &fixture.bootstrap(),
             self.guarantee,
         ]);
-        fixture.start_beside("job-manager", run)
+        fixture.start_helper("job-manager", run)
     }
 
-    fn worker(&self, fixture: &Site<'_>, _number: usize) -> Result<Run, Failure> {
+    fn worker(&self, fixture: &Fixture<'_>, _number: usize) -> Result<Run, Failure> {
         let class = "org.apache.flink.runtime.taskexecutor.TaskManagerRunner";
         Ok(self.run(fixture, class))
     }
 
-    fn is_exact(&self) -> bool {
+    fn is_exactly_once(&self) -> bool {
         self.guarantee == "EXACTLY_ONCE"
     }
 }

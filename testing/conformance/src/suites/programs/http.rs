@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use crate::Failure;
 
-// RENAME READ_LIMIT READ_TIMEOUT
-const READ_LIMIT: Duration = Duration::from_secs(30);
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Sends a request with a JSON body, which may be empty, and returns the response body. Fails
 /// unless the status is 2xx.
@@ -19,7 +18,9 @@ pub(crate) fn send(
 ) -> Result<String, Failure> {
     let failed = |error: std::io::Error| format!("http://{address}{path}: {error}");
     let mut stream = TcpStream::connect(address).map_err(failed)?;
-    stream.set_read_timeout(Some(READ_LIMIT)).map_err(failed)?;
+    stream
+        .set_read_timeout(Some(READ_TIMEOUT))
+        .map_err(failed)?;
     let head =
         format!("{method} {path} HTTP/1.0\r\nHost: {address}\r\nContent-Type: application/json");
     let request = format!("{head}\r\nContent-Length: {}\r\n\r\n{json}", json.len());

@@ -1,6 +1,6 @@
 //! kafkajs: `testing/conformance/node/program.js` writes records, and two consumers of a group read them.
 
-use super::{Found, INPUT, Pipeline, Site};
+use super::{Fixture, INPUT, InstalledProgram, Pipeline};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::process::Run;
@@ -8,23 +8,26 @@ use crate::tools::{self, Missing, Node};
 
 struct Kafkajs(Node);
 
-pub(super) fn find(_clients: &Clients) -> Result<Found, Missing> {
+pub(super) fn find(_clients: &Clients) -> Result<InstalledProgram, Missing> {
     let node = tools::node()?;
-    Ok(Found::pipeline(node.version.clone(), Kafkajs(node)))
+    Ok(InstalledProgram::pipeline(
+        node.version.clone(),
+        Kafkajs(node),
+    ))
 }
 
 impl Pipeline for Kafkajs {
-    fn writer(&self, fixture: &Site<'_>) -> Result<Run, Failure> {
+    fn writer(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
         let words = ["write", &fixture.bootstrap(), INPUT, fixture.pace_us()];
         Ok(self.0.run("program.js").args(words))
     }
 
-    fn worker(&self, fixture: &Site<'_>, _number: usize) -> Result<Run, Failure> {
+    fn worker(&self, fixture: &Fixture<'_>, _number: usize) -> Result<Run, Failure> {
         let words = ["read", &fixture.bootstrap(), INPUT];
         Ok(self.0.run("program.js").args(words))
     }
 
-    fn arrived(&self, fixture: &Site<'_>) -> Result<Vec<u64>, Failure> {
+    fn arrived(&self, fixture: &Fixture<'_>) -> Result<Vec<u64>, Failure> {
         Ok(fixture.printed())
     }
 }

@@ -29,7 +29,7 @@ use crate::report::Outcome;
 use crate::tools::Missing;
 
 pub use count::Count;
-pub use fixture::{INPUT, OUTPUT, Site};
+pub use fixture::{Fixture, INPUT, OUTPUT};
 pub use pipeline::Pipeline;
 pub use table::document;
 
@@ -39,78 +39,76 @@ pub struct Program {
     /// Name on the command line of `cargo xtask conformance programs`.
     pub name: &'static str,
     /// Description of the workload, for the report.
-    // RENAME work workload
-    pub work: &'static str,
+    pub workload: &'static str,
     /// Locates or downloads the program.
-    find: fn(&Clients) -> Result<Found, Missing>,
+    find: fn(&Clients) -> Result<InstalledProgram, Missing>,
 }
 
 pub const PROGRAMS: &[Program] = &[
     Program {
         name: "sarama",
-        work: "a producer, and a group of two consumers",
+        workload: "a producer, and a group of two consumers",
         find: sarama::find,
     },
     Program {
         name: "kafkajs",
-        work: "a producer, and a group of two consumers",
+        workload: "a producer, and a group of two consumers",
         find: kafkajs::find,
     },
     Program {
         name: "faust",
-        work: "two workers copy a topic",
+        workload: "two workers copy a topic",
         find: faust::find,
     },
     Program {
         name: "prometheus",
-        work: "reads metrics and answers the queries of two dashboards",
+        workload: "reads metrics and answers the queries of two dashboards",
         find: prometheus::find,
     },
     Program {
         name: "connect",
-        work: "two workers copy a topic to files and these to a topic",
+        workload: "two workers copy a topic to files and these to a topic",
         find: connect::find,
     },
     Program {
         name: "streams",
-        work: "two instances regroup a topic, with state",
+        workload: "two instances regroup a topic, with state",
         find: streams::find,
     },
     Program {
         name: "spring-kafka",
-        work: "two applications copy a topic, and fail some records at first",
+        workload: "two applications copy a topic, and fail some records at first",
         find: spring::find,
     },
     Program {
         name: "debezium",
-        work: "two workers of Kafka Connect copy the rows of a database to a topic",
+        workload: "two workers of Kafka Connect copy the rows of a database to a topic",
         find: debezium::find,
     },
     Program {
         name: "flink",
-        work: "a job on two task managers copies a topic, with checkpoints",
+        workload: "a job on two task managers copies a topic, with checkpoints",
         find: flink::find,
     },
     Program {
         name: "words",
-        work: "two instances of Kafka Streams count the words of a text, exactly once",
+        workload: "two instances of Kafka Streams count the words of a text, exactly once",
         find: words::find,
     },
     Program {
         name: "exact-connect",
-        work: "two workers copy files to a topic, exactly once",
+        workload: "two workers copy files to a topic, exactly once",
         find: connect::find_exact,
     },
     Program {
         name: "exact-flink",
-        work: "a job on two task managers copies a topic, exactly once",
+        workload: "a job on two task managers copies a topic, exactly once",
         find: flink::find_exact,
     },
 ];
 
 /// A program that is installed and ready to run.
-// RENAME Found InstalledProgram
-pub struct Found {
+pub struct InstalledProgram {
     /// Names and versions of the program and its runtime.
     pub version: String,
     run: Box<RunAgainst>,
@@ -119,18 +117,17 @@ pub struct Found {
 /// Runs the program against a cluster of the given kind and returns a summary of the result.
 type RunAgainst = dyn Fn(&Kind, &Clients) -> Result<String, Failure>;
 
-impl Found {
+impl InstalledProgram {
     /// Wraps a [`Pipeline`].
     pub fn pipeline(version: impl Into<String>, program: impl Pipeline + 'static) -> Self {
-        Self::other(version, move |kind, clients| {
+        Self::custom(version, move |kind, clients| {
             pipeline::run(kind, clients, &program).map(|count| count.to_string())
         })
     }
 
     /// Wraps any other test. `run` must start a cluster, kill a worker and a broker, and return a
     /// summary.
-    // RENAME other custom
-    pub fn other(
+    pub fn custom(
         version: impl Into<String>,
         run: impl Fn(&Kind, &Clients) -> Result<String, Failure> + 'static,
     ) -> Self {
@@ -141,7 +138,7 @@ impl Found {
     }
 }
 
-impl fmt::Debug for Found {
+impl fmt::Debug for InstalledProgram {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.version)
     }
@@ -149,13 +146,11 @@ impl fmt::Debug for Found {
 
 /// A program's result against one product.
 #[derive(Clone, Debug)]
-// RENAME Worked ProgramResult
-pub struct Worked {
+pub struct ProgramResult {
     /// Whether all records were delivered.
     pub outcome: Outcome,
     /// Summary of the delivered records.
-    // RENAME counted summary
-    pub counted: String,
+    pub summary: String,
 }
 
 /// A program's results against both products. A result is `None` if that product was not tested.
@@ -163,8 +158,8 @@ pub struct Worked {
 pub struct Row {
     pub program: Program,
     pub version: String,
-    pub ours: Option<Worked>,
-    pub kafka: Option<Worked>,
+    pub ours: Option<ProgramResult>,
+    pub kafka: Option<ProgramResult>,
 }
 
 /// Runs a program against each of the given products.
@@ -180,8 +175,11 @@ pub fn run(program: Program, clients: &Clients, ours: Option<&Kind>, kafka: Opti
                 Err(why) => (Outcome::of::<()>(name, Err(why)), String::new()),
             },
         };
-        println!("  {}: {} {counted}", outcome.name, outcome.ending);
-        Worked { outcome, counted }
+        println!("  {}: {} {counted}", outcome.name, outcome.status);
+        ProgramResult {
+            outcome,
+            summary: counted,
+        }
     };
     let (ours, kafka) = (ours.map(work), kafka.map(work));
     let version = match &found {

@@ -3,57 +3,54 @@
 use std::time::Duration;
 
 use super::count::{Count, missing};
-use super::fixture::{OUTPUT, Site};
+use super::fixture::{Fixture, OUTPUT};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::clients::producer::PacedProducer;
 use crate::harness::brokers::Kind;
 use crate::harness::cluster::until;
-use crate::harness::process::{Run, Running};
+use crate::harness::process::{BackgroundProcess, Run};
 
 /// Number of concurrent workers.
 const WORKERS: usize = 2;
 /// Number of records to write before and after each kill.
-// RENAME BETWEEN RECORDS_PER_PHASE
-const BETWEEN: usize = 400;
+const RECORDS_PER_PHASE: usize = 400;
 /// Timeout for acknowledged records to arrive. Some programs wait for a dead member's session to
 /// expire.
-// RENAME ARRIVE_LIMIT DELIVERY_TIMEOUT
-const ARRIVE_LIMIT: Duration = Duration::from_secs(600);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(600);
 /// Pause between reads of the output, so that polling does not starve the program of CPU.
-// RENAME READ_EVERY POLL_INTERVAL
-const READ_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A program that copies records from a source to a sink.
 pub trait Pipeline {
     /// Returns the command for a new worker with the unique `number`. All workers share one log
     /// file.
-    fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure>;
+    fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure>;
 
     /// Starts services that the workers depend on, such as a database.
-    fn before_workers(&self, _fixture: &mut Site<'_>) -> Result<(), Failure> {
+    fn before_workers(&self, _fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         Ok(())
     }
 
     /// Submits a job or creates a connector once the initial workers have started.
-    fn after_workers(&self, _fixture: &mut Site<'_>) -> Result<(), Failure> {
+    fn after_workers(&self, _fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         Ok(())
     }
 
     /// Returns the index of a worker that has work in progress. The test kills that worker.
-    fn busy_worker(&self, _fixture: &Site<'_>) -> Result<usize, Failure> {
+    fn busy_worker(&self, _fixture: &Fixture<'_>) -> Result<usize, Failure> {
         Ok(0)
     }
 
     /// Returns the producer command. It must number its records from 0, print `A NUMBER` for each
     /// acknowledgement, and print `DONE COUNT` when its input is closed. The default is a Go client
     /// that writes to the topic `input`.
-    fn writer(&self, fixture: &Site<'_>) -> Result<Run, Failure> {
+    fn writer(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
         fixture.writer()
     }
 
     /// Returns the delivered records in arrival order. The default reads the topic `output`.
-    fn arrived(&self, fixture: &Site<'_>) -> Result<Vec<u64>, Failure> {
+    fn arrived(&self, fixture: &Fixture<'_>) -> Result<Vec<u64>, Failure> {
         fixture.read(OUTPUT)
     }
 
@@ -63,8 +60,7 @@ pub trait Pipeline {
     }
 
     /// Returns whether the program guarantees exactly-once delivery.
-    // RENAME is_exact is_exactly_once
-    fn is_exact(&self) -> bool {
+    fn is_exactly_once(&self) -> bool {
         false
     }
 }
@@ -76,7 +72,7 @@ pub(super) fn run(
     clients: &Clients,
     program: &dyn Pipeline,
 ) -> Result<Count, Failure> {
-    let mut fixture = Site::new(kind, clients)?;
+    let mut fixture = Fixture::new(kind, clients)?;
     program.before_workers(&mut fixture)?;
     let mut workers = Vec::new();
     for number in 0..WORKERS {
@@ -84,11 +80,12 @@ pub(super) fn run(
     }
     program.after_workers(&mut fixture)?;
     let mut writer = PacedProducer::start(program.writer(&fixture)?, &fixture.path("writer.log"))?;
-    let mut written_arrives = |fixture: &Site<'_>, workers: &mut [Running], after: &str| {
-        writer.wait_for_acks(BETWEEN)?;
-        all_arrive(program, fixture, workers, &acknowledged(&writer))
-            .map_err(|why| format!("after {after}: {why}"))
-    };
+    let mut written_arrives =
+        |fixture: &Fixture<'_>, workers: &mut [BackgroundProcess], after: &str| {
+            writer.wait_for_acks(RECORDS_PER_PHASE)?;
+            wait_for_delivery(program, fixture, workers, &acknowledged(&writer))
+                .map_err(|why| format!("after {after}: {why}"))
+        };
     written_arrives(&fixture, &mut workers, "the start")?;
 
     let busy = program.busy_worker(&fixture)?;
@@ -101,7 +98,7 @@ pub(super) fn run(
     let leader = fixture.leader()?;
     fixture.cluster.node(leader)?.kill();
     written_arrives(&fixture, &mut workers, "a broker was killed")?;
-    fixture.cluster.node(leader)?.up()?;
+    fixture.cluster.node(leader)?.start()?;
     fixture.cluster.wait_until_formed()?;
     written_arrives(&fixture, &mut workers, "the broker was started again")?;
 
@@ -111,17 +108,21 @@ pub(super) fn run(
         .iter()
         .map(|ack| ack.sequence)
         .collect();
-    all_arrive(program, &fixture, &mut workers, &written)?;
+    wait_for_delivery(program, &fixture, &mut workers, &written)?;
     let count = Count::of(&written, &program.arrived(&fixture)?, program.keeps_order())?;
     match count.repeated {
-        repeated if repeated > 0 && program.is_exact() => {
+        repeated if repeated > 0 && program.is_exactly_once() => {
             Err(format!("{repeated} records arrived twice"))
         }
         _ => Ok(count),
     }
 }
 
-fn start(program: &dyn Pipeline, fixture: &Site<'_>, number: usize) -> Result<Running, Failure> {
+fn start(
+    program: &dyn Pipeline,
+    fixture: &Fixture<'_>,
+    number: usize,
+) -> Result<BackgroundProcess, Failure> {
     program
         .worker(fixture, number)?
         .start(&fixture.workers_log())
@@ -132,16 +133,15 @@ fn acknowledged(writer: &PacedProducer) -> Vec<u64> {
     acks.iter().map(|ack| ack.sequence).collect()
 }
 
-// RENAME all_arrive wait_for_delivery
-fn all_arrive(
+fn wait_for_delivery(
     program: &dyn Pipeline,
-    fixture: &Site<'_>,
-    workers: &mut [Running],
+    fixture: &Fixture<'_>,
+    workers: &mut [BackgroundProcess],
     written: &[u64],
 ) -> Result<(), Failure> {
     let what = "all acknowledged records arrive";
-    until(ARRIVE_LIMIT, what, || {
-        std::thread::sleep(READ_EVERY);
+    until(DELIVERY_TIMEOUT, what, || {
+        std::thread::sleep(POLL_INTERVAL);
         let missing = missing(written, &program.arrived(fixture)?);
         match missing.first() {
             None => Ok(Some(())),

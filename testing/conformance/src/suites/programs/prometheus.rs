@@ -7,18 +7,17 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use super::{Found, INPUT, Site};
+use super::{Fixture, INPUT, InstalledProgram};
 use crate::clients::Clients;
 use crate::clients::producer::PacedProducer;
 use crate::harness::brokers::{Kind, free_address};
 use crate::harness::cluster::{Cluster, Layout, until};
-use crate::harness::process::{Run, Running};
+use crate::harness::process::{BackgroundProcess, Run};
 use crate::tools::{self, Missing, Prometheus};
 use crate::{Failure, root};
 
 /// The dashboards' queries.
-// RENAME QUESTIONS DASHBOARD_QUERIES
-const QUESTIONS: &str = include_str!("../../../dashboards.txt");
+const DASHBOARD_QUERIES: &str = include_str!("../../../dashboards.txt");
 /// This dashboard uses the brokers' metric names unchanged. The other needs
 /// `metric_relabel_configs`.
 const PLAIN: &str = "strimzi";
@@ -62,25 +61,22 @@ rules:
     labels: {listener: "$2", processor: "$3"}
 "#;
 /// Number of records to write before the first count.
-// RENAME COUNTED INITIAL_RECORDS
-const COUNTED: usize = 400;
+const INITIAL_RECORDS: usize = 400;
 /// Scrape intervals in seconds. Kafka can take 15 seconds to respond when three brokers share a
 /// machine.
 const READ_HIGHWATER_SECONDS: u64 = 1;
 const READ_KAFKA_SECONDS: u64 = 20;
 /// Prefix of the metrics that Kafka registers only after the first failure.
-// RENAME AFTER_A_FAILURE FAILURE_METRIC_PREFIX
-const AFTER_A_FAILURE: &str = "kafka_server_brokertopicmetrics_failed";
+const FAILURE_METRIC_PREFIX: &str = "kafka_server_brokertopicmetrics_failed";
 /// Timeout for a change to appear in Prometheus.
-// RENAME SEEN_LIMIT OBSERVATION_TIMEOUT
-const SEEN_LIMIT: Duration = Duration::from_secs(300);
+const OBSERVATION_TIMEOUT: Duration = Duration::from_secs(300);
 
-pub(super) fn find(_clients: &Clients) -> Result<Found, Missing> {
+pub(super) fn find(_clients: &Clients) -> Result<InstalledProgram, Missing> {
     let prometheus = tools::prometheus()?;
     let version = prometheus.version.clone();
-    Ok(Found::other(version, move |kind, clients| {
+    Ok(InstalledProgram::custom(version, move |kind, clients| {
         let dashboards = run(kind, clients, &prometheus)?;
-        if !kind.is_ours() {
+        if !kind.is_highwater() {
             return Ok(dashboards);
         }
         let rules = alerts::run(kind, &prometheus)?;
@@ -97,7 +93,7 @@ struct Server<'a> {
 }
 
 impl Server<'_> {
-    fn start(&self) -> Result<Running, Failure> {
+    fn start(&self) -> Result<BackgroundProcess, Failure> {
         let (settings, data) = (
             self.folder.join("prometheus.yml"),
             self.folder.join("prometheus"),
@@ -108,7 +104,7 @@ impl Server<'_> {
 
     /// Evaluates a query and returns its result as an integer.
     fn number(&self, question: &str, time: Option<f64>) -> Result<Option<u64>, Failure> {
-        let answer = self.tool.ask(&self.address, question, time)?;
+        let answer = self.tool.query(&self.address, question, time)?;
         let value = answer.lines().find_map(|line| line.split("=> ").nth(1));
         let value = value.and_then(|rest| rest.split(' ').next());
         Ok(value.and_then(|value| value.parse().ok()))
@@ -116,7 +112,7 @@ impl Server<'_> {
 
     fn until_number(&self, question: &str, expected: u64) -> Result<(), Failure> {
         until(
-            SEEN_LIMIT,
+            OBSERVATION_TIMEOUT,
             &format!("{question} is {expected}"),
             || match self.number(question, None)? {
                 Some(found) if found == expected => Ok(Some(())),
@@ -126,18 +122,16 @@ impl Server<'_> {
     }
 
     /// Returns the indexes of the queries that currently have data.
-    // RENAME answered queries_with_data
-    fn answered(&self) -> Result<BTreeSet<usize>, Failure> {
-        let answered = self.tool.ask(&self.address, "answered", None)?;
-        Ok(answered.lines().filter_map(place).collect())
+    fn queries_with_data(&self) -> Result<BTreeSet<usize>, Failure> {
+        let answered = self.tool.query(&self.address, "answered", None)?;
+        Ok(answered.lines().filter_map(query_index).collect())
     }
 
     /// Waits until every dashboard query has data, except those whose metric Highwater lacks.
-    // RENAME until_answered until_queries_have_data
-    fn until_answered(&self, when: &str) -> Result<BTreeSet<usize>, Failure> {
-        until(SEEN_LIMIT, "every panel has data", || {
-            let answered = self.answered()?;
-            let expected = asked()
+    fn until_queries_have_data(&self, when: &str) -> Result<BTreeSet<usize>, Failure> {
+        until(OBSERVATION_TIMEOUT, "every panel has data", || {
+            let answered = self.queries_with_data()?;
+            let expected = panel_queries()
                 .enumerate()
                 .filter(|(_, it)| it.is_expected(self.kind));
             let without = expected.filter(|(place, _)| !answered.contains(place));
@@ -151,47 +145,45 @@ impl Server<'_> {
 }
 
 /// Parses the query index from a line of results.
-// RENAME place query_index
-fn place(line: &str) -> Option<usize> {
+fn query_index(line: &str) -> Option<usize> {
     let rest = line.split_once("place=\"")?.1;
     rest.split('"').next()?.parse().ok()
 }
 
 /// The query behind a dashboard panel.
 #[derive(Clone, Copy, Debug)]
-// RENAME Question PanelQuery
-struct Question {
+struct PanelQuery {
     dashboard: &'static str,
     is_rate: bool,
     metric: &'static str,
     /// The reason why Highwater lacks this metric, or `None` if it has it.
-    // RENAME none unsupported_reason
-    none: Option<&'static str>,
+    unsupported_reason: Option<&'static str>,
 }
 
-// RENAME asked panel_queries
-fn asked() -> impl Iterator<Item = Question> {
-    let lines = QUESTIONS.lines().filter(|line| !line.starts_with('#'));
+fn panel_queries() -> impl Iterator<Item = PanelQuery> {
+    let lines = DASHBOARD_QUERIES
+        .lines()
+        .filter(|line| !line.starts_with('#'));
     lines.filter_map(|line| {
         let (line, none) = match line.split_once(" = ") {
             Some((line, none)) => (line, Some(none)),
             None => (line, None),
         };
         let mut words = line.splitn(3, ' ');
-        Some(Question {
+        Some(PanelQuery {
             dashboard: words.next()?,
             is_rate: words.next()? == "rate",
             metric: words.next()?,
-            none,
+            unsupported_reason: none,
         })
     })
 }
 
-impl Question {
+impl PanelQuery {
     /// Returns whether the query must have data on brokers of this kind.
     fn is_expected(&self, kind: &Kind) -> bool {
-        let is_there = kind.is_ours() || !self.metric.starts_with(AFTER_A_FAILURE);
-        self.none.is_none() && is_there
+        let is_there = kind.is_highwater() || !self.metric.starts_with(FAILURE_METRIC_PREFIX);
+        self.unsupported_reason.is_none() && is_there
     }
 
     /// Returns the query in PromQL, restricted to the dashboard's scrape job.
@@ -209,7 +201,7 @@ impl Question {
 fn rules() -> Result<String, Failure> {
     let manual = block("groups:")?;
     let mut text = format!("{manual}  - name: dashboards\n    rules:\n");
-    for (place, question) in asked().enumerate() {
+    for (place, question) in panel_queries().enumerate() {
         let _ = write!(
             text,
             "      - record: answered\n        expr: '{}'\n        labels: {{place: \"{place}\"}}\n",
@@ -234,7 +226,7 @@ fn block(first: &str) -> Result<String, Failure> {
 }
 
 fn settings(kind: &Kind, addresses: &[String]) -> Result<String, Failure> {
-    let seconds = match kind.is_ours() {
+    let seconds = match kind.is_highwater() {
         true => READ_HIGHWATER_SECONDS,
         false => READ_KAFKA_SECONDS,
     };
@@ -256,13 +248,13 @@ fn settings(kind: &Kind, addresses: &[String]) -> Result<String, Failure> {
 /// Starts three brokers that export metrics, and returns their metrics addresses too.
 fn cluster(kind: &Kind) -> Result<(Cluster, Vec<String>), Failure> {
     let mut cluster = Cluster::prepare(kind, &Layout::combined(3))?;
-    let rules = cluster.folder().join("exporter.yml");
+    let rules = cluster.dir().join("exporter.yml");
     std::fs::write(&rules, EXPORTER_RULES).map_err(|error| error.to_string())?;
     let mut addresses = Vec::new();
     for id in cluster.brokers() {
         let address = free_address()?;
         let node = cluster.node(id)?;
-        if kind.is_ours() {
+        if kind.is_highwater() {
             node.set(&format!("highwater.metrics.listener={address}"))?;
         } else {
             let jar = tools::java_exporter().map_err(|missing| missing.to_string())?;
@@ -277,7 +269,7 @@ fn cluster(kind: &Kind) -> Result<(Cluster, Vec<String>), Failure> {
 
 fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Failure> {
     let (cluster, addresses) = cluster(kind)?;
-    let mut fixture = Site::of(cluster, clients)?;
+    let mut fixture = Fixture::of(cluster, clients)?;
     let folder = fixture.path("");
     let write = |name: &str, text: String| {
         std::fs::write(folder.join(name), text).map_err(|error| error.to_string())
@@ -293,7 +285,7 @@ fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Fail
     let mut running = server.start()?;
 
     let mut writer = PacedProducer::start(fixture.writer()?, &fixture.path("first-writer.log"))?;
-    writer.wait_for_acks(COUNTED)?;
+    writer.wait_for_acks(INITIAL_RECORDS)?;
     let written = writer.finish()?.acks.len() as u64;
     let counted = format!("kafka_server_brokertopicmetrics_messagesin_total{{topic=\"{INPUT}\"}}");
     let count = format!("sum({counted})");
@@ -304,38 +296,39 @@ fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Fail
     let unread = format!("count({counted}) - count(timestamp({counted}) > {counted_at})");
     server.until_number(&unread, 0)?;
 
-    fixture.start_beside("reader", fixture.reader()?)?;
+    fixture.start_helper("reader", fixture.reader()?)?;
     let _load = PacedProducer::start(fixture.writer()?, &fixture.path("writer.log"))?;
-    server.until_answered("under load")?;
+    server.until_queries_have_data("under load")?;
 
     running.kill();
     running = server.start()?;
-    server.until_answered("after Prometheus was killed")?;
+    server.until_queries_have_data("after Prometheus was killed")?;
     if server.number(&count, Some(counted_at))? != Some(written) {
         return Err("after Prometheus was killed, the earlier count has changed".to_owned());
     }
     let leader = fixture.leader()?;
     fixture.cluster.node(leader)?.kill();
     server.until_number(&format!("count(up{{job=\"{PLAIN}\"}} == 1)"), 2)?;
-    server.until_answered("after a broker was killed")?;
-    fixture.cluster.node(leader)?.up()?;
+    server.until_queries_have_data("after a broker was killed")?;
+    fixture.cluster.node(leader)?.start()?;
     server.until_number(&format!("count(up{{job=\"{PLAIN}\"}} == 1)"), 3)?;
-    let answered = server.until_answered("after the broker was started again")?;
+    let answered = server.until_queries_have_data("after the broker was started again")?;
     drop(running);
-    if kind.is_ours() {
-        none_but_listed(&answered)?;
+    if kind.is_highwater() {
+        check_unsupported_list(&answered)?;
     }
     Ok(format!(
         "{written} records counted; data for {} of Strimzi's dashboard and {} of Confluent's",
-        share(PLAIN, &answered),
-        share(RENAMED, &answered)
+        coverage(PLAIN, &answered),
+        coverage(RENAMED, &answered)
     ))
 }
 
 /// Fails if a metric has data although `dashboards.txt` lists it as unsupported.
-// RENAME none_but_listed check_unsupported_list
-fn none_but_listed(answered: &BTreeSet<usize>) -> Result<(), Failure> {
-    let mut listed = asked().enumerate().filter(|(_, it)| it.none.is_some());
+fn check_unsupported_list(answered: &BTreeSet<usize>) -> Result<(), Failure> {
+    let mut listed = panel_queries()
+        .enumerate()
+        .filter(|(_, it)| it.unsupported_reason.is_some());
     match listed.find(|(place, _)| answered.contains(place)) {
         None => Ok(()),
         Some((_, it)) => Err(format!(
@@ -346,9 +339,8 @@ fn none_but_listed(answered: &BTreeSet<usize>) -> Result<(), Failure> {
 }
 
 /// Formats how many of a dashboard's queries have data.
-// RENAME share coverage
-fn share(dashboard: &str, answered: &BTreeSet<usize>) -> String {
-    let asked = asked()
+fn coverage(dashboard: &str, answered: &BTreeSet<usize>) -> String {
+    let asked = panel_queries()
         .enumerate()
         .filter(|(_, it)| it.dashboard == dashboard);
     let places: Vec<usize> = asked.map(|(place, _)| place).collect();
@@ -365,17 +357,17 @@ mod tests {
 
     #[test]
     fn query_is_restricted_to_its_dashboard_job() {
-        let question = |is_rate, metric| Question {
+        let question = |is_rate, metric| PanelQuery {
             dashboard: "d",
             is_rate,
             metric,
-            none: None,
+            unsupported_reason: None,
         };
         assert_eq!(question(false, "a").expression(), "count(a{job=\"d\",})");
         assert_eq!(
             question(true, "a{b!=\"\"}").expression(),
             "sum(rate(a{job=\"d\",b!=\"\"}[1m]))"
         );
-        assert!(asked().count() > 80);
+        assert!(panel_queries().count() > 80);
     }
 }

@@ -1,7 +1,7 @@
 //! spring-kafka: two instances of `testing/conformance/java/spring` forward records, failing some
 //! on the first attempt.
 
-use super::{Found, Pipeline, Site};
+use super::{Fixture, InstalledProgram, Pipeline};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::process::Run;
@@ -11,14 +11,14 @@ const LIBRARY: [&str; 3] = ["org.springframework.kafka", "spring-kafka", "4.1.3"
 
 struct Spring(JavaProgram);
 
-pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
+pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
     let program = java_program("spring", &[LIBRARY])?;
     let version = format!("spring-kafka {}", program.version);
-    Ok(Found::pipeline(version, Spring(program)))
+    Ok(InstalledProgram::pipeline(version, Spring(program)))
 }
 
 impl Pipeline for Spring {
-    fn worker(&self, fixture: &Site<'_>, _number: usize) -> Result<Run, Failure> {
+    fn worker(&self, fixture: &Fixture<'_>, _number: usize) -> Result<Run, Failure> {
         Ok(self.0.run("Forward").args([fixture.bootstrap()]))
     }
 }

@@ -1,7 +1,7 @@
 //! Kafka Streams: two instances of `testing/conformance/java/streams` keep each key's latest value
 //! in state stores with changelog topics.
 
-use super::{Found, Pipeline, Site};
+use super::{Fixture, InstalledProgram, Pipeline};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::process::Run;
@@ -9,17 +9,17 @@ use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
 
 struct Streams(JavaProgram);
 
-pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
+pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
     let program = java_program(
         "streams",
         &[["org.apache.kafka", "kafka-streams", KAFKA_VERSION]],
     )?;
     let version = format!("Kafka Streams {}", program.version);
-    Ok(Found::pipeline(version, Streams(program)))
+    Ok(InstalledProgram::pipeline(version, Streams(program)))
 }
 
 impl Pipeline for Streams {
-    fn worker(&self, fixture: &Site<'_>, number: usize) -> Result<Run, Failure> {
+    fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         let state = fixture.path(&format!("state-{number}"));
         let run = self.0.run("Streams").args([fixture.bootstrap()]);
         Ok(run.args([state]))

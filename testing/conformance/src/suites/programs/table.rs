@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use super::{Row, Worked};
-use crate::report::Ending;
+use super::{ProgramResult, Row};
+use crate::report::CheckStatus;
 
 /// Returns the Markdown report. `made` is a sentence that says when it was generated.
 #[must_use]
@@ -19,7 +19,7 @@ pub fn document(made: &str, rows: &[Row]) -> String {
             "| {} | {} | {} | {} | {} |",
             row.program.name,
             row.version,
-            row.program.work,
+            row.program.workload,
             cell(row.ours.as_ref()),
             cell(row.kafka.as_ref())
         );
@@ -27,11 +27,11 @@ pub fn document(made: &str, rows: &[Row]) -> String {
     text
 }
 
-fn cell(worked: Option<&Worked>) -> String {
+fn cell(worked: Option<&ProgramResult>) -> String {
     let text = match worked {
         None => return "–".to_owned(),
-        Some(worked) => match &worked.outcome.ending {
-            Ending::Passed => worked.counted.clone(),
+        Some(worked) => match &worked.outcome.status {
+            CheckStatus::Passed => worked.summary.clone(),
             ending => ending.to_string(),
         },
     };

@@ -5,38 +5,36 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use super::{Found, OUTPUT, Site};
+use super::{Fixture, InstalledProgram, OUTPUT};
 use crate::clients::Clients;
 use crate::clients::producer::PacedProducer;
 use crate::harness::brokers::Kind;
 use crate::harness::cluster::until;
-use crate::harness::process::{Output, Running};
+use crate::harness::process::{BackgroundProcess, Output};
 use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
 use crate::{Failure, root};
 
 /// Number of lines to write before and after each kill.
-// RENAME BETWEEN LINES_PER_PHASE
-const BETWEEN: usize = 300;
+const LINES_PER_PHASE: usize = 300;
 /// Timeout for all words to be counted. A dead instance's transaction must time out first.
-// RENAME COUNT_LIMIT COUNT_TIMEOUT
-const COUNT_LIMIT: Duration = Duration::from_secs(600);
+const COUNT_TIMEOUT: Duration = Duration::from_secs(600);
 /// The input text.
 const TEXT: &str = "LICENSE";
 
 /// Occurrences of each word.
 type Counts = BTreeMap<String, u64>;
 
-pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
+pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
     let streams = ["org.apache.kafka", "kafka-streams", KAFKA_VERSION];
     let program = java_program("streams", &[streams])?;
     let version = format!("Kafka Streams {}", program.version);
-    Ok(Found::other(version, move |kind, clients| {
+    Ok(InstalledProgram::custom(version, move |kind, clients| {
         run(kind, clients, &program)
     }))
 }
 
 fn run(kind: &Kind, clients: &Clients, program: &JavaProgram) -> Result<String, Failure> {
-    let mut fixture = Site::new(kind, clients)?;
+    let mut fixture = Fixture::new(kind, clients)?;
     let text = root().join(TEXT);
     let mut instances = Vec::new();
     for number in 0..2 {
@@ -45,22 +43,22 @@ fn run(kind: &Kind, clients: &Clients, program: &JavaProgram) -> Result<String, 
     let writer = program.run("Lines").args([fixture.bootstrap()]);
     let writer = writer.args([text.clone()]).args([fixture.pace_us()]);
     let mut writer = PacedProducer::start(writer, &fixture.path("writer.log"))?;
-    writer.wait_for_acks(BETWEEN)?;
+    writer.wait_for_acks(LINES_PER_PHASE)?;
     if let Some(instance) = instances.first_mut() {
         instance.kill();
         *instance = start(program, &fixture, 2)?;
     }
-    writer.wait_for_acks(BETWEEN)?;
+    writer.wait_for_acks(LINES_PER_PHASE)?;
     let leader = fixture.leader()?;
     fixture.cluster.node(leader)?.kill();
-    writer.wait_for_acks(BETWEEN)?;
-    fixture.cluster.node(leader)?.up()?;
+    writer.wait_for_acks(LINES_PER_PHASE)?;
+    fixture.cluster.node(leader)?.start()?;
     fixture.cluster.wait_until_formed()?;
     let sent = writer.finish()?.sent.unwrap_or_default();
 
-    let expected = plain_count(&text, usize::try_from(sent).unwrap_or(usize::MAX))?;
-    let counts = until(COUNT_LIMIT, "the words of all lines are counted", || {
-        let counts = counted(&fixture, clients)?;
+    let expected = expected_counts(&text, usize::try_from(sent).unwrap_or(usize::MAX))?;
+    let counts = until(COUNT_TIMEOUT, "the words of all lines are counted", || {
+        let counts = read_counts(&fixture, clients)?;
         let behind = expected
             .iter()
             .find(|(word, count)| counts.get(*word) < Some(count));
@@ -88,7 +86,11 @@ fn run(kind: &Kind, clients: &Clients, program: &JavaProgram) -> Result<String, 
     }
 }
 
-fn start(program: &JavaProgram, fixture: &Site<'_>, number: usize) -> Result<Running, Failure> {
+fn start(
+    program: &JavaProgram,
+    fixture: &Fixture<'_>,
+    number: usize,
+) -> Result<BackgroundProcess, Failure> {
     let state = fixture.path(&format!("state-{number}"));
     let run = program
         .run("Words")
@@ -98,8 +100,7 @@ fn start(program: &JavaProgram, fixture: &Site<'_>, number: usize) -> Result<Run
 }
 
 /// Returns each word's latest count in the topic `output`.
-// RENAME counted read_counts
-fn counted(fixture: &Site<'_>, clients: &Clients) -> Result<Counts, Failure> {
+fn read_counts(fixture: &Fixture<'_>, clients: &Clients) -> Result<Counts, Failure> {
     let kcat = clients.kcat.as_ref().map_err(ToString::to_string)?;
     let run = kcat
         .run(&fixture.bootstrap())
@@ -123,8 +124,7 @@ fn counted(fixture: &Site<'_>, clients: &Clients) -> Result<Counts, Failure> {
 }
 
 /// Counts the words in the first `lines` lines of the endlessly repeated text.
-// RENAME plain_count expected_counts
-fn plain_count(text: &Path, lines: usize) -> Result<Counts, Failure> {
+fn expected_counts(text: &Path, lines: usize) -> Result<Counts, Failure> {
     let text = std::fs::read_to_string(text);
     let text = text
         .map_err(|error| format!("{TEXT}: {error}"))?

@@ -62,8 +62,7 @@ const KEEP_OFFSETS: &str = "offsets.retention.minutes=2147483647";
 
 /// Commands whose JSON output must keep every field, and every value except those of
 /// [`VOLATILE_FIELDS`].
-// RENAME QUESTIONS QUERIES
-const QUESTIONS: [&[&str]; 10] = [
+const QUERIES: [&[&str]; 10] = [
     &["group", "describe", GROUP],
     &["group", "list"],
     &["topic", "config", LONG],
@@ -75,8 +74,7 @@ const QUESTIONS: [&[&str]; 10] = [
     &["explain", "long-0"],
     &["consume", LONG, "--offset", "100", "-n", "1"],
 ];
-// RENAME MAY_DIFFER VOLATILE_FIELDS
-const MAY_DIFFER: [&str; 11] = [
+const VOLATILE_FIELDS: [&str; 11] = [
     "address",
     "connect",
     "store",
@@ -136,7 +134,7 @@ pub(super) fn record(kind: &Kind, state: &State, folder: &Path) -> Result<(), Fa
     features.fill(&cluster)?;
     write(
         &folder.join(format!("{}.txt", state.name)),
-        &(answers(&cluster)? + &features.snapshot(&cluster)?),
+        &(snapshot(&cluster)? + &features.snapshot(&cluster)?),
     )?;
     let node = cluster.node(0)?;
     match state.killed {
@@ -145,11 +143,11 @@ pub(super) fn record(kind: &Kind, state: &State, folder: &Path) -> Result<(), Fa
     }
     let mut kept = vec!["node-0/data"];
     if state.in_zookeeper {
-        cluster.ensemble()?.kill(0);
+        cluster.zookeeper()?.kill(0);
         kept.push("zookeeper-1/data");
     }
     let archive = folder.join(format!("{}.tar.gz", state.name));
-    let run = Run::new("tar").folder(cluster.folder()).env("GZIP", "-9");
+    let run = Run::new("tar").current_dir(cluster.dir()).env("GZIP", "-9");
     run.args([
         "--sparse",
         "--owner=0",
@@ -166,8 +164,8 @@ pub(super) fn record(kind: &Kind, state: &State, folder: &Path) -> Result<(), Fa
 
 /// Keeps local paths out of the recording: a broker stores its log directory's path in ZooKeeper.
 fn use_relative_log_dir(node: &mut Node) -> Result<(), Failure> {
-    let chdir = format!("--chdir={}", node.folder().display());
-    node.run_within(vec!["env".to_owned(), chdir]);
+    let chdir = format!("--chdir={}", node.dir().display());
+    node.add_wrapper(vec!["env".to_owned(), chdir]);
     node.set("log.dirs=data")
 }
 
@@ -232,13 +230,12 @@ fn fill_codec(cluster: &Cluster, codec: &str) -> Result<(), Failure> {
 }
 
 /// Returns a summary of all records and the output of [`QUERIES`].
-// RENAME answers snapshot
-fn answers(cluster: &Cluster) -> Result<String, Failure> {
+fn snapshot(cluster: &Cluster) -> Result<String, Failure> {
     let mut text = String::new();
     for topic in CODECS.iter().chain([&LONG]) {
         text += &summarize_records(cluster, topic)?;
     }
-    for arguments in QUESTIONS {
+    for arguments in QUERIES {
         text += &query(cluster, arguments)?;
     }
     Ok(text)
@@ -269,50 +266,47 @@ pub(super) fn query(cluster: &Cluster, arguments: &[&str]) -> Result<String, Fai
     let printed = cli(cluster, &as_json, String::new())?.text();
     let mut output: Value =
         serde_json::from_str(&printed).map_err(|error| format!("{arguments:?}: {error}"))?;
-    clear_what_may_differ(&mut output);
+    clear_volatile_fields(&mut output);
     Ok(format!("{}: {output}\n", arguments.join(" ")))
 }
 
-// RENAME clear_what_may_differ clear_volatile_fields
-fn clear_what_may_differ(answer: &mut Value) {
+fn clear_volatile_fields(answer: &mut Value) {
     match answer {
         Value::Object(fields) => {
             for (name, value) in fields {
-                match MAY_DIFFER.contains(&name.as_str()) {
+                match VOLATILE_FIELDS.contains(&name.as_str()) {
                     true => *value = Value::Null,
-                    false => clear_what_may_differ(value),
+                    false => clear_volatile_fields(value),
                 }
             }
         }
-        Value::Array(items) => items.iter_mut().for_each(clear_what_may_differ),
+        Value::Array(items) => items.iter_mut().for_each(clear_volatile_fields),
         _ => {}
     }
 }
 
 /// Checks that `now` has every field and value of `before`. The error names the path of the first
 /// difference.
-// RENAME covers check_superset
-fn covers(before: &Value, now: &Value, path: &str) -> Result<(), Failure> {
+fn check_superset(before: &Value, now: &Value, path: &str) -> Result<(), Failure> {
     match (before, now) {
         (Value::Object(before), Value::Object(now)) => {
             for (name, value) in before {
                 let path = format!("{path}.{name}");
                 let found = now.get(name).ok_or_else(|| format!("{path} is missing"))?;
-                covers(value, found, &path)?;
+                check_superset(value, found, &path)?;
             }
             Ok(())
         }
         (Value::Array(before), Value::Array(now)) if before.len() == now.len() => {
             let mut pairs = before.iter().zip(now);
-            pairs.try_for_each(|(before, now)| covers(before, now, path))
+            pairs.try_for_each(|(before, now)| check_superset(before, now, path))
         }
         _ if before == now => Ok(()),
         _ => Err(format!("{path} was {before} and is {now}")),
     }
 }
 
-// RENAME same_answer check_compatible_output
-fn same_answer(before: &str, now: &str) -> Result<(), Failure> {
+fn check_compatible_output(before: &str, now: &str) -> Result<(), Failure> {
     let (Some((question, before_json)), Some((_, now_json))) =
         (before.split_once(": "), now.split_once(": "))
     else {
@@ -320,7 +314,7 @@ fn same_answer(before: &str, now: &str) -> Result<(), Failure> {
     };
     let parse = |text: &str| serde_json::from_str::<Value>(text);
     match (parse(before_json), parse(now_json)) {
-        (Ok(before), Ok(now)) => covers(&before, &now, question),
+        (Ok(before), Ok(now)) => check_superset(&before, &now, question),
         _ if before == now => Ok(()),
         _ => Err(format!("it was {before} and is {now}")),
     }
@@ -333,21 +327,20 @@ pub(super) fn check(kind: &Kind, state: &State, release: &Path, name: &str) -> O
     {
         return Outcome::skipped(name, missing);
     }
-    Outcome::of(name, opens_whole(kind, state, release))
+    Outcome::of(name, reopen_and_compare(kind, state, release))
 }
 
-// RENAME opens_whole reopen_and_compare
-fn opens_whole(kind: &Kind, state: &State, release: &Path) -> Result<(), Failure> {
+fn reopen_and_compare(kind: &Kind, state: &State, release: &Path) -> Result<(), Failure> {
     let expected = read(&release.join(format!("{}.txt", state.name)))?;
     let mut cluster = Cluster::prepare(kind, &layout(state))?;
     if state.in_zookeeper {
-        cluster.ensemble()?.kill(0);
+        cluster.zookeeper()?.kill(0);
     }
     let archive = release.join(format!("{}.tar.gz", state.name));
-    let run = Run::new("tar").folder(cluster.folder()).args(["-xzf"]);
+    let run = Run::new("tar").current_dir(cluster.dir()).args(["-xzf"]);
     run.args([archive]).output()?.success()?;
     if state.in_zookeeper {
-        cluster.ensemble()?.start(0)?;
+        cluster.zookeeper()?.start(0)?;
     }
     // The recording of the first release has only plain topics, groups and settings.
     let features = match release.ends_with(RELEASES[0]) {
@@ -355,7 +348,7 @@ fn opens_whole(kind: &Kind, state: &State, release: &Path) -> Result<(), Failure
         false => Some(Features::enable(&mut cluster, state.in_zookeeper)?),
     };
     cluster.launch()?;
-    let mut found = answers(&cluster)?;
+    let mut found = snapshot(&cluster)?;
     if let Some(features) = &features {
         found += &features.snapshot(&cluster)?;
     }
@@ -363,7 +356,7 @@ fn opens_whole(kind: &Kind, state: &State, release: &Path) -> Result<(), Failure
         return Err("the recording has a different number of queries".to_owned());
     }
     let mut answers = expected.lines().zip(found.lines());
-    answers.try_for_each(|(before, now)| same_answer(before, now))?;
+    answers.try_for_each(|(before, now)| check_compatible_output(before, now))?;
     if features.is_some() {
         Features::resume(&cluster)?;
     }
@@ -381,17 +374,17 @@ mod tests {
         let before = r#"group: {"lag": 3, "epoch": 1, "offsets": [{"committed": 5}]}"#;
         let more =
             r#"group: {"lag": 3, "epoch": 1, "more": 1, "offsets": [{"committed": 5, "end": 8}]}"#;
-        assert_eq!(same_answer(before, more), Ok(()));
+        assert_eq!(check_compatible_output(before, more), Ok(()));
         let less = r#"group: {"lag": 3, "epoch": 1, "offsets": [{}]}"#;
         assert_eq!(
-            same_answer(before, less),
+            check_compatible_output(before, less),
             Err("group.offsets.committed is missing".to_owned())
         );
         let other = r#"group: {"lag": 4, "epoch": 1, "offsets": [{"committed": 5}]}"#;
         assert_eq!(
-            same_answer(before, other),
+            check_compatible_output(before, other),
             Err("group.lag was 3 and is 4".to_owned())
         );
-        assert!(same_answer("gzip: 500 records, a", "gzip: 499 records, b").is_err());
+        assert!(check_compatible_output("gzip: 500 records, a", "gzip: 499 records, b").is_err());
     }
 }

@@ -30,14 +30,13 @@ const CENTURY_MS: &str = "3155760000000";
 
 /// Returns the directory with a release's recording.
 #[must_use]
-// RENAME folder release_dir
-pub fn folder(commit: &str) -> PathBuf {
+pub fn release_dir(commit: &str) -> PathBuf {
     root().join("testing/conformance/released").join(commit)
 }
 
 /// Records a release's data and interfaces. Fails if the recording already exists.
 pub fn record(kind: &Kind, commit: &str) -> Result<(), Failure> {
-    let folder = folder(commit);
+    let folder = release_dir(commit);
     if folder.exists() {
         return Err(format!(
             "{} already exists; a release is recorded only once",
@@ -57,7 +56,7 @@ pub fn record(kind: &Kind, commit: &str) -> Result<(), Failure> {
 pub fn check(kind: &Kind) -> Vec<Outcome> {
     let mut outcomes = Vec::new();
     for name in RELEASES {
-        let release = folder(name);
+        let release = release_dir(name);
         let what = format!("released {name}: commands, flags, settings, metrics and requests");
         outcomes.push(Outcome::of(&what, offered::check(kind, &release)));
         for state in &STATES {
@@ -92,8 +91,8 @@ mod tests {
 
     #[test]
     fn every_recorded_release_is_listed() {
-        let entries = std::fs::read_dir(folder("")).unwrap();
+        let entries = std::fs::read_dir(release_dir("")).unwrap();
         let recorded: BTreeSet<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
-        assert_eq!(recorded, BTreeSet::from(RELEASES.map(folder)));
+        assert_eq!(recorded, BTreeSet::from(RELEASES.map(release_dir)));
     }
 }

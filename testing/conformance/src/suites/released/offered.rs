@@ -53,8 +53,7 @@ pub(super) fn check(kind: &Kind, release: &Path) -> Result<(), Failure> {
     }
 }
 
-// RENAME printed cli_output
-fn printed(kind: &Kind, arguments: &[&str]) -> Result<String, Failure> {
+fn cli_output(kind: &Kind, arguments: &[&str]) -> Result<String, Failure> {
     let Kind::Highwater(program) = kind else {
         return Err("only Highwater's own releases are recorded".to_owned());
     };
@@ -72,7 +71,7 @@ fn commands(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     while let Some(command) = left.pop() {
         let mut arguments: Vec<&str> = command.iter().map(String::as_str).collect();
         arguments.push("--help");
-        let help = printed(kind, &arguments)?;
+        let help = cli_output(kind, &arguments)?;
         let name = command.join(" ");
         let mut in_commands = false;
         for line in help.lines() {
@@ -97,7 +96,7 @@ fn commands(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
 
 /// Returns the setting names in the tables and lists of `docs config`.
 fn settings(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
-    let page = printed(kind, &["docs", "config"])?;
+    let page = cli_output(kind, &["docs", "config"])?;
     let items = page.lines().filter(|line| line.starts_with("- "));
     let mut keys = first_column(&page);
     keys.extend(items.flat_map(quoted).filter(|name| name.contains('.')));
@@ -105,7 +104,7 @@ fn settings(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
 }
 
 fn metrics(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
-    Ok(first_column(&printed(kind, &["docs", "metrics"])?))
+    Ok(first_column(&cli_output(kind, &["docs", "metrics"])?))
 }
 
 fn first_column(tables: &str) -> BTreeSet<String> {
@@ -115,13 +114,13 @@ fn first_column(tables: &str) -> BTreeSet<String> {
 }
 
 fn named_settings(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
-    Ok(quoted(&printed(kind, &["docs", "config"])?))
+    Ok(quoted(&cli_output(kind, &["docs", "config"])?))
 }
 
 /// Returns metric names both with and without their labels, because a metric may gain labelled
 /// series in addition to the unlabelled one.
 fn named_metrics(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
-    let mut names = quoted(&printed(kind, &["docs", "metrics"])?);
+    let mut names = quoted(&cli_output(kind, &["docs", "metrics"])?);
     let bare: Vec<String> = names
         .iter()
         .filter_map(|name| name.split_once(' '))

@@ -155,7 +155,7 @@ impl SaslListener {
         mechanism: &str,
         options: &str,
     ) -> Result<Value, Failure> {
-        let file = cluster.folder().join("client.properties");
+        let file = cluster.dir().join("client.properties");
         let properties = format!(
             "security.protocol=SASL_PLAINTEXT\n\
              sasl.mechanism={mechanism}\n\

@@ -25,7 +25,7 @@ const CHURN_RECORD_INTERVAL: Duration = Duration::from_millis(30);
 pub(super) fn reassign(context: &Context, mut random: Random) {
     let admin = Admin::of(context.deployment.admin.clone());
     while context.continues_after(REASSIGNMENT_INTERVAL) {
-        let partition = random.one(&context.deployment.partitions);
+        let partition = random.choose(&context.deployment.partitions);
         let mut replicas = NODES.to_vec();
         replicas.rotate_left(random.below(NODES.len()));
         if random.percent(30) {
@@ -48,7 +48,7 @@ pub(super) fn churn(context: &Context, mut random: Random) {
     let admin = Admin::of(context.deployment.admin.clone());
     let mut clients = [PRODUCER, CONSUMER].map(|user| Client::new(context, Some(user)));
     for client in &mut clients {
-        client.retry_limit = Duration::from_secs(3);
+        client.retry_timeout = Duration::from_secs(3);
     }
     while context.continues_after(CHURN_INTERVAL) {
         drop(admin.create(&CHURN.definition()));

@@ -21,7 +21,7 @@ const EXPECTED: [(&str, &str); 4] = [
 pub(super) fn violations(cluster: &mut Cluster) -> Result<Vec<Failure>, Failure> {
     let mut lines = Vec::new();
     for id in NODES {
-        let path = cluster.node(id)?.folder().join(FILE);
+        let path = cluster.node(id)?.dir().join(FILE);
         let text = std::fs::read_to_string(&path)
             .map_err(|error| format!("{}: {error}", path.display()))?;
         for line in text

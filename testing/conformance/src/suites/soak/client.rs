@@ -13,7 +13,7 @@ use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use protocol::{ErrorCode, Request};
 
 use super::topics::Partition;
-use super::{Context, LIMIT, NODES};
+use super::{Context, NODES, TIMEOUT};
 use crate::clients::wire::Connection;
 
 /// Shorter than the longest pause of a node, so that some requests are retried while still pending.
@@ -98,8 +98,7 @@ pub(super) struct Client<'a> {
     leader_epochs: LeaderEpochs,
     lookups: usize,
     /// Maximum time to keep retrying a request.
-    // RENAME retry_limit retry_timeout
-    pub(super) retry_limit: Duration,
+    pub(super) retry_timeout: Duration,
     /// Number of requests without a response. A broker may still process them at any later time.
     pub(super) lost_responses: usize,
 }
@@ -113,7 +112,7 @@ impl<'a> Client<'a> {
             routes: BTreeMap::new(),
             leader_epochs: LeaderEpochs::default(),
             lookups: 0,
-            retry_limit: LIMIT,
+            retry_timeout: TIMEOUT,
             lost_responses: 0,
         }
     }
@@ -126,7 +125,7 @@ impl<'a> Client<'a> {
         request: &R,
         parse: impl Fn(R::Response) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        let deadline = Instant::now() + self.retry_limit;
+        let deadline = Instant::now() + self.retry_timeout;
         loop {
             let response = self
                 .resolve(route)
@@ -229,7 +228,7 @@ fn connect(context: &Context, node: i32, user: Option<&str>) -> Result<Connectio
         address.ok_or_else(|| Error::NoResponse(format!("node {node} does not exist")))?;
     let mut connection = match user {
         Some(_) => Connection::open_tls(address, REQUEST_TIMEOUT, context.deployment.tls.clone()),
-        None => Connection::open_within(address, REQUEST_TIMEOUT),
+        None => Connection::open_with_timeout(address, REQUEST_TIMEOUT),
     }
     .map_err(Error::NoResponse)?;
     if let Some(user) = user {

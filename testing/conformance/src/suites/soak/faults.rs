@@ -44,10 +44,10 @@ pub(super) fn inject(
         if started.elapsed() >= duration {
             return Ok(());
         }
-        let fault = random.one(&FAULTS);
+        let fault = random.choose(&FAULTS);
         let nodes = match fault {
             Fault::KillAll => NODES.to_vec(),
-            _ => vec![random.one(&NODES)],
+            _ => vec![random.choose(&NODES)],
         };
         // Some outages end before the broker's session expires, and some after.
         let outage = Duration::from_millis(random.next() % 7_000);
@@ -89,7 +89,7 @@ fn watch(cluster: &mut Cluster, context: &Context, duration: Duration) -> Result
 pub(super) fn check_alive(cluster: &mut Cluster) -> Result<(), Failure> {
     NODES
         .into_iter()
-        .try_for_each(|id| cluster.node(id)?.complain_if_ended())
+        .try_for_each(|id| cluster.node(id)?.check_not_exited())
 }
 
 /// Returns the first lines of each node's log that report a panic or corruption.

@@ -36,8 +36,7 @@ use topics::{EVENTS, LEDGER, TABLE, WINDOW, select};
 
 const NODES: [i32; 3] = [0, 1, 2];
 /// Timeout for every condition. It is generous so that the test passes on an overloaded machine.
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(240);
+const TIMEOUT: Duration = Duration::from_secs(240);
 /// Counters that must not be zero: a run without these operations has not tested them.
 const REQUIRED: [&str; 6] = [
     "idempotent writes",

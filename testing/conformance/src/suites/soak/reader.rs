@@ -182,7 +182,7 @@ fn earliest(client: &mut Client<'_>, route: &Route, partition: Partition) -> Res
 /// Follows all tracked partitions until the run ends, and returns the records that it received.
 pub(super) fn follow(context: &Context) -> Vec<Log> {
     let mut client = Client::new(context, Some(CONSUMER));
-    client.retry_limit = Duration::ZERO;
+    client.retry_timeout = Duration::ZERO;
     let partitions = select(&context.deployment.partitions, &TRACKED).into_iter();
     let mut logs: Vec<_> = partitions
         .map(|partition| Log::new(partition, "the live consumer".to_owned()))

@@ -8,7 +8,7 @@ use super::faults::check_alive;
 use super::groups::committed_offset;
 use super::reader::Log;
 use super::topics::{INTERNAL, Partition, TRACKED, select};
-use super::{Context, LIMIT, NODES};
+use super::{Context, NODES, TIMEOUT};
 use crate::Failure;
 use crate::harness::cluster::{Admin, Cluster, until};
 
@@ -23,7 +23,7 @@ pub(super) struct FinalState {
 pub(super) fn read_all(cluster: &mut Cluster, context: &Context) -> Result<FinalState, Failure> {
     let mut state = FinalState::default();
     let mut client = Client::new(context, None);
-    client.retry_limit = Duration::ZERO;
+    client.retry_timeout = Duration::ZERO;
     let groups: Vec<_> = context.history().commits.keys().cloned().collect();
     for node in NODES {
         let admin = Admin::of(vec![cluster.node(node)?.bootstrap()]);
@@ -69,7 +69,7 @@ fn retry<T>(
     restore: impl Fn() -> Result<(), Failure>,
     mut attempt: impl FnMut() -> Result<T, Failure>,
 ) -> Result<T, Failure> {
-    until(LIMIT, what, || {
+    until(TIMEOUT, what, || {
         if let Err(exited) = check_alive(cluster) {
             return Ok(Some(Err(exited)));
         }

@@ -9,7 +9,7 @@ use rustls::ClientConfig;
 
 use super::security::{self, CONSUMER, PRODUCER};
 use super::topics::{INTERNAL, LEDGER, OFFSETS, Partition, TRACKED, TRANSACTIONS};
-use super::{LIMIT, NODES, Store, audit};
+use super::{NODES, Store, TIMEOUT, audit};
 use crate::Failure;
 use crate::clients::transactor;
 use crate::clients::wire::Connection;
@@ -117,7 +117,7 @@ pub(super) fn prepare(kind: &Kind, store: Store) -> Result<Cluster, Failure> {
 
 /// Starts the nodes, creates topics and ACLs, and restarts the nodes with everything else denied.
 pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
-    let (settings, tls) = security::prepare(cluster.folder())?;
+    let (settings, tls) = security::prepare(cluster.dir())?;
     let mut deployment = Deployment {
         sasl: Vec::new(),
         tls,
@@ -129,14 +129,14 @@ pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
         let (node, address) = (cluster.node(id)?, free_address()?.to_string());
         node.add_listener("SASL", &address)?;
         node.set(&settings)?;
-        let audit_log = node.folder().join(audit::FILE);
+        let audit_log = node.dir().join(audit::FILE);
         node.set(&format!("highwater.audit.log={}", audit_log.display()))?;
         deployment.sasl.push(address);
         deployment.admin.push(node.bootstrap());
     }
     cluster.launch()?;
     deployment.partitions = create_topics(cluster, &deployment.admin[0])?;
-    until(LIMIT, "the ACLs are created", || {
+    until(TIMEOUT, "the ACLs are created", || {
         create_acls(&deployment.admin[0]).map(Some)
     })?;
     for id in NODES {
@@ -146,7 +146,7 @@ pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
             .set("allow.everyone.if.no.acl.found=false")?;
     }
     cluster.launch()?;
-    let versions = until(LIMIT, "a broker reports its features", || {
+    let versions = until(TIMEOUT, "a broker reports its features", || {
         let request = ApiVersionsRequest {
             client_software_name: Text::from("soak"),
             client_software_version: Text::from("1"),
@@ -165,13 +165,13 @@ pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
 fn create_topics(cluster: &Cluster, address: &str) -> Result<Vec<Partition>, Failure> {
     let admin = cluster.admin();
     // Looking up a coordinator creates its internal topic.
-    until(LIMIT, "both coordinators are available", || {
+    until(TIMEOUT, "both coordinators are available", || {
         admin.coordinator("soak")?;
         Ok(transactor::coordinator(address, "soak")?.ok())
     })?;
     let mut partitions = Vec::new();
     for topic in TRACKED.into_iter().chain(INTERNAL) {
-        let view = until(LIMIT, "a topic is created", || {
+        let view = until(TIMEOUT, "a topic is created", || {
             if TRACKED.contains(&topic) && admin.topic(topic.name).is_err() {
                 admin.create(&topic.definition())?;
             }

@@ -74,12 +74,12 @@ pub(super) fn short_transactions(context: &Context, mode: Mode, mut random: Rand
         "v1"
     };
     run_transactions(context, name, mode, |producer, operation| {
-        send_random(producer, operation, random.one(&ledger), &mut random)?;
+        send_random(producer, operation, random.choose(&ledger), &mut random)?;
         for _ in 0..=random.below(3) {
-            send_random(producer, operation, random.one(&others), &mut random)?;
+            send_random(producer, operation, random.choose(&others), &mut random)?;
         }
         if random.percent(50) {
-            producer.send_offset(operation, random.one(&ledger).index)?;
+            producer.send_offset(operation, random.choose(&ledger).index)?;
         }
         Ok(match random.below(20) {
             0 => Ending::Abandon,

@@ -4,7 +4,7 @@
 
 use std::path::PathBuf;
 
-use super::LIMIT;
+use super::TIMEOUT;
 use crate::Failure;
 use crate::harness::brokers::{Kind, free_address};
 use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
@@ -25,39 +25,36 @@ const SETTINGS: [&str; 5] = [
     "super.users=User:ANONYMOUS",
 ];
 
-type Step = (&'static str, fn(&mut Scene<'_>) -> Result<(), Failure>);
+type Step = (&'static str, fn(&mut Fixture<'_>) -> Result<(), Failure>);
 
 const STEPS: [Step; 4] = [
     (
         "after the import SCRAM users can authenticate, and ACLs and quotas match Kafka's",
-        taken_over,
+        import_preserves_security,
     ),
     (
         "ACLs and users that Kafka's tools write to ZooKeeper apply without a restart",
-        written_beside,
+        direct_zookeeper_changes_apply,
     ),
     (
         "Kafka's tools change ACLs, users and quotas through Highwater, which rejects names that ZooKeeper cannot store",
-        changed,
+        changes_through_highwater_apply,
     ),
     (
         "Kafka 3.9, restarted on the same znodes, honours Highwater's changes",
-        obeyed_by_kafka,
+        kafka_honours_changes,
     ),
 ];
 
 /// A single-broker cluster with a plaintext and a SASL listener.
-// RENAME Scene Fixture
-struct Scene<'a> {
+struct Fixture<'a> {
     ours: &'a Kind,
     kafka: &'a Java,
     cluster: Cluster,
     /// Address of the SASL listener.
-    // RENAME clients sasl_address
-    clients: String,
+    sasl_address: String,
     /// The ACLs and quotas that Kafka reported before the takeover.
-    // RENAME said kafka_description
-    said: [String; 2],
+    kafka_description: [String; 2],
 }
 
 /// Fills a Kafka cluster, shuts it down gracefully and takes it over.
@@ -77,12 +74,12 @@ pub(super) fn run(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
         node.set(line)?;
     }
     cluster.launch()?;
-    let mut fixture = Scene {
+    let mut fixture = Fixture {
         ours,
         kafka,
         cluster,
-        clients,
-        said: Default::default(),
+        sasl_address: clients,
+        kafka_description: Default::default(),
     };
     fixture.fill()?;
     fixture.cluster.node(BROKER)?.stop()?;
@@ -99,11 +96,11 @@ pub(super) fn run(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
     Ok(outcomes)
 }
 
-impl Scene<'_> {
+impl Fixture<'_> {
     /// Returns a command that runs a Kafka tool as a super user.
     fn tool(&self, class: &str) -> Run {
         let bootstrap = self.cluster.bootstrap();
-        let run = self.kafka.run(class).limit_seconds(90);
+        let run = self.kafka.run(class).timeout_seconds(90);
         run.args(["--bootstrap-server", &bootstrap])
     }
 
@@ -112,17 +109,16 @@ impl Scene<'_> {
         for topic in ["orders", "payments"] {
             admin.create(&NewTopic::spread(topic, 1, 1))?;
         }
-        self.make_user("alice")?;
-        self.make_user("bob")?;
+        self.create_user("alice")?;
+        self.create_user("bob")?;
         self.allow("alice", "orders", "literal")?;
         self.allow("bob", "pay", "prefixed")?;
         self.set_quota("alice", "producer_byte_rate=1048576")?;
-        self.said = self.say()?;
+        self.kafka_description = self.describe_acls_and_quotas()?;
         Ok(())
     }
 
-    // RENAME make_user create_user
-    fn make_user(&self, user: &str) -> Result<(), Failure> {
+    fn create_user(&self, user: &str) -> Result<(), Failure> {
         let credentials = format!("SCRAM-SHA-256=[iterations=4096,password={user}-secret]");
         let words = ["--alter", "--entity-type", "users", "--entity-name", user];
         let run = self.tool(CONFIGS).args(words);
@@ -142,8 +138,7 @@ impl Scene<'_> {
     }
 
     /// Returns all ACLs and alice's quotas, as Kafka's tools print them.
-    // RENAME say describe_acls_and_quotas
-    fn say(&self) -> Result<[String; 2], Failure> {
+    fn describe_acls_and_quotas(&self) -> Result<[String; 2], Failure> {
         let acls = self.tool(ACLS).args(["--list"]).output()?.success()?;
         let words = ["--describe", "--entity-type", "users"];
         let run = self.tool(CONFIGS).args(words);
@@ -163,22 +158,21 @@ impl Scene<'_> {
             "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n\
              sasl.jaas.config={MODULE} username=\"{user}\" password=\"{password}\";\n"
         );
-        let path: PathBuf = self.cluster.folder().join("client.properties");
+        let path: PathBuf = self.cluster.dir().join("client.properties");
         std::fs::write(&path, text).map_err(|error| error.to_string())?;
         let run = self.kafka.run("org.apache.kafka.tools.TopicCommand");
-        let run = run.args(["--bootstrap-server", &self.clients, "--list"]);
+        let run = run.args(["--bootstrap-server", &self.sasl_address, "--list"]);
         let run = run.args(["--command-config", &path.display().to_string()]);
-        let output = run.limit_seconds(90).output()?.success()?;
+        let output = run.timeout_seconds(90).output()?.success()?;
         let text = output.text();
         Ok(text.split_whitespace().collect::<Vec<_>>().join(" "))
     }
 
     /// Waits until `user` sees exactly `topics`.
-    // RENAME until_seen until_visible
-    fn until_seen(&mut self, user: &str, topics: &str) -> Result<(), Failure> {
+    fn until_visible(&mut self, user: &str, topics: &str) -> Result<(), Failure> {
         let password = format!("{user}-secret");
         let mut last = String::new();
-        let seen = until(LIMIT, "the topics of a user", || {
+        let seen = until(TIMEOUT, "the topics of a user", || {
             last = self.topics_of(user, &password).unwrap_or_else(|why| why);
             Ok((last == topics).then_some(()))
         });
@@ -204,12 +198,11 @@ fn acl(change: &str, user: &str, topic: &str, pattern: &str) -> Vec<String> {
     words.map(str::to_owned).to_vec()
 }
 
-// RENAME taken_over import_preserves_security
-fn taken_over(fixture: &mut Scene<'_>) -> Result<(), Failure> {
+fn import_preserves_security(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let Kind::Highwater(program) = fixture.ours else {
         return Err("only Highwater takes a cluster over".to_owned());
     };
-    let file = fixture.cluster.node(BROKER)?.folder();
+    let file = fixture.cluster.node(BROKER)?.dir();
     let file = file.join("server.properties");
     let run = Run::new(program).args(["cluster", "import-zookeeper"]);
     let said = run.args([file]).output()?.success()?.text();
@@ -218,42 +211,41 @@ fn taken_over(fixture: &mut Scene<'_>) -> Result<(), Failure> {
             return Err(format!("the import does not name {part}: {said}"));
         }
     }
-    fixture.cluster.become_kind(fixture.ours);
+    fixture.cluster.set_kind(fixture.ours);
     fixture.cluster.launch()?;
-    fixture.until_seen("alice", "orders")?;
-    fixture.until_seen("bob", "payments")?;
+    fixture.until_visible("alice", "orders")?;
+    fixture.until_visible("bob", "payments")?;
     let refused = fixture.topics_of("alice", "wrong");
     if !matches!(&refused, Err(why) if why.contains("uthentication failed")) {
         return Err(format!(
             "unexpected result for a wrong password: {refused:?}"
         ));
     }
-    let said = fixture.say()?;
-    match said == fixture.said {
+    let said = fixture.describe_acls_and_quotas()?;
+    match said == fixture.kafka_description {
         true => Ok(()),
         false => Err(format!(
             "Kafka reported {:?}, Highwater reports {said:?}",
-            fixture.said
+            fixture.kafka_description
         )),
     }
 }
 
-// RENAME written_beside direct_zookeeper_changes_apply
-fn written_beside(fixture: &mut Scene<'_>) -> Result<(), Failure> {
-    let connect = fixture.cluster.ensemble()?.connect();
+fn direct_zookeeper_changes_apply(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
+    let connect = fixture.cluster.zookeeper()?.connect();
     for (change, seen) in [("--add", "orders payments"), ("--remove", "orders")] {
         let run = fixture.kafka.run(ACLS).args(["--authorizer-properties"]);
         let run = run.args([format!("zookeeper.connect={connect}")]);
         let run = run.args(acl(change, "alice", "payments", "literal"));
-        run.limit_seconds(90).output()?.success()?;
-        fixture.until_seen("alice", seen)?;
+        run.timeout_seconds(90).output()?.success()?;
+        fixture.until_visible("alice", seen)?;
     }
     let run = fixture.kafka.run(CONFIGS).args(["--zookeeper", &connect]);
     let run = run.args(["--alter", "--entity-type", "users", "--entity-name", "bob"]);
     let credentials = "SCRAM-SHA-256=[iterations=4096,password=another]";
-    let run = run.args(["--add-config", credentials]).limit_seconds(90);
+    let run = run.args(["--add-config", credentials]).timeout_seconds(90);
     run.output()?.success()?;
-    let seen = until(LIMIT, "the new password is accepted", || {
+    let seen = until(TIMEOUT, "the new password is accepted", || {
         Ok(fixture.topics_of("bob", "another").ok())
     })?;
     match (seen.as_str(), fixture.topics_of("bob", "bob-secret")) {
@@ -262,14 +254,13 @@ fn written_beside(fixture: &mut Scene<'_>) -> Result<(), Failure> {
     }
 }
 
-// RENAME changed changes_through_highwater_apply
-fn changed(fixture: &mut Scene<'_>) -> Result<(), Failure> {
-    fixture.make_user("carol")?;
+fn changes_through_highwater_apply(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
+    fixture.create_user("carol")?;
     fixture.allow("carol", "ord", "prefixed")?;
-    fixture.until_seen("carol", "orders")?;
+    fixture.until_visible("carol", "orders")?;
     let removal = acl("--remove", "alice", "orders", "literal");
     fixture.tool(ACLS).args(removal).output()?.success()?;
-    fixture.until_seen("alice", "")?;
+    fixture.until_visible("alice", "")?;
     fixture.allow("alice", "payments", "literal")?;
     fixture.set_quota("carol", "consumer_byte_rate=2097152")?;
     let words = ["--add", "--allow-principal", "User:carol", "--operation"];
@@ -281,20 +272,19 @@ fn changed(fixture: &mut Scene<'_>) -> Result<(), Failure> {
     }
 }
 
-// RENAME obeyed_by_kafka kafka_honours_changes
-fn obeyed_by_kafka(fixture: &mut Scene<'_>) -> Result<(), Failure> {
-    let said = fixture.say()?;
-    let folder = fixture.cluster.folder().join("kafka-again");
+fn kafka_honours_changes(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
+    let said = fixture.describe_acls_and_quotas()?;
+    let folder = fixture.cluster.dir().join("kafka-again");
     let node = fixture.cluster.node(BROKER)?;
     node.stop()?;
     node.set(&format!("log.dirs={}", folder.display()))?;
     fixture
         .cluster
-        .become_kind(&Kind::Kafka(fixture.kafka.clone()));
+        .set_kind(&Kind::Kafka(fixture.kafka.clone()));
     fixture.cluster.launch()?;
-    fixture.until_seen("alice", "payments")?;
-    fixture.until_seen("carol", "orders")?;
-    let again = fixture.say()?;
+    fixture.until_visible("alice", "payments")?;
+    fixture.until_visible("carol", "orders")?;
+    let again = fixture.describe_acls_and_quotas()?;
     match again == said {
         true => Ok(()),
         false => Err(format!(

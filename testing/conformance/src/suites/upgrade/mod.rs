@@ -7,7 +7,7 @@ pub mod transactions;
 
 use std::time::Duration;
 
-use history::{Entry, Promises};
+use history::{Entry, Guarantees};
 
 use crate::Failure;
 use crate::clients::Clients;
@@ -19,11 +19,9 @@ use crate::report::{Outcome, Tally};
 pub use build::binary_of;
 
 /// Timeout for all replicas to rejoin the ISR.
-// RENAME WHOLE_LIMIT IN_SYNC_TIMEOUT
-const WHOLE_LIMIT: Duration = Duration::from_secs(90);
+const IN_SYNC_TIMEOUT: Duration = Duration::from_secs(90);
 /// How long the clients run before the first restart and after the last one.
-// RENAME QUIET SETTLE_TIME
-const QUIET: Duration = Duration::from_secs(5);
+const SETTLE_TIME: Duration = Duration::from_secs(5);
 /// Total records per second across all clients.
 const RATE: u64 = 600;
 /// Slack added to the allowed acknowledgement gap, for noisy machines.
@@ -31,8 +29,7 @@ const NOISE_MS: u64 = 500;
 
 /// One rolling restart of all nodes.
 struct Round {
-    // RENAME says description
-    says: &'static str,
+    description: &'static str,
     /// Start and end of the round on the history clock, in nanoseconds.
     from: u64,
     to: u64,
@@ -51,7 +48,7 @@ pub fn run(
     let topic = NewTopic::placed(TOPIC, &replicas).with("min.insync.replicas", "2");
     cluster.admin().create(&topic)?;
     let mut load = Load::start(&cluster, clients, &Workload::mixed(RATE))?;
-    std::thread::sleep(QUIET);
+    std::thread::sleep(SETTLE_TIME);
     let mut outcomes = Vec::new();
     let mut rounds = Vec::new();
     for (says, kind) in [
@@ -68,27 +65,30 @@ pub fn run(
             break;
         }
         rounds.push(Round {
-            says,
+            description: says,
             from: begun,
             to: monotonic_nanos(),
         });
     }
-    std::thread::sleep(QUIET);
+    std::thread::sleep(SETTLE_TIME);
     outcomes.push(Outcome::of(
         "every client exits successfully",
         load.finish(),
     ));
-    let read = whole(&cluster, TOPIC).and_then(|()| load.read_to_end());
+    let read = wait_until_in_sync(&cluster, TOPIC).and_then(|()| load.read_to_end());
     outcomes.push(Outcome::of("the final read succeeds", read));
     let entries = load.history()?;
-    outcomes.push(Outcome::of("nothing acknowledged is lost", kept(&entries)));
+    outcomes.push(Outcome::of(
+        "nothing acknowledged is lost",
+        check_history(&entries),
+    ));
     outcomes.push(Outcome::of(
         "no gap is longer than that of a restart",
-        no_longer_gaps(&entries, &rounds),
+        check_gaps(&entries, &rounds),
     ));
     if Tally::of(&outcomes).failed > 0 && std::env::var_os("KEEP_BROKERS").is_some() {
         cluster.keep();
-        println!("kept in {}", cluster.folder().display());
+        println!("kept in {}", cluster.dir().display());
     }
     Ok(outcomes)
 }
@@ -105,22 +105,20 @@ fn restart_all(cluster: &mut Cluster, kind: &Kind, topic: &str) -> Result<(), Fa
     for id in ids {
         let node = cluster.node(id)?;
         node.stop()?;
-        node.become_kind(kind.clone());
-        node.up()?;
+        node.set_kind(kind.clone());
+        node.start()?;
         cluster.wait_until_formed()?;
-        whole(cluster, topic).map_err(|why| format!("after node {id}: {why}"))?;
+        wait_until_in_sync(cluster, topic).map_err(|why| format!("after node {id}: {why}"))?;
     }
     Ok(())
 }
 
-// RENAME whole wait_until_in_sync
-fn whole(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
-    cluster.admin().until_in_sync(topic, WHOLE_LIMIT)
+fn wait_until_in_sync(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
+    cluster.admin().until_in_sync(topic, IN_SYNC_TIMEOUT)
 }
 
-// RENAME kept check_history
-fn kept(entries: &[Entry]) -> Result<(), Failure> {
-    let report = history::check(entries, &Promises::default());
+fn check_history(entries: &[Entry]) -> Result<(), Failure> {
+    let report = history::check(entries, &Guarantees::default());
     println!(
         "{} records acknowledged, {} read",
         report.acknowledged, report.read
@@ -137,8 +135,7 @@ fn kept(entries: &[Entry]) -> Result<(), Failure> {
 
 /// Compares each round's longest gap between acknowledgements with that of the first round, which
 /// does not change the release.
-// RENAME no_longer_gaps check_gaps
-fn no_longer_gaps(entries: &[Entry], rounds: &[Round]) -> Result<(), Failure> {
+fn check_gaps(entries: &[Entry], rounds: &[Round]) -> Result<(), Failure> {
     let longest = |round: &Round| {
         let times = entries.iter().filter(|entry| is_acknowledged(entry));
         let mut times: Vec<u64> = times
@@ -152,7 +149,10 @@ fn no_longer_gaps(entries: &[Entry], rounds: &[Round]) -> Result<(), Failure> {
         });
         gaps.max().unwrap_or(u64::MAX)
     };
-    let gaps: Vec<(&str, u64)> = rounds.iter().map(|it| (it.says, longest(it))).collect();
+    let gaps: Vec<(&str, u64)> = rounds
+        .iter()
+        .map(|it| (it.description, longest(it)))
+        .collect();
     for (says, gap) in &gaps {
         println!("{says}: longest gap {gap} ms");
     }

@@ -13,22 +13,17 @@ use crate::report::Outcome;
 
 const LEDGER: &str = "ledger";
 /// Replica assignment. The preferred leader is upgraded first and downgraded last.
-// RENAME PLACED REPLICAS
-const PLACED: [i32; 3] = [1, 2, 0];
+const REPLICAS: [i32; 3] = [1, 2, 0];
 /// The broker that is upgraded last and downgraded first.
 const LAST: i32 = 0;
 /// Timeout for a change to reach a broker.
-// RENAME LIMIT PROPAGATION_TIMEOUT
-const LIMIT: Duration = Duration::from_secs(60);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(60);
 /// Long enough that no transaction times out during the test.
-// RENAME TIMEOUT_MS TRANSACTION_TIMEOUT_MS
-const TIMEOUT_MS: i32 = 600_000;
+const TRANSACTION_TIMEOUT_MS: i32 = 600_000;
 /// Part of the error message while some broker does not support transactions.
-// RENAME OFF DISABLED_MESSAGE
-const OFF: &str = "runs a release without them";
+const DISABLED_MESSAGE: &str = "runs a release without them";
 
-// RENAME Stage Fixture
-struct Stage<'a> {
+struct Fixture<'a> {
     cluster: Cluster,
     earlier: &'a Kind,
     today: &'a Kind,
@@ -36,30 +31,33 @@ struct Stage<'a> {
 }
 
 /// A named step. A failure skips the remaining steps.
-type Step = (&'static str, fn(&mut Stage<'_>) -> Result<(), Failure>);
+type Step = (&'static str, fn(&mut Fixture<'_>) -> Result<(), Failure>);
 
 const STEPS: [Step; 6] = [
     (
         "transactions are rejected while a broker does not support them",
-        refused_before,
+        rejected_during_upgrade,
     ),
     (
         "transactions are available once every broker supports them",
-        offered,
+        available_after_upgrade,
     ),
     (
         "a downgrade during an open transaction is logged",
-        goes_back_too_early,
+        early_downgrade_is_logged,
     ),
     (
         "the transaction ends when that broker is upgraded again",
-        ends,
+        open_transaction_commits,
     ),
     (
         "the cluster is downgraded after all transactions have ended",
-        goes_back,
+        downgrade_succeeds,
     ),
-    ("the cluster is upgraded again", offered_again),
+    (
+        "the cluster is upgraded again",
+        available_after_second_upgrade,
+    ),
 ];
 
 /// Upgrades a cluster of the earlier release and downgrades it again.
@@ -72,8 +70,8 @@ pub fn run(earlier: &Kind, today: &Kind) -> Result<Vec<Outcome>, Failure> {
     let cluster = Cluster::start(earlier, &Layout::combined(3))?;
     cluster
         .admin()
-        .create(&NewTopic::placed(LEDGER, &[&PLACED]))?;
-    let mut fixture = Stage {
+        .create(&NewTopic::placed(LEDGER, &[&REPLICAS]))?;
+    let mut fixture = Fixture {
         cluster,
         earlier,
         today,
@@ -100,84 +98,81 @@ fn supports_transactions(release: &Kind) -> Result<bool, Failure> {
     Ok(help.output()?.is_success())
 }
 
-impl Stage<'_> {
+impl Fixture<'_> {
     /// Restarts a broker with the given release.
-    // RENAME become_kind restart_as
-    fn become_kind(&mut self, id: i32, kind: &Kind) -> Result<(), Failure> {
+    fn restart_as(&mut self, id: i32, kind: &Kind) -> Result<(), Failure> {
         let node = self.cluster.node(id)?;
         node.stop()?;
-        node.become_kind(kind.clone());
-        node.up()?;
+        node.set_kind(kind.clone());
+        node.start()?;
         self.cluster.wait_until_formed()
     }
 
     /// Waits until an upgraded broker rejects transactions because another broker does not support
     /// them.
-    // RENAME wait_until_refused wait_until_rejected
-    fn wait_until_refused(&mut self) -> Result<(), Failure> {
-        let address = self.cluster.node(PLACED[0])?.bootstrap();
-        until(LIMIT, "transactions are rejected", || {
-            match coordinator(&address, "refused")? {
-                Err((_, said)) if said.contains(OFF) => Ok(Some(())),
+    fn wait_until_rejected(&mut self) -> Result<(), Failure> {
+        let address = self.cluster.node(REPLICAS[0])?.bootstrap();
+        until(
+            PROPAGATION_TIMEOUT,
+            "transactions are rejected",
+            || match coordinator(&address, "refused")? {
+                Err((_, said)) if said.contains(DISABLED_MESSAGE) => Ok(Some(())),
                 other => Err(format!("{other:?}")),
-            }
-        })
+            },
+        )
     }
 
-    // RENAME transfer commit_one_record
-    fn transfer(&mut self, id: &str) -> Result<(), Failure> {
-        let address = self.cluster.node(PLACED[0])?.bootstrap();
-        let mut transactor = Transactor::begin(&address, id, TIMEOUT_MS)?;
+    fn commit_one_record(&mut self, id: &str) -> Result<(), Failure> {
+        let address = self.cluster.node(REPLICAS[0])?.bootstrap();
+        let mut transactor = Transactor::begin(&address, id, TRANSACTION_TIMEOUT_MS)?;
         transactor.write(LEDGER, id)?;
         transactor.end(TransactionResult::Commit)
     }
 }
 
-// RENAME refused_before rejected_during_upgrade
-fn refused_before(fixture: &mut Stage<'_>) -> Result<(), Failure> {
-    for id in PLACED.into_iter().filter(|id| *id != LAST) {
-        fixture.become_kind(id, fixture.today)?;
-        fixture.wait_until_refused()?;
+fn rejected_during_upgrade(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
+    for id in REPLICAS.into_iter().filter(|id| *id != LAST) {
+        fixture.restart_as(id, fixture.today)?;
+        fixture.wait_until_rejected()?;
     }
     Ok(())
 }
 
-// RENAME offered available_after_upgrade
-fn offered(fixture: &mut Stage<'_>) -> Result<(), Failure> {
-    fixture.become_kind(LAST, fixture.today)?;
-    fixture.transfer("first")
+fn available_after_upgrade(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
+    fixture.restart_as(LAST, fixture.today)?;
+    fixture.commit_one_record("first")
 }
 
-// RENAME goes_back_too_early early_downgrade_is_logged
-fn goes_back_too_early(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+fn early_downgrade_is_logged(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.cluster.admin().elect_preferred(LEDGER, &[0])?;
-    let address = fixture.cluster.node(PLACED[0])?.bootstrap();
-    let mut open = Transactor::begin(&address, "open", TIMEOUT_MS)?;
+    let address = fixture.cluster.node(REPLICAS[0])?.bootstrap();
+    let mut open = Transactor::begin(&address, "open", TRANSACTION_TIMEOUT_MS)?;
     open.write(LEDGER, "open")?;
     fixture.open = Some(open);
-    fixture.become_kind(LAST, fixture.earlier)?;
-    fixture.wait_until_refused()?;
-    let node = fixture.cluster.node(PLACED[0])?;
-    until(LIMIT, "the log names the open transaction", || {
-        let is_logged = node.log_text().contains("transactions are open while");
-        Ok(is_logged.then_some(()))
-    })
+    fixture.restart_as(LAST, fixture.earlier)?;
+    fixture.wait_until_rejected()?;
+    let node = fixture.cluster.node(REPLICAS[0])?;
+    until(
+        PROPAGATION_TIMEOUT,
+        "the log names the open transaction",
+        || {
+            let is_logged = node.log_text().contains("transactions are open while");
+            Ok(is_logged.then_some(()))
+        },
+    )
 }
 
-// RENAME ends open_transaction_commits
-fn ends(fixture: &mut Stage<'_>) -> Result<(), Failure> {
-    fixture.become_kind(LAST, fixture.today)?;
+fn open_transaction_commits(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
+    fixture.restart_as(LAST, fixture.today)?;
     let open = fixture.open.take().ok_or("no transaction is open")?;
     open.end(TransactionResult::Commit)
 }
 
-// RENAME goes_back downgrade_succeeds
-fn goes_back(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+fn downgrade_succeeds(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     restart_all(&mut fixture.cluster, fixture.earlier, LEDGER)
 }
 
-// RENAME offered_again available_after_second_upgrade
-fn offered_again(fixture: &mut Stage<'_>) -> Result<(), Failure> {
+fn available_after_second_upgrade(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     restart_all(&mut fixture.cluster, fixture.today, LEDGER)?;
-    fixture.transfer("last")
+    fixture.commit_one_record("last")
 }

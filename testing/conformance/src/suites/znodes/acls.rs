@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
-use super::{make_topic, stops_saying};
+use super::{create_topic, expect_startup_failure};
 use crate::harness::brokers::Kind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic};
 use crate::report::Outcome;
@@ -21,20 +21,17 @@ const USER: &str = "kafka";
 const PASSWORD: &str = "of=a, b";
 
 /// JAAS files in a directory that is deleted on drop.
-// RENAME Logins JaasFiles
-struct Logins {
-    // RENAME folder dir
-    folder: PathBuf,
+struct JaasFiles {
+    dir: PathBuf,
 }
 
-impl Logins {
-    // RENAME make create
-    fn make() -> Result<Self, Failure> {
+impl JaasFiles {
+    fn create() -> Result<Self, Failure> {
         let folder = target()
             .join("brokers")
             .join(format!("logins-{}", std::process::id()));
         std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
-        let logins = Self { folder };
+        let logins = Self { dir: folder };
         let module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
         let write = |path: PathBuf, text: String| {
             std::fs::write(path, text).map_err(|error| error.to_string())
@@ -48,48 +45,45 @@ impl Logins {
     }
 
     fn path(&self, who: &str) -> PathBuf {
-        self.folder.join(format!("{who}.jaas"))
+        self.dir.join(format!("{who}.jaas"))
     }
 
     /// Returns the JVM option that selects the `server` or `client` JAAS file.
-    // RENAME machine jvm_option
-    fn machine(&self, who: &str) -> String {
+    fn jvm_option(&self, who: &str) -> String {
         let path = self.path(who);
         format!("-Djava.security.auth.login.config={}", path.display())
     }
 }
 
-impl Drop for Logins {
+impl Drop for JaasFiles {
     fn drop(&mut self) {
-        drop(std::fs::remove_dir_all(&self.folder));
+        drop(std::fs::remove_dir_all(&self.dir));
     }
 }
 
 /// A single-broker cluster whose ZooKeeper requires SASL.
-// RENAME Scene Fixture
-struct Scene<'a> {
+struct Fixture<'a> {
     shell: &'a Java,
-    // RENAME logins jaas_files
-    logins: &'a Logins,
+    jaas_files: &'a JaasFiles,
     cluster: Cluster,
 }
 
-impl<'a> Scene<'a> {
-    fn begin(kind: &Kind, shell: &'a Java, logins: &'a Logins) -> Result<Self, Failure> {
+impl<'a> Fixture<'a> {
+    fn begin(kind: &Kind, shell: &'a Java, logins: &'a JaasFiles) -> Result<Self, Failure> {
         let mut layout = Layout::in_zookeeper(1, 1).with("zookeeper.set.acl=true");
-        layout.ensemble = ServerOptions {
+        layout.zookeeper_options = ServerOptions {
             settings: vec![PROVIDER.to_owned()],
-            machine: vec![logins.machine("server")],
+            jvm_options: vec![logins.jvm_option("server")],
             tls: false,
         };
-        if kind.is_ours() {
+        if kind.is_highwater() {
             layout = layout
                 .with(&format!("highwater.zookeeper.sasl.username={USER}"))
                 .with(&format!("highwater.zookeeper.sasl.password={PASSWORD}"));
         }
         let mut cluster = Cluster::prepare(kind, &layout)?;
-        if !kind.is_ours() {
-            let machine = logins.machine("client");
+        if !kind.is_highwater() {
+            let machine = logins.jvm_option("client");
             cluster
                 .node(BROKER)?
                 .set_variable("JAVA_TOOL_OPTIONS", &machine);
@@ -100,24 +94,23 @@ impl<'a> Scene<'a> {
         admin.set_broker(BROKER, "log.cleaner.threads", "2")?;
         Ok(Self {
             shell,
-            logins,
+            jaas_files: logins,
             cluster,
         })
     }
 
-    // RENAME ask run_shell
-    fn ask(&mut self, commands: &str, machine: &str) -> Result<String, Failure> {
-        let connect = self.cluster.ensemble()?.connect();
+    fn run_shell(&mut self, commands: &str, machine: &str) -> Result<String, Failure> {
+        let connect = self.cluster.zookeeper()?.connect();
         // The shell exits with the status of its last command, so end with one that succeeds.
         let commands = format!("{commands}ls /\n");
-        let output = self.shell.ask_shell_with(&connect, &commands, machine)?;
+        let output = self.shell.run_shell_with(&connect, &commands, machine)?;
         Ok(output.all())
     }
 
     /// Returns every znode's ACL, read as the authenticated user.
     fn acls(&mut self) -> Result<BTreeMap<String, String>, Failure> {
-        let machine = self.logins.machine("client");
-        let listed = self.ask("ls -R /\n", &machine)?;
+        let machine = self.jaas_files.jvm_option("client");
+        let listed = self.run_shell("ls -R /\n", &machine)?;
         let is_ours = |path: &&str| path.starts_with('/') && !path.starts_with("/zookeeper");
         let paths: Vec<&str> = listed
             .lines()
@@ -128,7 +121,7 @@ impl<'a> Scene<'a> {
         for path in &paths {
             let _ = writeln!(commands, "getAcl -s {path}");
         }
-        let shown = self.ask(&commands, &machine)?;
+        let shown = self.run_shell(&commands, &machine)?;
         // The output does not name the znodes, but each entry ends with its number of children.
         let (mut acls, mut entries) = (BTreeMap::new(), Vec::new());
         let mut left = paths.iter();
@@ -151,9 +144,9 @@ impl<'a> Scene<'a> {
 
 /// Compares the ACLs of both products, then tests reconnection and failed authentication.
 pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
-    let logins = Logins::make()?;
-    let theirs = Scene::begin(&Kind::Kafka(shell.clone()), shell, &logins)?.acls()?;
-    let mut fixture = Scene::begin(ours, shell, &logins)?;
+    let logins = JaasFiles::create()?;
+    let theirs = Fixture::begin(&Kind::Kafka(shell.clone()), shell, &logins)?.acls()?;
+    let mut fixture = Fixture::begin(ours, shell, &logins)?;
     let compared = fixture.compare(&theirs);
     let name = format!(
         "zookeeper.set.acl with SASL: {} znodes have the same ACLs as in Kafka, Highwater's own are protected too, and other clients cannot change them",
@@ -167,12 +160,12 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
         ),
         Outcome::of(
             "a broker with a wrong password, or whose servers lack SASL, exits with the reason, the settings and the remedy",
-            fixture.refuse(),
+            fixture.check_authentication_failures(),
         ),
     ])
 }
 
-impl Scene<'_> {
+impl Fixture<'_> {
     fn compare(&mut self, theirs: &BTreeMap<String, String>) -> Result<(), Failure> {
         let ours = self.acls()?;
         let mut differ = String::new();
@@ -197,7 +190,7 @@ impl Scene<'_> {
                 let _ = write!(differ, "\n    {path} is missing");
             }
         }
-        let said = self.ask("set /brokers/topics/orders {}\n", "")?;
+        let said = self.run_shell("set /brokers/topics/orders {}\n", "")?;
         if !said.contains("Insufficient permission") {
             let _ = write!(
                 differ,
@@ -211,26 +204,25 @@ impl Scene<'_> {
     }
 
     fn reconnect(&mut self) -> Result<(), Failure> {
-        let ensemble = self.cluster.ensemble()?;
+        let ensemble = self.cluster.zookeeper()?;
         ensemble.kill(0);
         ensemble.start_killed()?;
-        make_topic(&self.cluster, "later")
+        create_topic(&self.cluster, "later")
     }
 
-    // RENAME refuse check_authentication_failures
-    fn refuse(&mut self) -> Result<(), Failure> {
+    fn check_authentication_failures(&mut self) -> Result<(), Failure> {
         self.cluster.node(BROKER)?.stop()?;
         let wrong = "highwater.zookeeper.sasl.password=another";
         self.cluster.node(BROKER)?.set(wrong)?;
         let remedy = ["highwater.zookeeper.sasl.password", "login.config"];
         let wrong = ["the name or the password is wrong", remedy[0], remedy[1]];
-        stops_saying(&mut self.cluster, &wrong)?;
-        let ensemble = self.cluster.ensemble()?;
+        expect_startup_failure(&mut self.cluster, &wrong)?;
+        let ensemble = self.cluster.zookeeper()?;
         ensemble.kill(0);
-        std::fs::write(self.logins.path("server"), "Nobody { };\n")
+        std::fs::write(self.jaas_files.path("server"), "Nobody { };\n")
             .map_err(|error| error.to_string())?;
-        self.cluster.ensemble()?.start_killed()?;
+        self.cluster.zookeeper()?.start_killed()?;
         let unsupported = ["it does not support SASL", remedy[0], remedy[1]];
-        stops_saying(&mut self.cluster, &unsupported)
+        expect_startup_failure(&mut self.cluster, &unsupported)
     }
 }

@@ -4,35 +4,28 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
-use crate::tools::{Shown, Tree};
+use crate::tools::{Tree, ZnodeInfo};
 
 /// Timestamps and addresses, which vary between runs.
-// RENAME OF_THE_RUN VOLATILE_FIELDS
-const OF_THE_RUN: [&str; 5] = ["timestamp", "host", "port", "endpoints", "jmx_port"];
+const VOLATILE_FIELDS: [&str; 5] = ["timestamp", "host", "port", "endpoints", "jmx_port"];
 /// Randomly generated IDs.
-// RENAME BY_CHANCE RANDOM_ID_FIELDS
-const BY_CHANCE: [&str; 2] = ["topic_id", "id"];
+const RANDOM_ID_FIELDS: [&str; 2] = ["topic_id", "id"];
 /// Subtrees that belong to ZooKeeper itself or only to Highwater.
-// RENAME APART IGNORED_PREFIXES
-const APART: [&str; 2] = ["/zookeeper", "/highwater"];
+const IGNORED_PREFIXES: [&str; 2] = ["/zookeeper", "/highwater"];
 
 /// A rule that allows an intentional difference.
 #[derive(Clone, Copy, Debug)]
-// RENAME Meant IntendedDifference
-pub struct Meant {
+pub struct IntendedDifference {
     /// The step after which the rule applies, or empty for every step.
-    // RENAME act step
-    pub act: &'static str,
+    pub step: &'static str,
     /// Path pattern, in which `*` matches any one component.
     pub path: &'static str,
     /// JSON field, or empty for the whole znode.
     pub field: &'static str,
     /// Returns whether Kafka's value and Highwater's may differ in this way. A missing value is
     /// null.
-    // RENAME so allows
-    pub so: fn(&Value, &Value) -> bool,
-    // RENAME why reason
-    pub why: &'static str,
+    pub allows: fn(&Value, &Value) -> bool,
+    pub reason: &'static str,
 }
 
 /// A znode or field that differs between the trees. A missing value is null.
@@ -59,32 +52,30 @@ impl std::fmt::Display for Difference {
 impl Difference {
     /// Returns whether the rule allows this difference.
     #[must_use]
-    // RENAME is is_allowed_by
-    pub fn is(&self, meant: &Meant) -> bool {
+    pub fn is_allowed_by(&self, meant: &IntendedDifference) -> bool {
         let (path, pattern) = (self.path.split('/'), meant.path.split('/'));
         let same_length = path.clone().count() == pattern.clone().count();
         let alike = |(part, wanted): (&str, &str)| wanted == "*" || part == wanted;
         let there = same_length && path.zip(pattern).all(alike) && self.field == meant.field;
-        there && (meant.so)(&self.kafka, &self.ours)
+        there && (meant.allows)(&self.kafka, &self.ours)
     }
 }
 
 /// Returns all differences between Kafka's tree and Highwater's.
 #[must_use]
 pub fn differences(kafka: &Tree, ours: &Tree) -> Vec<Difference> {
-    let counts = |path: &&String| !APART.iter().any(|apart| path.starts_with(apart));
+    let counts = |path: &&String| !IGNORED_PREFIXES.iter().any(|apart| path.starts_with(apart));
     let paths: BTreeSet<&String> = kafka.keys().chain(ours.keys()).filter(counts).collect();
     let mut found = Vec::new();
     for path in paths {
-        let (kafka, ours) = (seen(kafka.get(path)), seen(ours.get(path)));
-        fields(path, "", &kafka, &ours, &mut found);
+        let (kafka, ours) = (to_json(kafka.get(path)), to_json(ours.get(path)));
+        compare_fields(path, "", &kafka, &ours, &mut found);
     }
     found
 }
 
 /// Converts a znode to JSON, or to null if it does not exist.
-// RENAME seen to_json
-fn seen(shown: Option<&Shown>) -> Value {
+fn to_json(shown: Option<&ZnodeInfo>) -> Value {
     let Some(shown) = shown else {
         return Value::Null;
     };
@@ -101,8 +92,13 @@ fn seen(shown: Option<&Shown>) -> Value {
     }
 }
 
-// RENAME fields compare_fields
-fn fields(path: &str, name: &str, kafka: &Value, ours: &Value, found: &mut Vec<Difference>) {
+fn compare_fields(
+    path: &str,
+    name: &str,
+    kafka: &Value,
+    ours: &Value,
+    found: &mut Vec<Difference>,
+) {
     if let (Value::Object(kafka), Value::Object(ours)) = (kafka, ours) {
         let names: BTreeSet<&String> = kafka.keys().chain(ours.keys()).collect();
         for field in names {
@@ -111,9 +107,9 @@ fn fields(path: &str, name: &str, kafka: &Value, ours: &Value, found: &mut Vec<D
                 "" => field.clone(),
                 name => format!("{name}.{field}"),
             };
-            fields(path, &field, &of(kafka), &of(ours), found);
+            compare_fields(path, &field, &of(kafka), &of(ours), found);
         }
-    } else if !same(name, kafka, ours) {
+    } else if !values_match(name, kafka, ours) {
         found.push(Difference {
             path: path.to_owned(),
             field: name.to_owned(),
@@ -124,10 +120,9 @@ fn fields(path: &str, name: &str, kafka: &Value, ours: &Value, found: &mut Vec<D
 }
 
 /// Compares two values of a field. Volatile and random values only need the same shape.
-// RENAME same values_match
-fn same(name: &str, kafka: &Value, ours: &Value) -> bool {
+fn values_match(name: &str, kafka: &Value, ours: &Value) -> bool {
     let kind = |value: &Value| match value {
-        Value::String(text) if BY_CHANCE.contains(&name) => text.len(),
+        Value::String(text) if RANDOM_ID_FIELDS.contains(&name) => text.len(),
         Value::String(_) => 1,
         Value::Number(_) => 2,
         Value::Array(values) => 100 + values.len(),
@@ -143,7 +138,7 @@ fn same(name: &str, kafka: &Value, ours: &Value) -> bool {
         names.sort();
         names
     };
-    if OF_THE_RUN.contains(&name) || BY_CHANCE.contains(&name) {
+    if VOLATILE_FIELDS.contains(&name) || RANDOM_ID_FIELDS.contains(&name) {
         kind(kafka) == kind(ours)
     } else if name == "isr" {
         // The ISR is a set, because leader election follows the replica order.
@@ -158,7 +153,7 @@ mod tests {
     use super::*;
 
     fn tree(nodes: &[(&str, &str)]) -> Tree {
-        let shown = |data: &str| Shown {
+        let shown = |data: &str| ZnodeInfo {
             data: (!data.is_empty()).then(|| data.to_owned()),
             version: 0,
             is_ephemeral: false,
@@ -210,12 +205,12 @@ mod tests {
 
     #[test]
     fn intended_difference_must_match_field_and_values() {
-        let meant = Meant {
-            act: "",
+        let meant = IntendedDifference {
+            step: "",
             path: "/brokers/topics/*/partitions/*/state",
             field: "leader_epoch",
-            so: |kafka, ours| ours.as_i64() < kafka.as_i64(),
-            why: "",
+            allows: |kafka, ours| ours.as_i64() < kafka.as_i64(),
+            reason: "",
         };
         let mut difference = Difference {
             path: "/brokers/topics/t/partitions/0/state".to_owned(),
@@ -223,11 +218,11 @@ mod tests {
             kafka: Value::from(2),
             ours: Value::from(1),
         };
-        assert!(difference.is(&meant));
+        assert!(difference.is_allowed_by(&meant));
         std::mem::swap(&mut difference.kafka, &mut difference.ours);
-        assert!(!difference.is(&meant));
+        assert!(!difference.is_allowed_by(&meant));
         std::mem::swap(&mut difference.kafka, &mut difference.ours);
         difference.field = "leader".to_owned();
-        assert!(!difference.is(&meant));
+        assert!(!difference.is_allowed_by(&meant));
     }
 }

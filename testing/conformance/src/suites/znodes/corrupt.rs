@@ -10,30 +10,27 @@ use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::report::Outcome;
 use crate::tools::{Java, Tree};
 
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const BROKER: i32 = 0;
 const TOPIC: &str = "/brokers/topics/orders";
 const STATE: &str = "/brokers/topics/orders/partitions/0/state";
 const EPOCH: &str = "/controller_epoch";
 const CLUSTER_ID: &str = "/cluster/id";
 /// Znodes that every election changes.
-// RENAME OF_ELECTIONS ELECTION_ZNODES
-const OF_ELECTIONS: [&str; 3] = ["/controller", EPOCH, "/highwater/commit"];
+const ELECTION_ZNODES: [&str; 3] = ["/controller", EPOCH, "/highwater/commit"];
 
 /// The corrupt data for a znode (`None` deletes it), and the expected log message.
 struct Corruption {
     path: &'static str,
     data: Option<&'static str>,
-    // RENAME says expected_message
-    says: &'static str,
+    expected_message: &'static str,
 }
 
 const fn corrupt(path: &'static str, data: &'static str, says: &'static str) -> Corruption {
     Corruption {
         path,
         data: Some(data),
-        says,
+        expected_message: says,
     }
 }
 
@@ -41,7 +38,7 @@ const fn removed(path: &'static str) -> Corruption {
     Corruption {
         path,
         data: None,
-        says: "it is missing",
+        expected_message: "it is missing",
     }
 }
 
@@ -127,8 +124,7 @@ const VERSIONS: [Corruption; 5] = [
 ];
 
 /// A Highwater broker, and a shell that corrupts its znodes.
-// RENAME Scene Fixture
-struct Scene<'a> {
+struct Fixture<'a> {
     shell: &'a Java,
     cluster: Cluster,
     /// Controller epoch for the next repair. It is always higher than any earlier epoch.
@@ -142,7 +138,7 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
         .admin()
         .create(&NewTopic::spread("orders", 1, 1).with("retention.ms", "-1"))?;
     cluster.admin().producer_id()?;
-    let mut fixture = Scene {
+    let mut fixture = Fixture {
         shell,
         cluster,
         next_epoch: 1_000,
@@ -162,27 +158,26 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     }
     outcomes.push(Outcome::of(
         "/latest_producer_id_block is removed: no producer ID is allocated twice",
-        fixture.producer_ids_go_on(),
+        fixture.check_producer_ids_stay_unique(),
     ));
     outcomes.push(Outcome::of(
         "a wrong or missing cluster ID: the broker exits with the reason and changes nothing",
-        fixture.another_cluster(),
+        fixture.check_wrong_cluster_id(),
     ));
     Ok(outcomes)
 }
 
-impl Scene<'_> {
-    // RENAME tell run_shell
-    fn tell(&mut self, commands: &str) -> Result<(), Failure> {
-        let connect = self.cluster.ensemble()?.connect();
+impl Fixture<'_> {
+    fn run_shell(&mut self, commands: &str) -> Result<(), Failure> {
+        let connect = self.cluster.zookeeper()?.connect();
         // The shell exits with the status of its last command, and deleting `/controller` may fail.
         let commands = format!("{commands}ls /\n");
-        self.shell.ask_shell(&connect, &commands).map(drop)
+        self.shell.run_shell(&connect, &commands).map(drop)
     }
 
     fn tree(&mut self) -> Result<Tree, Failure> {
-        let connect = self.cluster.ensemble()?.connect();
-        until(LIMIT, "the tree can be shown", || {
+        let connect = self.cluster.zookeeper()?.connect();
+        until(TIMEOUT, "the tree can be shown", || {
             self.shell.tree(&connect).map(Some)
         })
     }
@@ -194,7 +189,7 @@ impl Scene<'_> {
     /// Waits for a log line after byte offset `after` that contains every string in `parts`.
     fn until_logged(&mut self, after: usize, parts: &[&str]) -> Result<(), Failure> {
         let what = format!("the log says {parts:?}");
-        until(LIMIT, &what, || {
+        until(TIMEOUT, &what, || {
             let log = self.log()?;
             let is_it = |line: &str| parts.iter().all(|part| line.contains(part));
             Ok(log
@@ -234,12 +229,19 @@ impl Scene<'_> {
                 None => writeln!(commands, "delete {}", corrupt.path),
             };
             commands.push_str("delete /controller\n");
-            self.tell(&commands)?;
-            self.until_logged(after, &[corrupt.path, corrupt.says, "Nothing was changed"])?;
+            self.run_shell(&commands)?;
+            self.until_logged(
+                after,
+                &[
+                    corrupt.path,
+                    corrupt.expected_message,
+                    "Nothing was changed",
+                ],
+            )?;
             repair = self.repair(corrupt, &before);
         }
         let after = self.log()?.len();
-        self.tell(&repair)?;
+        self.run_shell(&repair)?;
         self.until_logged(after, &["became the active controller"])?;
         let now = self.tree()?;
         match contents(&now) == contents(&before) {
@@ -248,14 +250,13 @@ impl Scene<'_> {
         }
     }
 
-    // RENAME producer_ids_go_on check_producer_ids_stay_unique
-    fn producer_ids_go_on(&mut self) -> Result<(), Failure> {
+    fn check_producer_ids_stay_unique(&mut self) -> Result<(), Failure> {
         let before = self.cluster.admin().producer_id()?;
-        self.tell("delete /latest_producer_id_block\n")?;
+        self.run_shell("delete /latest_producer_id_block\n")?;
         // Restart the broker, so that it has to request a new block.
         let node = self.cluster.node(BROKER)?;
         node.stop()?;
-        node.up()?;
+        node.start()?;
         self.cluster.wait_until_formed()?;
         let after = self.cluster.admin().producer_id()?;
         match after > before {
@@ -264,8 +265,7 @@ impl Scene<'_> {
         }
     }
 
-    // RENAME another_cluster check_wrong_cluster_id
-    fn another_cluster(&mut self) -> Result<(), Failure> {
+    fn check_wrong_cluster_id(&mut self) -> Result<(), Failure> {
         self.cluster.node(BROKER)?.stop()?;
         let known = self.tree()?;
         let own = known.get(CLUSTER_ID).and_then(|shown| shown.data.clone());
@@ -280,12 +280,12 @@ impl Scene<'_> {
             (format!("delete {CLUSTER_ID}\n"), "it does not exist"),
         ];
         for (commands, says) in cases {
-            self.tell(&commands)?;
+            self.run_shell(&commands)?;
             let before = self.tree()?;
             let after = self.log()?.len();
             let node = self.cluster.node(BROKER)?;
             node.spawn()?;
-            until(LIMIT, "the broker has stopped by itself", || {
+            until(TIMEOUT, "the broker has stopped by itself", || {
                 Ok((!node.is_alive()).then_some(()))
             })?;
             self.until_logged(after, &[says, "Nothing was changed"])?;
@@ -294,7 +294,7 @@ impl Scene<'_> {
                 return Err(format!("{says}: the tree was {before:?} and is {now:?}"));
             }
         }
-        self.tell(&format!("create {CLUSTER_ID} {own}\n"))?;
+        self.run_shell(&format!("create {CLUSTER_ID} {own}\n"))?;
         self.cluster.launch()
     }
 }
@@ -303,6 +303,6 @@ impl Scene<'_> {
 fn contents(tree: &Tree) -> Vec<(&String, &Option<String>)> {
     let others = tree
         .iter()
-        .filter(|(path, _)| !OF_ELECTIONS.contains(&path.as_str()));
+        .filter(|(path, _)| !ELECTION_ZNODES.contains(&path.as_str()));
     others.map(|(path, shown)| (path, &shown.data)).collect()
 }

@@ -9,7 +9,7 @@ mod tls;
 
 use std::time::Duration;
 
-pub use compare::{Difference, Meant, differences};
+pub use compare::{Difference, IntendedDifference, differences};
 
 use crate::Failure;
 use crate::harness::brokers::Kind;
@@ -17,84 +17,80 @@ use crate::harness::cluster::{Admin, Cluster, Layout, NewTopic, until};
 use crate::report::Outcome;
 use crate::tools::{Java, Tree};
 
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The broker that is killed and restarted. It is not the controller, because broker 0 starts
 /// first.
 const VICTIM: i32 = 2;
 
 /// Intentional differences from Kafka's znodes.
-// RENAME MEANT INTENDED_DIFFERENCES
-pub const MEANT: [Meant; 5] = [
-    Meant {
-        act: "",
+pub const INTENDED_DIFFERENCES: [IntendedDifference; 5] = [
+    IntendedDifference {
+        step: "",
         path: "/config/changes/*",
         field: "",
-        so: |_, ours| ours.is_null(),
-        why: "Kafka writes config change notifications and removes them after 15 minutes; Highwater reads the configs directly",
+        allows: |_, ours| ours.is_null(),
+        reason: "Kafka writes config change notifications and removes them after 15 minutes; Highwater reads the configs directly",
     },
-    Meant {
-        act: "",
+    IntendedDifference {
+        step: "",
         path: "/config/brokers/<default>",
         field: "config.min.insync.replicas",
-        so: |kafka, ours| kafka.is_null() && ours == "1",
-        why: "with eligible leaders (KIP-966) the setting must be cluster-wide, and is recorded when the cluster is created",
+        allows: |kafka, ours| kafka.is_null() && ours == "1",
+        reason: "with eligible leaders (KIP-966) the setting must be cluster-wide, and is recorded when the cluster is created",
     },
-    Meant {
-        act: "",
+    IntendedDifference {
+        step: "",
         path: "/brokers/topics/*/partitions/*/state",
         field: "leader_epoch",
-        so: |kafka, ours| (0..kafka.as_i64().unwrap_or(0)).contains(&ours.as_i64().unwrap_or(-1)),
-        why: "removing or moving a follower does not bump the leader epoch, as in Kafka 4; Kafka 3.9 on ZooKeeper bumps it",
+        allows: |kafka, ours| {
+            (0..kafka.as_i64().unwrap_or(0)).contains(&ours.as_i64().unwrap_or(-1))
+        },
+        reason: "removing or moving a follower does not bump the leader epoch, as in Kafka 4; Kafka 3.9 on ZooKeeper bumps it",
     },
-    Meant {
-        act: LAST_ACT,
+    IntendedDifference {
+        step: LAST_STEP,
         path: "/brokers/topics/*/partitions/*/state",
         field: "isr",
-        so: |kafka, ours| {
+        allows: |kafka, ours| {
             let count = |value: &serde_json::Value| value.as_array().map(Vec::len);
             count(kafka) == Some(1) && count(ours) == Some(0)
         },
-        why: "the last replica to shut down cleanly moves to the ELR (KIP-966), which is stored under /highwater",
+        reason: "the last replica to shut down cleanly moves to the ELR (KIP-966), which is stored under /highwater",
     },
-    Meant {
-        act: LAST_ACT,
+    IntendedDifference {
+        step: LAST_STEP,
         path: "/brokers/topics/*/partitions/*/state",
         field: "leader",
-        so: |kafka, ours| kafka.as_i64() >= Some(0) && *ours == -1,
-        why: "as for the ISR: a replica that has shut down is not a leader",
+        allows: |kafka, ours| kafka.as_i64() >= Some(0) && *ours == -1,
+        reason: "as for the ISR: a replica that has shut down is not a leader",
     },
 ];
 
 /// A cluster, and the ZooKeeper shell that reads its znodes.
-// RENAME Play Fixture
-struct Play<'a> {
+struct Fixture<'a> {
     shell: &'a Java,
     cluster: Cluster,
 }
 
-// RENAME LAST_ACT LAST_STEP
-const LAST_ACT: &str = "all brokers shut down cleanly";
+const LAST_STEP: &str = "all brokers shut down cleanly";
 
-// RENAME Act Step
-type Act = (&'static str, fn(&mut Play<'_>) -> Result<(), Failure>);
+type Step = (&'static str, fn(&mut Fixture<'_>) -> Result<(), Failure>);
 
-// RENAME ACTS STEPS
-const ACTS: [Act; 6] = [
-    ("topics are created, configured and deleted", topics),
-    ("a producer ID block is allocated", producer_ids),
-    ("a broker dies", dies),
-    ("the broker restarts", returns),
-    ("a replica moves", moves),
-    (LAST_ACT, stops),
+const STEPS: [Step; 6] = [
+    ("topics are created, configured and deleted", change_topics),
+    ("a producer ID block is allocated", allocate_producer_id),
+    ("a broker dies", kill_broker),
+    ("the broker restarts", restart_broker),
+    ("a replica moves", move_replica),
+    (LAST_STEP, stop_all_brokers),
 ];
 
-impl<'a> Play<'a> {
+impl<'a> Fixture<'a> {
     fn begin(kind: &Kind, shell: &'a Java) -> Result<Self, Failure> {
         let mut cluster = Cluster::prepare(kind, &Layout::in_zookeeper(3, 1))?;
         for id in cluster.brokers() {
-            cluster.node(id)?.up()?;
-            until(LIMIT, "a controller is active", || {
+            cluster.node(id)?.start()?;
+            until(TIMEOUT, "a controller is active", || {
                 let controller = cluster.active_controller()?;
                 Ok((controller == 0).then_some(()))
             })?;
@@ -104,19 +100,18 @@ impl<'a> Play<'a> {
     }
 
     fn tree(&mut self) -> Result<Tree, Failure> {
-        let connect = self.cluster.ensemble()?.connect();
-        until(LIMIT, "the tree can be shown", || {
+        let connect = self.cluster.zookeeper()?.connect();
+        until(TIMEOUT, "the tree can be shown", || {
             self.shell.tree(&connect).map(Some)
         })
     }
 
     /// Waits until a znode's data contains every string in `wanted`.
-    // RENAME until_shown until_znode_contains
-    fn until_shown(&mut self, path: &str, wanted: &[&str]) -> Result<(), Failure> {
-        let connect = self.cluster.ensemble()?.connect();
+    fn until_znode_contains(&mut self, path: &str, wanted: &[&str]) -> Result<(), Failure> {
+        let connect = self.cluster.zookeeper()?.connect();
         let mut last = String::new();
-        let found = until(LIMIT, path, || {
-            last = self.shell.ask_shell(&connect, &format!("get {path}\n"))?;
+        let found = until(TIMEOUT, path, || {
+            last = self.shell.run_shell(&connect, &format!("get {path}\n"))?;
             let there = wanted.iter().all(|part| last.contains(part));
             Ok(there.then_some(()))
         });
@@ -124,8 +119,7 @@ impl<'a> Play<'a> {
     }
 }
 
-// RENAME topics change_topics
-fn topics(fixture: &mut Play<'_>) -> Result<(), Failure> {
+fn change_topics(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let admin = fixture.cluster.admin();
     let orders = NewTopic::placed("orders", &[&[0, 1, 2], &[1, 2, 0], &[2, 0, 1]])
         .with("min.insync.replicas", "2")
@@ -140,29 +134,27 @@ fn topics(fixture: &mut Play<'_>) -> Result<(), Failure> {
     fixture.until_gone("/brokers/topics", "gone")
 }
 
-impl Play<'_> {
+impl Fixture<'_> {
     /// Waits until `child` is no longer listed under `path`.
     fn until_gone(&mut self, path: &str, child: &str) -> Result<(), Failure> {
-        let connect = self.cluster.ensemble()?.connect();
-        until(LIMIT, "a znode is gone", || {
-            let listed = self.shell.ask_shell(&connect, &format!("ls {path}\n"))?;
+        let connect = self.cluster.zookeeper()?.connect();
+        until(TIMEOUT, "a znode is gone", || {
+            let listed = self.shell.run_shell(&connect, &format!("ls {path}\n"))?;
             Ok((!listed.contains(child)).then_some(()))
         })
     }
 }
 
-// RENAME producer_ids allocate_producer_id
-fn producer_ids(fixture: &mut Play<'_>) -> Result<(), Failure> {
+fn allocate_producer_id(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let asked = fixture.cluster.node(1)?.bootstrap();
     Admin::of(vec![asked]).producer_id().map(drop)
 }
 
-// RENAME dies kill_broker
-fn dies(fixture: &mut Play<'_>) -> Result<(), Failure> {
+fn kill_broker(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.cluster.node(VICTIM)?.kill();
     let state = "/brokers/topics/orders/partitions/2/state";
-    fixture.until_shown(state, &["\"leader\":0"])?;
-    fixture.until_shown(
+    fixture.until_znode_contains(state, &["\"leader\":0"])?;
+    fixture.until_znode_contains(
         "/brokers/topics/with.dots_1/partitions/1/state",
         &["\"isr\":[1]"],
     )?;
@@ -170,13 +162,12 @@ fn dies(fixture: &mut Play<'_>) -> Result<(), Failure> {
     fixture.until_gone("/brokers/ids", &format!(", {VICTIM}]"))
 }
 
-// RENAME returns restart_broker
-fn returns(fixture: &mut Play<'_>) -> Result<(), Failure> {
-    fixture.cluster.node(VICTIM)?.up()?;
+fn restart_broker(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
+    fixture.cluster.node(VICTIM)?.start()?;
     fixture.cluster.wait_until_formed()?;
     let admin = fixture.cluster.admin();
     for topic in ["orders", "with.dots_1"] {
-        until(LIMIT, "all replicas are in sync", || {
+        until(TIMEOUT, "all replicas are in sync", || {
             let view = admin.topic(topic)?;
             let whole = |view: &crate::harness::cluster::PartitionView| {
                 view.isr.len() == view.replicas.len()
@@ -187,17 +178,15 @@ fn returns(fixture: &mut Play<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-// RENAME moves move_replica
-fn moves(fixture: &mut Play<'_>) -> Result<(), Failure> {
+fn move_replica(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let admin = fixture.cluster.admin();
     admin.reassign("with.dots_1", &[(0, &[1, 0])])?;
-    until(LIMIT, "the replica has moved", || {
-        Ok((admin.moving()? == 0).then_some(()))
+    until(TIMEOUT, "the replica has moved", || {
+        Ok((admin.reassignment_count()? == 0).then_some(()))
     })
 }
 
-// RENAME stops stop_all_brokers
-fn stops(fixture: &mut Play<'_>) -> Result<(), Failure> {
+fn stop_all_brokers(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     for id in [2, 1, 0] {
         fixture.cluster.node(id)?.stop()?;
     }
@@ -205,11 +194,10 @@ fn stops(fixture: &mut Play<'_>) -> Result<(), Failure> {
 }
 
 /// Runs all steps on a cluster of `kind` and returns the znode tree after each.
-// RENAME play record_trees
-fn play(kind: &Kind, shell: &Java) -> Result<Vec<(&'static str, Tree)>, Failure> {
-    let mut fixture = Play::begin(kind, shell)?;
+fn record_trees(kind: &Kind, shell: &Java) -> Result<Vec<(&'static str, Tree)>, Failure> {
+    let mut fixture = Fixture::begin(kind, shell)?;
     let mut trees = Vec::new();
-    for (name, act) in ACTS {
+    for (name, act) in STEPS {
         act(&mut fixture).map_err(|why| format!("{}: {name}: {why}", kind.name()))?;
         trees.push((name, fixture.tree()?));
     }
@@ -242,10 +230,9 @@ pub fn run(part: Part, ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failur
 
 /// Creates a topic, retrying until it exists. An attempt whose response was lost may already have
 /// created it.
-// RENAME make_topic create_topic
-fn make_topic(cluster: &Cluster, name: &str) -> Result<(), Failure> {
+fn create_topic(cluster: &Cluster, name: &str) -> Result<(), Failure> {
     let admin = cluster.admin();
-    until(LIMIT, "a topic is created", || {
+    until(TIMEOUT, "a topic is created", || {
         let made = admin.create(&NewTopic::spread(name, 1, 1));
         made.or_else(|why| admin.topic(name).map(drop).map_err(|_| why))
             .map(Some)
@@ -253,12 +240,11 @@ fn make_topic(cluster: &Cluster, name: &str) -> Result<(), Failure> {
 }
 
 /// Starts broker 0 and checks that it exits and logs every string in `parts`.
-// RENAME stops_saying expect_startup_failure
-fn stops_saying(cluster: &mut Cluster, parts: &[&str]) -> Result<(), Failure> {
+fn expect_startup_failure(cluster: &mut Cluster, parts: &[&str]) -> Result<(), Failure> {
     let node = cluster.node(0)?;
     let after = node.log_text().len();
     node.spawn()?;
-    until(LIMIT, "the broker has stopped by itself", || {
+    until(TIMEOUT, "the broker has stopped by itself", || {
         Ok((!node.is_alive()).then_some(()))
     })?;
     let log = node.log_text();
@@ -271,16 +257,17 @@ fn stops_saying(cluster: &mut Cluster, parts: &[&str]) -> Result<(), Failure> {
 
 /// Runs the steps on both products and compares the znodes after each.
 fn compare_trees(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
-    let theirs = play(&Kind::Kafka(kafka.clone()), kafka)?;
-    let ours = play(ours, kafka)?;
+    let theirs = record_trees(&Kind::Kafka(kafka.clone()), kafka)?;
+    let ours = record_trees(ours, kafka)?;
     let mut outcomes = Vec::new();
     for ((name, kafka), (_, ours)) in theirs.iter().zip(&ours) {
         let found = differences(kafka, ours).into_iter();
         let (meant, others): (Vec<_>, Vec<_>) = found.partition(|difference| {
-            let here = MEANT
+            let here = INTENDED_DIFFERENCES
                 .iter()
-                .filter(|meant| meant.act.is_empty() || meant.act == *name);
-            here.into_iter().any(|meant| difference.is(meant))
+                .filter(|meant| meant.step.is_empty() || meant.step == *name);
+            here.into_iter()
+                .any(|meant| difference.is_allowed_by(meant))
         });
         let reported: Vec<String> = others.iter().map(Difference::to_string).collect();
         let result = match reported.is_empty() {

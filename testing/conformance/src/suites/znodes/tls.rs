@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{make_topic, stops_saying};
+use super::{create_topic, expect_startup_failure};
 use crate::harness::brokers::Kind;
 use crate::harness::cluster::{Cluster, Layout};
 use crate::harness::process::{Output, Run};
@@ -17,43 +17,40 @@ const HOSTS: &str = "zookeeper.ssl.endpoint.identification.algorithm";
 
 /// Certificates created with `openssl`, in a directory that is deleted on drop.
 struct Certificates {
-    // RENAME folder dir
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 impl Certificates {
-    // RENAME make create
-    fn make() -> Result<Self, Failure> {
+    fn create() -> Result<Self, Failure> {
         let folder = target()
             .join("brokers")
             .join(format!("certificates-{}", std::process::id()));
         std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
-        let made = Self { folder };
+        let made = Self { dir: folder };
         for authority in ["authority", "another"] {
-            made.authority(authority)?;
+            made.create_ca(authority)?;
         }
-        made.signed("server", "subjectAltName=IP:127.0.0.1")?;
-        made.signed("elsewhere", "subjectAltName=DNS:elsewhere.example")?;
-        made.signed("kafka", "extendedKeyUsage=clientAuth")?;
+        made.create_signed("server", "subjectAltName=IP:127.0.0.1")?;
+        made.create_signed("elsewhere", "subjectAltName=DNS:elsewhere.example")?;
+        made.create_signed("kafka", "extendedKeyUsage=clientAuth")?;
         std::fs::copy(made.path("server.pem"), made.path("in-use.pem"))
             .map_err(|error| error.to_string())?;
         Ok(made)
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.folder.join(name)
+        self.dir.join(name)
     }
 
     fn openssl(&self, arguments: &str) -> Result<(), Failure> {
         let run = Run::new("openssl").args(arguments.split_whitespace());
-        run.folder(&self.folder)
+        run.current_dir(&self.dir)
             .output()
             .and_then(Output::success)
             .map(drop)
     }
 
-    // RENAME authority create_ca
-    fn authority(&self, name: &str) -> Result<(), Failure> {
+    fn create_ca(&self, name: &str) -> Result<(), Failure> {
         self.openssl(&format!(
             "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj /CN={name} -keyout {name}.key \
              -out {name}.pem"
@@ -61,8 +58,7 @@ impl Certificates {
     }
 
     /// Creates a certificate signed by the CA, and writes it with its key to one PEM file.
-    // RENAME signed create_signed
-    fn signed(&self, name: &str, extension: &str) -> Result<(), Failure> {
+    fn create_signed(&self, name: &str, extension: &str) -> Result<(), Failure> {
         let write = |name: &str, text: &[u8]| {
             std::fs::write(self.path(name), text).map_err(|error| error.to_string())
         };
@@ -84,7 +80,7 @@ impl Certificates {
 
 impl Drop for Certificates {
     fn drop(&mut self) {
-        drop(std::fs::remove_dir_all(&self.folder));
+        drop(std::fs::remove_dir_all(&self.dir));
     }
 }
 
@@ -92,8 +88,7 @@ fn line(key: &str, path: &Path) -> String {
     format!("{key}={}", path.display())
 }
 
-// RENAME Scene Fixture
-struct Scene<'a> {
+struct Fixture<'a> {
     shell: &'a Java,
     certificates: &'a Certificates,
     cluster: Cluster,
@@ -101,7 +96,7 @@ struct Scene<'a> {
 
 /// Starts a broker, then tests reconnection and untrusted servers. Requires `openssl`.
 pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
-    let certificates = Certificates::make()?;
+    let certificates = Certificates::create()?;
     let authority = certificates.path("authority.pem");
     let mut layout = Layout::in_zookeeper(1, 1)
         .with("zookeeper.ssl.client.enable=true")
@@ -111,7 +106,7 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
             &certificates.path("kafka.pem"),
         ))
         .with("zookeeper.set.acl=true");
-    layout.ensemble = ServerOptions {
+    layout.zookeeper_options = ServerOptions {
         settings: vec![
             line("ssl.keyStore.location", &certificates.path("in-use.pem")),
             "ssl.keyStore.type=PEM".to_owned(),
@@ -119,10 +114,10 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
             "ssl.trustStore.type=PEM".to_owned(),
             "ssl.clientAuth=need".to_owned(),
         ],
-        machine: Vec::new(),
+        jvm_options: Vec::new(),
         tls: true,
     };
-    let mut fixture = Scene {
+    let mut fixture = Fixture {
         shell,
         certificates: &certificates,
         cluster: Cluster::start(ours, &layout)?,
@@ -130,7 +125,7 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     Ok(vec![
         Outcome::of(
             "with mutual TLS a broker works, and its znode ACLs name its certificate",
-            fixture.works(),
+            fixture.check_certificate_acl(),
         ),
         Outcome::of(
             "the broker reconnects after losing its TLS connection",
@@ -138,22 +133,21 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
         ),
         Outcome::of(
             "an unknown CA, a wrong host name or a missing truststore: the broker exits with the reason, the setting and the remedy",
-            fixture.refuse(),
+            fixture.check_untrusted_servers(),
         ),
         Outcome::of(
             "without an endpoint.identification.algorithm a certificate for another host is accepted",
-            fixture.any_host(),
+            fixture.check_without_hostname_verification(),
         ),
     ])
 }
 
-impl Scene<'_> {
-    // RENAME works check_certificate_acl
-    fn works(&mut self) -> Result<(), Failure> {
-        make_topic(&self.cluster, "orders")?;
-        let connect = self.cluster.ensemble()?.connect();
+impl Fixture<'_> {
+    fn check_certificate_acl(&mut self) -> Result<(), Failure> {
+        create_topic(&self.cluster, "orders")?;
+        let connect = self.cluster.zookeeper()?.connect();
         let asked = "getAcl /brokers/topics/orders\nls /\n";
-        let shown = self.shell.ask_shell(&connect, asked)?;
+        let shown = self.shell.run_shell(&connect, asked)?;
         match shown.contains("'x509,'CN=kafka\n: cdrwa\n'world,'anyone\n: r\n") {
             true => Ok(()),
             false => Err(shown),
@@ -162,11 +156,11 @@ impl Scene<'_> {
 
     fn reconnect(&mut self) -> Result<(), Failure> {
         self.restart_servers()?;
-        make_topic(&self.cluster, "later")
+        create_topic(&self.cluster, "later")
     }
 
     fn restart_servers(&mut self) -> Result<(), Failure> {
-        let ensemble = self.cluster.ensemble()?;
+        let ensemble = self.cluster.zookeeper()?;
         ensemble.kill(0);
         ensemble.start_killed()
     }
@@ -176,14 +170,13 @@ impl Scene<'_> {
         self.cluster.node(BROKER)?.set(&setting)
     }
 
-    // RENAME refuse check_untrusted_servers
-    fn refuse(&mut self) -> Result<(), Failure> {
+    fn check_untrusted_servers(&mut self) -> Result<(), Failure> {
         self.cluster.node(BROKER)?.stop()?;
         self.trust("another.pem")?;
         let stranger = ["UnknownIssuer", "Check zookeeper.ssl.truststore.location"];
-        stops_saying(&mut self.cluster, &stranger)?;
+        expect_startup_failure(&mut self.cluster, &stranger)?;
         self.trust("missing.pem")?;
-        stops_saying(
+        expect_startup_failure(
             &mut self.cluster,
             &["missing.pem", TRUST, "Name a PEM file"],
         )?;
@@ -192,15 +185,14 @@ impl Scene<'_> {
         std::fs::copy(self.certificates.path(from), self.certificates.path(to))
             .map_err(|error| error.to_string())?;
         self.restart_servers()?;
-        stops_saying(&mut self.cluster, &["elsewhere.example", HOSTS])
+        expect_startup_failure(&mut self.cluster, &["elsewhere.example", HOSTS])
     }
 
-    // RENAME any_host check_without_hostname_verification
-    fn any_host(&mut self) -> Result<(), Failure> {
+    fn check_without_hostname_verification(&mut self) -> Result<(), Failure> {
         let node = self.cluster.node(BROKER)?;
         node.set(&format!("{HOSTS}="))?;
-        node.up()?;
+        node.start()?;
         self.cluster.wait_until_formed()?;
-        make_topic(&self.cluster, "last")
+        create_topic(&self.cluster, "last")
     }
 }

@@ -16,7 +16,7 @@ struct Sender {
 
 impl Node for Sender {
     fn on(&self, now: Now, event: Event, _: &mut Vec<Output>) {
-        if let Event::Called(_, Ok(_)) = event {
+        if let Event::CallCompleted(_, Ok(_)) = event {
             self.completed
                 .lock()
                 .expect("not poisoned")
@@ -35,7 +35,7 @@ impl Node for Sender {
                 },
                 role: environment::Role::Broker,
                 lane: environment::Lane::Client(lane),
-                question: Arc::new(Frame::from(Bytes::from(vec![0; *size]))),
+                request: Arc::new(Frame::from(Bytes::from(vec![0; *size]))),
                 deadline: now.instant + 5 * SECOND,
             }));
         }
@@ -63,7 +63,7 @@ fn completions(
             sizes: sizes.to_vec(),
             completed: Arc::clone(&completed),
         }),
-        first: Vec::new(),
+        initial_outputs: Vec::new(),
         listeners: Vec::new(),
     };
     simulation.start(client, vec![sender]);
@@ -117,7 +117,7 @@ fn block_affects_only_the_connections_that_one_side_opens() {
 #[test]
 fn silenced_connection_times_out_and_its_replacement_works() {
     let run = |after: Duration| {
-        scene(NetworkSettings::default(), |simulation, register, _| {
+        count_outcomes(NetworkSettings::default(), |simulation, register, _| {
             simulation.run_for(SECOND / 10);
             simulation.silence_connections(register);
             simulation.run_for(after);

@@ -39,7 +39,7 @@ struct Flusher {
 
 impl Node for Flusher {
     fn on(&self, now: Now, event: Event, _: &mut Vec<Output>) {
-        if let Event::Ran(job, _) = event {
+        if let Event::JobCompleted(job, _) = event {
             let second = now.instant.since(self.started).as_secs();
             self.completed
                 .lock()
@@ -77,7 +77,7 @@ fn start(name: &'static str, latency: DiskLatency) -> (Simulation, ProcessId, Ar
     let spec = NodeSpec {
         name,
         node: node.clone(),
-        first,
+        initial_outputs: first,
         listeners: Vec::new(),
     };
     simulation.start(process, vec![spec]);

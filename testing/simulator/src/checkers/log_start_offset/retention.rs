@@ -6,16 +6,15 @@ use std::collections::BTreeMap;
 use metadata::Position;
 use types::{PartitionIndex, Timestamp, TopicId, TopicPartition};
 
-use super::super::{BatchMark, Sight};
+use super::super::{BatchSummary, ClusterView};
 use super::CommittedNeverChanges;
 use crate::histories::{RETAINED, Retention};
 
 /// The observed state of the single partition of the topic with retention.
 #[derive(Debug, Default)]
-// RENAME RetentionHasReasons RetentionChecker
-pub(super) struct RetentionHasReasons {
+pub(super) struct RetentionChecker {
     /// The observed batches that have not been deleted, by base offset.
-    batches: BTreeMap<i64, Known>,
+    batches: BTreeMap<i64, ObservedBatch>,
     /// Deletions below this offset have been checked.
     start: i64,
     newest: Option<Position>,
@@ -25,30 +24,25 @@ pub(super) struct RetentionHasReasons {
 /// An observed batch. Truncation may replace a batch with another at the same offset; the largest
 /// size is kept.
 #[derive(Debug)]
-// RENAME Known ObservedBatch
-struct Known {
+struct ObservedBatch {
     bytes: u64,
     /// The maximum record timestamp, once the batch is committed.
-    // RENAME latest max_timestamp
-    latest: Option<Timestamp>,
+    max_timestamp: Option<Timestamp>,
 }
 
-impl RetentionHasReasons {
-    // RENAME look check
-    pub(super) fn look(
+impl RetentionChecker {
+    pub(super) fn check(
         &mut self,
-        // RENAME sight view
-        sight: &Sight<'_>,
+        view: &ClusterView<'_>,
         committed: &CommittedNeverChanges,
-        // RENAME found violations
-        found: &mut Vec<String>,
+        violations: &mut Vec<String>,
     ) {
         // Logs grow and are truncated also while no controller is active.
         if let Some((topic, name)) = self.partition.clone() {
-            self.learn(sight, topic, &name);
+            self.record_batches(view, topic, &name);
         }
-        let image = sight.active_image();
-        let (Some(retention), Some(image)) = (&sight.retention, image) else {
+        let image = view.active_image();
+        let (Some(retention), Some(image)) = (&view.retention, image) else {
             return;
         };
         let Some(topic) = image.topic(RETAINED) else {
@@ -65,27 +59,27 @@ impl RetentionHasReasons {
             partition,
         };
         if self.partition.replace((topic.id, name.clone())).is_none() {
-            self.learn(sight, topic.id, &name);
+            self.record_batches(view, topic.id, &name);
         }
-        self.look_for_reasons(sight, retention, (topic.id, &name), found);
+        self.check_limits(view, retention, (topic.id, &name), violations);
         let Some((_, known)) = topic.partitions.iter().next() else {
             return;
         };
-        let leader = sight.nodes.iter().find(|node| node.id == known.leader);
+        let leader = view.nodes.iter().find(|node| node.id == known.leader);
         let leads = leader.and_then(|leader| leader.replica(topic.id, &name));
         let Some(leads) =
-            leads.filter(|it| it.leads.is_some() && it.leader_epoch == known.leader_epoch)
+            leads.filter(|it| it.isr_if_leader.is_some() && it.leader_epoch == known.leader_epoch)
         else {
             return;
         };
-        let members = sight
+        let members = view
             .nodes
             .iter()
-            .filter(|node| known.in_sync.contains(&node.id) && !node.has_lost);
+            .filter(|node| known.in_sync.contains(&node.id) && !node.has_lost_data);
         for member in members {
-            let end = member.end(&name, &member.batches(&name));
+            let end = member.log_end_offset(&name, &member.batches(&name));
             if end < leads.log_start.0 {
-                found.push(format!(
+                violations.push(format!(
                     "only committed records are deleted: {name} starts at {} on its leader {}, and ends at {end} on broker {}, \
                      which is in sync",
                     leads.log_start, known.leader.0, member.id.0
@@ -94,45 +88,41 @@ impl RetentionHasReasons {
         }
     }
 
-    // RENAME learn record_batches
-    // RENAME sight view
-    fn learn(&mut self, sight: &Sight<'_>, topic: TopicId, name: &TopicPartition) {
+    fn record_batches(&mut self, view: &ClusterView<'_>, topic: TopicId, name: &TopicPartition) {
         let start = self.start;
-        for node in sight.nodes.iter().filter(|node| node.runs) {
+        for node in view.nodes.iter().filter(|node| node.is_running) {
             let Some(replica) = node.replica(topic, name) else {
                 continue;
             };
             let batches = node.batches(name);
             for batch in batches.iter().filter(|batch| batch.base >= start) {
-                self.note(batch, batch.end <= replica.high_watermark.0);
+                self.record_batch(batch, batch.end <= replica.high_watermark.0);
             }
         }
     }
 
-    // RENAME note record_batch
-    fn note(&mut self, batch: &BatchMark, is_committed: bool) {
+    fn record_batch(&mut self, batch: &BatchSummary, is_committed: bool) {
         let bytes = batch.bytes as u64;
-        let known = self.batches.entry(batch.base).or_insert(Known {
+        let known = self.batches.entry(batch.base).or_insert(ObservedBatch {
             bytes,
-            latest: None,
+            max_timestamp: None,
         });
         known.bytes = known.bytes.max(bytes);
-        known.latest = known.latest.or(is_committed.then_some(batch.latest));
+        known.max_timestamp = known
+            .max_timestamp
+            .or(is_committed.then_some(batch.max_timestamp));
     }
 
     /// Checks that the newly deleted records had expired, or that the remaining log still reaches
     /// the size limit.
-    // RENAME look_for_reasons check_limits
-    fn look_for_reasons(
+    fn check_limits(
         &mut self,
-        // RENAME sight view
-        sight: &Sight<'_>,
+        view: &ClusterView<'_>,
         retention: &Retention,
         (topic, name): (TopicId, &TopicPartition),
-        // RENAME found violations
-        found: &mut Vec<String>,
+        violations: &mut Vec<String>,
     ) {
-        let replicas = sight
+        let replicas = view
             .nodes
             .iter()
             .filter_map(|node| node.replica(topic, name));
@@ -141,14 +131,14 @@ impl RetentionHasReasons {
             return;
         }
         let gone = self.batches.range(self.start..start);
-        let latest = gone.filter_map(|(_, known)| known.latest).max();
-        let age = latest.map_or(0, |latest| sight.wall.0.saturating_sub(latest.0));
+        let latest = gone.filter_map(|(_, known)| known.max_timestamp).max();
+        let age = latest.map_or(0, |latest| view.wall.0.saturating_sub(latest.0));
         // A node whose clock is ahead considers the records that much older.
-        let apparent_age = u128::try_from(age).unwrap_or(0) + sight.clocks_ahead.as_millis();
+        let apparent_age = u128::try_from(age).unwrap_or(0) + view.clocks_ahead.as_millis();
         let is_young = latest.is_some() && apparent_age <= retention.age_max.as_millis();
         let left: u64 = self.batches.range(start..).map(|(_, it)| it.bytes).sum();
         if is_young && left < retention.bytes_max {
-            found.push(format!(
+            violations.push(format!(
                 "retention respects its limits: {name} now starts at {start} instead of {}. The latest of the deleted records is \
                  {age} ms old, {left} bytes are left, and the limits are {retention:?}",
                 self.start

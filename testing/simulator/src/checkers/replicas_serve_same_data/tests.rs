@@ -76,7 +76,7 @@ fn scan_must_show_newest_committed_value() {
     ] {
         let history = history(&[(VALUE, Committed), second]);
         let scan = scan(&history, records, last_stable);
-        let result = ReplicasServeTheSame::default().check_scan(&scan, &history);
+        let result = ReplicasServeSameData::default().check_scan(&scan, &history);
         let found = result.err().unwrap_or_default();
         assert!(
             found.contains(violation) && found.is_empty() == violation.is_empty(),
@@ -94,7 +94,7 @@ fn record_may_be_missing_until_scan_reaches_its_successor() {
     ]);
     for (last_stable, is_valid) in [(4, true), (6, false)] {
         let scan = scan(&history, &[(0, true)], last_stable);
-        let result = ReplicasServeTheSame::default().check_scan(&scan, &history);
+        let result = ReplicasServeSameData::default().check_scan(&scan, &history);
         assert_eq!(result.is_ok(), is_valid, "{result:?}");
     }
 }
@@ -103,7 +103,7 @@ fn record_may_be_missing_until_scan_reaches_its_successor() {
 fn replicas_must_agree_on_outcome_unknown_to_producer() {
     let history = history(&[(VALUE, CommitRequested)]);
     for is_delivered in [false, true] {
-        let mut checker = ReplicasServeTheSame::default();
+        let mut checker = ReplicasServeSameData::default();
         let mut check = |it| checker.check_scan(&scan(&history, &[(0, it)], 2), &history);
         assert_eq!(check(is_delivered), Ok(()));
         assert!(check(!is_delivered).is_err());

@@ -22,7 +22,7 @@ use environment_sim::Random;
 use protocol::ErrorCode;
 use types::{BrokerId, Instant, Now};
 
-pub use observed::GroupObserved;
+pub use observed::GroupSummary;
 use reads::CommittedReads;
 
 /// The settings of a [`GroupWorkload`].
@@ -51,14 +51,11 @@ impl Default for GroupSettings {
 
 /// A consumer's phase in the group protocol.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Doing Phase
-enum Doing {
-    // RENAME Find FindCoordinator
-    Find,
+enum Phase {
+    FindCoordinator,
     Join,
     Sync { members: Vec<String> },
-    // RENAME Own Stable
-    Own,
+    Stable,
 }
 
 #[derive(Debug)]
@@ -67,16 +64,13 @@ struct Consumer {
     generation: i32,
     partitions: Vec<i32>,
     /// The previous member ID and generation, for testing that stale commits are rejected.
-    // RENAME before previous_membership
-    before: Option<(String, i32)>,
+    previous_membership: Option<(String, i32)>,
     coordinator: Option<(BrokerId, Endpoint)>,
-    // RENAME doing phase
-    doing: Doing,
+    phase: Phase,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Purpose RequestKind
-enum Purpose {
+enum RequestKind {
     Create,
     Find,
     Join,
@@ -106,10 +100,9 @@ type Caller = Option<usize>;
 #[derive(Debug)]
 struct State {
     random: Random,
-    observed: GroupObserved,
+    observed: GroupSummary,
     consumers: Vec<Consumer>,
-    // RENAME under_way in_flight
-    under_way: BTreeMap<CallId, (Caller, Purpose)>,
+    in_flight: BTreeMap<CallId, (Caller, RequestKind)>,
     due: BTreeMap<(Instant, u64), Caller>,
     next: u64,
     next_offset: i64,
@@ -117,8 +110,7 @@ struct State {
     created: bool,
     coordinator: Option<(BrokerId, Endpoint)>,
     reads: CommittedReads,
-    // RENAME commits is_committing
-    commits: bool,
+    is_committing: bool,
 }
 
 /// The consumers of one group, and a reader of its committed offsets.
@@ -130,10 +122,8 @@ pub struct GroupWorkload {
 }
 
 /// Longer than a rebalance.
-// RENAME PATIENCE REQUEST_TIMEOUT
-const PATIENCE: Duration = Duration::from_secs(12);
-// RENAME RETRY_MAX RETRY_BACKOFF_MAX
-const RETRY_MAX: Duration = Duration::from_millis(100);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
+const RETRY_BACKOFF_MAX: Duration = Duration::from_millis(100);
 
 impl GroupWorkload {
     /// Creates consumers that find their coordinator through a random `bootstrap` broker.
@@ -143,15 +133,15 @@ impl GroupWorkload {
             member: String::new(),
             generation: -1,
             partitions: Vec::new(),
-            before: None,
+            previous_membership: None,
             coordinator: None,
-            doing: Doing::Find,
+            phase: Phase::FindCoordinator,
         };
         let state = State {
             random,
-            observed: GroupObserved::default(),
+            observed: GroupSummary::default(),
             consumers: (0..settings.members).map(|_| consumer()).collect(),
-            under_way: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             due: BTreeMap::new(),
             next: 0,
             next_offset: 0,
@@ -159,7 +149,7 @@ impl GroupWorkload {
             created: false,
             coordinator: None,
             reads: CommittedReads::default(),
-            commits: true,
+            is_committing: true,
         };
         Self {
             settings,
@@ -174,10 +164,12 @@ impl GroupWorkload {
 
     /// Summarizes the responses so far.
     #[must_use]
-    pub fn observed(&self) -> GroupObserved {
+    pub fn observed(&self) -> GroupSummary {
         let state = self.state();
         let mut observed = state.observed.clone();
-        observed.contradictions.extend(state.reads.open().cloned());
+        observed
+            .contradictions
+            .extend(state.reads.unresolved().cloned());
         observed
     }
 
@@ -195,21 +187,25 @@ impl GroupWorkload {
 
     /// Stops committing, so that the committed offsets no longer change.
     pub fn stop_committing(&self) {
-        self.state().commits = false;
+        self.state().is_committing = false;
     }
 }
 
 impl State {
-    // RENAME plan_within schedule_within
-    fn plan_within(&mut self, now: Instant, most: Duration, caller: Caller, out: &mut Vec<Output>) {
+    fn schedule_within(
+        &mut self,
+        now: Instant,
+        most: Duration,
+        caller: Caller,
+        out: &mut Vec<Output>,
+    ) {
         let at = now + self.random.between(Duration::from_micros(10), most);
         self.next += 1;
         self.due.insert((at, self.next), caller);
         out.push(Output::WakeAt(at));
     }
 
-    // RENAME count count_error
-    fn count(&mut self, purpose: &Purpose, error: &str) {
+    fn count_error(&mut self, purpose: &RequestKind, error: &str) {
         let purpose = format!("{purpose:?}");
         let name = purpose.split([' ', '{']).next().unwrap_or_default();
         *self
@@ -219,32 +215,29 @@ impl State {
             .or_default() += 1;
     }
 
-    // RENAME contradict report_violation
-    fn contradict(&mut self, what: String) {
+    fn report_violation(&mut self, what: String) {
         self.observed.contradictions.push(what);
     }
 
     /// Resets a consumer, so that it rejoins as a new member.
-    // RENAME forget reset_member
-    fn forget(&mut self, number: usize) {
+    fn reset_member(&mut self, number: usize) {
         if let Some(consumer) = self.consumers.get_mut(number) {
             if consumer.generation >= 0 {
-                consumer.before = Some((consumer.member.clone(), consumer.generation));
+                consumer.previous_membership = Some((consumer.member.clone(), consumer.generation));
             }
             consumer.member.clear();
             consumer.generation = -1;
             consumer.partitions.clear();
-            consumer.doing = Doing::Find;
+            consumer.phase = Phase::FindCoordinator;
         }
     }
 
-    // RENAME own on_assigned
-    fn own(&mut self, number: usize, partitions: Vec<i32>) {
+    fn on_assigned(&mut self, number: usize, partitions: Vec<i32>) {
         let Some(consumer) = self.consumers.get_mut(number) else {
             return;
         };
         consumer.partitions.clone_from(&partitions);
-        consumer.doing = Doing::Own;
+        consumer.phase = Phase::Stable;
         let (generation, member) = (consumer.generation, consumer.member.clone());
         for partition in partitions {
             self.newest_generation = self.newest_generation.max(generation);
@@ -257,25 +250,25 @@ impl State {
                 let what = format!(
                     "generation {generation}: {owner} and {member} own partition {partition}"
                 );
-                self.contradict(what);
+                self.report_violation(what);
             }
         }
     }
 
-    // RENAME answer response
-    fn on_joined(&mut self, caller: Caller, answer: Bytes) -> Result<(), ErrorCode> {
-        let joined = requests::joined(answer);
+    fn on_joined(&mut self, caller: Caller, response: Bytes) -> Result<(), ErrorCode> {
+        let joined = requests::decode_join(response);
         let Some(consumer) = caller.and_then(|number| self.consumers.get_mut(number)) else {
             return Ok(());
         };
         match joined {
             Ok(joined) => {
                 if consumer.generation >= 0 && consumer.generation < joined.generation {
-                    consumer.before = Some((consumer.member.clone(), consumer.generation));
+                    consumer.previous_membership =
+                        Some((consumer.member.clone(), consumer.generation));
                 }
                 consumer.member = joined.member;
                 consumer.generation = joined.generation;
-                consumer.doing = Doing::Sync {
+                consumer.phase = Phase::Sync {
                     members: joined.members,
                 };
             }
@@ -294,7 +287,7 @@ impl State {
         self.reads.on_read(from, offsets, acknowledged);
         for (partition, offset) in offsets {
             if *offset > self.next_offset {
-                self.contradict(format!(
+                self.report_violation(format!(
                     "partition {partition}: {offset} was never committed"
                 ));
             }
@@ -303,14 +296,19 @@ impl State {
 }
 
 impl GroupWorkload {
-    // RENAME act send_next_request
-    fn act(&self, state: &mut State, now: Now, caller: Caller, out: &mut Vec<Output>) {
+    fn send_next_request(
+        &self,
+        state: &mut State,
+        now: Now,
+        caller: Caller,
+        out: &mut Vec<Output>,
+    ) {
         let Some((purpose, frame, place)) = self.request(state, caller) else {
-            return state.plan_within(now.instant, self.settings.pause_max, caller, out);
+            return state.schedule_within(now.instant, self.settings.pause_max, caller, out);
         };
         state.next += 1;
         let id = CallId(state.next);
-        state.under_way.insert(id, (caller, purpose));
+        state.in_flight.insert(id, (caller, purpose));
         let lane = caller.map_or(0, |number| u8::try_from(number % 200 + 1).unwrap_or(0));
         let (peer, endpoint) = place;
         out.push(Output::Call(Call {
@@ -319,8 +317,8 @@ impl GroupWorkload {
             endpoint,
             role: Role::Broker,
             lane: environment::Lane::Client(lane),
-            question: Arc::new(frame),
-            deadline: now.instant + PATIENCE,
+            request: Arc::new(frame),
+            deadline: now.instant + REQUEST_TIMEOUT,
         }));
     }
 
@@ -335,83 +333,97 @@ impl GroupWorkload {
         &self,
         state: &mut State,
         caller: Caller,
-    ) -> Option<(Purpose, Frame, (BrokerId, Endpoint))> {
+    ) -> Option<(RequestKind, Frame, (BrokerId, Endpoint))> {
         let topic = &self.settings.topic;
         let Some(number) = caller else {
             if !state.created {
                 let any = self.any_broker(state)?;
                 return Some((
-                    Purpose::Create,
-                    requests::create(topic, self.settings.partitions),
+                    RequestKind::Create,
+                    requests::create_topic(topic, self.settings.partitions),
                     any,
                 ));
             }
             let Some(place) = state.coordinator.clone() else {
-                return Some((Purpose::Find, requests::find(), self.any_broker(state)?));
+                return Some((
+                    RequestKind::Find,
+                    requests::find_coordinator(),
+                    self.any_broker(state)?,
+                ));
             };
             let acknowledged = state.observed.acknowledged.clone();
             let stable = state.random.below(2) == 0;
-            let frame = requests::read(topic, self.settings.partitions, stable);
+            let frame = requests::fetch_offsets(topic, self.settings.partitions, stable);
             let from = place.0;
-            return Some((Purpose::Read { acknowledged, from }, frame, place));
+            return Some((RequestKind::Read { acknowledged, from }, frame, place));
         };
         let consumer = state.consumers.get(number)?;
         let (member, generation) = (consumer.member.clone(), consumer.generation);
         let Some(place) = consumer
             .coordinator
             .clone()
-            .filter(|_| consumer.doing != Doing::Find)
+            .filter(|_| consumer.phase != Phase::FindCoordinator)
         else {
-            return Some((Purpose::Find, requests::find(), self.any_broker(state)?));
+            return Some((
+                RequestKind::Find,
+                requests::find_coordinator(),
+                self.any_broker(state)?,
+            ));
         };
-        match &consumer.doing {
-            Doing::Find | Doing::Join => {
-                Some((Purpose::Join, requests::join(&member, topic), place))
+        match &consumer.phase {
+            Phase::FindCoordinator | Phase::Join => {
+                Some((RequestKind::Join, requests::join(&member, topic), place))
             }
-            Doing::Sync { members } => {
+            Phase::Sync { members } => {
                 let given = assignments(members, self.settings.partitions);
                 Some((
-                    Purpose::Sync,
+                    RequestKind::Sync,
                     requests::sync(&member, generation, &given),
                     place,
                 ))
             }
-            Doing::Own => {
+            Phase::Stable => {
                 let partitions = consumer.partitions.clone();
-                self.own_turn(state, number, &member, generation, &partitions)
+                self.stable_member_request(state, number, &member, generation, &partitions)
                     .map(|(purpose, frame)| (purpose, frame, place))
             }
         }
     }
 
-    // RENAME own_turn stable_member_request
-    fn own_turn(
+    fn stable_member_request(
         &self,
         state: &mut State,
         number: usize,
         member: &str,
         generation: i32,
         partitions: &[i32],
-    ) -> Option<(Purpose, Frame)> {
+    ) -> Option<(RequestKind, Frame)> {
         match state.random.below(200) {
             0 => {
                 // Abandon the membership without leaving, so that the session has to expire.
-                state.forget(number);
+                state.reset_member(number);
                 None
             }
-            1 => Some((Purpose::Leave, requests::leave(member))),
+            1 => Some((RequestKind::Leave, requests::leave(member))),
             2 => {
                 let consumer = state.consumers.get_mut(number)?;
-                consumer.doing = Doing::Join;
+                consumer.phase = Phase::Join;
                 None
             }
-            3..10 => self
-                .late_commit(state, number)
-                .or_else(|| Some((Purpose::Heartbeat, requests::heartbeat(member, generation)))),
-            10..80 => Some((Purpose::Heartbeat, requests::heartbeat(member, generation))),
-            _ if !state.commits || partitions.is_empty() => {
-                Some((Purpose::Heartbeat, requests::heartbeat(member, generation)))
-            }
+            3..10 => self.stale_commit(state, number).or_else(|| {
+                Some((
+                    RequestKind::Heartbeat,
+                    requests::heartbeat(member, generation),
+                ))
+            }),
+            10..80 => Some((
+                RequestKind::Heartbeat,
+                requests::heartbeat(member, generation),
+            )),
+            _ if !state.is_committing || partitions.is_empty() => Some((
+                RequestKind::Heartbeat,
+                requests::heartbeat(member, generation),
+            )),
             _ => {
                 let place =
                     usize::try_from(state.random.below(partitions.len() as u64)).unwrap_or(0);
@@ -422,7 +434,7 @@ impl GroupWorkload {
                 let frame =
                     requests::commit(member, generation, &self.settings.topic, partition, offset);
                 Some((
-                    Purpose::Commit {
+                    RequestKind::Commit {
                         partition,
                         offset,
                         to,
@@ -434,65 +446,66 @@ impl GroupWorkload {
     }
 
     /// Builds a commit with the consumer's previous generation, which the coordinator must reject.
-    // RENAME late_commit stale_commit
-    fn late_commit(&self, state: &mut State, number: usize) -> Option<(Purpose, Frame)> {
+    fn stale_commit(&self, state: &mut State, number: usize) -> Option<(RequestKind, Frame)> {
         let newest = state.newest_generation;
-        let (member, generation) = state.consumers.get_mut(number)?.before.take()?;
+        let (member, generation) = state
+            .consumers
+            .get_mut(number)?
+            .previous_membership
+            .take()?;
         if generation >= newest {
             return None;
         }
         let partition = i32::try_from(state.random.below(4)).ok()?;
         let frame = requests::commit(&member, generation, &self.settings.topic, partition, 0);
-        let purpose = Purpose::LateCommit {
+        let purpose = RequestKind::LateCommit {
             generation,
             now: newest,
         };
         Some((purpose, frame))
     }
 
-    // RENAME on_answer on_response
-    fn on_answer(
+    fn on_response(
         &self,
         state: &mut State,
         caller: Caller,
-        purpose: &Purpose,
-        // RENAME answer response
-        answer: Bytes,
+        purpose: &RequestKind,
+        response: Bytes,
     ) -> Result<(), ErrorCode> {
         match purpose {
-            Purpose::Create => {
-                requests::created(answer)?;
+            RequestKind::Create => {
+                requests::decode_create_topic(response)?;
                 state.created = true;
             }
-            Purpose::Find => {
-                let found = requests::found(answer)?;
+            RequestKind::Find => {
+                let found = requests::decode_find_coordinator(response)?;
                 match caller.and_then(|number| state.consumers.get_mut(number)) {
                     Some(consumer) => {
                         consumer.coordinator = Some(found);
-                        consumer.doing = Doing::Join;
+                        consumer.phase = Phase::Join;
                     }
                     None => state.coordinator = Some(found),
                 }
             }
-            Purpose::Join => state.on_joined(caller, answer)?,
-            Purpose::Sync => {
-                let partitions = requests::synced(answer)?;
+            RequestKind::Join => state.on_joined(caller, response)?,
+            RequestKind::Sync => {
+                let partitions = requests::decode_sync(response)?;
                 if let Some(number) = caller {
-                    state.own(number, partitions);
+                    state.on_assigned(number, partitions);
                 }
             }
-            Purpose::Heartbeat => requests::beaten(answer)?,
-            Purpose::Leave => {
+            RequestKind::Heartbeat => requests::decode_heartbeat(response)?,
+            RequestKind::Leave => {
                 if let Some(number) = caller {
-                    state.forget(number);
+                    state.reset_member(number);
                 }
             }
-            Purpose::Commit {
+            RequestKind::Commit {
                 partition,
                 offset,
                 to,
             } => {
-                requests::committed(answer)?;
+                requests::decode_commit(response)?;
                 state.observed.commits += 1;
                 let held = state.reads.on_commit(*to);
                 state.observed.contradictions.extend(held);
@@ -503,15 +516,15 @@ impl GroupWorkload {
                     .or_insert(*offset);
                 *acknowledged = (*acknowledged).max(*offset);
             }
-            Purpose::LateCommit { generation, now } => {
-                if requests::committed(answer).is_ok() {
-                    state.contradict(format!(
+            RequestKind::LateCommit { generation, now } => {
+                if requests::decode_commit(response).is_ok() {
+                    state.report_violation(format!(
                         "generation {now} had formed, but a commit of generation {generation} was accepted"
                     ));
                 }
             }
-            Purpose::Read { acknowledged, from } => {
-                let offsets = requests::offsets(answer)?;
+            RequestKind::Read { acknowledged, from } => {
+                let offsets = requests::decode_offsets(response)?;
                 state.on_read(*from, &offsets, acknowledged);
             }
         }
@@ -519,24 +532,24 @@ impl GroupWorkload {
     }
 
     /// Updates a caller's state after an error.
-    fn on_error(&self, state: &mut State, caller: Caller, purpose: &Purpose, error: ErrorCode) {
-        state.count(purpose, error.name());
+    fn on_error(&self, state: &mut State, caller: Caller, purpose: &RequestKind, error: ErrorCode) {
+        state.count_error(purpose, error.name());
         let Some(number) = caller else {
             state.coordinator = None;
             return;
         };
         match error {
-            ErrorCode::UnknownMemberId | ErrorCode::FencedInstanceId => state.forget(number),
+            ErrorCode::UnknownMemberId | ErrorCode::FencedInstanceId => state.reset_member(number),
             ErrorCode::RebalanceInProgress | ErrorCode::IllegalGeneration => {
                 if let Some(consumer) = state.consumers.get_mut(number) {
-                    consumer.doing = Doing::Join;
+                    consumer.phase = Phase::Join;
                 }
             }
             // After any other error, the result of a commit is unknown.
-            _ if matches!(purpose, Purpose::Commit { .. }) => state.forget(number),
+            _ if matches!(purpose, RequestKind::Commit { .. }) => state.reset_member(number),
             _ => {
                 if let Some(consumer) = state.consumers.get_mut(number) {
-                    consumer.doing = Doing::Find;
+                    consumer.phase = Phase::FindCoordinator;
                 }
             }
         }
@@ -564,12 +577,12 @@ impl Node for GroupWorkload {
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         let mut state = self.state();
         match event {
-            Event::Called(id, outcome) => {
-                let Some((caller, purpose)) = state.under_way.remove(&id) else {
+            Event::CallCompleted(id, outcome) => {
+                let Some((caller, purpose)) = state.in_flight.remove(&id) else {
                     return;
                 };
                 let outcome = match outcome {
-                    Ok(answer) => self.on_answer(&mut state, caller, &purpose, answer.frame),
+                    Ok(answer) => self.on_response(&mut state, caller, &purpose, answer.frame),
                     Err(
                         CallError::Refused
                         | CallError::Disconnected
@@ -580,24 +593,24 @@ impl Node for GroupWorkload {
                 let pause = if outcome.is_ok() {
                     self.settings.pause_max
                 } else {
-                    RETRY_MAX
+                    RETRY_BACKOFF_MAX
                 };
                 if let Err(error) = outcome {
                     self.on_error(&mut state, caller, &purpose, error);
                 }
-                state.plan_within(now.instant, pause, caller, out);
+                state.schedule_within(now.instant, pause, caller, out);
             }
             Event::Stop => out.push(Output::Stopped),
-            Event::Ran(..) | Event::Disconnected(_) | Event::Ensemble(_) => {}
+            Event::JobCompleted(..) | Event::Disconnected(_) | Event::Zookeeper(_) => {}
         }
     }
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
         let mut state = self.state();
         if state.next == 0 {
-            state.plan_within(now.instant, RETRY_MAX, None, out);
+            state.schedule_within(now.instant, RETRY_BACKOFF_MAX, None, out);
             for number in 0..self.settings.members {
-                state.plan_within(now.instant, RETRY_MAX, Some(number), out);
+                state.schedule_within(now.instant, RETRY_BACKOFF_MAX, Some(number), out);
             }
         }
         while let Some((&key, &caller)) = state.due.first_key_value() {
@@ -606,7 +619,7 @@ impl Node for GroupWorkload {
                 return;
             }
             state.due.remove(&key);
-            self.act(&mut state, now, caller, out);
+            self.send_next_request(&mut state, now, caller, out);
         }
     }
 }

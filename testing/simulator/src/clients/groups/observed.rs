@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 /// A summary of the responses that the consumers received.
 #[derive(Clone, Debug, Default)]
-// RENAME GroupObserved GroupSummary
-pub struct GroupObserved {
+pub struct GroupSummary {
     /// The highest acknowledged commit of each partition.
     pub acknowledged: BTreeMap<i32, i64>,
     /// Number of acknowledged commits.

@@ -60,8 +60,7 @@ impl CommittedReads {
     }
 
     /// Returns the suspected violations that have not been cleared.
-    // RENAME open unresolved
-    pub(super) fn open(&self) -> impl Iterator<Item = &String> {
+    pub(super) fn unresolved(&self) -> impl Iterator<Item = &String> {
         self.suspicions.values().flatten()
     }
 }
@@ -83,9 +82,9 @@ mod tests {
         reads.on_read(ONE, &at(41), &at(41));
         reads.on_read(OTHER, &at(29), &at(41));
         assert!(reads.on_commit(ONE).is_empty());
-        assert_eq!(reads.open().count(), 2);
+        assert_eq!(reads.unresolved().count(), 2);
         reads.on_read(ONE, &at(41), &at(41));
-        assert_eq!(reads.open().count(), 0);
+        assert_eq!(reads.unresolved().count(), 0);
     }
 
     #[test]
@@ -101,6 +100,6 @@ mod tests {
         reads.on_read(ONE, &at(41), &at(41));
         reads.on_read(OTHER, &at(29), &at(40));
         reads.on_read(OTHER, &at(29), &at(41));
-        assert_eq!(reads.open().count(), 4);
+        assert_eq!(reads.unresolved().count(), 4);
     }
 }

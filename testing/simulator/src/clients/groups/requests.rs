@@ -36,16 +36,14 @@ fn encode<R: Request>(request: &R) -> Frame {
     encode_request(version_of::<R>(), 1, Some("consumer"), request).unwrap_or_default()
 }
 
-// RENAME answer response
-fn decode<R: Request>(answer: Bytes) -> Result<R::Response, ErrorCode> {
-    let decoded = decode_response::<R>(version_of::<R>(), answer);
+fn decode<R: Request>(response: Bytes) -> Result<R::Response, ErrorCode> {
+    let decoded = decode_response::<R>(version_of::<R>(), response);
     decoded
         .map(|(_, response)| response)
         .map_err(|_| ErrorCode::CorruptMessage)
 }
 
-// RENAME check check_error_code
-fn check(code: i16) -> Result<(), ErrorCode> {
+fn check_error_code(code: i16) -> Result<(), ErrorCode> {
     match ErrorCode::from_code(code) {
         Some(ErrorCode::None) => Ok(()),
         Some(error) => Err(error),
@@ -57,8 +55,7 @@ fn text(text: &str) -> Text {
     Text::from(text)
 }
 
-// RENAME create create_topic
-pub(super) fn create(topic: &str, partitions: i32) -> Frame {
+pub(super) fn create_topic(topic: &str, partitions: i32) -> Frame {
     let topic = CreatableTopic {
         name: text(topic),
         num_partitions: partitions,
@@ -72,10 +69,8 @@ pub(super) fn create(topic: &str, partitions: i32) -> Frame {
     })
 }
 
-// RENAME created decode_create_topic
-// RENAME answer response
-pub(super) fn created(answer: Bytes) -> Result<(), ErrorCode> {
-    let response = decode::<CreateTopicsRequest>(answer)?;
+pub(super) fn decode_create_topic(response: Bytes) -> Result<(), ErrorCode> {
+    let response = decode::<CreateTopicsRequest>(response)?;
     let topic = response
         .topics
         .first()
@@ -83,27 +78,24 @@ pub(super) fn created(answer: Bytes) -> Result<(), ErrorCode> {
     if topic.error_code == ErrorCode::TopicAlreadyExists.code() {
         Ok(())
     } else {
-        check(topic.error_code)
+        check_error_code(topic.error_code)
     }
 }
 
-// RENAME find find_coordinator
-pub(super) fn find() -> Frame {
+pub(super) fn find_coordinator() -> Frame {
     encode(&FindCoordinatorRequest {
         coordinator_keys: vec![text(GROUP)],
         ..FindCoordinatorRequest::default()
     })
 }
 
-// RENAME found decode_find_coordinator
-// RENAME answer response
-pub(super) fn found(answer: Bytes) -> Result<(BrokerId, Endpoint), ErrorCode> {
-    let response = decode::<FindCoordinatorRequest>(answer)?;
+pub(super) fn decode_find_coordinator(response: Bytes) -> Result<(BrokerId, Endpoint), ErrorCode> {
+    let response = decode::<FindCoordinatorRequest>(response)?;
     let found = response
         .coordinators
         .first()
         .ok_or(ErrorCode::UnknownServerError)?;
-    check(found.error_code)?;
+    check_error_code(found.error_code)?;
     let port = u16::try_from(found.port).map_err(|_| ErrorCode::UnknownServerError)?;
     Ok((
         BrokerId(found.node_id),
@@ -139,20 +131,18 @@ pub(super) fn join(member: &str, topic: &str) -> Frame {
 }
 
 /// The result of a successful `JoinGroup` request.
-// RENAME Joined JoinResult
-pub(super) struct Joined {
+pub(super) struct JoinResult {
     pub(super) member: String,
     pub(super) generation: i32,
     pub(super) members: Vec<String>,
 }
 
 /// Decodes a `JoinGroup` response. An error includes the member ID to retry with.
-// RENAME joined decode_join
-// RENAME answer response
-pub(super) fn joined(answer: Bytes) -> Result<Joined, (ErrorCode, String)> {
-    let response = decode::<JoinGroupRequest>(answer).map_err(|error| (error, String::new()))?;
-    check(response.error_code).map_err(|error| (error, response.member_id.to_string()))?;
-    Ok(Joined {
+pub(super) fn decode_join(response: Bytes) -> Result<JoinResult, (ErrorCode, String)> {
+    let response = decode::<JoinGroupRequest>(response).map_err(|error| (error, String::new()))?;
+    check_error_code(response.error_code)
+        .map_err(|error| (error, response.member_id.to_string()))?;
+    Ok(JoinResult {
         member: response.member_id.to_string(),
         generation: response.generation_id,
         members: response
@@ -181,11 +171,9 @@ pub(super) fn sync(member: &str, generation: i32, given: &[(String, String)]) ->
     })
 }
 
-// RENAME synced decode_sync
-// RENAME answer response
-pub(super) fn synced(answer: Bytes) -> Result<Vec<i32>, ErrorCode> {
-    let response = decode::<SyncGroupRequest>(answer)?;
-    check(response.error_code)?;
+pub(super) fn decode_sync(response: Bytes) -> Result<Vec<i32>, ErrorCode> {
+    let response = decode::<SyncGroupRequest>(response)?;
+    check_error_code(response.error_code)?;
     let partitions = String::from_utf8_lossy(&response.assignment);
     partitions
         .split_whitespace()
@@ -202,10 +190,8 @@ pub(super) fn heartbeat(member: &str, generation: i32) -> Frame {
     })
 }
 
-// RENAME beaten decode_heartbeat
-// RENAME answer response
-pub(super) fn beaten(answer: Bytes) -> Result<(), ErrorCode> {
-    check(decode::<HeartbeatRequest>(answer)?.error_code)
+pub(super) fn decode_heartbeat(response: Bytes) -> Result<(), ErrorCode> {
+    check_error_code(decode::<HeartbeatRequest>(response)?.error_code)
 }
 
 pub(super) fn leave(member: &str) -> Frame {
@@ -246,19 +232,16 @@ pub(super) fn commit(
     })
 }
 
-// RENAME committed decode_commit
-// RENAME answer response
-pub(super) fn committed(answer: Bytes) -> Result<(), ErrorCode> {
-    let response = decode::<OffsetCommitRequest>(answer)?;
+pub(super) fn decode_commit(response: Bytes) -> Result<(), ErrorCode> {
+    let response = decode::<OffsetCommitRequest>(response)?;
     let partition = response
         .topics
         .first()
         .and_then(|topic| topic.partitions.first());
-    check(partition.ok_or(ErrorCode::UnknownServerError)?.error_code)
+    check_error_code(partition.ok_or(ErrorCode::UnknownServerError)?.error_code)
 }
 
-// RENAME read fetch_offsets
-pub(super) fn read(topic: &str, partitions: i32, require_stable: bool) -> Frame {
+pub(super) fn fetch_offsets(topic: &str, partitions: i32, require_stable: bool) -> Frame {
     let topic = OffsetFetchRequestTopics {
         name: text(topic),
         partition_indexes: (0..partitions).collect(),
@@ -276,18 +259,16 @@ pub(super) fn read(topic: &str, partitions: i32, require_stable: bool) -> Frame 
     })
 }
 
-// RENAME offsets decode_offsets
-// RENAME answer response
-pub(super) fn offsets(answer: Bytes) -> Result<BTreeMap<i32, i64>, ErrorCode> {
-    let response = decode::<OffsetFetchRequest>(answer)?;
+pub(super) fn decode_offsets(response: Bytes) -> Result<BTreeMap<i32, i64>, ErrorCode> {
+    let response = decode::<OffsetFetchRequest>(response)?;
     let group = response
         .groups
         .first()
         .ok_or(ErrorCode::UnknownServerError)?;
-    check(group.error_code)?;
+    check_error_code(group.error_code)?;
     let mut offsets = BTreeMap::new();
     for partition in group.topics.iter().flat_map(|topic| &topic.partitions) {
-        check(partition.error_code)?;
+        check_error_code(partition.error_code)?;
         offsets.insert(partition.partition_index, partition.committed_offset);
     }
     Ok(offsets)

@@ -8,7 +8,7 @@ use records::{Batch, ControlRecordType};
 use types::ProducerId;
 
 use crate::clients::Failure;
-use crate::clients::wire::{check, missing};
+use crate::clients::wire::{check_error_code, missing_field};
 
 const INFLATED_BYTES_MAX: u64 = 1 << 20;
 
@@ -37,8 +37,7 @@ pub(crate) enum Content {
 
 /// The data of one partition in a fetch response.
 #[derive(Debug)]
-// RENAME Fetched FetchedData
-pub(super) struct Fetched {
+pub(super) struct FetchedData {
     pub(super) entries: Vec<LogEntry>,
     pub(super) high_watermark: i64,
     pub(super) last_stable: i64,
@@ -47,15 +46,17 @@ pub(super) struct Fetched {
 }
 
 fn malformed(error: impl std::fmt::Display) -> Failure {
-    Failure::Odd(error.to_string())
+    Failure::Unexpected(error.to_string())
 }
 
 /// Decodes the response to a fetch of one partition at offset `from`.
-pub(super) fn consume(response: FetchResponse, from: i64) -> Result<Fetched, Failure> {
-    check(response.error_code)?;
+pub(super) fn consume(response: FetchResponse, from: i64) -> Result<FetchedData, Failure> {
+    check_error_code(response.error_code)?;
     let mut partitions = response.responses.into_iter().flat_map(|it| it.partitions);
-    let partition = partitions.next().ok_or_else(|| missing("partition"))?;
-    check(partition.error_code)?;
+    let partition = partitions
+        .next()
+        .ok_or_else(|| missing_field("partition"))?;
+    check_error_code(partition.error_code)?;
     let mut begins: BTreeMap<i64, Vec<ProducerId>> = BTreeMap::new();
     for transaction in partition.aborted_transactions.unwrap_or_default() {
         let producers = begins.entry(transaction.first_offset).or_default();
@@ -99,7 +100,7 @@ pub(super) fn consume(response: FetchResponse, from: i64) -> Result<Fetched, Fai
             }));
         }
     }
-    Ok(Fetched {
+    Ok(FetchedData {
         entries,
         high_watermark: partition.high_watermark,
         last_stable: partition.last_stable_offset,

@@ -7,28 +7,23 @@ use bytes::Bytes;
 use environment::CallError;
 use protocol::ErrorCode;
 
-use super::consumer::{Content, Fetched};
+use super::consumer::{Content, FetchedData};
 use super::{LEDGER, wire};
-use crate::clients::wire::{end, ended};
-use crate::clients::{Ask, Context, Failure, Leader, Place, Task, Turn};
+use crate::clients::wire::{decode_list_offsets, list_latest_offset};
+use crate::clients::{ClientRequest, Context, Failure, Leader, PartitionKey, Task, TaskAction};
 
-// RENAME RETRY RETRY_BACKOFF
-const RETRY: Duration = Duration::from_millis(100);
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 const FETCH_WAIT_MS: i32 = 300;
-// RENAME PATIENCE REQUEST_TIMEOUT
-const PATIENCE: Duration = Duration::from_secs(3);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Tails a partition from its start, or reads it once up to its end.
 pub(crate) struct LedgerReader {
-    // RENAME place partition
-    place: Place,
+    partition: PartitionKey,
     position: i64,
-    // RENAME is_last is_final
-    is_last: bool,
+    is_final: bool,
     /// The offset at which a final read stops.
     end: Option<i64>,
-    // RENAME asked last_target
-    asked: Option<Leader>,
+    last_target: Option<Leader>,
     /// The leader that sent the latest response, and its last stable offset.
     stable: Option<(Leader, i64)>,
 }
@@ -36,41 +31,41 @@ pub(crate) struct LedgerReader {
 impl LedgerReader {
     pub(in crate::clients) fn for_final_read(partition: i32) -> Self {
         Self {
-            is_last: true,
+            is_final: true,
             ..Self::tailing(partition)
         }
     }
 
     pub(in crate::clients) fn tailing(partition: i32) -> Self {
         Self {
-            place: (Arc::from(LEDGER), partition),
+            partition: (Arc::from(LEDGER), partition),
             position: 0,
-            is_last: false,
+            is_final: false,
             end: None,
-            asked: None,
+            last_target: None,
             stable: None,
         }
     }
 
-    fn on_fetched(&mut self, context: &mut Context<'_>, fetched: Fetched) {
-        let partition = self.place.1;
+    fn on_fetched(&mut self, context: &mut Context<'_>, fetched: FetchedData) {
+        let partition = self.partition.1;
         let end = fetched.end.unwrap_or(0);
         if fetched.last_stable > fetched.high_watermark || end > fetched.last_stable.max(0) {
-            context.shared.contradict(format!(
+            context.shared.report_violation(format!(
                 "read_committed: {LEDGER}-{partition} returned records up to {end}, with the last stable offset {} and the high watermark {}",
                 fetched.last_stable, fetched.high_watermark
             ));
         }
-        if let (Some(asked), Some((answered, stable))) = (self.asked, self.stable)
+        if let (Some(asked), Some((answered, stable))) = (self.last_target, self.stable)
             && asked == answered
             && fetched.last_stable < stable
         {
-            context.shared.contradict(format!(
+            context.shared.report_violation(format!(
                 "the last stable offset never goes back: {LEDGER}-{partition} had {stable} at {asked:?}, and has {} now",
                 fetched.last_stable
             ));
         }
-        self.stable = self.asked.map(|asked| (asked, fetched.last_stable));
+        self.stable = self.last_target.map(|asked| (asked, fetched.last_stable));
         for entry in fetched.entries {
             let Content::Record {
                 value,
@@ -83,13 +78,13 @@ impl LedgerReader {
             let offset = entry.offset;
             let Some(value) = value else {
                 let violation = format!("{LEDGER}-{partition} has no value at offset {offset}");
-                context.shared.contradict(violation);
+                context.shared.report_violation(violation);
                 continue;
             };
             let ledger = &mut context.shared.ledger;
             ledger.deliver(partition, offset, value);
-            if self.is_last {
-                let last = ledger.last.entry(partition).or_default();
+            if self.is_final {
+                let last = ledger.final_read.entry(partition).or_default();
                 last.push((offset, value));
             }
         }
@@ -98,51 +93,59 @@ impl LedgerReader {
 }
 
 impl Task for LedgerReader {
-    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
+    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
         if self.end.is_some_and(|end| self.position >= end) {
             context.shared.unfinished -= 1;
-            return Turn::Done;
+            return TaskAction::Done;
         }
-        let Some(leader) = context.shared.leader(&self.place) else {
-            context.shared.is_stale = true;
-            return Turn::Wait(RETRY);
+        let Some(leader) = context.shared.leader(&self.partition) else {
+            context.shared.needs_metadata = true;
+            return TaskAction::Wait(RETRY_BACKOFF);
         };
-        self.asked = Some(leader);
-        let frame = match self.is_last && self.end.is_none() {
-            true => end(context.shared, &self.place, leader.epoch),
+        self.last_target = Some(leader);
+        let frame = match self.is_final && self.end.is_none() {
+            true => list_latest_offset(context.shared, &self.partition, leader.epoch),
             false => wire::fetch(
-                (LEDGER, self.place.1),
+                (LEDGER, self.partition.1),
                 self.position,
                 leader.epoch,
                 FETCH_WAIT_MS,
             ),
         };
-        Turn::Ask(Ask {
+        TaskAction::Send(ClientRequest {
             to: leader.broker,
             frame,
-            patience: PATIENCE,
+            timeout: REQUEST_TIMEOUT,
         })
     }
 
-    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
+    fn on_response(
+        &mut self,
+        context: &mut Context<'_>,
+        outcome: Result<Bytes, CallError>,
+    ) -> Duration {
         let outcome = outcome.map_err(Failure::Call);
-        let heard = if self.is_last && self.end.is_none() {
-            outcome.and_then(ended).map(|end| self.end = Some(end))
+        let heard = if self.is_final && self.end.is_none() {
+            outcome
+                .and_then(decode_list_offsets)
+                .map(|end| self.end = Some(end))
         } else {
-            let fetched = outcome.and_then(|answer| wire::fetched(answer, self.position));
+            let fetched = outcome.and_then(|answer| wire::decode_fetch(answer, self.position));
             fetched.map(|fetched| self.on_fetched(context, fetched))
         };
         match heard {
-            Ok(()) if self.is_last => Duration::ZERO,
+            Ok(()) if self.is_final => Duration::ZERO,
             Ok(()) => context
                 .random
                 .between(Duration::ZERO, Duration::from_millis(500)),
             Err(failure) => {
-                context.shared.note("reader of committed records", &failure);
-                if failure == Failure::Code(ErrorCode::OffsetOutOfRange) && !self.is_last {
+                context
+                    .shared
+                    .record_failure("reader of committed records", &failure);
+                if failure == Failure::Code(ErrorCode::OffsetOutOfRange) && !self.is_final {
                     self.position = 0;
                 }
-                RETRY
+                RETRY_BACKOFF
             }
         }
     }

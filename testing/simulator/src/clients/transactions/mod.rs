@@ -1,16 +1,14 @@
 //! Transactional producers, `read_committed` consumers, and the checks that transactions are
 //! atomic.
 
+mod atomicity;
 mod consumer;
-// RENAME judge atomicity
-mod judge;
 mod ledger_reader;
 mod offset_reader;
+mod producer;
 mod replica_reader;
 mod script;
 mod table;
-// RENAME transactor producer
-mod transactor;
 mod wire;
 
 use std::collections::BTreeMap;
@@ -23,6 +21,8 @@ pub(crate) use consumer::Content;
 pub(crate) use consumer::LogEntry;
 pub(crate) use ledger_reader::LedgerReader;
 pub(crate) use offset_reader::OffsetReader;
+pub(crate) use producer::TransactionalProducer;
+pub use producer::TransactionalProducerSettings;
 pub(crate) use replica_reader::{ReplicaReader, Scan};
 pub use replica_reader::{ReplicaReaderSettings, ScannedPartition};
 pub use script::Script;
@@ -30,8 +30,6 @@ pub use script::Script;
 pub(crate) use table::KeyedRecord;
 pub use table::{IDLE_PARTITION, TABLE, TABLE_PARTITIONS};
 pub(crate) use table::{TableHistory, TransactionStatus};
-pub(crate) use transactor::Transactor;
-pub use transactor::TransactorSettings;
 
 /// The topic that transactional producers write to.
 pub const LEDGER: &str = "ledger";
@@ -39,8 +37,7 @@ pub const LEDGER_PARTITIONS: i32 = 3;
 
 /// The outcome of a transaction, as known to its producer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Ending TransactionOutcome
-pub(crate) enum Ending {
+pub(crate) enum TransactionOutcome {
     Committed,
     Aborted,
     /// The producer requested a commit but never received the result.
@@ -49,29 +46,25 @@ pub(crate) enum Ending {
 
 /// A transaction that its producer has finished.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Written FinishedTransaction
-pub(crate) struct Written {
+pub(crate) struct FinishedTransaction {
     /// The value of all records of the transaction.
     pub(crate) value: Value,
     /// Number of records written to each partition.
     pub(crate) counts: BTreeMap<i32, usize>,
     /// The offset committed in the transaction, for the producer's own group.
     pub(crate) offset: Option<i64>,
-    // RENAME ending outcome
-    pub(crate) ending: Ending,
+    pub(crate) outcome: TransactionOutcome,
 }
 
 /// The client history of the ledger topic.
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {
     /// Each producer's transactions appear in the order of completion.
-    // RENAME written transactions
-    pub(crate) written: Vec<Written>,
+    pub(crate) transactions: Vec<FinishedTransaction>,
     /// The records delivered to `read_committed` consumers, by partition and offset.
     pub(crate) delivered: BTreeMap<i32, BTreeMap<i64, Value>>,
     /// The records of the final read, by partition.
-    // RENAME last final_read
-    pub(crate) last: BTreeMap<i32, Vec<(i64, Value)>>,
+    pub(crate) final_read: BTreeMap<i32, Vec<(i64, Value)>>,
     /// The final committed offset of each producer's group, by producer number.
     pub(crate) offsets: BTreeMap<u32, Option<i64>>,
     /// Offsets at which different values were delivered.

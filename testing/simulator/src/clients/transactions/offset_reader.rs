@@ -8,10 +8,9 @@ use environment::CallError;
 use types::BrokerId;
 
 use super::{group_of, wire};
-use crate::clients::{Ask, Context, Failure, Task, Turn};
+use crate::clients::{ClientRequest, Context, Failure, Task, TaskAction};
 
-// RENAME RETRY RETRY_BACKOFF
-const RETRY: Duration = Duration::from_millis(100);
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 pub(crate) struct OffsetReader {
     number: u32,
@@ -30,14 +29,16 @@ impl OffsetReader {
         }
     }
 
-    // RENAME on_answer handle_response
-    // RENAME answer response
-    fn on_answer(&mut self, context: &mut Context<'_>, answer: Bytes) -> Result<(), Failure> {
+    fn handle_response(
+        &mut self,
+        context: &mut Context<'_>,
+        response: Bytes,
+    ) -> Result<(), Failure> {
         if self.coordinator.is_none() {
-            self.coordinator = Some(wire::found(answer)?);
+            self.coordinator = Some(wire::decode_find_coordinator(response)?);
             return Ok(());
         }
-        let offset = wire::offset_found(answer)?;
+        let offset = wire::decode_fetch_offset(response)?;
         context.shared.ledger.offsets.insert(self.number, offset);
         self.is_done = true;
         Ok(())
@@ -45,33 +46,40 @@ impl OffsetReader {
 }
 
 impl Task for OffsetReader {
-    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
+    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
         if self.is_done {
             context.shared.unfinished -= 1;
-            return Turn::Done;
+            return TaskAction::Done;
         }
         let (to, frame) = match self.coordinator {
-            Some(coordinator) => (coordinator, wire::offset(&self.group)),
+            Some(coordinator) => (coordinator, wire::fetch_offset(&self.group)),
             None => {
                 let to = context.shared.any_broker(context.random);
-                (to, wire::find(&self.group, wire::OF_GROUP))
+                (
+                    to,
+                    wire::find_coordinator(&self.group, wire::GROUP_KEY_TYPE),
+                )
             }
         };
-        Turn::Ask(Ask {
+        TaskAction::Send(ClientRequest {
             to,
             frame,
-            patience: Duration::from_secs(3),
+            timeout: Duration::from_secs(3),
         })
     }
 
-    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
+    fn on_response(
+        &mut self,
+        context: &mut Context<'_>,
+        outcome: Result<Bytes, CallError>,
+    ) -> Duration {
         let outcome = outcome.map_err(Failure::Call);
-        match outcome.and_then(|answer| self.on_answer(context, answer)) {
+        match outcome.and_then(|answer| self.handle_response(context, answer)) {
             Ok(()) => Duration::ZERO,
             Err(failure) => {
-                context.shared.note("reader of offsets", &failure);
+                context.shared.record_failure("reader of offsets", &failure);
                 self.coordinator = None;
-                RETRY
+                RETRY_BACKOFF
             }
         }
     }

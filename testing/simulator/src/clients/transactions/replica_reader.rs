@@ -10,9 +10,9 @@ use environment::CallError;
 use environment_sim::SimDisk;
 use types::{BrokerId, LeaderEpoch};
 
-use super::consumer::{Fetched, LogEntry};
+use super::consumer::{FetchedData, LogEntry};
 use super::wire;
-use crate::clients::{Ask, Context, Failure, Task, Turn};
+use crate::clients::{ClientRequest, Context, Failure, Task, TaskAction};
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -63,13 +63,13 @@ impl ReplicaReader {
     }
 
     /// Adds a response to the current scan. Returns whether the scan needs another fetch.
-    fn on_fetched(&mut self, context: &mut Context<'_>, fetched: Fetched) -> bool {
+    fn on_fetched(&mut self, context: &mut Context<'_>, fetched: FetchedData) -> bool {
         self.entries.extend(fetched.entries);
         self.position = fetched.end.unwrap_or(self.position);
         if self.position < fetched.last_stable {
             return fetched.end.is_some();
         }
-        if self.settings.disk.shortened() == self.disk_version {
+        if self.settings.disk.truncation_count() == self.disk_version {
             context.shared.scans.push(Scan {
                 broker: self.settings.broker,
                 partition: self.settings.partitions[0],
@@ -82,25 +82,29 @@ impl ReplicaReader {
 }
 
 impl Task for ReplicaReader {
-    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
-        if context.shared.winds_down && !self.settings.is_final {
-            return Turn::Done;
+    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
+        if context.shared.is_stopping && !self.settings.is_final {
+            return TaskAction::Done;
         }
         if self.position == 0 {
-            self.disk_version = self.settings.disk.shortened();
+            self.disk_version = self.settings.disk.truncation_count();
         }
         let (partition, any_epoch) = (self.settings.partitions[0], LeaderEpoch::NONE.0);
-        Turn::Ask(Ask {
+        TaskAction::Send(ClientRequest {
             to: self.settings.broker,
             frame: wire::fetch(partition, self.position, any_epoch, 0),
-            patience: TIMEOUT,
+            timeout: TIMEOUT,
         })
     }
 
-    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
+    fn on_response(
+        &mut self,
+        context: &mut Context<'_>,
+        outcome: Result<Bytes, CallError>,
+    ) -> Duration {
         let response = outcome.map_err(Failure::Call);
         // Errors are expected: the broker may be down, or not host the partition.
-        let fetched = response.and_then(|response| wire::fetched(response, self.position));
+        let fetched = response.and_then(|response| wire::decode_fetch(response, self.position));
         match fetched.map(|fetched| self.on_fetched(context, fetched)) {
             Ok(true) => return Duration::ZERO,
             Ok(false) => {}

@@ -24,10 +24,10 @@ use records::BatchBuilder;
 use types::{BrokerId, Now, Offset, ProducerEpoch, ProducerId};
 
 use super::LEDGER;
-use super::consumer::{Fetched, consume};
+use super::consumer::{FetchedData, consume};
 use super::table::KeyedRecord;
 use crate::clients::Failure;
-use crate::clients::wire::{check, missing};
+use crate::clients::wire::{check_error_code, missing_field};
 use TransactionVersion::{V1, V2};
 
 /// The `transaction.version` that a client implements.
@@ -37,8 +37,7 @@ pub(super) enum TransactionVersion {
     V2,
 }
 
-// RENAME Identity ProducerIdAndEpoch
-pub(super) type Identity = (ProducerId, ProducerEpoch);
+pub(super) type ProducerIdAndEpoch = (ProducerId, ProducerEpoch);
 
 /// Returns the highest version of a request that does not require topic IDs. Transaction version 1
 /// also excludes the versions that bump the epoch after each transaction.
@@ -59,22 +58,21 @@ fn encode<R: Request>(version: TransactionVersion, request: &R) -> Frame {
     encode_request(version_of::<R>(version), 1, Some("client"), request).unwrap_or_default()
 }
 
-// RENAME answer response
-fn decode<R: Request>(version: TransactionVersion, answer: Bytes) -> Result<R::Response, Failure> {
-    decode_response::<R>(version_of::<R>(version), answer)
+fn decode<R: Request>(
+    version: TransactionVersion,
+    response: Bytes,
+) -> Result<R::Response, Failure> {
+    decode_response::<R>(version_of::<R>(version), response)
         .map(|(_, response)| response)
-        .map_err(|error| Failure::Odd(error.to_string()))
+        .map_err(|error| Failure::Unexpected(error.to_string()))
 }
 
 /// The `FindCoordinator` key type for a group.
-// RENAME OF_GROUP GROUP_KEY_TYPE
-pub(super) const OF_GROUP: i8 = 0;
+pub(super) const GROUP_KEY_TYPE: i8 = 0;
 /// The `FindCoordinator` key type for a transactional ID.
-// RENAME OF_TRANSACTIONS TRANSACTION_KEY_TYPE
-pub(super) const OF_TRANSACTIONS: i8 = 1;
+pub(super) const TRANSACTION_KEY_TYPE: i8 = 1;
 
-// RENAME find find_coordinator
-pub(super) fn find(key: &str, key_type: i8) -> Frame {
+pub(super) fn find_coordinator(key: &str, key_type: i8) -> Frame {
     encode(
         V2,
         &FindCoordinatorRequest {
@@ -85,18 +83,15 @@ pub(super) fn find(key: &str, key_type: i8) -> Frame {
     )
 }
 
-// RENAME found decode_find_coordinator
-// RENAME answer response
-pub(super) fn found(answer: Bytes) -> Result<BrokerId, Failure> {
-    let response = decode::<FindCoordinatorRequest>(V2, answer)?;
+pub(super) fn decode_find_coordinator(response: Bytes) -> Result<BrokerId, Failure> {
+    let response = decode::<FindCoordinatorRequest>(V2, response)?;
     let found = response.coordinators.first();
-    let found = found.ok_or_else(|| missing("coordinator"))?;
-    check(found.error_code)?;
+    let found = found.ok_or_else(|| missing_field("coordinator"))?;
+    check_error_code(found.error_code)?;
     Ok(BrokerId(found.node_id))
 }
 
-// RENAME init init_producer_id
-pub(super) fn init(transactional_id: &str, timeout_ms: i32) -> Frame {
+pub(super) fn init_producer_id(transactional_id: &str, timeout_ms: i32) -> Frame {
     encode(
         V2,
         &InitProducerIdRequest {
@@ -109,11 +104,9 @@ pub(super) fn init(transactional_id: &str, timeout_ms: i32) -> Frame {
     )
 }
 
-// RENAME initiated decode_init_producer_id
-// RENAME answer response
-pub(super) fn initiated(answer: Bytes) -> Result<Identity, Failure> {
-    let response = decode::<InitProducerIdRequest>(V2, answer)?;
-    check(response.error_code)?;
+pub(super) fn decode_init_producer_id(response: Bytes) -> Result<ProducerIdAndEpoch, Failure> {
+    let response = decode::<InitProducerIdRequest>(V2, response)?;
+    check_error_code(response.error_code)?;
     Ok((
         ProducerId(response.producer_id),
         ProducerEpoch(response.producer_epoch),
@@ -122,7 +115,7 @@ pub(super) fn initiated(answer: Bytes) -> Result<Identity, Failure> {
 
 pub(super) fn add_partition(
     id: &str,
-    (producer, epoch): Identity,
+    (producer, epoch): ProducerIdAndEpoch,
     (topic, partition): (&str, i32),
 ) -> Frame {
     encode(
@@ -140,15 +133,13 @@ pub(super) fn add_partition(
     )
 }
 
-// RENAME added_partition decode_add_partition
-// RENAME answer response
-pub(super) fn added_partition(answer: Bytes) -> Result<(), Failure> {
-    let response = decode::<AddPartitionsToTxnRequest>(V1, answer)?;
+pub(super) fn decode_add_partition(response: Bytes) -> Result<(), Failure> {
+    let response = decode::<AddPartitionsToTxnRequest>(V1, response)?;
     let topic = response.results_by_topic_v3_and_below.first();
     let partition = topic.and_then(|topic| topic.results_by_partition.first());
-    check(
+    check_error_code(
         partition
-            .ok_or_else(|| missing("partition"))?
+            .ok_or_else(|| missing_field("partition"))?
             .partition_error_code,
     )
 }
@@ -158,7 +149,7 @@ pub(super) fn batch(
     now: Now,
     value: Value,
     records: &[Option<KeyedRecord>],
-    (id, epoch): Identity,
+    (id, epoch): ProducerIdAndEpoch,
     sequence: i32,
 ) -> Bytes {
     let mut batch = BatchBuilder::new(Offset(0))
@@ -201,18 +192,16 @@ pub(super) fn produce(
 }
 
 /// Returns the base offset of the batch.
-// RENAME produced decode_produce
-// RENAME answer response
-pub(super) fn produced(version: TransactionVersion, answer: Bytes) -> Result<i64, Failure> {
-    let response = decode::<ProduceRequest>(version, answer)?;
+pub(super) fn decode_produce(version: TransactionVersion, response: Bytes) -> Result<i64, Failure> {
+    let response = decode::<ProduceRequest>(version, response)?;
     let topic = response.responses.first();
     let partition = topic.and_then(|topic| topic.partition_responses.first());
-    let partition = partition.ok_or_else(|| missing("partition"))?;
-    check(partition.error_code)?;
+    let partition = partition.ok_or_else(|| missing_field("partition"))?;
+    check_error_code(partition.error_code)?;
     Ok(partition.base_offset)
 }
 
-pub(super) fn add_offsets(id: &str, (producer, epoch): Identity, group: &str) -> Frame {
+pub(super) fn add_offsets(id: &str, (producer, epoch): ProducerIdAndEpoch, group: &str) -> Frame {
     encode(
         V1,
         &AddOffsetsToTxnRequest {
@@ -224,16 +213,14 @@ pub(super) fn add_offsets(id: &str, (producer, epoch): Identity, group: &str) ->
     )
 }
 
-// RENAME added_offsets decode_add_offsets
-// RENAME answer response
-pub(super) fn added_offsets(answer: Bytes) -> Result<(), Failure> {
-    check(decode::<AddOffsetsToTxnRequest>(V1, answer)?.error_code)
+pub(super) fn decode_add_offsets(response: Bytes) -> Result<(), Failure> {
+    check_error_code(decode::<AddOffsetsToTxnRequest>(V1, response)?.error_code)
 }
 
 pub(super) fn commit_offset(
     version: TransactionVersion,
     id: &str,
-    (producer, epoch): Identity,
+    (producer, epoch): ProducerIdAndEpoch,
     group: &str,
     offset: i64,
 ) -> Frame {
@@ -262,20 +249,24 @@ pub(super) fn commit_offset(
     )
 }
 
-// RENAME committed_offset decode_commit_offset
-// RENAME answer response
-pub(super) fn committed_offset(version: TransactionVersion, answer: Bytes) -> Result<(), Failure> {
-    let response = decode::<TxnOffsetCommitRequest>(version, answer)?;
+pub(super) fn decode_commit_offset(
+    version: TransactionVersion,
+    response: Bytes,
+) -> Result<(), Failure> {
+    let response = decode::<TxnOffsetCommitRequest>(version, response)?;
     let topic = response.topics.first();
     let partition = topic.and_then(|topic| topic.partitions.first());
-    check(partition.ok_or_else(|| missing("partition"))?.error_code)
+    check_error_code(
+        partition
+            .ok_or_else(|| missing_field("partition"))?
+            .error_code,
+    )
 }
 
-// RENAME end end_txn
-pub(super) fn end(
+pub(super) fn end_txn(
     version: TransactionVersion,
     id: &str,
-    (producer, epoch): Identity,
+    (producer, epoch): ProducerIdAndEpoch,
     committed: bool,
 ) -> Frame {
     encode(
@@ -291,14 +282,12 @@ pub(super) fn end(
 
 /// Decodes an `EndTxn` response. Returns the producer ID and epoch for the next transaction, if it
 /// has them.
-// RENAME ended decode_end_txn
-// RENAME answer response
-pub(super) fn ended(
+pub(super) fn decode_end_txn(
     version: TransactionVersion,
-    answer: Bytes,
-) -> Result<Option<Identity>, Failure> {
-    let response = decode::<EndTxnRequest>(version, answer)?;
-    check(response.error_code)?;
+    response: Bytes,
+) -> Result<Option<ProducerIdAndEpoch>, Failure> {
+    let response = decode::<EndTxnRequest>(version, response)?;
+    check_error_code(response.error_code)?;
     let next = (
         ProducerId(response.producer_id),
         ProducerEpoch(response.producer_epoch),
@@ -339,14 +328,11 @@ pub(super) fn fetch(
     )
 }
 
-// RENAME fetched decode_fetch
-// RENAME answer response
-pub(super) fn fetched(answer: Bytes, from: i64) -> Result<Fetched, Failure> {
-    consume(decode::<FetchRequest>(V2, answer)?, from)
+pub(super) fn decode_fetch(response: Bytes, from: i64) -> Result<FetchedData, Failure> {
+    consume(decode::<FetchRequest>(V2, response)?, from)
 }
 
-// RENAME offset fetch_offset
-pub(super) fn offset(group: &str) -> Frame {
+pub(super) fn fetch_offset(group: &str) -> Frame {
     let topic = OffsetFetchRequestTopics {
         name: LEDGER.into(),
         partition_indexes: vec![0],
@@ -368,24 +354,24 @@ pub(super) fn offset(group: &str) -> Frame {
     )
 }
 
-// RENAME offset_found decode_fetch_offset
-// RENAME answer response
-pub(super) fn offset_found(answer: Bytes) -> Result<Option<i64>, Failure> {
-    let response = decode::<OffsetFetchRequest>(V2, answer)?;
-    let group = response.groups.first().ok_or_else(|| missing("group"))?;
-    check(group.error_code)?;
+pub(super) fn decode_fetch_offset(response: Bytes) -> Result<Option<i64>, Failure> {
+    let response = decode::<OffsetFetchRequest>(V2, response)?;
+    let group = response
+        .groups
+        .first()
+        .ok_or_else(|| missing_field("group"))?;
+    check_error_code(group.error_code)?;
     let partition = group.topics.first().and_then(|it| it.partitions.first());
-    let partition = partition.ok_or_else(|| missing("partition"))?;
-    check(partition.error_code)?;
+    let partition = partition.ok_or_else(|| missing_field("partition"))?;
+    check_error_code(partition.error_code)?;
     Ok((partition.committed_offset >= 0).then_some(partition.committed_offset))
 }
 
 /// Returns whether a retry may succeed.
-// RENAME may_pass is_retriable
-pub(super) fn may_pass(failure: &Failure) -> bool {
+pub(super) fn is_retriable(failure: &Failure) -> bool {
     match failure {
         Failure::Call(_) => true,
         Failure::Code(code) => code.is_retriable() || *code == ErrorCode::ConcurrentTransactions,
-        Failure::Odd(_) => false,
+        Failure::Unexpected(_) => false,
     }
 }

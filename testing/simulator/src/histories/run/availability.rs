@@ -6,13 +6,12 @@ use environment_sim::{DiskLatency, NameServer};
 use types::{Instant, PartitionIndex};
 
 use super::Run;
-use crate::checkers::{Impairments, Topology, WritesResume, what_is_not_healed};
-use crate::clients::{Place, ProducerSettings};
+use crate::checkers::{Impairments, Topology, WritesResume, health_problems};
+use crate::clients::{PartitionKey, ProducerSettings};
 use crate::histories::availability::Episode;
 
 /// Counts the partitions that were checked during a lasting fault for longer than a write may wait.
-// RENAME PREMISE_HELD LIVENESS_CHECKED
-pub(crate) const PREMISE_HELD: &str = "liveness checked: partition with a healthy majority";
+pub(crate) const LIVENESS_CHECKED: &str = "liveness checked: partition with a healthy majority";
 const TWO_FAULTS: &str = "liveness checked: two faults at once";
 const NO_MAJORITY: &str = "lasting fault skipped: it would leave no healthy majority";
 /// A known limit of the product: a leader steps down only if its followers get no response at all.
@@ -28,7 +27,7 @@ const FIRST_PRODUCER: u32 = 4000;
 struct Period {
     start: Instant,
     /// The partitions that have a healthy majority.
-    available: Vec<Place>,
+    available: Vec<PartitionKey>,
 }
 
 impl Run {
@@ -37,10 +36,10 @@ impl Run {
         if episodes.is_empty() {
             return;
         }
-        let places = (FIRST_PRODUCER..).zip(self.places());
+        let places = (FIRST_PRODUCER..).zip(self.partitions());
         let producers = places.map(|(number, place)| ProducerSettings {
             number,
-            place,
+            partition: place,
             acks: -1,
             idempotent: true,
             batch_records_max: 2,
@@ -53,13 +52,13 @@ impl Run {
         self.clients.produce_with_fast_failover(producers);
         let mut checker = WritesResume::default();
         for episode in &episodes {
-            if !self.is_broken() {
+            if !self.has_violations() {
                 self.run_episode(episode, &mut checker);
             }
         }
         self.outcome.longest_write_wait = checker.longest_wait;
-        if checker.conclusive_checks == 0 && !self.is_broken() {
-            self.violate("writes resume: no partition was checked".to_owned());
+        if checker.conclusive_checks == 0 && !self.has_violations() {
+            self.report_violation("writes resume: no partition was checked".to_owned());
         }
     }
 
@@ -74,7 +73,7 @@ impl Run {
         };
         let mut injected = 0;
         for &(pause, fault) in &episode.faults {
-            self.pass(pause);
+            self.advance(pause);
             let fault = self.resolve_targets(fault);
             let mut combined = impairments.clone();
             combined.0.extend(fault.impairments(self.plan.nodes));
@@ -83,20 +82,20 @@ impl Run {
                 self.count(NO_MAJORITY);
             } else if self.starves_leader(&fault) {
                 self.count(SLOW_LEADER);
-            } else if self.inject(&fault, end) {
+            } else if self.inject_lasting_fault(&fault, end) {
                 self.check_writes(&period, checker);
                 let start = self.now();
                 (period, impairments) = (Period { start, available }, combined);
                 injected += 1;
             }
         }
-        self.pass(end.since(self.now()));
+        self.advance(end.since(self.now()));
         self.check_writes(&period, checker);
         if injected > 0 {
             period
                 .available
                 .iter()
-                .for_each(|_| self.count(PREMISE_HELD));
+                .for_each(|_| self.count(LIVENESS_CHECKED));
         }
         if injected > 1 {
             self.count(TWO_FAULTS);
@@ -117,11 +116,9 @@ impl Run {
                 .simulation
                 .set_disk_latency(process, DiskLatency::default());
         }
-        self.calm_down();
-        self.pass(Duration::from_secs(2));
-        self.wait("the cluster recovers", |run| {
-            what_is_not_healed(&run.sight())
-        });
+        self.end_faults();
+        self.advance(Duration::from_secs(2));
+        self.wait("the cluster recovers", |run| health_problems(&run.view()));
     }
 
     fn check_writes(&mut self, period: &Period, checker: &mut WritesResume) {
@@ -132,7 +129,7 @@ impl Run {
 
     fn topology(&self) -> Topology {
         let image = self.images().0;
-        let replicas = self.places().into_iter().filter_map(|place| {
+        let replicas = self.partitions().into_iter().filter_map(|place| {
             let topic = image.as_ref()?.topic(&place.0)?;
             let replicas = topic.partition(PartitionIndex(place.1))?.replicas.iter();
             let members = replicas.filter_map(|id| usize::try_from(id.0 - 1).ok());
@@ -142,7 +139,7 @@ impl Run {
             nodes: self.plan.nodes,
             voters: self
                 .plan
-                .ensemble
+                .zookeeper
                 .is_none()
                 .then_some(self.plan.controllers),
             replicas: replicas.collect(),

@@ -10,52 +10,55 @@ use environment_sim::{Crash, DiskDelay, DiskFault, DiskOperation};
 use types::{BrokerId, PartitionIndex};
 
 use super::network::Direction;
-use super::{Action, Loss, Run, Stopping};
-use crate::clients::{TABLE, Wish};
-use crate::histories::fault::{DiskTrouble, Fault, Target};
+use super::{Action, DataLoss, Run, Shutdown};
+use crate::clients::{AdminOperation, TABLE};
+use crate::histories::fault::{Fault, Target, TransientDiskFault};
 use crate::histories::plan::Durability;
 
 /// A node that takes longer to shut down is killed, as an operator would do.
-// RENAME STOP_MAX SHUTDOWN_TIMEOUT
-const STOP_MAX: Duration = Duration::from_secs(20);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
 /// An upper bound on the simulated duration of a history.
 const HISTORY_MAX: Duration = Duration::from_secs(300);
 
 impl Run {
-    // RENAME act perform
-    pub(super) fn act(&mut self, action: Action) {
+    pub(super) fn perform(&mut self, action: Action) {
         match action {
-            Action::Begin(number) => {
+            Action::InjectPlanned(number) => {
                 let fault = self.plan.faults[number].1.clone();
-                self.begin(&fault);
+                self.inject_fault(&fault);
             }
-            Action::Retry(fault) => self.begin(&fault),
+            Action::Inject(fault) => self.inject_fault(&fault),
             Action::Start(member) => self.start(member),
-            Action::Heal(ways) => {
+            Action::RestoreLinks(ways) => {
                 for (from, to) in ways {
-                    self.cluster.simulation.heal_way(from, to);
+                    self.cluster.simulation.heal_one_way(from, to);
                 }
             }
-            Action::CalmNetwork => self.calm(),
-            Action::CalmEnsemble => self.calm_ensemble(),
-            Action::Hasten(member) => {
+            Action::RestoreNetwork => self.restore_network(),
+            Action::RestoreZookeeper => self.restore_zookeeper(),
+            Action::RestoreSpeed(member) => {
                 let process = self.cluster.process(member);
                 self.cluster
                     .simulation
                     .set_slowness(process, Duration::ZERO);
             }
-            Action::FreeDisk(member) => {
+            Action::ClearDiskFaults(member) => {
                 let process = self.cluster.process(member);
-                self.cluster.simulation.disk(process).forgive();
+                self.cluster.simulation.disk(process).clear_faults();
             }
-            Action::DeleteTopic(topic) => self.clients.wish(Wish::Delete { topic }),
-            Action::RollOn(member) => {
+            Action::DeleteTopic(topic) => {
+                self.clients.submit(AdminOperation::DeleteTopic { topic })
+            }
+            Action::ContinueRollingRestart(member) => {
                 if member < self.plan.nodes {
-                    let is_back = self.is_whole();
+                    let is_back = self.is_fully_in_sync();
                     if is_back {
                         self.roll(member);
                     } else {
-                        self.at(Duration::from_millis(500), Action::RollOn(member));
+                        self.schedule(
+                            Duration::from_millis(500),
+                            Action::ContinueRollingRestart(member),
+                        );
                     }
                 }
             }
@@ -64,21 +67,19 @@ impl Run {
                 for member in 0..self.plan.nodes {
                     let process = self.cluster.process(member);
                     let copy = self.cluster.simulation.disk(process).copy();
-                    self.copies.insert(member, copy);
+                    self.disk_copies.insert(member, copy);
                 }
             }
         }
     }
 
     /// Returns whether all replicas are in sync and all brokers are active.
-    // RENAME is_whole is_fully_in_sync
-    pub(super) fn is_whole(&self) -> bool {
-        // RENAME sight view
-        let sight = self.sight();
-        let Some(image) = sight.newest_image() else {
+    pub(super) fn is_fully_in_sync(&self) -> bool {
+        let view = self.view();
+        let Some(image) = view.newest_image() else {
             return false;
         };
-        let in_service = sight.nodes.iter().all(|node| image.is_active(node.id));
+        let in_service = view.nodes.iter().all(|node| image.is_active(node.id));
         let mut partitions = image
             .topics()
             .iter()
@@ -86,11 +87,9 @@ impl Run {
         in_service && partitions.all(|(_, it)| it.in_sync.len() >= it.replicas.len())
     }
 
-    // RENAME target resolve_target
-    pub(super) fn target(&mut self, target: Target) -> usize {
-        // RENAME sight view
-        let sight = self.sight();
-        let image = sight.newest_image();
+    pub(super) fn resolve_target(&mut self, target: Target) -> usize {
+        let view = self.view();
+        let image = view.newest_image();
         let (name, index) = match target {
             Target::TableLeader(index) | Target::TableFollower(index) => (TABLE, index),
             _ => (self.plan.topics[0].name.as_str(), 0),
@@ -109,8 +108,8 @@ impl Run {
                 it.replicas.iter().find(lags).copied()
             }),
             Target::Eligible => partition.and_then(|it| it.eligible_leaders.first().copied()),
-            Target::Controller => self.a_controller(true),
-            Target::Standby => self.a_controller(false),
+            Target::Controller => self.find_controller(true),
+            Target::Standby => self.find_controller(false),
         };
         let member = broker.and_then(|id| usize::try_from(id.0 - 1).ok());
         let any = usize::try_from(self.random.below(self.plan.nodes as u64)).unwrap_or(0);
@@ -120,8 +119,7 @@ impl Run {
     }
 
     /// Returns a running controller whose active state matches `is_active`.
-    // RENAME a_controller find_controller
-    fn a_controller(&self, is_active: bool) -> Option<BrokerId> {
+    fn find_controller(&self, is_active: bool) -> Option<BrokerId> {
         let member = (0..self.plan.nodes).find(|member| {
             let controller = self.cluster.controller(*member);
             controller.is_some_and(|it| it.is_active() == is_active)
@@ -129,31 +127,30 @@ impl Run {
         BrokerId(i32::try_from(member).ok()? + 1).into()
     }
 
-    // RENAME begin inject_fault
-    fn begin(&mut self, fault: &Fault) {
+    fn inject_fault(&mut self, fault: &Fault) {
         self.note(format!("fault: {fault:?}"));
         let done = match fault {
             Fault::Crash(target, crash, down) => {
-                let member = self.target(*target);
+                let member = self.resolve_target(*target);
                 self.crash(member, *crash, *down)
             }
             Fault::AllCrash(crash, down) => self.crash_all(*crash, *down),
             Fault::Stop(target, down) => {
-                let member = self.target(*target);
+                let member = self.resolve_target(*target);
                 self.stop(member, *down)
             }
             Fault::RollingRestart => self.roll(0),
             Fault::Pause(target, time) => {
-                let member = self.target(*target);
+                let member = self.resolve_target(*target);
                 let process = self.cluster.process(member);
                 self.cluster.simulation.pause(process, *time);
                 true
             }
             Fault::Slow(target, slowness, time) => {
-                let member = self.target(*target);
+                let member = self.resolve_target(*target);
                 let process = self.cluster.process(member);
                 self.cluster.simulation.set_slowness(process, *slowness);
-                self.at(*time, Action::Hasten(member));
+                self.schedule(*time, Action::RestoreSpeed(member));
                 true
             }
             Fault::Isolate(target, time) => self.isolate(*target, *time, Direction::Both),
@@ -161,35 +158,41 @@ impl Run {
             Fault::Mute(target, time) => self.isolate(*target, *time, Direction::Outbound),
             Fault::CutPair(one, other, time) => self.cut_pair(*one, *other, *time),
             Fault::CutFollower(time) => {
-                let (one, other) = (self.target(Target::Leader), self.target(Target::Follower));
+                let (one, other) = (
+                    self.resolve_target(Target::Leader),
+                    self.resolve_target(Target::Follower),
+                );
                 self.cut_pair(one, other, *time)
             }
             Fault::CutFollowers(time) => self.cut_followers(*time),
             Fault::Unheard(target, time) => {
-                let (from, to) = (self.target(*target), self.target(Target::Controller));
+                let (from, to) = (
+                    self.resolve_target(*target),
+                    self.resolve_target(Target::Controller),
+                );
                 let way = (self.cluster.process(from), self.cluster.process(to));
-                self.cut(vec![way], *time);
+                self.cut_links(vec![way], *time);
                 from != to
             }
             Fault::LateProposals => self.cluster.simulation.repeat_requests() > 0,
             Fault::StaleExpansion => self.delay_expansion(),
-            Fault::Bridge(time) => self.bridge(*time),
+            Fault::Bridge(time) => self.partition_with_bridge(*time),
             Fault::Reset(target) => {
-                let member = self.target(*target);
-                self.reset(member)
+                let member = self.resolve_target(*target);
+                self.reset_connections(member)
             }
             Fault::BadNetwork(time) => {
-                self.worsen_network(*time);
+                self.degrade_network(*time);
                 true
             }
             Fault::Disk(target, trouble) => {
-                let member = self.target(*target);
-                self.trouble(member, *trouble)
+                let member = self.resolve_target(*target);
+                self.inject_transient_disk_fault(member, *trouble)
             }
-            Fault::Ensemble(trouble) => self.trouble_ensemble(*trouble),
-            Fault::Deposed => self.cluster.depose(),
-            Fault::ClockStep(..) | Fault::Drift(..) => self.put_clocks_wrong(fault),
-            change => self.change(change),
+            Fault::Ensemble(trouble) => self.inject_zookeeper_fault(*trouble),
+            Fault::Deposed => self.cluster.depose_controller(),
+            Fault::ClockStep(..) | Fault::Drift(..) => self.inject_clock_fault(fault),
+            change => self.submit_admin_change(change),
         };
         if done {
             self.count(fault.class());
@@ -204,12 +207,11 @@ impl Run {
         crashes.contains(&true)
     }
 
-    // RENAME put_clocks_wrong inject_clock_fault
-    fn put_clocks_wrong(&mut self, fault: &Fault) -> bool {
+    fn inject_clock_fault(&mut self, fault: &Fault) -> bool {
         let (Fault::ClockStep(target, by) | Fault::Drift(target, by)) = fault else {
             return false;
         };
-        let member = self.target(*target);
+        let member = self.resolve_target(*target);
         let process = self.cluster.process(member);
         let by_ms = u64::try_from(*by).unwrap_or(0);
         let ahead = if matches!(fault, Fault::Drift(..)) {
@@ -225,23 +227,21 @@ impl Run {
 
     /// Returns whether a node may lose its disk now. It may not while another node is recovering
     /// from a loss.
-    // RENAME may_lose may_lose_disk
-    pub(super) fn may_lose(&mut self, member: usize) -> bool {
+    pub(super) fn may_lose_disk(&mut self, member: usize) -> bool {
         if self.plan.durability == Durability::ProcessesOnly {
             return false;
         }
-        self.forget_made_up();
-        self.lost.keys().all(|lost| *lost == member)
-            && !self.are_others_damaged(member)
-            && self.do_others_know_all(member)
-            && (self.lost.contains_key(&member) || self.is_whole())
+        self.clear_recovered_losses();
+        self.data_losses.keys().all(|lost| *lost == member)
+            && !self.is_other_node_corrupt(member)
+            && self.are_other_voters_caught_up(member)
+            && (self.data_losses.contains_key(&member) || self.is_fully_in_sync())
     }
 
     /// Returns whether all other voters have all committed metadata. A voter restored from an old
     /// disk copy loses records that it acknowledged, and no node can detect that.
-    // RENAME do_others_know_all are_other_voters_caught_up
-    fn do_others_know_all(&self, member: usize) -> bool {
-        if self.plan.ensemble.is_some() || self.plan.memory.is_some() {
+    fn are_other_voters_caught_up(&self, member: usize) -> bool {
+        if self.plan.zookeeper.is_some() || self.plan.memory.is_some() {
             return true;
         }
         let voters = 0..self.plan.controllers;
@@ -260,23 +260,22 @@ impl Run {
         // If a node restarted after a failed flush, later flushes reported data as durable that is
         // not on disk.
         let process = self.cluster.process(member);
-        let is_to_be_replaced = self.cluster.simulation.disk(process).is_falsely_clean();
+        let is_to_be_replaced = self.cluster.simulation.disk(process).has_lost_pages();
         if self.plan.durability == Durability::ProcessesOnly || is_to_be_replaced {
             return false;
         }
-        self.forget_made_up();
+        self.clear_recovered_losses();
         if self.plan.unclean {
             return true;
         }
-        let unreported = |(place, loss): (&usize, &Loss)| *place != member && !loss.is_informed;
-        if self.lost.iter().any(unreported) {
+        let unreported = |(place, loss): (&usize, &DataLoss)| *place != member && !loss.is_reported;
+        if self.data_losses.iter().any(unreported) {
             return false;
         }
-        // RENAME sight view
-        let sight = self.sight();
-        let id = sight.nodes[member].id;
+        let view = self.view();
+        let id = view.nodes[member].id;
         // An outdated image does not show which replicas are complete.
-        let image = sight.active_image();
+        let image = view.active_image();
         let Some(image) = image.filter(|image| Some(image.position()) >= self.traced_position)
         else {
             return false;
@@ -288,7 +287,7 @@ impl Run {
         partitions.all(|(_, it)| {
             let keeps = |holder: &BrokerId| {
                 let place = usize::try_from(holder.0 - 1).unwrap_or(usize::MAX);
-                place != member && !self.lost.contains_key(&place) && self.is_intact(place)
+                place != member && !self.data_losses.contains_key(&place) && self.is_intact(place)
             };
             let mut holders = it.in_sync.iter().chain(&it.eligible_leaders);
             !holders.clone().any(|holder| *holder == id) || holders.any(keeps)
@@ -296,24 +295,27 @@ impl Run {
     }
 
     /// Clears the data losses once they have been reported and all replicas are in sync again.
-    // RENAME forget_made_up clear_recovered_losses
-    pub(super) fn forget_made_up(&mut self) {
-        if !self.lost.is_empty() && self.is_whole() && self.lost_are_reported() {
-            self.lost.clear();
+    pub(super) fn clear_recovered_losses(&mut self) {
+        if !self.data_losses.is_empty() && self.is_fully_in_sync() && self.are_losses_reported() {
+            self.data_losses.clear();
         }
     }
 
     /// Returns whether every node that lost data has registered since.
-    // RENAME lost_are_reported are_losses_reported
-    fn lost_are_reported(&self) -> bool {
-        self.lost.values().all(|loss| loss.is_informed)
+    fn are_losses_reported(&self) -> bool {
+        self.data_losses.values().all(|loss| loss.is_reported)
     }
 
-    // RENAME lose record_data_loss
-    pub(super) fn lose(&mut self, member: usize) {
+    pub(super) fn record_data_loss(&mut self, member: usize) {
         let run = self.cluster.broker(member).map(|it| it.incarnation());
         let is_informed = false;
-        self.lost.insert(member, Loss { run, is_informed });
+        self.data_losses.insert(
+            member,
+            DataLoss {
+                incarnation: run,
+                is_reported: is_informed,
+            },
+        );
     }
 
     /// Returns whether a full disk could make this node appear to have lost data while another node
@@ -321,7 +323,7 @@ impl Run {
     /// its request. If all members are suspect, the last known leader is elected (KIP-966).
     fn would_be_suspected(&self, member: usize) -> bool {
         let broker = self.cluster.broker(member);
-        !self.lost.is_empty() && broker.is_none_or(|broker| !broker.is_registered())
+        !self.data_losses.is_empty() && broker.is_none_or(|broker| !broker.is_registered())
     }
 
     /// Returns whether the plan allows a node to lose its page cache now, and if so records the loss.
@@ -329,11 +331,11 @@ impl Run {
         // In-sync replicas have flushed every committed record; an uncleanly elected leader may not
         // have. A corrupt marker above the recovery point would be truncated like a torn write.
         if self.plan.durability == Durability::Flushed && !self.plan.unclean {
-            return self.plan.table.is_none() || !self.is_damaged(member);
+            return self.plan.table.is_none() || !self.is_corrupt(member);
         }
         let is_allowed = self.may_lose_unflushed(member);
         if is_allowed {
-            self.lose(member);
+            self.record_data_loss(member);
         }
         is_allowed
     }
@@ -351,7 +353,7 @@ impl Run {
         }
         self.stopping.remove(&member);
         self.cluster.crash(member, crash);
-        self.at(down, Action::Start(member));
+        self.schedule(down, Action::Start(member));
         true
     }
 
@@ -369,32 +371,34 @@ impl Run {
         let process = self.cluster.process(member);
         if !self.cluster.simulation.is_running(process) || self.stopping.contains_key(&member) {
             if rolls {
-                self.at(Duration::from_secs(1), Action::RollOn(member + 1));
+                self.schedule(
+                    Duration::from_secs(1),
+                    Action::ContinueRollingRestart(member + 1),
+                );
             }
             return false;
         }
-        let part = self.cluster.parts(member) - 1;
+        let part = self.cluster.component_count(member) - 1;
         self.cluster.simulation.stop(process, part);
-        let stopping = Stopping {
+        let stopping = Shutdown {
             part,
             since: self.now(),
-            down,
-            rolls,
+            downtime: down,
+            is_rolling: rolls,
         };
         self.stopping.insert(member, stopping);
         true
     }
 
-    // RENAME go_on_stopping advance_shutdowns
-    pub(super) fn go_on_stopping(&mut self) {
+    pub(super) fn advance_shutdowns(&mut self) {
         for (member, stopping) in self.stopping.clone() {
             let process = self.cluster.process(member);
-            let is_late = self.now().since(stopping.since) > STOP_MAX;
+            let is_late = self.now().since(stopping.since) > SHUTDOWN_TIMEOUT;
             if self.cluster.simulation.has_stopped(process, stopping.part) || is_late {
                 if stopping.part > 0 && !is_late {
                     let part = stopping.part - 1;
                     self.cluster.simulation.stop(process, part);
-                    self.stopping.insert(member, Stopping { part, ..stopping });
+                    self.stopping.insert(member, Shutdown { part, ..stopping });
                     continue;
                 }
                 if is_late {
@@ -402,56 +406,55 @@ impl Run {
                 }
                 self.stopping.remove(&member);
                 self.cluster.crash(member, Crash::Process);
-                self.at(stopping.down, Action::Start(member));
-                if stopping.rolls {
-                    let next = stopping.down + Duration::from_secs(1);
-                    self.at(next, Action::RollOn(member + 1));
+                self.schedule(stopping.downtime, Action::Start(member));
+                if stopping.is_rolling {
+                    let next = stopping.downtime + Duration::from_secs(1);
+                    self.schedule(next, Action::ContinueRollingRestart(member + 1));
                 }
             }
         }
     }
 
-    // RENAME trouble inject_transient_disk_fault
-    fn trouble(&mut self, member: usize, trouble: DiskTrouble) -> bool {
+    fn inject_transient_disk_fault(&mut self, member: usize, trouble: TransientDiskFault) -> bool {
         let process = self.cluster.process(member);
         match trouble {
-            DiskTrouble::Slow(time) => {
+            TransientDiskFault::Slow(time) => {
                 let (operation, flush) = (Duration::from_millis(2), Duration::from_millis(300));
                 self.slow_down_disk(member, DiskDelay { operation, flush }, time)
             }
-            DiskTrouble::KeepsNoPace(time) => {
+            TransientDiskFault::KeepsNoPace(time) => {
                 // Longer than `replica.lag.time.max.ms` in any plan.
                 let (operation, flush) = (Duration::ZERO, Duration::from_secs(12));
                 self.slow_down_disk(member, DiskDelay { operation, flush }, time)
             }
             // An unregistered broker may run out of space and exit right after it registers.
-            DiskTrouble::Full(_) if self.would_be_suspected(member) => false,
-            DiskTrouble::Full(time) => {
+            TransientDiskFault::Full(_) if self.would_be_suspected(member) => false,
+            TransientDiskFault::Full(time) => {
                 self.cluster.simulation.set_disk_space(process, 2_000);
-                self.at(time, Action::FreeDisk(member));
+                self.schedule(time, Action::ClearDiskFaults(member));
                 true
             }
-            DiskTrouble::Remounted(down) => self.remount(member, down),
-            DiskTrouble::LostIndexes(down) => self.lose_indexes(member, down),
-            DiskTrouble::CorruptMarker(down) => self.corrupt_marker(member, down),
-            DiskTrouble::Fails(operation) => self.fail_disk(member, operation),
-            DiskTrouble::BitFlip | DiskTrouble::Misdirected | DiskTrouble::LostWrite => {
-                self.damage(member, trouble)
-            }
-            DiskTrouble::Gone(time) | DiskTrouble::Stale(time) => {
-                if !self.may_lose(member) {
+            TransientDiskFault::Remounted(down) => self.remount(member, down),
+            TransientDiskFault::LostIndexes(down) => self.lose_indexes(member, down),
+            TransientDiskFault::CorruptMarker(down) => self.corrupt_marker(member, down),
+            TransientDiskFault::Fails(operation) => self.fail_disk(member, operation),
+            TransientDiskFault::BitFlip
+            | TransientDiskFault::Misdirected
+            | TransientDiskFault::LostWrite => self.inject_corruption(member, trouble),
+            TransientDiskFault::Gone(time) | TransientDiskFault::Stale(time) => {
+                if !self.may_lose_disk(member) {
                     return false;
                 }
-                self.lose(member);
+                self.record_data_loss(member);
                 self.stopping.remove(&member);
                 self.cluster.crash(member, Crash::Machine);
-                match (trouble, self.copies.get(&member)) {
-                    (DiskTrouble::Stale(_), Some(copy)) => {
+                match (trouble, self.disk_copies.get(&member)) {
+                    (TransientDiskFault::Stale(_), Some(copy)) => {
                         self.cluster.simulation.restore_disk(process, copy);
                     }
                     _ => self.cluster.simulation.lose_disk(process),
                 }
-                self.at(time, Action::Start(member));
+                self.schedule(time, Action::Start(member));
                 true
             }
         }
@@ -460,15 +463,15 @@ impl Run {
     fn slow_down_disk(&mut self, member: usize, delay: DiskDelay, time: Duration) -> bool {
         let process = self.cluster.process(member);
         self.cluster.simulation.set_disk_delay(process, delay);
-        self.at(time, Action::FreeDisk(member));
+        self.schedule(time, Action::ClearDiskFaults(member));
         true
     }
 
     fn fail_disk(&mut self, member: usize, operation: DiskOperation) -> bool {
-        if !self.may_lose(member) {
+        if !self.may_lose_disk(member) {
             return false;
         }
-        self.lose(member);
+        self.record_data_loss(member);
         let process = self.cluster.process(member);
         let topic = &self.plan.topics[0].name;
         let fault = DiskFault {
@@ -482,8 +485,7 @@ impl Run {
     }
 
     /// Submits an administrative change. Returns false for any other fault.
-    // RENAME change submit_admin_change
-    fn change(&mut self, fault: &Fault) -> bool {
+    fn submit_admin_change(&mut self, fault: &Fault) -> bool {
         let topic: Arc<str> = self.plan.topics[0].name.as_str().into();
         match fault {
             Fault::Reassign => {
@@ -491,32 +493,32 @@ impl Run {
                 let first = self.random.below(count);
                 let replicas = (0..3).map(|n| (first + n) % count + 1);
                 let replicas = replicas.map(|id| i32::try_from(id).unwrap_or(1)).collect();
-                self.clients.wish(Wish::Reassign {
-                    place: (topic, 0),
+                self.clients.submit(AdminOperation::Reassign {
+                    partition: (topic, 0),
                     replicas: Some(replicas),
                 });
             }
-            Fault::CancelReassignment => self.clients.wish(Wish::Reassign {
-                place: (topic, 0),
+            Fault::CancelReassignment => self.clients.submit(AdminOperation::Reassign {
+                partition: (topic, 0),
                 replicas: None,
             }),
-            Fault::ElectPreferred => self.clients.wish(Wish::ElectPreferred),
-            Fault::MinInSync(minimum) => self.clients.wish(Wish::Set {
+            Fault::ElectPreferred => self.clients.submit(AdminOperation::ElectPreferredLeaders),
+            Fault::MinInSync(minimum) => self.clients.submit(AdminOperation::SetTopicConfig {
                 topic,
                 key: "min.insync.replicas".into(),
                 value: minimum.to_string(),
             }),
             Fault::ShortTopic(time) => {
                 let topic: Arc<str> = format!("short{}", self.next).into();
-                self.clients.wish(Wish::Create {
+                self.clients.submit(AdminOperation::CreateTopic {
                     topic: topic.clone(),
                     partitions: 2,
                     replication_factor: 3,
                     configs: Vec::new(),
                 });
-                self.at(*time, Action::DeleteTopic(topic));
+                self.schedule(*time, Action::DeleteTopic(topic));
             }
-            Fault::Grow => self.clients.wish(Wish::Grow {
+            Fault::Grow => self.clients.submit(AdminOperation::CreatePartitions {
                 partitions: self.plan.topics[0].partitions + 1,
                 topic,
             }),

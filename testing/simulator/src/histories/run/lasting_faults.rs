@@ -49,11 +49,11 @@ impl Run {
             | LastingFault::CutFromZookeeper(target)
             | LastingFault::SilentConnections(target)
             | LastingFault::SlowLinks(target, _)
-            | LastingFault::Disk(target, _) => self.target(target),
+            | LastingFault::Disk(target, _) => self.resolve_target(target),
             LastingFault::NameServer(_) => 0,
         };
         let peer = match fault {
-            LastingFault::CutLink(_, target, _) => Some(self.target(target)),
+            LastingFault::CutLink(_, target, _) => Some(self.resolve_target(target)),
             _ => None,
         };
         let peer = peer
@@ -78,12 +78,14 @@ impl Run {
             .broker(resolved.member)
             .map(|it| it.replica_views());
         limit.get() < plan.required_bandwidth()
-            && replicas.iter().flatten().any(|it| it.leads.is_some())
+            && replicas
+                .iter()
+                .flatten()
+                .any(|it| it.isr_if_leader.is_some())
     }
 
     /// Injects a fault that lasts until `end`. Returns false if it could lose acknowledged records.
-    // RENAME inject inject_lasting_fault
-    pub(super) fn inject(&mut self, resolved: &ResolvedFault, end: Instant) -> bool {
+    pub(super) fn inject_lasting_fault(&mut self, resolved: &ResolvedFault, end: Instant) -> bool {
         let (member, duration) = (resolved.member, end.since(self.now()));
         let process = self.cluster.process(member);
         let peers = peers(member, self.plan.nodes).map(|peer| self.cluster.process(peer));
@@ -104,16 +106,17 @@ impl Run {
                 self.drop_traffic(process, &peers, flow);
                 self.drop_traffic(process, &[self.clients_process], flow);
                 if flow != Flow::IncomingConnections {
-                    self.cut_from_ensemble(member, duration);
+                    self.partition_from_zookeeper(member, duration);
                 }
             }
             LastingFault::CutFromPeers(_, flow) => self.drop_traffic(process, &peers, flow),
             LastingFault::CutLink(_, _, flow) => {
                 self.drop_traffic(process, &[self.cluster.process(resolved.peer)], flow);
             }
-            LastingFault::CutFromZookeeper(_) => {
-                self.cluster.simulation.cut_from_ensemble(process, end)
-            }
+            LastingFault::CutFromZookeeper(_) => self
+                .cluster
+                .simulation
+                .partition_from_zookeeper(process, end),
             LastingFault::SilentConnections(_) => {
                 self.cluster.simulation.silence_connections(process)
             }
@@ -143,11 +146,11 @@ impl Run {
         for &other in others {
             match flow {
                 Flow::Both => {
-                    simulation.cut(target, other);
-                    simulation.cut(other, target);
+                    simulation.partition_one_way(target, other);
+                    simulation.partition_one_way(other, target);
                 }
-                Flow::Received => simulation.cut(other, target),
-                Flow::Sent => simulation.cut(target, other),
+                Flow::Received => simulation.partition_one_way(other, target),
+                Flow::Sent => simulation.partition_one_way(target, other),
                 Flow::IncomingConnections => simulation.block_connections(other, target),
                 Flow::OutgoingConnections => simulation.block_connections(target, other),
             }
@@ -158,9 +161,9 @@ impl Run {
         let process = self.cluster.process(member);
         match fault {
             LastingDiskFault::Full => self.cluster.simulation.set_disk_space(process, 0),
-            LastingDiskFault::Errors(_) if !self.may_lose(member) => return false,
+            LastingDiskFault::Errors(_) if !self.may_lose_disk(member) => return false,
             LastingDiskFault::Errors(operation) => {
-                self.lose(member);
+                self.record_data_loss(member);
                 let fault = DiskFault {
                     operation,
                     path_contains: format!("/{}-", self.plan.topics[0].name),

@@ -17,26 +17,24 @@ pub(super) enum Direction {
 }
 
 impl Run {
-    // RENAME cut cut_links
-    pub(super) fn cut(&mut self, ways: Vec<(ProcessId, ProcessId)>, time: Duration) {
+    pub(super) fn cut_links(&mut self, ways: Vec<(ProcessId, ProcessId)>, time: Duration) {
         for (from, to) in &ways {
-            self.cluster.simulation.cut(*from, *to);
+            self.cluster.simulation.partition_one_way(*from, *to);
         }
-        self.at(time, Action::Heal(ways));
+        self.schedule(time, Action::RestoreLinks(ways));
     }
 
     pub(super) fn cut_pair(&mut self, one: usize, other: usize, time: Duration) -> bool {
         let (from, to) = (self.cluster.process(one), self.cluster.process(other));
         if one != other {
-            self.cut(vec![(from, to), (to, from)], time);
+            self.cut_links(vec![(from, to), (to, from)], time);
         }
         one != other
     }
 
     pub(super) fn cut_followers(&mut self, time: Duration) -> bool {
-        // RENAME sight view
-        let sight = self.sight();
-        let partition = sight.newest_image().and_then(|image| {
+        let view = self.view();
+        let partition = view.newest_image().and_then(|image| {
             let topic = image.topic(&self.plan.topics[0].name)?;
             topic.partition(PartitionIndex(0))
         });
@@ -53,7 +51,7 @@ impl Run {
     }
 
     pub(super) fn isolate(&mut self, target: Target, time: Duration, direction: Direction) -> bool {
-        let member = self.target(target);
+        let member = self.resolve_target(target);
         let process = self.cluster.process(member);
         let with_clients = self.random.below(2) == 0;
         let clients = with_clients.then_some(self.clients_process);
@@ -68,15 +66,14 @@ impl Run {
                 ways.push((process, other));
             }
         }
-        self.cut(ways, time);
+        self.cut_links(ways, time);
         if direction == Direction::Both {
-            self.cut_from_ensemble(member, time);
+            self.partition_from_zookeeper(member, time);
         }
         true
     }
 
-    // RENAME bridge partition_with_bridge
-    pub(super) fn bridge(&mut self, time: Duration) -> bool {
+    pub(super) fn partition_with_bridge(&mut self, time: Duration) -> bool {
         let (bridge, half) = (self.plan.nodes - 1, (self.plan.nodes - 1) / 2);
         let mut ways = Vec::new();
         for one in 0..half.max(1) {
@@ -85,12 +82,11 @@ impl Run {
                 ways.extend([(one, other), (other, one)]);
             }
         }
-        self.cut(ways, time);
+        self.cut_links(ways, time);
         true
     }
 
-    // RENAME reset reset_connections
-    pub(super) fn reset(&mut self, member: usize) -> bool {
+    pub(super) fn reset_connections(&mut self, member: usize) -> bool {
         let process = self.cluster.process(member);
         for other in 0..self.plan.nodes {
             let other = self.cluster.process(other);
@@ -104,8 +100,7 @@ impl Run {
         true
     }
 
-    // RENAME worsen_network degrade_network
-    pub(super) fn worsen_network(&mut self, time: Duration) {
+    pub(super) fn degrade_network(&mut self, time: Duration) {
         let mut chance = |most: u64| u32::try_from(self.random.below(most)).unwrap_or(0);
         let network = NetworkSettings {
             slow_per_million: chance(100_000),
@@ -119,6 +114,6 @@ impl Run {
         };
         self.note(format!("{network:?}"));
         self.cluster.simulation.set_network(network);
-        self.at(time, Action::CalmNetwork);
+        self.schedule(time, Action::RestoreNetwork);
     }
 }

@@ -4,111 +4,99 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment_sim::Crash;
-use history::{Operation, Promises, check};
+use history::{Guarantees, Operation, check};
 use types::Instant;
 
 use super::{Action, Run};
-use crate::checkers::{COMPACTED, equal_replicas, what_is_not_healed};
-use crate::clients::{GroupSettings, Place, ProducerSettings, Wish};
+use crate::checkers::{COMPACTED, health_problems, replica_differences};
+use crate::clients::{AdminOperation, GroupSettings, PartitionKey, ProducerSettings};
 use crate::histories::RETAINED;
-use crate::histories::plan::TopicAgain;
+use crate::histories::plan::RecreatedTopicPlan;
 
 /// Maximum time for a cluster without faults to form or recover.
-// RENAME HEAL_MAX RECOVERY_TIMEOUT
-const HEAL_MAX: Duration = Duration::from_secs(90);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// The topic that is deleted and recreated.
-// RENAME AGAIN RECREATED_TOPIC
-const AGAIN: &str = "again";
-// RENAME AGAIN_PARTITIONS RECREATED_PARTITIONS
-const AGAIN_PARTITIONS: i32 = 2;
-// RENAME FIRST_OF_AGAIN FIRST_RECREATED_PRODUCER
-const FIRST_OF_AGAIN: u32 = 1000;
+const RECREATED_TOPIC: &str = "again";
+const RECREATED_PARTITIONS: i32 = 2;
+const FIRST_RECREATED_PRODUCER: u32 = 1000;
 /// The first producer numbers of the compacted topic and of the topic with retention.
-// RENAME OF_COMPACTED FIRST_COMPACTED_PRODUCER
-const OF_COMPACTED: u32 = 2000;
-// RENAME OF_RETAINED FIRST_RETAINED_PRODUCER
-const OF_RETAINED: u32 = 3000;
+const FIRST_COMPACTED_PRODUCER: u32 = 2000;
+const FIRST_RETAINED_PRODUCER: u32 = 3000;
 
 /// An upper bound on the time that a network partition delays a request.
-// RENAME LATE_MAX REQUEST_DELAY_MAX
-const LATE_MAX: Duration = Duration::from_secs(20);
+const REQUEST_DELAY_MAX: Duration = Duration::from_secs(20);
 
-// RENAME again_wish recreated_topic_creation
-fn again_wish() -> Wish {
-    Wish::Create {
-        topic: AGAIN.into(),
-        partitions: AGAIN_PARTITIONS,
+fn recreated_topic_creation() -> AdminOperation {
+    AdminOperation::CreateTopic {
+        topic: RECREATED_TOPIC.into(),
+        partitions: RECREATED_PARTITIONS,
         replication_factor: 3,
         configs: Vec::new(),
     }
 }
 
 impl Run {
-    // RENAME live run_phases
-    pub(super) fn live(&mut self) {
-        self.form();
-        if self.is_broken() {
+    pub(super) fn run_phases(&mut self) {
+        self.form_cluster();
+        if self.has_violations() {
             return;
         }
-        self.begin_clients();
+        self.start_clients();
         for number in 0..self.plan.faults.len() {
             let at = self.plan.faults[number].0;
-            self.at(at, Action::Begin(number));
+            self.schedule(at, Action::InjectPlanned(number));
         }
-        self.at(Duration::from_secs(5), Action::CopyDisks);
-        self.pass(self.plan.faulty_for);
+        self.schedule(Duration::from_secs(5), Action::CopyDisks);
+        self.advance(self.plan.fault_duration);
         self.run_episodes();
-        self.calm_down();
-        self.heal();
-        self.pass(Duration::from_secs(2));
-        self.read_back();
+        self.end_faults();
+        self.await_recovery();
+        self.advance(Duration::from_secs(2));
+        self.read_and_verify();
     }
 
     /// Waits until `problems` returns nothing. On timeout, reports the remaining problems as
     /// violations.
     pub(in crate::histories) fn wait(
         &mut self,
-        // RENAME what phase
-        what: &str,
-        // RENAME wrong problems
-        mut wrong: impl FnMut(&mut Self) -> Vec<String>,
+        phase: &str,
+        mut problems: impl FnMut(&mut Self) -> Vec<String>,
     ) {
-        let end = self.now() + HEAL_MAX;
+        let end = self.now() + RECOVERY_TIMEOUT;
         loop {
-            if self.is_broken() {
+            if self.has_violations() {
                 return;
             }
-            let found = wrong(self);
+            let found = problems(self);
             if found.is_empty() {
                 return;
             }
             if self.now() >= end {
                 for line in found {
-                    self.violate(format!("{what}: {line}"));
+                    self.report_violation(format!("{phase}: {line}"));
                 }
                 return;
             }
-            self.pass(Duration::from_millis(500));
+            self.advance(Duration::from_millis(500));
         }
     }
 
-    // RENAME form form_cluster
-    fn form(&mut self) {
+    fn form_cluster(&mut self) {
         for member in 0..self.plan.nodes {
             self.start(member);
         }
-        self.wait("cluster formation", |run| what_is_not_healed(&run.sight()));
+        self.wait("cluster formation", |run| health_problems(&run.view()));
         for topic in self.plan.topics.clone() {
-            self.clients.wish(Wish::Create {
+            self.clients.submit(AdminOperation::CreateTopic {
                 topic: topic.name.as_str().into(),
                 partitions: topic.partitions,
                 replication_factor: topic.replication_factor,
                 configs: topic.configs,
             });
         }
-        if self.plan.again.is_some() {
-            self.clients.wish(again_wish());
+        if self.plan.recreated_topic.is_some() {
+            self.clients.submit(recreated_topic_creation());
         }
         let retained = self.plan.retained.as_ref().map(|it| it.configs.clone());
         let others = [
@@ -117,7 +105,7 @@ impl Run {
         ];
         for (topic, configs) in others {
             if let Some(configs) = configs {
-                self.clients.wish(Wish::Create {
+                self.clients.submit(AdminOperation::CreateTopic {
                     topic: topic.into(),
                     partitions: 1,
                     replication_factor: 3,
@@ -125,15 +113,14 @@ impl Run {
                 });
             }
         }
-        self.wish_for_ledger();
-        self.wish_for_guarded();
+        self.create_ledger_topic();
+        self.create_guarded_topic();
         self.create_table();
         self.create_recreated_topic();
-        self.wait("topic creation", Self::what_is_unfinished);
+        self.wait("topic creation", Self::unfinished_requests);
     }
 
-    // RENAME what_is_unfinished unfinished_requests
-    fn what_is_unfinished(&mut self) -> Vec<String> {
+    fn unfinished_requests(&mut self) -> Vec<String> {
         match self.clients.unfinished() {
             0 => Vec::new(),
             count => vec![format!(
@@ -143,8 +130,7 @@ impl Run {
         }
     }
 
-    // RENAME places partitions
-    pub(super) fn places(&self) -> Vec<Place> {
+    pub(super) fn partitions(&self) -> Vec<PartitionKey> {
         let topics = self.plan.topics.iter();
         let retained = self.plan.retained.iter().map(|_| (RETAINED.into(), 0));
         topics
@@ -156,13 +142,12 @@ impl Run {
             .collect()
     }
 
-    // RENAME begin_clients start_clients
-    fn begin_clients(&mut self) {
+    fn start_clients(&mut self) {
         for (number, producer) in (1..).zip(self.plan.producers.clone()) {
             let topic = &self.plan.topics[producer.topic];
             self.clients.produce(ProducerSettings {
                 number,
-                place: (topic.name.as_str().into(), producer.partition),
+                partition: (topic.name.as_str().into(), producer.partition),
                 acks: producer.acks,
                 idempotent: producer.idempotent,
                 batch_records_max: 4,
@@ -173,20 +158,21 @@ impl Run {
                 until: Instant::NEVER,
             });
         }
-        if let Some(again) = self.plan.again {
-            self.begin_topic_again(again);
+        if let Some(again) = self.plan.recreated_topic {
+            self.start_topic_recreation(again);
         }
-        self.begin_to_write_what_goes();
-        self.begin_transactions();
-        self.begin_to_use_permission();
+        self.start_cleanup_topic_producers();
+        self.start_transactional_clients();
+        self.start_permission_probes();
         self.start_table_clients();
         self.start_recreated_topic_producers();
-        for (number, place) in (1..).zip(self.places()) {
+        for (number, place) in (1..).zip(self.partitions()) {
             let rack = self.plan.follower_reads.then(|| {
                 let node = self.random.below(self.plan.nodes as u64);
                 crate::cluster::rack(usize::try_from(node).unwrap_or(0))
             });
-            self.clients.read(&format!("reader-{number}"), place, rack);
+            self.clients
+                .start_reader(&format!("reader-{number}"), place, rack);
         }
         if self.plan.group {
             let settings = GroupSettings {
@@ -199,12 +185,11 @@ impl Run {
 
     /// Starts the producers of the compacted topic and of the topic with retention. Plans with
     /// retention also get `acks=1` producers.
-    // RENAME begin_to_write_what_goes start_cleanup_topic_producers
-    fn begin_to_write_what_goes(&mut self) {
+    fn start_cleanup_topic_producers(&mut self) {
         let has_retention = self.plan.retained.is_some();
         let compacted = ProducerSettings {
-            number: OF_COMPACTED,
-            place: (COMPACTED.into(), 0),
+            number: FIRST_COMPACTED_PRODUCER,
+            partition: (COMPACTED.into(), 0),
             acks: -1,
             idempotent: true,
             batch_records_max: 6,
@@ -227,8 +212,8 @@ impl Run {
             ..settings.clone()
         };
         let retained = ProducerSettings {
-            number: OF_RETAINED,
-            place: (RETAINED.into(), 0),
+            number: FIRST_RETAINED_PRODUCER,
+            partition: (RETAINED.into(), 0),
             keys: None,
             tombstones: false,
             ..compacted.clone()
@@ -246,12 +231,11 @@ impl Run {
     }
 
     /// Starts the producers of the topic to be recreated, and schedules its recreation.
-    // RENAME begin_topic_again start_topic_recreation
-    fn begin_topic_again(&mut self, again: TopicAgain) {
-        for partition in 0..AGAIN_PARTITIONS {
+    fn start_topic_recreation(&mut self, again: RecreatedTopicPlan) {
+        for partition in 0..RECREATED_PARTITIONS {
             self.clients.produce(ProducerSettings {
-                number: FIRST_OF_AGAIN + partition.unsigned_abs(),
-                place: (AGAIN.into(), partition),
+                number: FIRST_RECREATED_PRODUCER + partition.unsigned_abs(),
+                partition: (RECREATED_TOPIC.into(), partition),
                 acks: -1,
                 idempotent: true,
                 batch_records_max: 4,
@@ -259,32 +243,33 @@ impl Run {
                 keys: None,
                 tombstones: false,
                 pause_max: Duration::from_millis(300),
-                until: self.now() + again.written_for,
+                until: self.now() + again.write_duration,
             });
         }
-        self.at(again.recreated_after, Action::Recreate);
+        self.schedule(again.recreated_after, Action::Recreate);
     }
 
     /// Recreates the topic, or postpones this while a request for it may still arrive.
     pub(super) fn recreate(&mut self) {
-        let quiet = self.clients.quiet_since(AGAIN);
-        if quiet.is_none_or(|since| self.now().since(since) < LATE_MAX) {
-            self.at(Duration::from_secs(1), Action::Recreate);
+        let quiet = self.clients.idle_since(RECREATED_TOPIC);
+        if quiet.is_none_or(|since| self.now().since(since) < REQUEST_DELAY_MAX) {
+            self.schedule(Duration::from_secs(1), Action::Recreate);
             return;
         }
         self.count("topic made again under its name");
-        let topic = Arc::from(AGAIN);
-        self.clients
-            .wish_in_turn([Wish::Delete { topic }, again_wish()]);
+        let topic = Arc::from(RECREATED_TOPIC);
+        self.clients.submit_in_order([
+            AdminOperation::DeleteTopic { topic },
+            recreated_topic_creation(),
+        ]);
     }
 
     /// Ends all faults and starts all stopped nodes.
-    // RENAME calm_down end_faults
-    pub(super) fn calm_down(&mut self) {
+    pub(super) fn end_faults(&mut self) {
         self.note("faults end".to_owned());
         self.actions.clear();
-        self.calm();
-        self.calm_ensemble();
+        self.restore_network();
+        self.restore_zookeeper();
         self.cluster.simulation.heal();
         for member in 0..self.plan.nodes {
             let process = self.cluster.process(member);
@@ -293,7 +278,7 @@ impl Run {
                 .set_slowness(process, Duration::ZERO);
             self.cluster.simulation.resume_paused(process);
             self.cluster.simulation.set_drift(process, 0);
-            self.cluster.simulation.disk(process).forgive();
+            self.cluster.simulation.disk(process).clear_faults();
             self.cancel_averted_loss(member);
         }
         let stopping: Vec<usize> = self.stopping.keys().copied().collect();
@@ -306,46 +291,44 @@ impl Run {
         }
     }
 
-    // RENAME heal await_recovery
-    fn heal(&mut self) {
+    fn await_recovery(&mut self) {
         self.wait("recovery", |run| {
-            let mut found = what_is_not_healed(&run.sight());
-            found.extend(run.what_is_damaged());
+            let mut found = health_problems(&run.view());
+            found.extend(run.corrupt_files());
             found
         });
-        self.clients.wind_down();
-        self.wait("client shutdown", Self::what_is_unfinished);
+        self.clients.stop_producers();
+        self.wait("client shutdown", Self::unfinished_requests);
     }
 
-    // RENAME read_back read_and_verify
-    fn read_back(&mut self) {
-        if self.is_broken() {
+    fn read_and_verify(&mut self) {
+        if self.has_violations() {
             return;
         }
         if let Some(group) = &self.group {
             group.stop_committing();
         }
-        for place in self.places() {
-            self.clients.read_last("last", place);
+        for place in self.partitions() {
+            self.clients.start_final_read("last", place);
         }
         self.read_transactions();
-        self.wait("final read", Self::what_is_unfinished);
+        self.wait("final read", Self::unfinished_requests);
         // A fetch that hangs on a silent connection has to time out first.
-        self.wait("replicas become equal", |run| equal_replicas(&run.sight()));
+        self.wait("replicas become equal", |run| {
+            replica_differences(&run.view())
+        });
         self.compare_replicas();
-        let promises = Promises {
+        let promises = Guarantees {
             committed_survives: !self.plan.unclean,
             only_requests_delete: true,
-            ..Promises::default()
+            ..Guarantees::default()
         };
         let report = check(&self.recorder.entries(), &promises);
         for anomaly in report.anomalies {
-            self.violate(anomaly.to_string());
+            self.report_violation(anomaly.to_string());
         }
-        self.outcome
-            .violations
-            .extend(self.clients.contradictions());
-        self.judge_transactions();
+        self.outcome.violations.extend(self.clients.violations());
+        self.check_transactions();
         self.count_permission_uses();
         self.check_audit_log();
         if let Some(group) = &self.group {

@@ -7,19 +7,18 @@ use environment::Disk;
 
 use super::Run;
 use crate::checkers::RECREATED;
-use crate::clients::{ProducerSettings, Wish};
+use crate::clients::{AdminOperation, ProducerSettings};
 
 const FIRST_PRODUCER: u32 = 7000;
 const SEGMENT: Duration = Duration::from_secs(1);
 /// Long enough for the first cleaning to finish.
-// RENAME WRITTEN_FOR WRITE_DURATION
-const WRITTEN_FOR: Duration = Duration::from_secs(9);
+const WRITE_DURATION: Duration = Duration::from_secs(9);
 
 impl Run {
-    fn recreated_topic(&self) -> Wish {
+    fn recreated_topic(&self) -> AdminOperation {
         let segment_ms = SEGMENT.as_millis().to_string();
         let settings = [("cleanup.policy", "compact"), ("segment.ms", &*segment_ms)];
-        Wish::Create {
+        AdminOperation::CreateTopic {
             topic: RECREATED.into(),
             partitions: 1,
             replication_factor: 3,
@@ -29,7 +28,7 @@ impl Run {
 
     pub(super) fn create_recreated_topic(&self) {
         if self.plan.recreates_compacted {
-            self.clients.wish(self.recreated_topic());
+            self.clients.submit(self.recreated_topic());
         }
     }
 
@@ -39,10 +38,10 @@ impl Run {
         if !self.plan.recreates_compacted {
             return;
         }
-        let until = self.now() + WRITTEN_FOR;
+        let until = self.now() + WRITE_DURATION;
         let slow = ProducerSettings {
             number: FIRST_PRODUCER,
-            place: (RECREATED.into(), 0),
+            partition: (RECREATED.into(), 0),
             // The client history cannot tell the offsets of the two topics apart.
             acks: 0,
             idempotent: false,
@@ -79,8 +78,10 @@ impl Run {
             self.recreate_until = None;
             self.count("a compacted topic recreated during a cleaning");
             let topic = RECREATED.into();
-            self.clients
-                .wish_in_turn([Wish::Delete { topic }, self.recreated_topic()]);
+            self.clients.submit_in_order([
+                AdminOperation::DeleteTopic { topic },
+                self.recreated_topic(),
+            ]);
         }
     }
 }

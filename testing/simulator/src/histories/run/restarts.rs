@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use environment::Disk;
-use environment_sim::{Crash, DiskDamage};
+use environment_sim::{Crash, DiskCorruption};
 use records::{BatchHeader, HEADER_LEN};
 
-use super::damage::batches_below;
+use super::corruption::batches_below;
 use super::table::transactional_partitions;
 use super::{Action, Run};
-use crate::histories::{DiskTrouble, Fault, Target};
+use crate::histories::{Fault, Target, TransientDiskFault};
 
 fn directory((topic, partition): (&str, i32)) -> PathBuf {
     Path::new("/data").join(format!("{topic}-{partition}"))
@@ -44,7 +44,7 @@ impl Run {
         self.cluster.crash(member, Crash::Process);
         let process = self.cluster.process(member);
         self.cluster.simulation.remount(process);
-        self.at(down, Action::Start(member));
+        self.schedule(down, Action::Start(member));
         true
     }
 
@@ -69,7 +69,7 @@ impl Run {
             let files = disk.files_below(&directory).into_iter();
             for path in files.filter(|path| path.ends_with("index")) {
                 if let Err(error) = self.cluster.simulation.lose_file(process, Path::new(&path)) {
-                    self.violate(format!("cannot delete {path}: {error}"));
+                    self.report_violation(format!("cannot delete {path}: {error}"));
                 }
             }
         }
@@ -81,21 +81,27 @@ impl Run {
         // Before its registration a broker has no warm restart, and would truncate the marker.
         let broker = self.cluster.broker(member);
         let is_registered = broker.is_some_and(|broker| broker.is_registered());
-        if !is_registered || !self.may_be_damaged(member) {
-            let fault = Fault::Disk(Target::Node(member), DiskTrouble::CorruptMarker(down));
-            self.at(Duration::from_secs(1), Action::Retry(fault));
+        if !is_registered || !self.may_corrupt(member) {
+            let fault = Fault::Disk(
+                Target::Node(member),
+                TransientDiskFault::CorruptMarker(down),
+            );
+            self.schedule(Duration::from_secs(1), Action::Inject(fault));
             return false;
         }
         let mut segments = self.segments_with_markers(member);
-        let Some(index) = self.any(segments.len()) else {
+        let Some(index) = self.random_index(segments.len()) else {
             return false;
         };
         let (path, markers) = segments.swap_remove(index);
-        let Some(marker) = self.any(markers.len()).map(|index| &markers[index]) else {
+        let Some(marker) = self
+            .random_index(markers.len())
+            .map(|index| &markers[index])
+        else {
             return false;
         };
         let records = marker.start + HEADER_LEN as u64..marker.end;
-        let damage = DiskDamage::BitFlip {
+        let damage = DiskCorruption::BitFlip {
             position: records.start + self.random.below(records.end - records.start),
             bit: u8::try_from(self.random.below(8)).unwrap_or(0),
         };
@@ -103,7 +109,10 @@ impl Run {
         if !self.crash(member, Crash::Process, down) {
             return false;
         }
-        let damaged = self.cluster.simulation.damage(process, &path, &damage);
+        let damaged = self
+            .cluster
+            .simulation
+            .corrupt_file(process, &path, &damage);
         damaged.is_ok()
     }
 
@@ -121,7 +130,7 @@ impl Run {
             let active = names.filter(|name| name.ends_with(".log")).max()?;
             let path = directory(partition).join(active);
             let end = replica.high_watermark.0;
-            let markers = disk.look_at(&path, |bytes| committed_markers(bytes, end))?;
+            let markers = disk.inspect(&path, |bytes| committed_markers(bytes, end))?;
             (!markers.is_empty()).then_some((path, markers))
         });
         segments.collect()

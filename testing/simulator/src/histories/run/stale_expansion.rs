@@ -6,7 +6,7 @@ use environment_sim::Crash;
 use types::BrokerId;
 
 use super::{Action, Run};
-use crate::histories::fault::{DiskTrouble, Fault, Target};
+use crate::histories::fault::{Fault, Target, TransientDiskFault};
 
 /// The follower has registered and is unfenced by then, and the leader knows it.
 const CATCHES_UP_AT: Duration = Duration::from_millis(2_000);
@@ -20,14 +20,14 @@ impl Run {
     /// Schedules the steps of [`Fault::StaleExpansion`]. Returns `false` if no partition is
     /// suitable.
     pub(super) fn delay_expansion(&mut self) -> bool {
-        let controller = self.target(Target::Controller);
+        let controller = self.resolve_target(Target::Controller);
         let Some((leader, follower)) = self.leader_and_follower_other_than(controller) else {
             return false;
         };
         let (leader_node, follower_node) = (Target::Node(leader), Target::Node(follower));
         let restart = Fault::Crash(follower_node, Crash::Process, DOWNTIME);
         // After a machine crash the follower could not register before its old session expires.
-        let remount = Fault::Disk(follower_node, DiskTrouble::Remounted(DOWNTIME));
+        let remount = Fault::Disk(follower_node, TransientDiskFault::Remounted(DOWNTIME));
         let cut = |time| Fault::CutPair(follower, leader, time);
         let steps = [
             (Duration::ZERO, restart),
@@ -37,20 +37,19 @@ impl Run {
             (LOSES_RECORDS_AT, cut(DELAY)),
         ];
         for (after, fault) in steps {
-            self.at(after, Action::Retry(fault));
+            self.schedule(after, Action::Inject(fault));
         }
         true
     }
 
     /// Returns the leader and an in-sync follower of some partition, neither of which is `excluded`.
     fn leader_and_follower_other_than(&self, excluded: usize) -> Option<(usize, usize)> {
-        // RENAME sight view
-        let sight = self.sight();
+        let view = self.view();
         let member = |id: BrokerId| {
-            let found = sight.nodes.iter().position(|node| node.id == id);
+            let found = view.nodes.iter().position(|node| node.id == id);
             found.filter(|member| *member != excluded)
         };
-        let topics = sight.newest_image()?.topics().iter();
+        let topics = view.newest_image()?.topics().iter();
         let mut partitions = topics.flat_map(|topic| topic.partitions.iter());
         partitions.find_map(|(_, partition)| {
             let mut followers = partition

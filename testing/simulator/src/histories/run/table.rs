@@ -7,8 +7,8 @@ use types::BrokerId;
 
 use super::Run;
 use crate::clients::{
-    IDLE_PARTITION, LEDGER, LEDGER_PARTITIONS, ReplicaReaderSettings, ScannedPartition, Script,
-    TABLE, TABLE_PARTITIONS, TransactorSettings, Wish,
+    AdminOperation, IDLE_PARTITION, LEDGER, LEDGER_PARTITIONS, ReplicaReaderSettings,
+    ScannedPartition, Script, TABLE, TABLE_PARTITIONS, TransactionalProducerSettings,
 };
 use crate::histories::table::LongTransaction;
 
@@ -30,7 +30,7 @@ pub(super) fn transactional_partitions() -> Vec<ScannedPartition> {
 impl Run {
     pub(super) fn create_table(&self) {
         if let Some(table) = &self.plan.table {
-            self.clients.wish(Wish::Create {
+            self.clients.submit(AdminOperation::CreateTopic {
                 topic: TABLE.into(),
                 partitions: TABLE_PARTITIONS,
                 replication_factor: table.replication_factor,
@@ -54,14 +54,15 @@ impl Run {
             }
         }));
         for (number, (script, is_old, timeout)) in (FIRST_PRODUCER..).zip(producers) {
-            self.clients.transact(TransactorSettings {
-                number,
-                transactional_id: Arc::from(format!("table-{number}")),
-                is_old,
-                timeout,
-                pause_max: Duration::from_millis(1_000),
-                script,
-            });
+            self.clients
+                .start_transactional_producer(TransactionalProducerSettings {
+                    number,
+                    transactional_id: Arc::from(format!("table-{number}")),
+                    uses_transaction_v1: is_old,
+                    timeout,
+                    pause_max: Duration::from_millis(1_000),
+                    script,
+                });
         }
         let rotation: Vec<_> = other_partitions().flat_map(|it| [BUSY, it]).collect();
         self.start_replica_readers(&rotation, Duration::from_millis(1_200), false);
@@ -91,12 +92,12 @@ impl Run {
             return;
         }
         let partitions = transactional_partitions();
-        self.served.discard_scans();
+        self.scan_checker.discard_scans();
         self.start_replica_readers(&partitions, Duration::from_millis(100), true);
         self.wait("replicas serve the same data", |run| {
-            run.served.differences(&run.sight(), &partitions)
+            run.scan_checker.differences(&run.view(), &partitions)
         });
-        if self.served.has_exemptions() {
+        if self.scan_checker.has_exemptions() {
             self.count("a replica that may have missed tombstones");
         }
     }

@@ -8,8 +8,10 @@ use protocol::{ApiKey, Request, decode_response, encode_principal, encode_reques
 use types::Principal;
 
 use super::requests::{SECRET, acl, commit_offset, quota_request, reassignment, scram_request};
-use super::{BROKER_PORT, CONTROLLER_PORT, Store, audited, open_cluster, send_to_port, served};
-use crate::stage::{BROKERS, Layout, Stage, TOPIC};
+use super::{
+    BROKER_PORT, CONTROLLER_PORT, Store, audited, open_cluster, send_to_port, served_apis,
+};
+use crate::fixture::{BROKER_RESOURCE, Fixture, Layout, TOPIC};
 
 /// The user whose quotas the tests change.
 pub(super) const QUOTA_USER: &str = "dave";
@@ -18,14 +20,14 @@ const PROTECTED: &str = "payroll";
 
 /// Sends a request and asserts the summaries of its audit lines.
 #[track_caller]
-fn expect<R: Request>(fixture: &mut Stage, version: i16, request: &R, expected: &[&str]) {
+fn expect<R: Request>(fixture: &mut Fixture, version: i16, request: &R, expected: &[&str]) {
     let summaries = audited(fixture, R::KEY, |fixture| {
         drop(fixture.send(version, request))
     });
     assert_eq!(summaries, expected, "{}", R::KEY);
 }
 
-fn automatic_creation(fixture: &mut Stage) {
+fn automatic_creation(fixture: &mut Fixture) {
     let topic = |name: &str| metadata::MetadataRequestTopic {
         name: Some(name.into()),
         ..Default::default()
@@ -52,7 +54,7 @@ fn automatic_creation(fixture: &mut Stage) {
     );
 }
 
-fn create_topics(fixture: &mut Stage) {
+fn create_topics(fixture: &mut Fixture) {
     let topic = |name: &str| create_topics::CreatableTopic {
         name: name.into(),
         num_partitions: 2,
@@ -81,8 +83,8 @@ fn create_topics(fixture: &mut Stage) {
     );
 }
 
-fn delete_topics(fixture: &mut Stage) {
-    fixture.create("obsolete", 1, &[]);
+fn delete_topics(fixture: &mut Fixture) {
+    fixture.create_topic("obsolete", 1, &[]);
     let image = fixture.cluster.broker(0).expect("a broker").image();
     let by_id = |name| delete_topics::DeleteTopicState {
         name: None,
@@ -98,8 +100,8 @@ fn delete_topics(fixture: &mut Stage) {
     );
 }
 
-fn create_partitions(fixture: &mut Stage) {
-    fixture.create("growing", 1, &[]);
+fn create_partitions(fixture: &mut Fixture) {
+    fixture.create_topic("growing", 1, &[]);
     let topic = |name: &str| create_partitions::CreatePartitionsTopic {
         name: name.into(),
         count: 3,
@@ -121,7 +123,7 @@ fn create_partitions(fixture: &mut Stage) {
     );
 }
 
-fn delete_records(fixture: &mut Stage) {
+fn delete_records(fixture: &mut Fixture) {
     assert!(fixture.write(0, 10) && fixture.write(0, 10));
     let topic = |name: &str| delete_records::DeleteRecordsTopic {
         name: name.into(),
@@ -151,13 +153,13 @@ fn delete_records(fixture: &mut Stage) {
 }
 
 /// Moves the group coordinator to the first broker, which receives the test's requests.
-fn commit_at_first_broker(fixture: &mut Stage, group: &str) {
+fn commit_at_first_broker(fixture: &mut Fixture, group: &str) {
     commit_offset(fixture, group);
     fixture.send(0, &reassignment("__consumer_offsets", &[1]));
     fixture.run(3000);
 }
 
-fn delete_groups(fixture: &mut Stage) {
+fn delete_groups(fixture: &mut Fixture) {
     commit_at_first_broker(fixture, "billing");
     let request = delete_groups::DeleteGroupsRequest {
         groups_names: vec!["missing".into(), "billing".into()],
@@ -165,7 +167,7 @@ fn delete_groups(fixture: &mut Stage) {
     expect(fixture, 2, &request, &["delete_group GROUP billing"]);
 }
 
-fn delete_offsets(fixture: &mut Stage) {
+fn delete_offsets(fixture: &mut Fixture) {
     commit_at_first_broker(fixture, "shipping");
     let topic = |name: &str| offset_delete::OffsetDeleteRequestTopic {
         name: name.into(),
@@ -183,7 +185,7 @@ fn delete_offsets(fixture: &mut Stage) {
     );
 }
 
-fn acls(fixture: &mut Stage) {
+fn acls(fixture: &mut Fixture) {
     let details = "TOPIC invoices acl_host=* acl_principal=User:bob operation=READ pattern=LITERAL permission=ALLOW";
     let creations = vec![
         acl((2, "invoices"), "User:bob", 3, 3),
@@ -212,8 +214,8 @@ fn acls(fixture: &mut Stage) {
     );
 }
 
-fn alter_configs(fixture: &mut Stage) {
-    fixture.create("configured", 1, &[("segment.ms", SECRET)]);
+fn alter_configs(fixture: &mut Fixture) {
+    fixture.create_topic("configured", 1, &[("segment.ms", SECRET)]);
     let mut request = alter_configs::AlterConfigsRequest {
         resources: vec![alter_configs::AlterConfigsResource {
             resource_type: 2,
@@ -232,7 +234,7 @@ fn alter_configs(fixture: &mut Stage) {
     );
 }
 
-fn incremental_alter_configs(fixture: &mut Stage) {
+fn incremental_alter_configs(fixture: &mut Fixture) {
     use incremental_alter_configs::*;
     let resource = |(resource_type, name, key): (i8, &str, &str)| AlterConfigsResource {
         resource_type,
@@ -246,7 +248,7 @@ fn incremental_alter_configs(fixture: &mut Stage) {
     let resources = [
         (2, PROTECTED, "retention.ms"),
         (2, TOPIC, "retention.ms"),
-        (BROKERS, "", "log.retention.ms"),
+        (BROKER_RESOURCE, "", "log.retention.ms"),
     ];
     let request = IncrementalAlterConfigsRequest {
         resources: resources.map(resource).to_vec(),
@@ -260,8 +262,8 @@ fn incremental_alter_configs(fixture: &mut Stage) {
     expect(fixture, 1, &request, &expected);
 }
 
-fn reassign(fixture: &mut Stage) {
-    fixture.create("moving", 1, &[]);
+fn reassign(fixture: &mut Fixture) {
+    fixture.create_topic("moving", 1, &[]);
     expect(
         fixture,
         0,
@@ -271,8 +273,8 @@ fn reassign(fixture: &mut Stage) {
     fixture.run(3000);
 }
 
-fn elect_leaders(fixture: &mut Stage) {
-    fixture.create("elected", 2, &[]);
+fn elect_leaders(fixture: &mut Fixture) {
+    fixture.create_topic("elected", 2, &[]);
     fixture.send(0, &reassignment("elected", &[2, 1]));
     let topics = [TOPIC, "elected"].map(|name| elect_leaders::TopicPartitions {
         topic: name.into(),
@@ -290,9 +292,9 @@ fn elect_leaders(fixture: &mut Stage) {
     );
 }
 
-fn set_log_dir(fixture: &mut Stage) {
+fn set_log_dir(fixture: &mut Fixture) {
     use alter_replica_log_dirs::*;
-    fixture.create("elsewhere", 1, &[]);
+    fixture.create_topic("elsewhere", 1, &[]);
     fixture.send(0, &reassignment("elsewhere", &[2]));
     fixture.run(3000);
     let topics = ["elsewhere", TOPIC].map(|name| AlterReplicaLogDirTopic {
@@ -311,7 +313,7 @@ fn set_log_dir(fixture: &mut Stage) {
     );
 }
 
-fn quotas(fixture: &mut Stage) {
+fn quotas(fixture: &mut Fixture) {
     for (remove, action) in [(false, "set_quota"), (true, "delete_quota")] {
         let expected = format!("{action} QUOTA dave entity_types=user setting=producer_byte_rate");
         expect(
@@ -323,7 +325,7 @@ fn quotas(fixture: &mut Stage) {
     }
 }
 
-fn credentials(fixture: &mut Stage) {
+fn credentials(fixture: &mut Fixture) {
     expect(
         fixture,
         0,
@@ -341,7 +343,7 @@ fn credentials(fixture: &mut Stage) {
 /// Sends a request to the active controller as a broker forwards it, because simulated clients
 /// cannot authenticate here.
 fn forwarded<R: Request>(
-    fixture: &mut Stage,
+    fixture: &mut Fixture,
     version: i16,
     request: &R,
     expected: &str,
@@ -395,7 +397,7 @@ fn delegation_token_changes_name_the_owner() {
     forwarded(fixture, 2, &expire, "delete_token USER erin");
 }
 
-fn update_features(fixture: &mut Stage) {
+fn update_features(fixture: &mut Fixture) {
     let feature_updates = vec![update_features::FeatureUpdateKey {
         feature: Text::from("transaction.version"),
         max_version_level: 1,
@@ -416,9 +418,9 @@ fn update_features(fixture: &mut Stage) {
 
 #[test]
 fn unregistration_names_the_node() {
-    let fixture = &mut Stage::running(Layout::Combined(3), "");
+    let fixture = &mut Fixture::running(Layout::Combined(3), "");
     let member = (1..3)
-        .find(|member| fixture.active() != Some(*member))
+        .find(|member| fixture.active_controller() != Some(*member))
         .unwrap();
     assert!(
         fixture
@@ -438,7 +440,7 @@ fn unregistration_names_the_node() {
     );
 }
 
-fn check_changes(fixture: &mut Stage, store: Store, api: ApiKey) {
+fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
     use ApiKey::*;
     match api {
         Metadata => automatic_creation(fixture),
@@ -532,10 +534,10 @@ fn check_changes(fixture: &mut Stage, store: Store, api: ApiKey) {
 fn every_api_records_exactly_its_changes() {
     for store in [Store::Kraft, Store::Zookeeper] {
         let fixture = &mut open_cluster(store, 2);
-        fixture.create(PROTECTED, 1, &[]);
+        fixture.create_topic(PROTECTED, 1, &[]);
         let creations = vec![acl((2, PROTECTED), "User:*", 8, 3)];
         fixture.send(3, &create_acls::CreateAclsRequest { creations });
-        for api in served(fixture, BROKER_PORT) {
+        for api in served_apis(fixture, BROKER_PORT) {
             check_changes(fixture, store, api);
         }
     }

@@ -9,14 +9,14 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Duration;
 
-use environment_sim::{EnsembleModel, SimulationSettings};
+use environment_sim::{SimZookeeperSettings, SimulationSettings};
 use metadata_store::MemoryFaults;
 use protocol::messages::*;
 use protocol::{ApiKey, Request};
 use simulator::{Cluster, ClusterSettings};
 
-use crate::permissions::{AUTHORIZER, Access, OPEN, close, send_requests};
-use crate::stage::{Layout, Stage, TOPIC};
+use crate::fixture::{Fixture, Layout, TOPIC};
+use crate::permissions::{ALLOW_IF_NO_ACL, AUTHORIZER, Access, deny_test_client, send_requests};
 use crate::test_client::start_request;
 use lines::{field, summary};
 
@@ -38,24 +38,24 @@ fn settings(nodes: usize, properties: String) -> ClusterSettings {
     }
 }
 
-// RENAME started start_fixture
-fn started(mut cluster: Cluster) -> Stage {
-    let seen = cluster.watch();
-    let mut fixture = Stage {
+fn start_fixture(mut cluster: Cluster) -> Fixture {
+    let seen = cluster.observe_nodes();
+    let mut fixture = Fixture {
         cluster,
-        seen,
-        first: 0,
-        one: 0,
+        recorded: seen,
+        first_broker: 0,
+        configured_node: 0,
     };
     fixture.start();
     fixture
 }
 
 /// Starts a cluster whose authorizer allows access to resources without ACLs.
-fn open_cluster(store: Store, nodes: usize) -> Stage {
-    let common =
-        format!("{OPEN}offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\n");
-    let mut fixture = started(match store {
+fn open_cluster(store: Store, nodes: usize) -> Fixture {
+    let common = format!(
+        "{ALLOW_IF_NO_ACL}offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\n"
+    );
+    let mut fixture = start_fixture(match store {
         Store::Kraft => {
             let properties = format!("{common}{AUTHORIZER}delegation.token.secret.key=secret\n");
             Cluster::with_controllers(&settings(nodes, properties), 1)
@@ -63,16 +63,19 @@ fn open_cluster(store: Store, nodes: usize) -> Stage {
         Store::Zookeeper => {
             let properties =
                 format!("{common}authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n");
-            Cluster::on_zookeeper(&settings(nodes, properties), EnsembleModel::default())
+            Cluster::on_zookeeper(
+                &settings(nodes, properties),
+                SimZookeeperSettings::default(),
+            )
         }
     });
-    fixture.create(TOPIC, 1, &[]);
+    fixture.create_topic(TOPIC, 1, &[]);
     fixture.run(1000);
     fixture
 }
 
 fn send_to_port<R: Request>(
-    fixture: &mut Stage,
+    fixture: &mut Fixture,
     port: u16,
     version: i16,
     request: &R,
@@ -80,8 +83,7 @@ fn send_to_port<R: Request>(
     start_request(&mut fixture.cluster, (0, port), version, request).wait::<R>(&mut fixture.cluster)
 }
 
-// RENAME served served_apis
-fn served(fixture: &mut Stage, port: u16) -> Vec<ApiKey> {
+fn served_apis(fixture: &mut Fixture, port: u16) -> Vec<ApiKey> {
     let response = send_to_port(
         fixture,
         port,
@@ -94,7 +96,7 @@ fn served(fixture: &mut Stage, port: u16) -> Vec<ApiKey> {
 }
 
 /// Returns the administrative state in the metadata, as pairs of a resource and a fact about it.
-fn metadata_facts(fixture: &Stage) -> BTreeSet<(String, String)> {
+fn metadata_facts(fixture: &Fixture) -> BTreeSet<(String, String)> {
     let image = fixture.cluster.broker(0).expect("a broker").image();
     let security = image.security_and_quotas();
     let mut facts = BTreeSet::new();
@@ -138,7 +140,7 @@ fn metadata_facts(fixture: &Stage) -> BTreeSet<(String, String)> {
 
 /// Runs `send`, checks that its audit lines name exactly the resources whose metadata changed, and
 /// returns their summaries.
-fn audited(fixture: &mut Stage, api: ApiKey, send: impl FnOnce(&mut Stage)) -> Vec<String> {
+fn audited(fixture: &mut Fixture, api: ApiKey, send: impl FnOnce(&mut Fixture)) -> Vec<String> {
     let before = metadata_facts(fixture);
     lines::take();
     send(fixture);
@@ -241,7 +243,7 @@ fn expected_denials(api: ApiKey) -> Vec<String> {
 }
 
 /// Sends an empty request of an API that only nodes use. Returns `false` for any other API.
-fn send_node_request(fixture: &mut Stage, port: u16, api: ApiKey) -> bool {
+fn send_node_request(fixture: &mut Fixture, port: u16, api: ApiKey) -> bool {
     macro_rules! send {
         ($($request:path),*) => {$(
             if <$request>::KEY == api {
@@ -280,9 +282,9 @@ fn every_denied_api_records_its_operation_and_resource() {
         (Store::Zookeeper, &[BROKER_PORT]),
     ] {
         let mut fixture = open_cluster(store, 1);
-        close(&mut fixture);
+        deny_test_client(&mut fixture);
         for &port in ports {
-            for api in served(&mut fixture, port) {
+            for api in served_apis(&mut fixture, port) {
                 let mut is_for_nodes = false;
                 let denials = audited(&mut fixture, api, |fixture| {
                     is_for_nodes = send_node_request(fixture, port, api);
@@ -310,7 +312,7 @@ fn every_denied_api_records_its_operation_and_resource() {
 fn allowed_apis_record_no_denial_and_only_real_changes() {
     for store in [Store::Kraft, Store::Zookeeper] {
         let mut fixture = open_cluster(store, 1);
-        for api in served(&mut fixture, BROKER_PORT) {
+        for api in served_apis(&mut fixture, BROKER_PORT) {
             let summaries = audited(&mut fixture, api, |fixture| {
                 send_requests(fixture, api, Access::Allowed);
             });
@@ -319,7 +321,7 @@ fn allowed_apis_record_no_denial_and_only_real_changes() {
                 "{api}: {summaries:?}"
             );
             if api == ApiKey::DeleteTopics {
-                fixture.create(TOPIC, 1, &[]);
+                fixture.create_topic(TOPIC, 1, &[]);
             }
         }
     }
@@ -329,7 +331,7 @@ fn allowed_apis_record_no_denial_and_only_real_changes() {
 fn filtered_responses_record_no_denial() {
     let mut fixture = open_cluster(Store::Kraft, 1);
     requests::commit_offset(&mut fixture, "billing");
-    close(&mut fixture);
+    deny_test_client(&mut fixture);
     let summaries = audited(&mut fixture, ApiKey::Metadata, |fixture| {
         let all_topics = metadata::MetadataRequest {
             topics: None,
@@ -361,7 +363,7 @@ fn filtered_responses_record_no_denial() {
 #[test]
 fn denied_fetch_records_one_line_per_resource() {
     let mut fixture = open_cluster(Store::Kraft, 1);
-    close(&mut fixture);
+    deny_test_client(&mut fixture);
     let mut request = crate::test_client::single_batch_fetch(TOPIC, 0, 0);
     let second = crate::test_client::single_batch_fetch(TOPIC, 1, 0)
         .topics
@@ -381,7 +383,7 @@ fn denied_fetch_records_one_line_per_resource() {
 
 #[test]
 fn large_request_lists_every_change_without_an_authorizer() {
-    let mut fixture = Stage::running(Layout::Combined(1), "");
+    let mut fixture = Fixture::running(Layout::Combined(1), "");
     let users: Vec<_> = (0..1_200).map(|number| format!("user-{number}")).collect();
     lines::take();
     fixture.send(1, &requests::quota_request(&users, false));
@@ -403,11 +405,11 @@ fn large_request_lists_every_change_without_an_authorizer() {
 #[test]
 fn partial_and_unconfirmed_commits_audit_only_possible_changes() {
     let faults = MemoryFaults {
-        cut_one_in: 4,
+        partial_one_in: 4,
         unknown_one_in: 4,
         ..MemoryFaults::default()
     };
-    let mut fixture = started(Cluster::in_memory(
+    let mut fixture = start_fixture(Cluster::in_memory(
         &settings(1, format!("{AUTHORIZER}super.users=User:ANONYMOUS\n")),
         1,
         faults,
@@ -447,7 +449,7 @@ fn internal_topic_is_created_by_node_principal_without_acl() {
         let mut fixture = open_cluster(store, 1);
         let creations = vec![requests::acl((3, "billing"), "User:*", 8, 3)];
         fixture.send(3, &create_acls::CreateAclsRequest { creations });
-        close(&mut fixture);
+        deny_test_client(&mut fixture);
         lines::take();
         let request = find_coordinator::FindCoordinatorRequest {
             coordinator_keys: vec!["billing".into()],
@@ -470,8 +472,8 @@ fn internal_topic_is_created_by_node_principal_without_acl() {
 #[test]
 fn group_deletion_is_unconfirmed_if_its_commit_times_out() {
     let properties = "offsets.topic.num.partitions=1\noffsets.topic.replication.factor=2\noffsets.commit.timeout.ms=100\n";
-    let mut fixture = Stage::running(Layout::Separate(2), properties);
-    fixture.create(TOPIC, 1, &[]);
+    let mut fixture = Fixture::running(Layout::Separate(2), properties);
+    fixture.create_topic(TOPIC, 1, &[]);
     requests::commit_offset(&mut fixture, "billing");
     let image = fixture.cluster.broker(1).unwrap().image();
     let partition = image

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use protocol::messages::*;
 
-use crate::stage::{Stage, TOPIC};
+use crate::fixture::{Fixture, TOPIC};
 
 /// A value that must never be logged.
 pub(super) const SECRET: &str = "7654321";
@@ -25,7 +25,7 @@ pub(super) fn acl(
     }
 }
 
-pub(super) fn commit_offset(fixture: &mut Stage, group: &str) {
+pub(super) fn commit_offset(fixture: &mut Fixture, group: &str) {
     let find = find_coordinator::FindCoordinatorRequest {
         coordinator_keys: vec![group.into()],
         ..Default::default()

@@ -8,12 +8,12 @@ use protocol::messages::fetch::request::{FetchPartition, FetchTopic};
 use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
 
 use super::{Store, lines, open_cluster};
-use crate::permissions::close;
-use crate::stage::Stage;
+use crate::fixture::Fixture;
+use crate::permissions::deny_test_client;
 use crate::test_client::send_request;
 
 /// Sends the requests that a broker sends to a controller, and returns their error codes.
-fn send_broker_requests(fixture: &mut Stage, node: usize) -> [i16; 4] {
+fn send_broker_requests(fixture: &mut Fixture, node: usize) -> [i16; 4] {
     let fetch = FetchRequest {
         topics: vec![FetchTopic {
             topic_id: metadata::internal_topics::CLUSTER_METADATA_ID,
@@ -34,7 +34,7 @@ fn send_broker_requests(fixture: &mut Stage, node: usize) -> [i16; 4] {
 #[test]
 fn zookeeper_standby_redirects_instead_of_denying() {
     let mut fixture = open_cluster(Store::Zookeeper, 2);
-    let standby = 1 - fixture.active().expect("an active controller");
+    let standby = 1 - fixture.active_controller().expect("an active controller");
     lines::take();
     let not_controller = ErrorCode::NotController.code();
     assert_eq!(
@@ -48,7 +48,7 @@ fn zookeeper_standby_redirects_instead_of_denying() {
 #[test]
 fn active_zookeeper_controller_denies_clients_without_cluster_action() {
     let mut fixture = open_cluster(Store::Zookeeper, 1);
-    close(&mut fixture);
+    deny_test_client(&mut fixture);
     lines::take();
     let denied = ErrorCode::ClusterAuthorizationFailed.code();
     assert_eq!(send_broker_requests(&mut fixture, 0), [denied; 4]);

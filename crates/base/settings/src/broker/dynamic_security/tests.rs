@@ -9,7 +9,7 @@ const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule req
 
 struct Sources;
 
-impl Elsewhere for Sources {
+impl HostEnvironment for Sources {
     fn file(&self, _: &Path) -> Result<String, String> {
         Err("no such file".to_owned())
     }
@@ -73,9 +73,9 @@ fn references_in_passwords_are_resolved() {
     let jaas = format!("{PLAIN} user_b=\"${{env:SECRET}}\";");
     let dynamic = [(JAAS, &*jaas), ("ssl.key.password", "${env:SECRET}")];
     let changed = with_security(&config(""), &dynamic).expect("valid");
-    assert!(changed.sasl["CLIENTS"].users["b"].is("hunter2"));
+    assert!(changed.sasl["CLIENTS"].users["b"].matches("hunter2"));
     let password = changed.tls["CLIENTS"].key_password.as_ref();
-    assert!(password.is_some_and(|it| it.is("hunter2")));
+    assert!(password.is_some_and(|it| it.matches("hunter2")));
 }
 
 #[test]

@@ -10,32 +10,30 @@ use protocol::ErrorCode;
 use protocol::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 use replicas::Replicas;
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use types::BrokerId;
 
-use super::obstacle::Obstacle;
+use super::join_failure::JoinFailure;
 use super::{Lifecycle, LifecycleListener};
 
 /// The endpoint type of controllers (KIP-919).
 const CONTROLLERS: i8 = 2;
 /// Retry backoff when a controller does not know the cluster ID yet because the quorum is still
 /// forming.
-// RENAME NOT_KNOWN_YET CLUSTER_ID_RETRY_BACKOFF
-const NOT_KNOWN_YET: Duration = Duration::from_millis(10);
+const CLUSTER_ID_RETRY_BACKOFF: Duration = Duration::from_millis(10);
 
 impl Lifecycle {
     /// Requests the cluster ID from a controller.
-    // RENAME ask_cluster_id request_cluster_id
-    pub(crate) fn ask_cluster_id(&self, cx: &mut Context<'_>) {
+    pub(crate) fn request_cluster_id(&self, cx: &mut Context<'_>) {
         let request = DescribeClusterRequest {
             endpoint_type: CONTROLLERS,
             ..DescribeClusterRequest::default()
         };
-        let to = self.shared.controllers.short_request();
+        let to = self.shared.controllers.short_request_target();
         let controller = to.node;
         self.calls
-            .ask(cx, to, request, move |listener, cx, answer| {
+            .send(cx, to, request, move |listener, cx, answer| {
                 listener
                     .lifecycle()
                     .on_cluster_described(listener, cx, controller, answer);
@@ -47,11 +45,10 @@ impl Lifecycle {
         listener: &dyn LifecycleListener,
         cx: &mut Context<'_>,
         controller: BrokerId,
-        // RENAME answer call_result
-        answer: Result<DescribeClusterResponse, CallError>,
+        call_result: Result<DescribeClusterResponse, CallError>,
     ) {
         let none = ErrorCode::None.code();
-        let answer = answer
+        let answer = call_result
             .ok()
             .filter(|response| response.error_code == none)
             .map(|response| response.cluster_id.as_str().to_owned());
@@ -63,24 +60,24 @@ impl Lifecycle {
                 }
             }
             Some(_) => {
-                self.shared.controllers.not_active(controller, None);
-                self.note_obstacle(cx.now, Obstacle::NoController);
-                NOT_KNOWN_YET
+                self.shared.controllers.note_not_active(controller, None);
+                self.record_join_failure(cx.now, JoinFailure::NoController);
+                CLUSTER_ID_RETRY_BACKOFF
             }
             None => {
-                self.shared.controllers.not_active(controller, None);
-                self.note_obstacle(cx.now, Obstacle::NoController);
-                self.shared.controllers.pause()
+                self.shared.controllers.note_not_active(controller, None);
+                self.record_join_failure(cx.now, JoinFailure::NoController);
+                self.shared.controllers.retry_delay()
             }
         };
         let at = cx.now.instant + retry_after;
-        self.register_no_earlier(at);
+        self.schedule_registration(at);
         if retry_after.is_zero() {
             return self.advance(listener, cx);
         }
         self.shared
             .deadlines
-            .enter(at, Due::Task(Task::Lifecycle), cx.out);
+            .schedule(at, TimerEvent::Task(Task::Lifecycle), cx.out);
     }
 }
 

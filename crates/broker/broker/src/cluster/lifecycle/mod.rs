@@ -5,8 +5,7 @@
 //! wherever possible: for example, applying the registration triggers a heartbeat immediately.
 
 mod identity;
-// RENAME obstacle join_failure
-mod obstacle;
+mod join_failure;
 mod registration;
 mod startup_deadline;
 
@@ -16,23 +15,22 @@ use std::time::Duration;
 use environment::{CallError, Output};
 use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
-use replicas::runtime::calls::{CallNumbers, Calls};
+use replicas::runtime::calls::{CallIds, Calls};
 use replicas::runtime::context::Context;
 use replicas::runtime::controllers::Voter;
-use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
 use replicas::{Replicas, locked};
 use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Instant, Now};
 
-use self::obstacle::{Obstacle, Obstacles};
+use self::join_failure::{JoinFailure, JoinFailures};
 use super::metadata_log::MetadataFetcher;
 
-pub(crate) use self::registration::Run;
+pub(crate) use self::registration::Registration;
 
 /// Heartbeat interval while the broker is waiting to be unfenced or to shut down.
-// RENAME HEARTBEAT_WHILE_STARTING FAST_HEARTBEAT_INTERVAL
-const HEARTBEAT_WHILE_STARTING: Duration = Duration::from_millis(10);
+const FAST_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Receives the transitions of a [`Lifecycle`]. No lock is held during these calls.
 pub(crate) trait LifecycleListener {
@@ -56,51 +54,40 @@ pub(crate) struct Lifecycle {
     replicas: Arc<Replicas>,
     metadata_log: Arc<MetadataFetcher>,
     pub(crate) calls: Calls<dyn LifecycleListener>,
-    // RENAME run registration
-    run: Run,
+    registration: Registration,
     heartbeat_interval: Duration,
     session_timeout: Duration,
     /// Time allowed for the first registration before the process exits.
-    // RENAME first_registration_within initial_registration_timeout
-    first_registration_within: Duration,
+    initial_registration_timeout: Duration,
     /// Time allowed for reporting a failed log directory to the controller before the process
     /// exits.
-    // RENAME directory_failure_reported_within directory_failure_timeout
-    directory_failure_reported_within: Duration,
+    directory_failure_timeout: Duration,
     rack: Option<String>,
     state: Mutex<State>,
 }
 
 #[derive(Debug)]
 struct State {
-    // RENAME begun initialized
-    begun: bool,
+    initialized: bool,
     /// Whether the pending registration has been saved in the log directories.
-    // RENAME asked registration_saved
-    asked: bool,
+    registration_saved: bool,
     registering: bool,
     register_at: Instant,
     /// When the process exits if it is still unregistered. `NEVER` after the first registration.
-    // RENAME give_up_at registration_deadline
-    give_up_at: Instant,
-    // RENAME obstacles join_failures
-    obstacles: Obstacles,
+    registration_deadline: Instant,
+    join_failures: JoinFailures,
     /// Number of failed log directories in the latest heartbeat. `directories_reported` is the
     /// number that the controller has acknowledged.
-    // RENAME directories_named directories_in_heartbeat
-    directories_named: usize,
+    directories_in_heartbeat: usize,
     directories_reported: usize,
-    // RENAME heartbeat_under_way heartbeat_in_flight
-    heartbeat_under_way: bool,
+    heartbeat_in_flight: bool,
     heartbeat_at: Instant,
     heartbeat_again: bool,
     /// Time of the last successful heartbeat response, or of the shutdown request if that is later.
-    // RENAME answered_at last_response_at
-    answered_at: Instant,
+    last_response_at: Instant,
     applied_own_registration: bool,
     /// Whether the metadata image has ever shown this process as unfenced.
-    // RENAME let_in was_unfenced
-    let_in: bool,
+    was_unfenced: bool,
     running: bool,
     stopping: bool,
     stopped: bool,
@@ -111,25 +98,25 @@ impl Lifecycle {
         shared: &Arc<Shared>,
         replicas: &Arc<Replicas>,
         metadata_log: &Arc<MetadataFetcher>,
-        calls: &CallNumbers,
-        run: Run,
+        calls: &CallIds,
+        run: Registration,
     ) -> Self {
         let config = &shared.config;
         let state = State {
-            begun: false,
-            asked: false,
+            initialized: false,
+            registration_saved: false,
             registering: false,
             register_at: Instant(0),
-            give_up_at: Instant::NEVER,
-            obstacles: Obstacles::default(),
-            directories_named: 0,
+            registration_deadline: Instant::NEVER,
+            join_failures: JoinFailures::default(),
+            directories_in_heartbeat: 0,
             directories_reported: 0,
-            heartbeat_under_way: false,
+            heartbeat_in_flight: false,
             heartbeat_at: Instant(0),
             heartbeat_again: false,
-            answered_at: Instant(0),
+            last_response_at: Instant(0),
             applied_own_registration: false,
-            let_in: false,
+            was_unfenced: false,
             running: false,
             stopping: false,
             stopped: false,
@@ -139,19 +126,18 @@ impl Lifecycle {
             replicas: Arc::clone(replicas),
             metadata_log: Arc::clone(metadata_log),
             calls: Calls::new(calls.clone(), Arc::clone(shared)),
-            run,
+            registration: run,
             heartbeat_interval: config.heartbeat_interval,
             session_timeout: config.session_timeout,
-            first_registration_within: config.initial_registration_timeout,
-            directory_failure_reported_within: config.log.directory_failure_timeout,
+            initial_registration_timeout: config.initial_registration_timeout,
+            directory_failure_timeout: config.log.directory_failure_timeout,
             rack: config.rack.clone(),
             state: Mutex::new(state),
         }
     }
 
     /// Ends the current registration attempt and allows the next one at `at`.
-    // RENAME register_no_earlier schedule_registration
-    pub(crate) fn register_no_earlier(&self, at: Instant) {
+    pub(crate) fn schedule_registration(&self, at: Instant) {
         let mut state = locked(&self.state);
         state.registering = false;
         state.register_at = at;
@@ -171,23 +157,23 @@ impl Lifecycle {
     /// Returns the incarnation ID, which may be inherited from an earlier process that never
     /// received a registration response.
     pub(crate) fn incarnation(&self) -> IncarnationId {
-        self.run.incarnation
+        self.registration.incarnation
     }
 
     /// Starts the lifecycle on the first call and does nothing on later calls.
     pub(crate) fn begin_once(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
-        let give_up_at = cx.now.instant + self.first_registration_within;
+        let give_up_at = cx.now.instant + self.initial_registration_timeout;
         {
             let mut state = locked(&self.state);
-            if std::mem::replace(&mut state.begun, true) {
+            if std::mem::replace(&mut state.initialized, true) {
                 return;
             }
-            state.give_up_at = give_up_at;
+            state.registration_deadline = give_up_at;
         }
         self.shared
             .deadlines
-            .enter(give_up_at, Due::Task(Task::Lifecycle), cx.out);
-        self.replicas.enter_regular_tasks(cx);
+            .schedule(give_up_at, TimerEvent::Task(Task::Lifecycle), cx.out);
+        self.replicas.schedule_periodic_tasks(cx);
         self.advance(listener, cx);
     }
 
@@ -196,11 +182,11 @@ impl Lifecycle {
         if locked(&self.state).stopped {
             return;
         }
-        if self.is_forgotten_while_stopping(cx.now) {
+        if self.session_expired_during_shutdown(cx.now) {
             tracing::warn!(
                 "no controller has answered within broker.session.timeout.ms: stopping without transferring leadership"
             );
-            return self.finish_stop(listener, cx);
+            return self.finish_shutdown(listener, cx);
         }
         if let Some(why) = self.fatal_timeout(cx.now) {
             return cx.out.push(Output::Exit(why));
@@ -215,15 +201,15 @@ impl Lifecycle {
             let register =
                 !is_registered && !state.registering && cx.now.instant >= state.register_at;
             let is_due = cx.now.instant >= state.heartbeat_at;
-            let heartbeat = is_registered && !state.heartbeat_under_way && is_due;
+            let heartbeat = is_registered && !state.heartbeat_in_flight && is_due;
             state.registering |= register;
-            state.heartbeat_under_way |= heartbeat;
+            state.heartbeat_in_flight |= heartbeat;
             (register, heartbeat)
         };
         if register && known {
             self.register(cx);
         } else if register {
-            self.ask_cluster_id(cx);
+            self.request_cluster_id(cx);
         }
         if heartbeat {
             self.send_heartbeat(cx);
@@ -246,7 +232,7 @@ impl Lifecycle {
         let request = {
             let mut state = locked(&self.state);
             state.heartbeat_again |= has_more_reports;
-            state.directories_named = offline_log_dirs.len();
+            state.directories_in_heartbeat = offline_log_dirs.len();
             let epoch = self.shared.controllers.broker_epoch();
             BrokerHeartbeatRequest {
                 broker_id: self.shared.id.0,
@@ -264,26 +250,24 @@ impl Lifecycle {
                 ..BrokerHeartbeatRequest::default()
             }
         };
-        let to = self.shared.controllers.short_request();
+        let to = self.shared.controllers.short_request_target();
         let controller = to.node;
         self.calls
-            .ask(cx, to, request, move |listener, cx, answer| {
+            .send(cx, to, request, move |listener, cx, answer| {
                 listener
                     .lifecycle()
-                    .on_heartbeat_answered(listener, cx, controller, answer);
+                    .on_heartbeat_response(listener, cx, controller, answer);
             });
     }
 
-    // RENAME on_heartbeat_answered on_heartbeat_response
-    fn on_heartbeat_answered(
+    fn on_heartbeat_response(
         &self,
         listener: &dyn LifecycleListener,
         cx: &mut Context<'_>,
         controller: BrokerId,
-        // RENAME answer call_result
-        answer: Result<BrokerHeartbeatResponse, CallError>,
+        call_result: Result<BrokerHeartbeatResponse, CallError>,
     ) {
-        let error = match &answer {
+        let error = match &call_result {
             Ok(response) => ErrorCode::from_code(response.error_code),
             Err(_) => Some(ErrorCode::NetworkException),
         };
@@ -292,16 +276,16 @@ impl Lifecycle {
         let lacks_metadata = self.metadata_log.is_stalled();
         {
             let mut state = locked(&self.state);
-            state.heartbeat_under_way = false;
-            if let (Some(ErrorCode::None), Ok(response)) = (error, &answer) {
-                state.answered_at = cx.now.instant;
+            state.heartbeat_in_flight = false;
+            if let (Some(ErrorCode::None), Ok(response)) = (error, &call_result) {
+                state.last_response_at = cx.now.instant;
                 self.shared.controllers.note_active();
                 if !response.is_fenced {
                     let isolation = &self.replicas.leader_isolation;
                     isolation.note_heartbeat(cx.now.instant);
                 }
-                state.obstacles.end();
-                state.directories_reported = state.directories_named;
+                state.join_failures.reset();
+                state.directories_reported = state.directories_in_heartbeat;
                 match (state.running, response.is_fenced) {
                     (true, true) => log_fenced(lacks_metadata),
                     (false, false) => log_unfenced(),
@@ -310,10 +294,10 @@ impl Lifecycle {
                 state.running = !response.is_fenced;
                 shut_down = state.stopping && response.should_shut_down;
                 let is_impaired =
-                    state.let_in && (lacks_metadata || self.replicas.hung_disks.is_hung());
+                    state.was_unfenced && (lacks_metadata || self.replicas.hung_disks.is_hung());
                 let waits = (!state.running && !is_impaired) || state.stopping;
                 next = if waits {
-                    HEARTBEAT_WHILE_STARTING
+                    FAST_HEARTBEAT_INTERVAL
                 } else {
                     self.heartbeat_interval
                 };
@@ -323,16 +307,16 @@ impl Lifecycle {
             }
         }
         match error {
-            Some(ErrorCode::None) if shut_down => return self.finish_stop(listener, cx),
+            Some(ErrorCode::None) if shut_down => return self.finish_shutdown(listener, cx),
             Some(ErrorCode::None) => {}
             Some(ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered) => {
                 locked(&self.state).applied_own_registration = false;
-                return self.retry_registration(cx, self.shared.controllers.pause());
+                return self.retry_registration(cx, self.shared.controllers.retry_delay());
             }
             _ => {
-                self.shared.controllers.not_active(controller, None);
-                self.note_obstacle(cx.now, Obstacle::NoController);
-                next = self.shared.controllers.pause();
+                self.shared.controllers.note_not_active(controller, None);
+                self.record_join_failure(cx.now, JoinFailure::NoController);
+                next = self.shared.controllers.retry_delay();
             }
         }
         let at = cx.now.instant + next;
@@ -342,13 +326,16 @@ impl Lifecycle {
         }
         self.shared
             .deadlines
-            .enter(at, Due::Task(Task::Lifecycle), cx.out);
+            .schedule(at, TimerEvent::Task(Task::Lifecycle), cx.out);
     }
 
     /// Checks the metadata image for this broker's registration. Sends a heartbeat when it first
     /// appears, and notifies the listener when the broker is first unfenced.
-    // RENAME note_applied check_own_registration
-    pub(crate) fn note_applied(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
+    pub(crate) fn check_own_registration(
+        &self,
+        listener: &dyn LifecycleListener,
+        cx: &mut Context<'_>,
+    ) {
         let image = self.shared.image.load();
         let registered = image.broker(self.shared.id).map(|known| known.epoch);
         let (caught_up, let_in) = {
@@ -366,11 +353,11 @@ impl Lifecycle {
             }
             if first {
                 state.heartbeat_at = cx.now.instant;
-                state.heartbeat_again = state.heartbeat_under_way;
+                state.heartbeat_again = state.heartbeat_in_flight;
             }
             let serves = own && !fenced;
-            let let_in = serves && !state.let_in;
-            state.let_in |= serves;
+            let let_in = serves && !state.was_unfenced;
+            state.was_unfenced |= serves;
             (first, let_in)
         };
         if caught_up {
@@ -387,7 +374,7 @@ impl Lifecycle {
 
     fn online_directories(&self) -> Vec<DirectoryId> {
         let offline = self.replicas.offline.ids();
-        let all = self.run.directories.iter().copied();
+        let all = self.registration.directories.iter().copied();
         all.filter(|id| !offline.contains(id)).collect()
     }
 
@@ -396,7 +383,7 @@ impl Lifecycle {
         {
             let mut state = locked(&self.state);
             state.heartbeat_at = cx.now.instant;
-            state.heartbeat_again = state.heartbeat_under_way;
+            state.heartbeat_again = state.heartbeat_in_flight;
         }
         self.advance(listener, cx);
     }
@@ -404,37 +391,34 @@ impl Lifecycle {
     /// Starts a controlled shutdown, in which the controller moves leaderships away before the
     /// broker stops. Stops immediately if the broker is unregistered or
     /// `controlled.shutdown.enable` is false.
-    // RENAME begin_stop begin_shutdown
-    pub(crate) fn begin_stop(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
+    pub(crate) fn begin_shutdown(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         let registered = {
             let mut state = locked(&self.state);
             state.stopping = true;
-            state.answered_at = cx.now.instant;
+            state.last_response_at = cx.now.instant;
             state.heartbeat_at = cx.now.instant;
-            state.heartbeat_again = state.heartbeat_under_way;
+            state.heartbeat_again = state.heartbeat_in_flight;
             self.shared.controllers.broker_epoch().is_some()
         };
         if registered && self.shared.config.controlled_shutdown_enable {
             let forgotten_at = cx.now.instant + self.session_timeout;
             self.shared
                 .deadlines
-                .enter(forgotten_at, Due::Task(Task::Lifecycle), cx.out);
+                .schedule(forgotten_at, TimerEvent::Task(Task::Lifecycle), cx.out);
             return self.advance(listener, cx);
         }
-        self.finish_stop(listener, cx);
+        self.finish_shutdown(listener, cx);
     }
 
     /// Returns whether a shutdown has gone a full session timeout without a controller response.
     /// Any active controller considers the broker dead by then. This happens when a whole cluster
     /// shuts down and the last nodes have no quorum.
-    // RENAME is_forgotten_while_stopping session_expired_during_shutdown
-    fn is_forgotten_while_stopping(&self, now: Now) -> bool {
+    fn session_expired_during_shutdown(&self, now: Now) -> bool {
         let state = locked(&self.state);
-        state.stopping && now.instant.since(state.answered_at) >= self.session_timeout
+        state.stopping && now.instant.since(state.last_response_at) >= self.session_timeout
     }
 
-    // RENAME finish_stop finish_shutdown
-    fn finish_stop(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
+    fn finish_shutdown(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         let first = {
             let mut state = locked(&self.state);
             state.running = false;
@@ -452,10 +436,10 @@ impl Lifecycle {
         cx: &mut Context<'_>,
         active: Voter,
     ) {
-        self.shared.controllers.turn_to(active);
+        self.shared.controllers.switch_to(active);
         self.metadata_log
-            .turn_to(self.shared.controllers.active().0);
-        if locked(&self.state).begun {
+            .switch_controller(self.shared.controllers.active().0);
+        if locked(&self.state).initialized {
             self.advance(listener, cx);
         }
     }

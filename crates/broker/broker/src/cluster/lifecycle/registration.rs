@@ -19,53 +19,53 @@ use protocol::messages::broker_registration::{
 use replicas::locked;
 use replicas::runtime::calls::LANE_CONTROL;
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::deadlines::{Task, TimerEvent};
 use settings::BrokerConfig;
 use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Instant};
 
-use super::obstacle::Obstacle;
+use super::join_failure::JoinFailure;
 use super::{Lifecycle, LifecycleListener, controller_features};
-use crate::cluster::finds_controllers_by;
+use crate::cluster::controller_address_setting;
 
 /// The identity and contents of this process's registration.
 #[derive(Debug)]
-// RENAME Run Registration
-pub(crate) struct Run {
+pub(crate) struct Registration {
     pub(super) incarnation: IncarnationId,
     /// The incarnation ID and the contents of the registration on one line, as saved on disk. A
     /// request from an earlier process may arrive late, so an incarnation ID is reused only with
     /// identical contents.
-    // RENAME asks fingerprint
-    asks: String,
+    fingerprint: String,
     endpoints: Vec<Endpoint>,
     pub(super) directories: Vec<DirectoryId>,
     /// The broker epoch at the last clean shutdown, or `NONE` after an unclean one.
     previous_epoch: BrokerEpoch,
 }
 
-impl Run {
+impl Registration {
     /// Reuses the incarnation ID of an identical pending registration if every directory has saved
     /// it. Otherwise uses `fresh`.
-    // RENAME of new
-    pub(crate) fn of(
+    pub(crate) fn new(
         fresh: IncarnationId,
         config: &BrokerConfig,
         endpoints: Vec<Endpoint>,
         directories: &[LogDirectory],
     ) -> Self {
         let ids: Vec<_> = directories.iter().map(LogDirectory::id).collect();
-        // RENAME says contents
-        let says = format!(
+        let contents = format!(
             "{endpoints:?} {:?} {ids:?} {:?}",
             config.rack,
             controller_features()
         );
-        let before = directories.first().and_then(LogDirectory::asked);
-        let is_known_to_all = directories.iter().all(|it| it.asked() == before);
+        let before = directories
+            .first()
+            .and_then(LogDirectory::pending_registration);
+        let is_known_to_all = directories
+            .iter()
+            .all(|it| it.pending_registration() == before);
         let asked = before
             .filter(|_| is_known_to_all)
             .and_then(|before| before.split_once(' '))
-            .filter(|(_, said)| *said == says)
+            .filter(|(_, said)| *said == contents)
             .and_then(|(incarnation, _)| incarnation.parse().ok());
         if let Some(incarnation) = asked {
             tracing::info!(
@@ -85,7 +85,7 @@ impl Run {
 
         Self {
             incarnation,
-            asks: format!("{incarnation} {says}"),
+            fingerprint: format!("{incarnation} {contents}"),
             endpoints,
             directories: ids,
             previous_epoch,
@@ -95,13 +95,13 @@ impl Run {
 
 impl Lifecycle {
     /// Saves the registration in the log directories before it is sent for the first time.
-    // RENAME note_asked save_registration
-    fn note_asked(&self) {
-        if std::mem::replace(&mut locked(&self.state).asked, true) {
+    fn save_registration(&self) {
+        if std::mem::replace(&mut locked(&self.state).registration_saved, true) {
             return;
         }
         for directory in self.replicas.directories.lock().iter().flatten() {
-            if let Err(error) = directory.note_asked(&self.run.asks) {
+            if let Err(error) = directory.save_pending_registration(&self.registration.fingerprint)
+            {
                 tracing::warn!(
                     %error,
                     "cannot save a registration: if this broker restarts before the controller responds, the restart counts as unclean"
@@ -111,8 +111,8 @@ impl Lifecycle {
     }
 
     pub(super) fn register(&self, cx: &mut Context<'_>) {
-        self.note_asked();
-        let listeners = self.run.endpoints.iter().map(|endpoint| Listener {
+        self.save_registration();
+        let listeners = self.registration.endpoints.iter().map(|endpoint| Listener {
             name: Text::from(&*endpoint.name),
             host: Text::from(&*endpoint.host),
             port: endpoint.port,
@@ -128,13 +128,13 @@ impl Lifecycle {
         let request = BrokerRegistrationRequest {
             broker_id: self.shared.id.0,
             cluster_id: Text::from(self.shared.cluster_id().unwrap_or_default()),
-            incarnation_id: self.run.incarnation,
+            incarnation_id: self.registration.incarnation,
             listeners: listeners.collect(),
             features: features.collect(),
             rack: self.rack.as_deref().map(Text::from),
             is_migrating_zk_broker: false,
             log_dirs: self.online_directories(),
-            previous_broker_epoch: self.run.previous_epoch.0,
+            previous_broker_epoch: self.registration.previous_epoch.0,
         };
         let to = self
             .shared
@@ -142,7 +142,7 @@ impl Lifecycle {
             .target(LANE_CONTROL, self.session_timeout);
         let controller = to.node;
         self.calls
-            .ask(cx, to, request, move |listener, cx, answer| {
+            .send(cx, to, request, move |listener, cx, answer| {
                 listener
                     .lifecycle()
                     .on_registered(listener, cx, controller, answer);
@@ -154,25 +154,24 @@ impl Lifecycle {
         listener: &dyn LifecycleListener,
         cx: &mut Context<'_>,
         controller: BrokerId,
-        // RENAME answer call_result
-        answer: Result<BrokerRegistrationResponse, CallError>,
+        call_result: Result<BrokerRegistrationResponse, CallError>,
     ) {
-        let error = answer
+        let error = call_result
             .as_ref()
             .map(|response| ErrorCode::from_code(response.error_code))
             .map_err(Clone::clone);
-        match (error, answer) {
+        match (error, call_result) {
             (Ok(Some(ErrorCode::None)), Ok(response)) => {
                 let epoch = BrokerEpoch(response.broker_epoch);
                 {
                     let mut state = locked(&self.state);
                     state.registering = false;
                     self.shared.controllers.set_broker_epoch(Some(epoch));
-                    state.give_up_at = Instant::NEVER;
+                    state.registration_deadline = Instant::NEVER;
                     state.heartbeat_at = cx.now.instant;
-                    state.obstacles.end();
+                    state.join_failures.reset();
                 }
-                self.replicas.fetcher.start_again();
+                self.replicas.fetcher.restart_sessions();
                 tracing::info!(
                     broker_epoch = epoch.0,
                     "registered with controller {controller}"
@@ -187,19 +186,19 @@ impl Lifecycle {
                     "controller {controller} belongs to another cluster than the log directories, which belong to \
                      cluster {}: check {} and log.dirs",
                     self.shared.cluster_id().unwrap_or_default(),
-                    finds_controllers_by(&self.shared.config)
+                    controller_address_setting(&self.shared.config)
                 );
                 cx.out.push(Output::Exit(why));
             }
             (Ok(Some(error)), _) if error != ErrorCode::NotController => {
-                let obstacle = Obstacle::Rejected { controller, error };
-                let after = self.note_obstacle(cx.now, obstacle);
+                let obstacle = JoinFailure::Rejected { controller, error };
+                let after = self.record_join_failure(cx.now, obstacle);
                 self.retry_registration(cx, after);
             }
             _ => {
-                self.shared.controllers.not_active(controller, None);
-                self.note_obstacle(cx.now, Obstacle::NoController);
-                self.retry_registration(cx, self.shared.controllers.pause());
+                self.shared.controllers.note_not_active(controller, None);
+                self.record_join_failure(cx.now, JoinFailure::NoController);
+                self.retry_registration(cx, self.shared.controllers.retry_delay());
             }
         }
     }
@@ -214,6 +213,6 @@ impl Lifecycle {
         }
         self.shared
             .deadlines
-            .enter(at, Due::Task(Task::Lifecycle), cx.out);
+            .schedule(at, TimerEvent::Task(Task::Lifecycle), cx.out);
     }
 }

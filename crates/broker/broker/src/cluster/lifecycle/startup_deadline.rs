@@ -2,10 +2,10 @@
 
 use replicas::locked;
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::deadlines::{Task, TimerEvent};
 use types::Now;
 
-use super::{Lifecycle, LifecycleListener, obstacle};
+use super::{Lifecycle, LifecycleListener, join_failure};
 
 impl Lifecycle {
     /// Returns the exit message if the initial registration or the report of a failed log directory
@@ -13,14 +13,15 @@ impl Lifecycle {
     pub(super) fn fatal_timeout(&self, now: Now) -> Option<String> {
         let gives_up = {
             let state = locked(&self.state);
-            (now.instant >= state.give_up_at && !state.stopping).then(|| state.obstacles.last())
+            (now.instant >= state.registration_deadline && !state.stopping)
+                .then(|| state.join_failures.last())
         };
         if let Some(obstacle) = gives_up {
             return Some(format!(
                 "broker {} is not registered after initial.broker.registration.timeout.ms={}: {}. Then start the broker again",
                 self.shared.id,
-                self.first_registration_within.as_millis(),
-                obstacle::describe_obstacle(&self.shared, obstacle)
+                self.initial_registration_timeout.as_millis(),
+                join_failure::describe_join_failure(&self.shared, obstacle)
             ));
         }
         let state = locked(&self.state);
@@ -28,11 +29,11 @@ impl Lifecycle {
             .replicas
             .offline
             .failed_at(state.directories_reported)?;
-        (now.instant >= unreported + self.directory_failure_reported_within).then(|| {
+        (now.instant >= unreported + self.directory_failure_timeout).then(|| {
             format!(
                 "a log directory has failed, and no controller has acknowledged that within log.dir.failure.timeout.ms={}, so its \
                  partitions may have no leader: replace the disk, or remove the directory from log.dirs, and restart this broker",
-                self.directory_failure_reported_within.as_millis()
+                self.directory_failure_timeout.as_millis()
             )
         })
     }
@@ -44,10 +45,10 @@ impl Lifecycle {
         listener: &dyn LifecycleListener,
         cx: &mut Context<'_>,
     ) {
-        let reported_by = cx.now.instant + self.directory_failure_reported_within;
+        let reported_by = cx.now.instant + self.directory_failure_timeout;
         self.shared
             .deadlines
-            .enter(reported_by, Due::Task(Task::Lifecycle), cx.out);
+            .schedule(reported_by, TimerEvent::Task(Task::Lifecycle), cx.out);
         self.heartbeat_now(listener, cx);
     }
 }

@@ -12,30 +12,29 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use environment::{CallError, Output};
-use metadata::{Delta, Image, Position, Removal, replay};
+use metadata::{Delta, Image, Position, RemovalCause, replay};
 use protocol::ErrorCode;
 use protocol::messages::fetch::response::PartitionData;
 use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use protocol::messages::fetch_snapshot::FetchSnapshotResponse;
 use records::Batch;
-use replicas::runtime::calls::{CallNumbers, Calls, LANE_METADATA, Target};
+use replicas::runtime::calls::{CallIds, Calls, LANE_METADATA, Target};
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
 use replicas::{Replicas, locked};
 use types::{BrokerId, ControllerEpoch, IncarnationId, Instant, Offset, TopicId};
 
-use self::wire::{FetchPosition, decoded_records, metadata_fetch, snapshot_request};
-use super::finds_controllers_by;
+use self::wire::{FetchPosition, decode_records, metadata_fetch, snapshot_request};
+use super::controller_address_setting;
 
 pub(crate) use self::wire::metadata_end;
 
 /// Maximum time that the controller may hold a fetch while there are no new records.
 const LONG_POLL: Duration = Duration::from_millis(500);
 /// Maximum time that a snapshot request may go without progress.
-// RENAME SNAPSHOT_PATIENCE SNAPSHOT_TIMEOUT
-const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(4);
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Receives the metadata that a [`MetadataFetcher`] replays. All methods run on the background
 /// thread.
@@ -62,45 +61,36 @@ pub(crate) struct MetadataFetcher {
 #[derive(Debug)]
 struct State {
     position: FetchPosition,
-    // RENAME under_way in_flight
-    under_way: Option<Question>,
+    in_flight: Option<InFlightRequest>,
     /// Number of requests sent so far. Identifies stale responses.
-    // RENAME asked requests_sent
-    asked: u64,
+    requests_sent: u64,
     not_before: Instant,
     snapshot: Option<Snapshot>,
     /// Whether a request has failed since the last response that made progress or had no new records.
     is_stalled: bool,
     /// Whether the image has reached this process's registration. Earlier changes are not acted on,
     /// because replaying them one by one would make the broker lead partitions in obsolete epochs.
-    // RENAME acts is_caught_up
-    acts: bool,
+    is_caught_up: bool,
     /// Topics that a record deleted before the broker caught up.
     removed_before: BTreeMap<TopicId, Arc<metadata::Topic>>,
 }
 
 /// A Fetch or FetchSnapshot request that has been sent and not yet fully processed.
 #[derive(Debug)]
-// RENAME Question InFlightRequest
-struct Question {
+struct InFlightRequest {
     number: u64,
     to: BrokerId,
     sent_at: Instant,
     /// Whether the response has arrived and is being applied.
-    // RENAME is_answered has_response
-    is_answered: bool,
+    has_response: bool,
 }
 
 /// Progress of the metadata image towards this process's registration.
-// RENAME Acting CatchUp
-pub(crate) enum Acting {
-    // RENAME NotYet InProgress
-    NotYet,
+pub(crate) enum CatchUp {
+    InProgress,
     /// This image is the first to contain the registration. Holds the topics deleted before it.
-    // RENAME FromNow JustCompleted
-    FromNow(Vec<Arc<metadata::Topic>>),
-    // RENAME Already Completed
-    Already,
+    JustCompleted(Vec<Arc<metadata::Topic>>),
+    Completed,
 }
 
 #[derive(Debug)]
@@ -116,7 +106,7 @@ impl MetadataFetcher {
     pub(crate) fn new(
         shared: &Arc<Shared>,
         replicas: &Arc<Replicas>,
-        calls: &CallNumbers,
+        calls: &CallIds,
         epoch: ControllerEpoch,
     ) -> Self {
         let state = State {
@@ -125,12 +115,12 @@ impl MetadataFetcher {
                 last_epoch: ControllerEpoch(0),
                 leader_epoch: epoch,
             },
-            under_way: None,
-            asked: 0,
+            in_flight: None,
+            requests_sent: 0,
             not_before: Instant(0),
             snapshot: None,
             is_stalled: false,
-            acts: false,
+            is_caught_up: false,
             removed_before: BTreeMap::new(),
         };
         Self {
@@ -147,22 +137,21 @@ impl MetadataFetcher {
     }
 
     /// Returns whether the image has reached this process's registration.
-    // RENAME is_acting is_caught_up
-    pub(crate) fn is_acting(&self) -> bool {
-        locked(&self.state).acts
+    pub(crate) fn is_caught_up(&self) -> bool {
+        locked(&self.state).is_caught_up
     }
 
     /// Allows the next request. Must be called only after the response has been applied, or another
     /// thread could fetch and apply the same records again.
     fn end_fetch(&self) {
-        locked(&self.state).under_way = None;
+        locked(&self.state).in_flight = None;
     }
 
     /// Returns when the in-flight request was sent, if all records below `high_watermark` have been
     /// applied.
     fn caught_up_at(&self, high_watermark: Offset) -> Option<Instant> {
         let state = locked(&self.state);
-        let request = state.under_way.as_ref()?;
+        let request = state.in_flight.as_ref()?;
         (Offset::ZERO..=state.position.next)
             .contains(&high_watermark)
             .then_some(request.sent_at)
@@ -170,13 +159,12 @@ impl MetadataFetcher {
 
     /// Clears the backoff and abandons any request that is still waiting for a different
     /// controller.
-    // RENAME turn_to switch_controller
-    pub(crate) fn turn_to(&self, controller: BrokerId) {
+    pub(crate) fn switch_controller(&self, controller: BrokerId) {
         let mut state = locked(&self.state);
-        let is_open = |question: &Question| !question.is_answered;
-        let elsewhere = |question: &Question| is_open(question) && question.to != controller;
-        if state.under_way.as_ref().is_some_and(elsewhere) {
-            state.under_way = None;
+        let is_open = |question: &InFlightRequest| !question.has_response;
+        let elsewhere = |question: &InFlightRequest| is_open(question) && question.to != controller;
+        if state.in_flight.as_ref().is_some_and(elsewhere) {
+            state.in_flight = None;
             state.snapshot = None;
         }
         state.not_before = Instant(0);
@@ -184,13 +172,12 @@ impl MetadataFetcher {
 
     /// Returns whether `number` identifies the in-flight request and, if so, marks its response as
     /// received.
-    // RENAME takes_answer accept_response
-    fn takes_answer(&self, number: u64) -> bool {
+    fn accept_response(&self, number: u64) -> bool {
         let mut state = locked(&self.state);
-        let question = state.under_way.as_mut();
-        let waited_for = question.filter(|it| it.number == number && !it.is_answered);
+        let question = state.in_flight.as_mut();
+        let waited_for = question.filter(|it| it.number == number && !it.has_response);
         waited_for
-            .map(|question| question.is_answered = true)
+            .map(|question| question.has_response = true)
             .is_some()
     }
 
@@ -200,36 +187,36 @@ impl MetadataFetcher {
         let (controller, endpoint) = self.shared.controllers.active();
         let (number, position, snapshot) = {
             let mut state = locked(&self.state);
-            if state.under_way.is_some() || cx.now.instant < state.not_before {
+            if state.in_flight.is_some() || cx.now.instant < state.not_before {
                 return;
             }
-            state.asked += 1;
-            state.under_way = Some(Question {
-                number: state.asked,
+            state.requests_sent += 1;
+            state.in_flight = Some(InFlightRequest {
+                number: state.requests_sent,
                 to: controller,
                 sent_at: cx.now.instant,
-                is_answered: false,
+                has_response: false,
             });
             let snapshot = state
                 .snapshot
                 .as_ref()
                 .map(|snapshot| (snapshot.end_offset, snapshot.epoch, snapshot.received.len()));
-            (state.asked, state.position, snapshot)
+            (state.requests_sent, state.position, snapshot)
         };
         let to = |patience| Target {
             node: controller,
             endpoint,
             role: environment::Role::Controller,
             lane: LANE_METADATA,
-            patience,
+            timeout: patience,
         };
         if let Some((end_offset, epoch, received)) = snapshot {
             let leader_epoch = position.leader_epoch;
             let request = snapshot_request(&self.shared, end_offset, epoch, leader_epoch, received);
-            let to = to(SNAPSHOT_PATIENCE);
+            let to = to(SNAPSHOT_TIMEOUT);
             return self
                 .calls
-                .ask(cx, to, request, move |listener, cx, answer| {
+                .send(cx, to, request, move |listener, cx, answer| {
                     listener
                         .metadata_log()
                         .on_snapshot_fetched(listener, cx, number, answer);
@@ -237,9 +224,9 @@ impl MetadataFetcher {
         }
         let max_bytes = self.shared.config.quorum.fetch_bytes_max;
         let request = metadata_fetch(&self.shared, position, LONG_POLL, max_bytes);
-        let to = to(LONG_POLL + self.shared.controllers.patience());
+        let to = to(LONG_POLL + self.shared.controllers.short_timeout());
         self.calls
-            .ask(cx, to, request, move |listener, cx, answer| {
+            .send(cx, to, request, move |listener, cx, answer| {
                 listener
                     .metadata_log()
                     .on_metadata_fetched(listener, cx, controller, number, answer);
@@ -260,13 +247,12 @@ impl MetadataFetcher {
         cx: &mut Context<'_>,
         controller: BrokerId,
         number: u64,
-        // RENAME answer call_result
-        answer: Result<FetchResponse, CallError>,
+        call_result: Result<FetchResponse, CallError>,
     ) {
-        if !self.takes_answer(number) {
+        if !self.accept_response(number) {
             return;
         }
-        let partition = answer.ok().and_then(|response| {
+        let partition = call_result.ok().and_then(|response| {
             self.shared.learn_leader(&response.node_endpoints);
             let error = ErrorCode::from_code(response.error_code);
             let topic = response.responses.into_iter().next();
@@ -274,17 +260,17 @@ impl MetadataFetcher {
             partition.filter(|_| error == Some(ErrorCode::None))
         });
         let Some(partition) = partition else {
-            self.shared.controllers.not_active(controller, None);
-            return self.pause_metadata(cx);
+            self.shared.controllers.note_not_active(controller, None);
+            return self.back_off(cx);
         };
-        let learned = self.note_controller(controller, &partition);
+        let learned = self.update_controller(controller, &partition);
         if ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None) {
             // The response revealed a newer controller epoch, so retry immediately.
             return if learned {
                 self.end_fetch();
                 self.fetch_if_idle(cx)
             } else {
-                self.pause_metadata(cx)
+                self.back_off(cx)
             };
         }
         self.shared.controllers.note_active();
@@ -303,7 +289,7 @@ impl MetadataFetcher {
         } else if partition.diverging_epoch.epoch >= 0 {
             // Only committed records were applied, so a diverging log must belong to a different
             // quorum.
-            return refuse_metadata(
+            return exit_with_metadata_error(
                 &self.shared,
                 "the controller's metadata log does not contain the records that this broker has applied",
                 cx.out,
@@ -312,7 +298,7 @@ impl MetadataFetcher {
             && let Err(why) =
                 self.apply_records(listener, cx, records.into_bytes().unwrap_or_default())
         {
-            return refuse_metadata(&self.shared, &why, cx.out);
+            return exit_with_metadata_error(&self.shared, &why, cx.out);
         }
 
         let caught_up_at = self.caught_up_at(Offset(partition.high_watermark));
@@ -323,24 +309,21 @@ impl MetadataFetcher {
         listener.on_fetch_completed(cx);
     }
 
-    // RENAME pause_metadata back_off
-    fn pause_metadata(&self, cx: &mut Context<'_>) {
-        let at = cx.now.instant + self.shared.controllers.pause();
+    fn back_off(&self, cx: &mut Context<'_>) {
+        let at = cx.now.instant + self.shared.controllers.retry_delay();
         {
             let mut state = locked(&self.state);
             state.not_before = at;
             state.is_stalled = true;
-            state.under_way = None;
+            state.in_flight = None;
         }
         self.shared
             .deadlines
-            .enter(at, Due::Task(Task::Lifecycle), cx.out);
+            .schedule(at, TimerEvent::Task(Task::Lifecycle), cx.out);
     }
 
     /// Updates the known quorum leader from a response. Returns whether its epoch is new.
-    // RENAME note_controller update_controller
-    // RENAME asked queried
-    fn note_controller(&self, asked: BrokerId, partition: &PartitionData) -> bool {
+    fn update_controller(&self, queried: BrokerId, partition: &PartitionData) -> bool {
         let leader = &partition.current_leader;
         let mut learned = false;
         if leader.leader_epoch >= 0 {
@@ -358,8 +341,8 @@ impl MetadataFetcher {
         }
         let hint = (leader.leader_id >= 0).then_some(BrokerId(leader.leader_id));
         let refused = ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None);
-        if refused && hint != Some(asked) {
-            self.shared.controllers.not_active(asked, hint);
+        if refused && hint != Some(queried) {
+            self.shared.controllers.note_not_active(queried, hint);
         }
         learned
     }
@@ -370,13 +353,12 @@ impl MetadataFetcher {
         listener: &dyn MetadataListener,
         cx: &mut Context<'_>,
         number: u64,
-        // RENAME answer call_result
-        answer: Result<FetchSnapshotResponse, CallError>,
+        call_result: Result<FetchSnapshotResponse, CallError>,
     ) {
-        if !self.takes_answer(number) {
+        if !self.accept_response(number) {
             return;
         }
-        let piece = answer.ok().and_then(|response| {
+        let piece = call_result.ok().and_then(|response| {
             let topic = response.topics.into_iter().next()?;
             topic.partitions.into_iter().next()
         });
@@ -396,14 +378,14 @@ impl MetadataFetcher {
                 _ => {
                     state.snapshot = None;
                     drop(state);
-                    return self.pause_metadata(cx);
+                    return self.back_off(cx);
                 }
             }
         };
         if let Some(snapshot) = whole
             && let Err(why) = self.load_snapshot(listener, cx, snapshot)
         {
-            return refuse_metadata(&self.shared, &why, cx.out);
+            return exit_with_metadata_error(&self.shared, &why, cx.out);
         }
         self.end_fetch();
         listener.on_fetch_completed(cx);
@@ -426,7 +408,7 @@ impl MetadataFetcher {
             if batch.header().is_control() {
                 self.shared.learn_voters(&batch);
             }
-            all.extend(decoded_records(&batch)?);
+            all.extend(decode_records(&batch)?);
         }
         let position = Position {
             epoch,
@@ -458,7 +440,7 @@ impl MetadataFetcher {
             let header = *batch.header();
             let epoch = ControllerEpoch(header.leader_epoch.0);
             if !header.is_control() {
-                let records = decoded_records(&batch)?;
+                let records = decode_records(&batch)?;
                 let image = self.shared.image.load_full();
                 let (image, delta) = replay(&image, header.base_offset, epoch, &records)
                     .map_err(|error| error.to_string())?;
@@ -472,7 +454,7 @@ impl MetadataFetcher {
                 };
                 self.shared
                     .image
-                    .store(Arc::new(self.shared.image.load().passed(position)));
+                    .store(Arc::new(self.shared.image.load().advanced_to(position)));
             }
             let mut state = locked(&self.state);
             (state.position.next, state.position.last_epoch) = (header.next_offset(), epoch);
@@ -482,30 +464,29 @@ impl MetadataFetcher {
 
     /// Checks whether `image` contains this process's registration, and collects deleted topics
     /// until it does.
-    // RENAME begin_to_act update_catch_up
-    pub(crate) fn begin_to_act(
+    pub(crate) fn update_catch_up(
         &self,
         incarnation: IncarnationId,
         image: &Image,
         delta: &Delta,
-    ) -> Acting {
+    ) -> CatchUp {
         let mut state = locked(&self.state);
-        if state.acts {
-            return Acting::Already;
+        if state.is_caught_up {
+            return CatchUp::Completed;
         }
         for (id, removed) in &delta.removed_topics {
-            if removed.removal == Removal::ByRecord {
-                state.removed_before.insert(*id, removed.last.clone());
+            if removed.cause == RemovalCause::ByRecord {
+                state.removed_before.insert(*id, removed.last_state.clone());
             }
         }
         let registered = image
             .broker(self.shared.id)
             .map(|known| known.incarnation_id);
         if registered != Some(incarnation) {
-            return Acting::NotYet;
+            return CatchUp::InProgress;
         }
-        state.acts = true;
-        Acting::FromNow(
+        state.is_caught_up = true;
+        CatchUp::JustCompleted(
             std::mem::take(&mut state.removed_before)
                 .into_values()
                 .collect(),
@@ -513,11 +494,10 @@ impl MetadataFetcher {
     }
 }
 
-// RENAME refuse_metadata exit_with_metadata_error
-fn refuse_metadata(shared: &Shared, why: &str, out: &mut Vec<Output>) {
+fn exit_with_metadata_error(shared: &Shared, why: &str, out: &mut Vec<Output>) {
     out.push(Output::Exit(format!(
             "broker {} cannot replicate the cluster's metadata: {why}. Check that {} names the controllers of this cluster",
             shared.id,
-            finds_controllers_by(&shared.config)
+            controller_address_setting(&shared.config)
         )));
 }

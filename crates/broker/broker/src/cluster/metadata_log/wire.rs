@@ -106,17 +106,15 @@ pub(super) fn snapshot_request(
 }
 
 /// Returns the end offset of the committed metadata log, if the response contains it.
-// RENAME answer call_result
-pub(crate) fn metadata_end(answer: Result<FetchResponse, CallError>) -> Option<Offset> {
-    let topic = answer.ok()?.responses.into_iter().next()?;
+pub(crate) fn metadata_end(call_result: Result<FetchResponse, CallError>) -> Option<Offset> {
+    let topic = call_result.ok()?.responses.into_iter().next()?;
     let partition = topic.partitions.into_iter().next()?;
     (partition.error_code == 0 && partition.high_watermark >= 0)
         .then_some(Offset(partition.high_watermark))
 }
 
 /// Decodes the metadata records in a batch.
-// RENAME decoded_records decode_records
-pub(super) fn decoded_records(batch: &Batch) -> Result<Vec<Record>, String> {
+pub(super) fn decode_records(batch: &Batch) -> Result<Vec<Record>, String> {
     if batch.header().is_control() {
         return Ok(Vec::new());
     }

@@ -14,13 +14,11 @@ use types::{BrokerEpoch, BrokerId, Instant};
 
 /// The broker epoch and time at which each broker was last fenced. A leaf lock.
 #[derive(Debug, Default)]
-// RENAME FencedLately RecentlyFenced
-pub(crate) struct FencedLately(Mutex<BTreeMap<BrokerId, (BrokerEpoch, Instant)>>);
+pub(crate) struct RecentlyFenced(Mutex<BTreeMap<BrokerId, (BrokerEpoch, Instant)>>);
 
-impl FencedLately {
+impl RecentlyFenced {
     /// Records the brokers that `delta` fences.
-    // RENAME note record
-    pub(crate) fn note(&self, now: Instant, delta: &Delta) {
+    pub(crate) fn record(&self, now: Instant, delta: &Delta) {
         for (id, change) in &delta.brokers {
             let was_active = change.before.as_ref().is_some_and(|before| !before.fenced);
             let fenced = change.after.as_ref().filter(|after| after.fenced);
@@ -31,8 +29,12 @@ impl FencedLately {
     }
 
     /// Returns whether `broker` was fenced less than `limit` ago and has not registered again.
-    // RENAME has contains
-    pub(crate) fn has(&self, broker: &BrokerRegistration, now: Instant, limit: Duration) -> bool {
+    pub(crate) fn contains(
+        &self,
+        broker: &BrokerRegistration,
+        now: Instant,
+        limit: Duration,
+    ) -> bool {
         let known = locked(&self.0).get(&broker.id).copied();
         known.is_some_and(|(epoch, since)| epoch == broker.epoch && now.since(since) < limit)
     }

@@ -16,7 +16,7 @@ use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use replicas::locked;
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::return_address::ReturnAddress;
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
@@ -27,13 +27,12 @@ use super::find_coordinator::{coordinator_response, topic_of};
 use super::metadata::metadata_response;
 use crate::api::request::Request;
 
-pub(crate) use fenced::FencedLately;
+pub(crate) use fenced::RecentlyFenced;
 
 /// Delay for a Metadata response about a partition that this broker follows. When a leader dies, a
 /// client's request may arrive before this broker has noticed the closed connection, and many
 /// clients wait a second before their next refresh.
-// RENAME NOTICE FAILURE_DETECTION_DELAY
-const NOTICE: Duration = Duration::from_millis(3);
+const FAILURE_DETECTION_DELAY: Duration = Duration::from_millis(3);
 
 /// The body of a request that looks up leaders.
 #[derive(Debug)]
@@ -61,8 +60,7 @@ impl WaitingRequest {
         }
     }
 
-    // RENAME is_of is_from
-    pub(crate) fn is_of(&self, connection: ConnectionId) -> bool {
+    pub(crate) fn is_from(&self, connection: ConnectionId) -> bool {
         self.to.id.connection == connection
     }
 
@@ -84,15 +82,13 @@ impl WaitingRequest {
     }
 
     /// Sends the response to a parked request.
-    // RENAME answer respond
-    pub(crate) fn answer(&self, discovery: &Discovery, cx: &mut Context<'_>) {
+    pub(crate) fn respond(&self, discovery: &Discovery, cx: &mut Context<'_>) {
         let reply = self.reply(discovery, cx.now);
         cx.out.push(Output::Reply(self.to.id, reply));
     }
 
     /// Returns whether a requested topic has a leader that matches `leaders`.
-    // RENAME names involves_leader
-    fn names(&self, leaders: &dyn Fn(BrokerId) -> bool, image: &Image) -> bool {
+    fn involves_leader(&self, leaders: &dyn Fn(BrokerId) -> bool, image: &Image) -> bool {
         let is_led = |topic: &Topic| {
             let mut partitions = topic.partitions.values();
             partitions.any(|partition| leaders(partition.leader))
@@ -107,7 +103,7 @@ impl WaitingRequest {
                 None => image.topics().iter().any(|topic| is_led(topic)),
                 Some(asked) => asked
                     .iter()
-                    .filter_map(|asked| asked_topic(image, asked))
+                    .filter_map(|asked| requested_topic(image, asked))
                     .any(is_led),
             },
         }
@@ -115,33 +111,29 @@ impl WaitingRequest {
 
     /// Returns whether this is a Metadata request for a topic in which this broker follows a
     /// partition.
-    // RENAME names_followed_leader involves_followed_partition
-    fn names_followed_leader(&self, shared: &Shared) -> bool {
+    fn involves_followed_partition(&self, shared: &Shared) -> bool {
         let LeaderQuery::Metadata(body) = &self.query else {
             return false;
         };
         let image = shared.image.load();
         let asked = body.topics.iter().flatten();
-        let topics = asked.filter_map(|asked| asked_topic(&image, asked));
+        let topics = asked.filter_map(|asked| requested_topic(&image, asked));
         let mut partitions = topics.flat_map(|topic| topic.partitions.values());
         let own = shared.id;
         partitions.any(|partition| partition.leader != own && partition.replicas.contains(&own))
     }
 }
 
-// RENAME asked_topic requested_topic
-// RENAME asked requested
-fn asked_topic<'a>(image: &'a Image, asked: &MetadataRequestTopic) -> Option<&'a Topic> {
-    let by_name = asked.name.as_ref();
+fn requested_topic<'a>(image: &'a Image, requested: &MetadataRequestTopic) -> Option<&'a Topic> {
+    let by_name = requested.name.as_ref();
     let by_name = by_name.and_then(|name| image.topics().by_name(name));
     by_name
-        .or_else(|| image.topics().by_id(asked.topic_id))
+        .or_else(|| image.topics().by_id(requested.topic_id))
         .map(|topic| &**topic)
 }
 
 #[derive(Debug)]
-// RENAME Parked ParkedQuery
-struct Parked {
+struct ParkedQuery {
     request: WaitingRequest,
     /// Earliest time at which to respond.
     until: Instant,
@@ -150,25 +142,24 @@ struct Parked {
 /// The parked requests. Its mutex is a leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct LeaderQueries {
-    parked: Mutex<Vec<Parked>>,
-    pub(crate) fenced: FencedLately,
+    parked: Mutex<Vec<ParkedQuery>>,
+    pub(crate) fenced: RecentlyFenced,
 }
 
 impl LeaderQueries {
     /// Drops the parked requests of a closed connection.
     pub(crate) fn forget(&self, connection: ConnectionId) {
-        locked(&self.parked).retain(|parked| !parked.request.is_of(connection));
+        locked(&self.parked).retain(|parked| !parked.request.is_from(connection));
     }
 }
 
 /// Responds to a request, or parks it if the response might name an unreachable leader.
-// RENAME answer_or_park respond_or_park
-pub(crate) fn answer_or_park(
+pub(crate) fn respond_or_park(
     discovery: &Discovery,
     cx: &mut Context<'_>,
     request: WaitingRequest,
 ) -> Reply {
-    let names_followed = request.names_followed_leader(&discovery.shared);
+    let names_followed = request.involves_followed_partition(&discovery.shared);
     let unreachable = &discovery.replicas.unreachable;
     if !names_followed && !unreachable.has_recent() {
         return request.reply(discovery, cx.now);
@@ -176,45 +167,43 @@ pub(crate) fn answer_or_park(
     let mut parked = locked(&discovery.leader_queries.parked);
     if !names_followed {
         let recent = unreachable.recent(cx.now.instant);
-        if !request.names(&|id| recent.contains(&id), &discovery.shared.image.load()) {
+        if !request.involves_leader(&|id| recent.contains(&id), &discovery.shared.image.load()) {
             drop(parked);
             return request.reply(discovery, cx.now);
         }
     }
     let until = match names_followed {
-        true => cx.now.instant + NOTICE,
+        true => cx.now.instant + FAILURE_DETECTION_DELAY,
         false => cx.now.instant,
     };
     // Park at most one request per connection. A newer request releases the earlier one.
     let connection = request.to.id.connection;
-    let same = |parked: &Parked| parked.request.is_of(connection);
+    let same = |parked: &ParkedQuery| parked.request.is_from(connection);
     let earlier = parked.iter().position(same);
     let earlier = earlier.map(|place| parked.swap_remove(place));
-    parked.push(Parked { request, until });
+    parked.push(ParkedQuery { request, until });
     drop(parked);
     if names_followed {
-        let due = Due::Task(Task::LeaderQueries);
-        discovery.shared.deadlines.enter(until, due, cx.out);
+        let due = TimerEvent::Task(Task::LeaderQueries);
+        discovery.shared.deadlines.schedule(until, due, cx.out);
     }
     if let Some(earlier) = earlier {
-        earlier.request.answer(discovery, cx);
+        earlier.request.respond(discovery, cx);
     }
     // A new leader may have been elected between the check and parking.
-    answer_ready(discovery, cx);
+    respond_to_ready(discovery, cx);
     Reply::Later
 }
 
 /// Rechecks the parked requests after a timer has fired or a leader has become reachable again.
-// RENAME review recheck
-pub(crate) fn review(discovery: &Discovery, cx: &mut Context<'_>) {
+pub(crate) fn recheck(discovery: &Discovery, cx: &mut Context<'_>) {
     discovery.replicas.unreachable.review(cx.now.instant);
-    answer_ready(discovery, cx);
+    respond_to_ready(discovery, cx);
 }
 
 /// Responds to the requests whose delay has passed and that no longer involve an unreachable
 /// leader.
-// RENAME answer_ready respond_to_ready
-pub(crate) fn answer_ready(discovery: &Discovery, cx: &mut Context<'_>) {
+pub(crate) fn respond_to_ready(discovery: &Discovery, cx: &mut Context<'_>) {
     let waiting = &discovery.leader_queries.parked;
     if locked(waiting).is_empty() {
         return;
@@ -224,14 +213,15 @@ pub(crate) fn answer_ready(discovery: &Discovery, cx: &mut Context<'_>) {
         let mut parked = locked(waiting);
         let recent = discovery.replicas.unreachable.recent(cx.now.instant);
         let is_unreachable = |id| recent.contains(&id);
-        let (rest, ready): (Vec<_>, Vec<_>) = std::mem::take(&mut *parked)
-            .into_iter()
-            .partition(|it| cx.now.instant < it.until || it.request.names(&is_unreachable, &image));
+        let (rest, ready): (Vec<_>, Vec<_>) =
+            std::mem::take(&mut *parked).into_iter().partition(|it| {
+                cx.now.instant < it.until || it.request.involves_leader(&is_unreachable, &image)
+            });
         *parked = rest;
         ready
     };
     for parked in ready {
-        parked.request.answer(discovery, cx);
+        parked.request.respond(discovery, cx);
     }
 }
 
@@ -264,11 +254,11 @@ mod tests {
                 query: LeaderQuery::Metadata(MetadataRequest::default()),
             };
             let until = Instant(1);
-            locked(&queries.parked).push(Parked { request, until });
+            locked(&queries.parked).push(ParkedQuery { request, until });
         }
         queries.forget(ConnectionId(1));
         let left = locked(&queries.parked);
         assert_eq!(left.len(), 1);
-        assert!(left[0].request.is_of(ConnectionId(2)));
+        assert!(left[0].request.is_from(ConnectionId(2)));
     }
 }

@@ -4,8 +4,7 @@
 //! request until the topic has leaders, which takes a few milliseconds and saves the client a
 //! retry.
 
-// RENAME wanted topic_spec
-mod wanted;
+mod topic_spec;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,25 +17,22 @@ use protocol::messages::create_topics::{CreateTopicsRequest, CreateTopicsRespons
 use replicas::locked;
 use replicas::runtime::calls::LANE_FORWARD;
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::sync::Mutex;
 use types::{BrokerId, TopicName};
 
 use super::Discovery;
 use super::leader_queries::{LeaderQuery, WaitingRequest};
-use crate::admin::topics::add_own_minimum;
+use crate::admin::topics::add_local_min_isr;
 use crate::api::request::Request;
 
 /// Maximum time that a request waits for its topics before the broker responds without them.
-// RENAME PATIENCE CREATION_TIMEOUT
-const PATIENCE: Duration = Duration::from_secs(2);
+const CREATION_TIMEOUT: Duration = Duration::from_secs(2);
 /// Number of cached creation errors above which those that no request is waiting for are evicted.
-// RENAME REMEMBERED_MAX CACHED_ERRORS_MAX
-const REMEMBERED_MAX: usize = 100;
+const CACHED_ERRORS_MAX: usize = 100;
 
 #[derive(Debug)]
-// RENAME Parked ParkedRequest
-struct Parked {
+struct ParkedRequest {
     request: WaitingRequest,
     origin: Origin,
     waits_for: Vec<TopicName>,
@@ -51,10 +47,9 @@ pub(crate) struct TopicCreation {
 #[derive(Debug, Default)]
 struct State {
     next: u64,
-    parked: BTreeMap<u64, Parked>,
+    parked: BTreeMap<u64, ParkedRequest>,
     /// Topics whose creation is in flight, with the request that caused it.
-    // RENAME under_way in_flight
-    under_way: BTreeMap<TopicName, Origin>,
+    in_flight: BTreeMap<TopicName, Origin>,
     failed: BTreeMap<TopicName, ErrorCode>,
 }
 
@@ -64,7 +59,7 @@ impl TopicCreation {
         let mut state = locked(&self.state);
         state
             .parked
-            .retain(|_, parked| !parked.request.is_of(connection));
+            .retain(|_, parked| !parked.request.is_from(connection));
     }
 }
 
@@ -76,7 +71,7 @@ pub(crate) fn create_and_park(
     query: LeaderQuery,
     waits_for: Vec<TopicName>,
 ) {
-    let parked = Parked {
+    let parked = ParkedRequest {
         request: WaitingRequest::new(request, query),
         origin: request.origin(),
         waits_for,
@@ -86,11 +81,11 @@ pub(crate) fn create_and_park(
         let wanted: Vec<TopicName> = parked
             .waits_for
             .iter()
-            .filter(|name| !state.under_way.contains_key(*name))
+            .filter(|name| !state.in_flight.contains_key(*name))
             .cloned()
             .collect();
         for name in &wanted {
-            state.under_way.insert(name.clone(), parked.origin.clone());
+            state.in_flight.insert(name.clone(), parked.origin.clone());
             state.failed.remove(name);
         }
         state.next += 1;
@@ -98,39 +93,44 @@ pub(crate) fn create_and_park(
         state.parked.insert(number, parked);
         (number, wanted)
     };
-    discovery
-        .shared
-        .deadlines
-        .enter(cx.now.instant + PATIENCE, Due::Metadata(number), cx.out);
+    discovery.shared.deadlines.schedule(
+        cx.now.instant + CREATION_TIMEOUT,
+        TimerEvent::Metadata(number),
+        cx.out,
+    );
     if wanted.is_empty() {
         // The topics may have appeared between the lookup and parking.
-        return answer_parked(discovery, cx);
+        return respond_to_ready(discovery, cx);
     }
-    ask_for_topics(discovery, cx, &wanted);
+    send_create_topics(discovery, cx, &wanted);
 }
 
-// RENAME ask_for_topics send_create_topics
-fn ask_for_topics(discovery: &Discovery, cx: &mut Context<'_>, wanted: &[TopicName]) {
+fn send_create_topics(discovery: &Discovery, cx: &mut Context<'_>, wanted: &[TopicName]) {
     let image = discovery.shared.image.load();
     // Fenced brokers count: the controller assigns replicas to them, and a replication factor that
     // was reduced during an outage would stay reduced.
     let registered = image.brokers().len();
     let mut topics: Vec<_> = wanted
         .iter()
-        .map(|name| wanted::wanted(&discovery.shared.config, name.as_str(), registered))
+        .map(|name| {
+            topic_spec::creatable_topic(&discovery.shared.config, name.as_str(), registered)
+        })
         .collect();
-    add_own_minimum(&discovery.shared, &mut topics);
-    let timeout_ms = i32::try_from(PATIENCE.as_millis()).unwrap_or(i32::MAX);
+    add_local_min_isr(&discovery.shared, &mut topics);
+    let timeout_ms = i32::try_from(CREATION_TIMEOUT.as_millis()).unwrap_or(i32::MAX);
     let request = CreateTopicsRequest {
         topics,
         timeout_ms,
         validate_only: false,
     };
-    let to = discovery.shared.controllers.target(LANE_FORWARD, PATIENCE);
+    let to = discovery
+        .shared
+        .controllers
+        .target(LANE_FORWARD, CREATION_TIMEOUT);
     let controller = to.node;
     discovery
         .calls
-        .ask(cx, to, request, move |discovery, cx, answer| {
+        .send(cx, to, request, move |discovery, cx, answer| {
             on_topics_created(discovery, cx, controller, answer);
         });
 }
@@ -139,31 +139,33 @@ fn on_topics_created(
     discovery: &Discovery,
     cx: &mut Context<'_>,
     controller: BrokerId,
-    // RENAME answer call_result
-    answer: Result<CreateTopicsResponse, CallError>,
+    call_result: Result<CreateTopicsResponse, CallError>,
 ) {
     let not_controller = ErrorCode::NotController.code();
-    let answer = answer.ok().filter(|response| {
+    let answer = call_result.ok().filter(|response| {
         let mut topics = response.topics.iter();
         topics.all(|topic| topic.error_code != not_controller)
     });
     let Some(response) = answer else {
         // The outcome is unknown. Retry the topics that requests are still waiting for with the
         // active controller.
-        discovery.shared.controllers.not_active(controller, None);
-        locked(&discovery.topic_creation.state).under_way.clear();
-        let at = cx.now.instant + discovery.shared.controllers.pause();
+        discovery
+            .shared
+            .controllers
+            .note_not_active(controller, None);
+        locked(&discovery.topic_creation.state).in_flight.clear();
+        let at = cx.now.instant + discovery.shared.controllers.retry_delay();
         discovery
             .shared
             .deadlines
-            .enter(at, Due::Task(Task::Creation), cx.out);
+            .schedule(at, TimerEvent::Task(Task::Creation), cx.out);
         return;
     };
     let mut state = locked(&discovery.topic_creation.state);
     let mut errors = Vec::new();
     for topic in response.topics {
         let name = TopicName::trusted(&topic.name);
-        let origin = state.under_way.remove(&name);
+        let origin = state.in_flight.remove(&name);
         match ErrorCode::from_code(topic.error_code) {
             Some(ErrorCode::None) => {
                 // The controller attributes the creation to this broker; only the broker knows the client.
@@ -185,7 +187,7 @@ fn on_topics_created(
     let awaited = parked.values().flat_map(|parked| &parked.waits_for);
     cache_errors(failed, errors, awaited);
     drop(state);
-    answer_parked(discovery, cx);
+    respond_to_ready(discovery, cx);
 }
 
 /// Adds `errors` to `cache`. If the cache would overflow, first evicts the topics that are not in
@@ -195,7 +197,7 @@ fn cache_errors<'a>(
     errors: Vec<(TopicName, ErrorCode)>,
     awaited: impl IntoIterator<Item = &'a TopicName>,
 ) {
-    if cache.len() + errors.len() > REMEMBERED_MAX {
+    if cache.len() + errors.len() > CACHED_ERRORS_MAX {
         let awaited: BTreeSet<_> = awaited.into_iter().collect();
         cache.retain(|name, _| awaited.contains(name));
     }
@@ -208,7 +210,9 @@ pub(crate) fn resume(discovery: &Discovery, cx: &mut Context<'_>) {
     let wanted: Vec<TopicName> = {
         let mut state = locked(&discovery.topic_creation.state);
         let State {
-            parked, under_way, ..
+            parked,
+            in_flight: under_way,
+            ..
         } = &mut *state;
         let mut wanted = Vec::new();
         for parked in parked.values() {
@@ -224,17 +228,16 @@ pub(crate) fn resume(discovery: &Discovery, cx: &mut Context<'_>) {
     };
     drop(image);
     if !wanted.is_empty() {
-        ask_for_topics(discovery, cx, &wanted);
+        send_create_topics(discovery, cx, &wanted);
     }
 }
 
 /// Returns LEADER_NOT_AVAILABLE while a topic is being created, or else the error of the last
 /// failed attempt.
-// RENAME error_of creation_error
-pub(crate) fn error_of(discovery: &Discovery, name: &str) -> Option<ErrorCode> {
+pub(crate) fn creation_error(discovery: &Discovery, name: &str) -> Option<ErrorCode> {
     let state = locked(&discovery.topic_creation.state);
     let name = TopicName::trusted(name);
-    if state.under_way.contains_key(&name) {
+    if state.in_flight.contains_key(&name) {
         return Some(ErrorCode::LeaderNotAvailable);
     }
     state.failed.get(&name).copied()
@@ -245,14 +248,13 @@ pub(crate) fn apply(discovery: &Discovery, cx: &mut Context<'_>, delta: &Delta) 
     if delta.topics.is_empty() || locked(&discovery.topic_creation.state).parked.is_empty() {
         return;
     }
-    answer_parked(discovery, cx);
+    respond_to_ready(discovery, cx);
 }
 
 /// Responds to each parked request whose topics all have leaders or could not be created.
-// RENAME answer_parked respond_to_ready
-fn answer_parked(discovery: &Discovery, cx: &mut Context<'_>) {
+fn respond_to_ready(discovery: &Discovery, cx: &mut Context<'_>) {
     let image = discovery.shared.image.load();
-    let ready: Vec<Parked> = {
+    let ready: Vec<ParkedRequest> = {
         let mut state = locked(&discovery.topic_creation.state);
         let State { parked, failed, .. } = &mut *state;
         let done = |name: &TopicName| failed.contains_key(name) || has_leaders(&image, name);
@@ -267,7 +269,7 @@ fn answer_parked(discovery: &Discovery, cx: &mut Context<'_>) {
             .collect()
     };
     for parked in ready {
-        parked.request.answer(discovery, cx);
+        parked.request.respond(discovery, cx);
     }
 }
 
@@ -277,7 +279,7 @@ pub(crate) fn expire(discovery: &Discovery, cx: &mut Context<'_>, number: u64) {
         .parked
         .remove(&number);
     if let Some(parked) = parked {
-        parked.request.answer(discovery, cx);
+        parked.request.respond(discovery, cx);
     }
 }
 
@@ -306,17 +308,17 @@ mod tests {
     fn full_error_cache_evicts_only_topics_that_are_not_awaited() {
         let slow = TopicName::trusted("slow");
         let mut cache = BTreeMap::from([(slow.clone(), ERROR)]);
-        for name in topic_names(3 * REMEMBERED_MAX) {
+        for name in topic_names(3 * CACHED_ERRORS_MAX) {
             cache_errors(&mut cache, vec![(name.clone(), ERROR)], [&slow, &name]);
             assert_eq!(cache.get(&name), Some(&ERROR), "{name}");
             assert_eq!(cache.get(&slow), Some(&ERROR));
-            assert!(cache.len() <= REMEMBERED_MAX);
+            assert!(cache.len() <= CACHED_ERRORS_MAX);
         }
     }
 
     #[test]
     fn error_cache_keeps_all_errors_of_large_request() {
-        let names = topic_names(2 * REMEMBERED_MAX);
+        let names = topic_names(2 * CACHED_ERRORS_MAX);
         let errors = names.iter().map(|name| (name.clone(), ERROR)).collect();
         let mut cache = BTreeMap::new();
         cache_errors(&mut cache, errors, &names);

@@ -5,9 +5,8 @@
 //! only what has changed. A request that finds fewer than `min_bytes` is parked until a partition
 //! changes or its deadline passes. Responses refer to file ranges instead of copying the records.
 
-// RENAME found partition_read
-mod found;
 mod open_files;
+mod partition_read;
 mod read;
 mod sessions;
 mod throttle;
@@ -27,24 +26,23 @@ use protocol::messages::fetch::{
 use replica_core::Isolation;
 use replicas::Replicas;
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::Due;
+use replicas::runtime::deadlines::TimerEvent;
 use replicas::runtime::shared::Shared;
-use replicas::waiting::{FetchSession, ParkedFetch, TopicRef, Unparked};
+use replicas::waiting::{FetchSession, ParkError, ParkedFetch, TopicRef};
 use types::{BrokerEpoch, BrokerId};
 
-use self::found::Found;
-use self::read::Look;
-use self::sessions::{FetchSessions, SessionRequest, SessionUse};
-use self::wire::{fill, replica, session_failure, topic_response};
-use crate::api::access::{authorizer, is_for_brokers, own_topic};
+use self::partition_read::PartitionRead;
+use self::read::SessionRead;
+use self::sessions::{FetchContext, FetchSessions, SessionRequest};
+use self::wire::{replica, session_failure, topic_response, update_session};
+use crate::api::access::{authorizer, is_for_brokers, topic_without_acl_check};
 use crate::api::endpoints::{ClientEndpoint, client_endpoint};
 use crate::api::quotas::ClientQuotas;
 use crate::api::request::Request;
 
 /// How long a new high watermark waits for records to be sent with. The delay affects only
 /// consumers that fetch from followers.
-// RENAME UPDATE_AFTER WATERMARK_UPDATE_DELAY
-const UPDATE_AFTER: Duration = Duration::from_millis(5);
+const WATERMARK_UPDATE_DELAY: Duration = Duration::from_millis(5);
 /// First version that includes the consumer's rack (KIP-392).
 const RACK_VERSION: i16 = 11;
 /// First version whose response includes the current leader (KIP-951).
@@ -108,10 +106,10 @@ impl FetchHandler {
         let counters = &self.shared.counters;
         match replica {
             Some((id, _)) => self.replicas.note_follower_fetch(id, cx.now.instant),
-            None => counters.requests_of_consumers.one(),
+            None => counters.consumer_fetches.increment(),
         }
-        let is_limited = request.takes_time.get() && replica.is_none();
-        request.takes_time.set(is_limited);
+        let is_limited = request.counts_toward_time_quota.get() && replica.is_none();
+        request.counts_toward_time_quota.set(is_limited);
         let (id, epoch) = if request.version() >= 7 {
             (body.session_id, body.session_epoch)
         } else {
@@ -127,50 +125,49 @@ impl FetchHandler {
             Ok(used) => used,
             Err(error) => return request.reply(&session_failure(error)),
         };
-        self.answer_displaced(cx, &used.displaced);
+        self.respond_to_displaced(cx, &used.displaced);
         let session = &used.session;
-        fill(session, request.version(), &body);
+        update_session(session, request.version(), &body);
         if session.is_empty() && !used.full {
             // As in Kafka, an empty session is closed and the response has session ID 0.
             self.sessions.end(session);
             return request.reply(&FetchResponse::default());
         }
         let wait = Duration::from_millis(u64::try_from(body.max_wait_ms).unwrap_or(0));
-        let fetch = self.asked(request, &body, replica, &used);
+        let fetch = self.fetch_params(request, &body, replica, &used);
         if session.is_empty() || wait.is_zero() {
-            let look = self.look(cx, session, &fetch);
-            let response = self.fetched(session, &fetch, look);
+            let look = self.read_session(cx, session, &fetch);
+            let response = self.build_response(session, &fetch, look);
             return request.reply(&response);
         }
         let deadline = cx.now.instant + wait;
-        self.sessions.keep(session);
-        match self.answer_or_park(cx, session, fetch) {
+        self.sessions.retain_sessionless(session);
+        match self.respond_or_park(cx, session, fetch) {
             Ok((_, response)) => request.reply(&response),
             Err(Parked { serial, has_update }) => {
                 if has_update {
                     schedule_watermark_update(&self.shared, cx, session);
                 }
-                let due = Due::Fetch(Arc::downgrade(session), serial);
-                self.shared.deadlines.enter(deadline, due, cx.out);
+                let due = TimerEvent::Fetch(Arc::downgrade(session), serial);
+                self.shared.deadlines.schedule(deadline, due, cx.out);
                 Reply::Later
             }
         }
     }
 
     /// Extracts the parameters that apply to all partitions of a request.
-    // RENAME asked fetch_params
-    fn asked(
+    fn fetch_params(
         &self,
         request: &Request<'_>,
         body: &FetchRequest,
         replica: Option<(BrokerId, BrokerEpoch)>,
-        used: &SessionUse,
+        used: &FetchContext,
     ) -> ParkedFetch {
         let limit = match replica {
             Some(_) => u64::MAX,
             None => u64::from(self.shared.config.network.fetch_bytes_max),
         };
-        let (consumer, limit) = throttle::consumer(&self.quotas, request, limit);
+        let (consumer, limit) = throttle::quota_client_and_limit(&self.quotas, request, limit);
         let max_bytes = u64::try_from(body.max_bytes).unwrap_or(0).min(limit);
         let is_repair = wire::is_repair(&self.shared, request, body);
         ParkedFetch {
@@ -199,32 +196,30 @@ impl FetchHandler {
 
     /// Responds to the parked fetches that a newer request has displaced. Otherwise they would
     /// block all later responses on their connections.
-    // RENAME answer_displaced respond_to_displaced
-    fn answer_displaced(&self, cx: &mut Context<'_>, displaced: &[Arc<FetchSession>]) {
+    fn respond_to_displaced(&self, cx: &mut Context<'_>, displaced: &[Arc<FetchSession>]) {
         for session in displaced {
             if let Some(fetch) = session.take_parked() {
-                self.answer_parked_fetch(cx, session, &fetch);
+                self.complete_parked_fetch(cx, session, &fetch);
             }
         }
     }
 
     /// Returns a response if there is enough data, and otherwise parks the fetch. Reads again if a
     /// partition changed in the meantime.
-    // RENAME answer_or_park respond_or_park
-    fn answer_or_park(
+    fn respond_or_park(
         &self,
         cx: &mut Context<'_>,
         session: &Arc<FetchSession>,
         mut fetch: ParkedFetch,
     ) -> Result<(ParkedFetch, FetchResponse), Parked> {
         loop {
-            let look = self.look(cx, session, &fetch);
+            let look = self.read_session(cx, session, &fetch);
             if look.urgent || look.bytes >= fetch.min_bytes.max(1) || fetch.min_bytes == 0 {
-                let response = self.fetched(session, &fetch, look);
+                let response = self.build_response(session, &fetch, look);
                 return Ok((fetch, response));
             }
-            let unreported = |found: &&Found| found.has_records() || found.has_update;
-            for found in look.found.iter().filter(unreported) {
+            let unreported = |found: &&PartitionRead| found.has_records() || found.has_update;
+            for found in look.partitions.iter().filter(unreported) {
                 session.keep_dirty(&found.key);
             }
             match session.park(fetch) {
@@ -232,9 +227,9 @@ impl FetchHandler {
                     let has_update = look.has_update;
                     return Err(Parked { serial, has_update });
                 }
-                Err(Unparked::Changed(again)) => fetch = *again,
-                Err(Unparked::Overtaken(fetch)) => {
-                    let response = self.what_there_is(cx, session, &fetch);
+                Err(ParkError::Changed(again)) => fetch = *again,
+                Err(ParkError::Superseded(fetch)) => {
+                    let response = self.read_available(cx, session, &fetch);
                     return Ok((*fetch, response));
                 }
             }
@@ -246,7 +241,7 @@ impl FetchHandler {
         let Some(fetch) = session.take_parked() else {
             return;
         };
-        match self.answer_or_park(cx, session, fetch) {
+        match self.respond_or_park(cx, session, fetch) {
             Ok((fetch, response)) => fetch.to.send(&response, cx.out),
             Err(Parked {
                 has_update: true, ..
@@ -265,16 +260,16 @@ impl FetchHandler {
             return;
         };
         loop {
-            let look = self.look(cx, &session, &fetch);
+            let look = self.read_session(cx, &session, &fetch);
             if look.urgent || look.has_update || look.bytes > 0 {
-                let response = self.fetched(&session, &fetch, look);
+                let response = self.build_response(&session, &fetch, look);
                 return fetch.to.send(&response, cx.out);
             }
             match session.park(fetch) {
                 Ok(_) => return,
-                Err(Unparked::Changed(again)) => fetch = *again,
-                Err(Unparked::Overtaken(fetch)) => {
-                    return self.answer_parked_fetch(cx, &session, &fetch);
+                Err(ParkError::Changed(again)) => fetch = *again,
+                Err(ParkError::Superseded(fetch)) => {
+                    return self.complete_parked_fetch(cx, &session, &fetch);
                 }
             }
         }
@@ -285,45 +280,41 @@ impl FetchHandler {
         let Some(session) = session.upgrade() else {
             return;
         };
-        self.sessions.let_go(&session);
+        self.sessions.release_sessionless(&session);
         let Some(fetch) = session.take_parked_if(serial) else {
             return;
         };
-        self.answer_parked_fetch(cx, &session, &fetch);
+        self.complete_parked_fetch(cx, &session, &fetch);
     }
 
-    // RENAME answer_parked_fetch complete_parked_fetch
-    fn answer_parked_fetch(
+    fn complete_parked_fetch(
         &self,
         cx: &mut Context<'_>,
         session: &Arc<FetchSession>,
         fetch: &ParkedFetch,
     ) {
-        let response = self.what_there_is(cx, session, fetch);
+        let response = self.read_available(cx, session, fetch);
         fetch.to.send(&response, cx.out);
     }
 
-    // RENAME what_there_is read_available
-    fn what_there_is(
+    fn read_available(
         &self,
         cx: &mut Context<'_>,
         session: &Arc<FetchSession>,
         fetch: &ParkedFetch,
     ) -> FetchResponse {
-        let look = self.look(cx, session, fetch);
-        self.fetched(session, fetch, look)
+        let look = self.read_session(cx, session, fetch);
+        self.build_response(session, fetch, look)
     }
 
     /// Builds the response from a read, and records in the session what has been sent.
-    // RENAME fetched build_response
-    fn fetched(
+    fn build_response(
         &self,
         session: &Arc<FetchSession>,
         fetch: &ParkedFetch,
-        // RENAME look read
-        look: Look,
+        read: SessionRead,
     ) -> FetchResponse {
-        if let Some(refusal) = self.throttled_response(session, fetch, &look) {
+        if let Some(refusal) = self.throttled_response(session, fetch, &read) {
             return refusal;
         }
         let mut response = FetchResponse {
@@ -332,12 +323,12 @@ impl FetchHandler {
         };
         let mut topics: Vec<(TopicRef, FetchableTopicResponse)> = Vec::new();
         let mut leaders = BTreeSet::new();
-        for mut found in look.found {
+        for mut found in read.partitions {
             if fetch.to.version < CURRENT_LEADER_VERSION {
                 found.data.current_leader = LeaderIdAndEpoch::default();
             }
             let failed = found.data.error_code != 0;
-            let tells = found.is_served() || found.has_update || found.must_be_informed();
+            let tells = found.returns_records() || found.has_update || found.requires_action();
             // Keep the partition dirty, so that the next fetch returns the records that did not
             // fit.
             if found.has_records() || failed {
@@ -346,7 +337,7 @@ impl FetchHandler {
             if !fetch.full && !tells {
                 continue;
             }
-            session.note_sent(&found.key, found.last_sent, found.is_served());
+            session.note_sent(&found.key, found.last_sent, found.returns_records());
             count_fetched(&self.shared, fetch.replica.is_some(), &found);
             if found.data.current_leader.leader_id >= 0 {
                 leaders.insert(found.data.current_leader.leader_id);
@@ -384,19 +375,21 @@ impl FetchHandler {
 
     /// Closes the follower sessions of a closed connection.
     pub(crate) fn end_follower_sessions(&self, connection: ConnectionId) {
-        for session in self.sessions.end_of(connection) {
+        for session in self.sessions.remove_by_connection(connection) {
             self.forget_session(&session);
         }
     }
 
     /// Unregisters a finished session from the partitions that it watches.
     fn forget_session(&self, session: &Arc<FetchSession>) {
-        self.sessions.let_go(session);
+        self.sessions.release_sessionless(session);
         let image = self.shared.image.load();
         for key in session.watched() {
             let id = match &key.topic {
                 TopicRef::Id(id) => Some(*id),
-                TopicRef::Name(name) => own_topic(&image, name.as_str()).map(|topic| topic.id),
+                TopicRef::Name(name) => {
+                    topic_without_acl_check(&image, name.as_str()).map(|topic| topic.id)
+                }
             };
             if let Some(hosted) = id.and_then(|id| self.replicas.partitions.get(id, key.partition))
             {
@@ -410,29 +403,29 @@ impl FetchHandler {
 /// sent with them and needs no extra round trip.
 fn schedule_watermark_update(shared: &Shared, cx: &mut Context<'_>, session: &Arc<FetchSession>) {
     if session.begin_update() {
-        let due = Due::WatermarkUpdate(Arc::downgrade(session));
+        let due = TimerEvent::WatermarkUpdate(Arc::downgrade(session));
         shared
             .deadlines
-            .enter(cx.now.instant + UPDATE_AFTER, due, cx.out);
+            .schedule(cx.now.instant + WATERMARK_UPDATE_DELAY, due, cx.out);
     }
 }
 
 /// Updates the metrics for one partition of a fetch response.
-fn count_fetched(shared: &Shared, by_follower: bool, found: &Found) {
+fn count_fetched(shared: &Shared, by_follower: bool, found: &PartitionRead) {
     let bytes = found.data.records.as_ref().map_or(0, Records::len);
     let failed = found.data.error_code != ErrorCode::None.code();
     let counters = &shared.counters;
     if by_follower {
         counters.replication_bytes_out.add(bytes);
     } else {
-        counters.fetch_requests.one();
+        counters.fetch_requests.increment();
         counters.bytes_out.add(bytes);
     }
     if failed {
-        counters.failed_fetch_requests.one();
+        counters.failed_fetch_requests.increment();
     }
     if let Some(topic) = &found.counters {
-        topic.fetched(by_follower, bytes, failed);
+        topic.count_fetch(by_follower, bytes, failed);
     }
 }
 

@@ -7,8 +7,7 @@ use replicas::runtime::shared::Shared;
 
 /// A response may keep `highwater.open.files.max` divided by this value open, minus the evicted
 /// files that other responses still hold.
-// RENAME SHARE OPEN_FILES_DIVISOR
-const SHARE: u32 = 8;
+const OPEN_FILES_DIVISOR: u32 = 8;
 /// Maximum bytes copied into memory once the file budget is used up. Remaining records are left for
 /// the next fetch.
 const COPIED_BYTES_MAX: u64 = 1 << 20;
@@ -21,7 +20,7 @@ pub(super) struct FileBudget {
 
 impl FileBudget {
     pub(super) fn new(shared: &Shared, replicas: &Replicas) -> Self {
-        let share = (shared.config.log.open_files_max / SHARE).max(1);
+        let share = (shared.config.log.open_files_max / OPEN_FILES_DIVISOR).max(1);
         let evicted = u32::try_from(replicas.evicted_files_in_use()).unwrap_or(u32::MAX);
         Self {
             files: share.saturating_sub(evicted),

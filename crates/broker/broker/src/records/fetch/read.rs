@@ -14,7 +14,7 @@ use replicas::runtime::shared::{ImageView, Shared};
 use replicas::waiting::{FetchSession, ParkedFetch, SessionKey, SessionPartition, TopicRef};
 use types::BrokerId;
 
-use super::found::Found;
+use super::partition_read::PartitionRead;
 use super::wire::{ReadLimit, read_request};
 use super::{FetchHandler, open_files, throttle};
 use crate::api::access::{Access, Operation, Resource};
@@ -22,10 +22,8 @@ use crate::api::error_map;
 
 /// The result of one pass over a session's partitions.
 #[derive(Default)]
-// RENAME Look SessionRead
-pub(super) struct Look {
-    // RENAME found partitions
-    pub(super) found: Vec<Found>,
+pub(super) struct SessionRead {
+    pub(super) partitions: Vec<PartitionRead>,
     pub(super) bytes: u64,
     /// Whether the response must be sent immediately, regardless of `min_bytes`.
     pub(super) urgent: bool,
@@ -59,20 +57,19 @@ impl ReplicaSelector for ClientLocation<'_> {
 impl FetchHandler {
     /// Reads the dirty partitions, or all partitions for a full fetch, within the request's size
     /// limits.
-    // RENAME look read_session
-    pub(super) fn look(
+    pub(super) fn read_session(
         &self,
         cx: &mut Context<'_>,
         session: &Arc<FetchSession>,
         fetch: &ParkedFetch,
-    ) -> Look {
+    ) -> SessionRead {
         let image = self.shared.image.load();
         let pass = ReadPass {
             image: &image,
             session,
             fetch,
         };
-        let mut look = Look::default();
+        let mut look = SessionRead::default();
         let mut files = open_files::FileBudget::new(&self.shared, &self.replicas);
         for (key, asked) in session.take_dirty(fetch.full) {
             let left = fetch.max_bytes.saturating_sub(look.bytes);
@@ -80,31 +77,29 @@ impl FetchHandler {
                 max_bytes: left.min(files.bytes_max()),
                 at_least_one: look.bytes == 0,
             };
-            let mut found = self.look_at(cx, &pass, key, &asked, limit);
+            let mut found = self.read_partition(cx, &pass, key, &asked, limit);
             if let Some(records) = &mut found.data.records {
                 files.charge(records);
                 look.bytes += records.len();
             }
-            look.urgent |= found.must_be_informed();
+            look.urgent |= found.requires_action();
             // The size limit was reached, so waiting cannot add records from this partition.
-            look.urgent |= found.cut;
+            look.urgent |= found.has_more;
             look.has_update |=
                 fetch.replica.is_some() && found.has_update && asked.last_sent.is_some();
-            look.found.push(found);
+            look.partitions.push(found);
         }
         look
     }
 
-    // RENAME look_at read_partition
-    fn look_at(
+    fn read_partition(
         &self,
         cx: &mut Context<'_>,
         pass: &ReadPass<'_>,
         key: SessionKey,
-        // RENAME asked requested
-        asked: &SessionPartition,
+        requested: &SessionPartition,
         limit: ReadLimit,
-    ) -> Found {
+    ) -> PartitionRead {
         let ReadPass {
             image,
             session,
@@ -112,25 +107,31 @@ impl FetchHandler {
         } = *pass;
         let topic = match find_topic(&self.shared, image, fetch, &key.topic) {
             Ok(topic) => topic,
-            Err(error) => return Found::failed(key, error),
+            Err(error) => return PartitionRead::failed(key, error),
         };
         let Some(hosted) = self.replicas.partitions.get(topic.id, key.partition) else {
             let known = topic.partition(key.partition).is_some();
             let error = if known {
-                self.replicas.not_hosted(topic.id, key.partition)
+                self.replicas.not_hosted_error(topic.id, key.partition)
             } else {
                 ErrorCode::UnknownTopicOrPartition
             };
-            return with_leader(&self.shared, topic.id, Found::failed(key, error));
+            return with_leader(&self.shared, topic.id, PartitionRead::failed(key, error));
         };
-        let watch = (asked.watched != hosted.serial).then_some((session, &key));
+        let watch = (requested.watched != hosted.serial).then_some((session, &key));
         if watch.is_some() {
             session.watch(&key, hosted.serial);
         }
-        let held_back =
-            throttle::holds_back(&self.replicas, image, topic, &key, fetch, cx.now.instant);
+        let held_back = throttle::is_replication_throttled(
+            &self.replicas,
+            image,
+            topic,
+            &key,
+            fetch,
+            cx.now.instant,
+        );
         let limit = if held_back { ReadLimit::NOTHING } else { limit };
-        let request = read_request(fetch, asked, limit);
+        let request = read_request(fetch, requested, limit);
         let near = fetch.rack.as_deref().map(|rack| ClientLocation {
             image,
             rack,
@@ -146,24 +147,24 @@ impl FetchHandler {
             &ImageView(image),
             &mut cx.effects,
         ) {
-            Ok(outcome) => Found::read(key, asked, outcome, fetch.isolation),
+            Ok(outcome) => PartitionRead::read(key, requested, outcome, fetch.isolation),
             Err(failure) => {
                 if let ReadFailure::Log(error) = &failure {
                     cx.effects.note_disk_failure(&hosted, error);
                 }
-                if matches!(failure, ReadFailure::Log(LogError::Damaged { .. })) {
-                    cx.effects.damaged.push(hosted);
+                if matches!(failure, ReadFailure::Log(LogError::Corrupt { .. })) {
+                    cx.effects.corrupt_replicas.push(hosted);
                 }
-                let mut found = Found::failed(key, error_map::read_failure(&failure));
+                let mut found = PartitionRead::failed(key, error_map::read_failure(&failure));
                 found.data.aborted_transactions = None;
                 with_leader(&self.shared, topic.id, found)
             }
         };
-        throttle::note_replicated(&self.replicas, topic, &found, fetch, cx.now.instant);
-        Found {
+        throttle::record_replicated_bytes(&self.replicas, topic, &found, fetch, cx.now.instant);
+        PartitionRead {
             counters,
-            held_back,
-            cut: found.cut && !held_back,
+            is_throttled: held_back,
+            has_more: found.has_more && !held_back,
             ..found
         }
     }
@@ -191,7 +192,7 @@ fn find_topic<'a>(
 
 /// Adds the current leader to a NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH error (KIP-951).
 /// Reloads the image, because the one from the start of the read may still name this broker.
-fn with_leader(shared: &Shared, topic: types::TopicId, mut found: Found) -> Found {
+fn with_leader(shared: &Shared, topic: types::TopicId, mut found: PartitionRead) -> PartitionRead {
     let moved = [
         ErrorCode::NotLeaderOrFollower.code(),
         ErrorCode::FencedLeaderEpoch.code(),

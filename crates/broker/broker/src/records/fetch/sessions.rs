@@ -8,13 +8,12 @@ use environment::ConnectionId;
 use protocol::ErrorCode;
 use replicas::locked;
 use replicas::runtime::sync::Mutex;
-use replicas::waiting::{FetchSession, NotNext};
+use replicas::waiting::{FetchSession, SessionMismatch};
 use types::Instant;
 
 /// Idle time after which a consumer's session may be evicted from a full cache. Kafka uses the same
 /// value.
-// RENAME UNUSED_MAX EVICTION_IDLE_TIME
-const UNUSED_MAX: Duration = Duration::from_secs(120);
+const EVICTION_IDLE_TIME: Duration = Duration::from_secs(120);
 
 /// The reason why a request cannot use its session.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -24,8 +23,7 @@ pub(crate) enum SessionError {
     /// The request does not have the expected session epoch.
     InvalidEpoch,
     /// The session uses topic names and the request uses topic IDs, or vice versa.
-    // RENAME NamesTopicsOtherwise TopicIdMismatch
-    NamesTopicsOtherwise,
+    TopicIdMismatch,
 }
 
 impl SessionError {
@@ -33,16 +31,16 @@ impl SessionError {
         match self {
             Self::NotFound => ErrorCode::FetchSessionIdNotFound,
             Self::InvalidEpoch => ErrorCode::InvalidFetchSessionEpoch,
-            Self::NamesTopicsOtherwise => ErrorCode::FetchSessionTopicIdError,
+            Self::TopicIdMismatch => ErrorCode::FetchSessionTopicIdError,
         }
     }
 }
 
-impl From<NotNext> for SessionError {
-    fn from(why: NotNext) -> Self {
+impl From<SessionMismatch> for SessionError {
+    fn from(why: SessionMismatch) -> Self {
         match why {
-            NotNext::Epoch => Self::InvalidEpoch,
-            NotNext::Names => Self::NamesTopicsOtherwise,
+            SessionMismatch::Epoch => Self::InvalidEpoch,
+            SessionMismatch::TopicIdUsage => Self::TopicIdMismatch,
         }
     }
 }
@@ -59,8 +57,7 @@ pub(crate) struct SessionRequest {
 
 /// The session assigned to a request.
 #[derive(Debug)]
-// RENAME SessionUse FetchContext
-pub(crate) struct SessionUse {
+pub(crate) struct FetchContext {
     pub(crate) session: Arc<FetchSession>,
     /// Sequence number of the request within the session.
     pub(crate) sequence: u64,
@@ -79,19 +76,16 @@ pub(crate) struct SessionUse {
 #[derive(Debug)]
 pub(crate) struct FetchSessions {
     slots: usize,
-    // RENAME known cache
-    known: Mutex<Known>,
+    cache: Mutex<SessionCache>,
 }
 
 #[derive(Debug, Default)]
-// RENAME Known SessionCache
-struct Known {
+struct SessionCache {
     /// Keeps the temporary sessions of parked sessionless fetches alive. Keyed by memory address.
     parked: BTreeMap<usize, Arc<FetchSession>>,
     sessions: BTreeMap<i32, (Instant, Arc<FetchSession>)>,
     /// Consumer sessions, ordered by time of last use.
-    // RENAME places lru
-    places: BTreeSet<(Instant, i32)>,
+    lru: BTreeSet<(Instant, i32)>,
     next_id: i32,
     /// Number of sessions evicted so far.
     evictions: u64,
@@ -102,13 +96,13 @@ impl FetchSessions {
     /// random, so that a session ID from before a restart is unlikely to match another client's new
     /// session.
     pub(crate) fn new(slots: usize, first_id: i32) -> Self {
-        let known = Known {
+        let known = SessionCache {
             next_id: first_id.max(0),
-            ..Known::default()
+            ..SessionCache::default()
         };
         Self {
             slots,
-            known: Mutex::new(known),
+            cache: Mutex::new(known),
         }
     }
 
@@ -117,7 +111,7 @@ impl FetchSessions {
         &self,
         now: Instant,
         request: SessionRequest,
-    ) -> Result<SessionUse, SessionError> {
+    ) -> Result<FetchContext, SessionError> {
         const FINAL: i32 = -1;
         const INITIAL: i32 = 0;
         let SessionRequest {
@@ -126,7 +120,7 @@ impl FetchSessions {
             uses_topic_ids,
             follower,
         } = request;
-        let mut known = locked(&self.known);
+        let mut known = locked(&self.cache);
         if epoch == FINAL || epoch == INITIAL {
             let mut displaced: Vec<_> = known.remove(id).into_iter().collect();
             let session = if epoch == INITIAL {
@@ -137,16 +131,16 @@ impl FetchSessions {
                 FetchSession::new(0, follower)
             };
             displaced.iter().for_each(|session| session.close());
-            return Ok(SessionUse {
+            return Ok(FetchContext {
                 session,
                 sequence: 0,
                 full: true,
                 displaced,
             });
         }
-        let session = known.used(now, id).ok_or(SessionError::NotFound)?;
-        let (sequence, overtaken) = session.next(epoch, uses_topic_ids)?;
-        Ok(SessionUse {
+        let session = known.touch(now, id).ok_or(SessionError::NotFound)?;
+        let (sequence, overtaken) = session.begin_request(epoch, uses_topic_ids)?;
+        Ok(FetchContext {
             sequence,
             full: false,
             displaced: overtaken.then(|| session.clone()).into_iter().collect(),
@@ -155,36 +149,34 @@ impl FetchSessions {
     }
 
     pub(crate) fn count(&self) -> usize {
-        locked(&self.known).sessions.len()
+        locked(&self.cache).sessions.len()
     }
 
     /// Returns how many sessions have been evicted so far.
     pub(crate) fn evictions(&self) -> u64 {
-        locked(&self.known).evictions
+        locked(&self.cache).evictions
     }
 
     /// Closes a session. The client must open a new one to continue.
     pub(crate) fn end(&self, session: &FetchSession) {
-        locked(&self.known).remove(session.id);
+        locked(&self.cache).remove(session.id);
         session.close();
     }
 }
 
 impl FetchSessions {
     /// Keeps the temporary session of a sessionless fetch alive while it is parked.
-    // RENAME keep retain_sessionless
-    pub(crate) fn keep(&self, session: &Arc<FetchSession>) {
+    pub(crate) fn retain_sessionless(&self, session: &Arc<FetchSession>) {
         if session.id == 0 {
-            locked(&self.known)
+            locked(&self.cache)
                 .parked
                 .insert(Arc::as_ptr(session) as usize, session.clone());
         }
     }
 
     /// Removes and returns the follower sessions that were opened on `connection`.
-    // RENAME end_of remove_by_connection
-    pub(crate) fn end_of(&self, connection: ConnectionId) -> Vec<Arc<FetchSession>> {
-        let mut known = locked(&self.known);
+    pub(crate) fn remove_by_connection(&self, connection: ConnectionId) -> Vec<Arc<FetchSession>> {
+        let mut known = locked(&self.cache);
         let ended = known
             .sessions
             .extract_if(.., |_, (_, session)| session.follower == Some(connection));
@@ -192,29 +184,27 @@ impl FetchSessions {
     }
 
     /// Releases a session kept alive by [`Self::retain_sessionless`].
-    // RENAME let_go release_sessionless
-    pub(crate) fn let_go(&self, session: &Arc<FetchSession>) {
+    pub(crate) fn release_sessionless(&self, session: &Arc<FetchSession>) {
         if session.id == 0 {
-            locked(&self.known)
+            locked(&self.cache)
                 .parked
                 .remove(&(Arc::as_ptr(session) as usize));
         }
     }
 }
 
-impl Known {
+impl SessionCache {
     fn remove(&mut self, id: i32) -> Option<Arc<FetchSession>> {
         let (used, session) = self.sessions.remove(&id)?;
-        self.places.remove(&(used, id));
+        self.lru.remove(&(used, id));
         Some(session)
     }
 
     /// Looks up a session and updates its time of last use.
-    // RENAME used touch
-    fn used(&mut self, now: Instant, id: i32) -> Option<Arc<FetchSession>> {
+    fn touch(&mut self, now: Instant, id: i32) -> Option<Arc<FetchSession>> {
         let (used, session) = self.sessions.get_mut(&id)?;
-        if self.places.remove(&(*used, id)) {
-            self.places.insert((now, id));
+        if self.lru.remove(&(*used, id)) {
+            self.lru.insert((now, id));
         }
         *used = now;
         Some(session.clone())
@@ -229,9 +219,9 @@ impl Known {
         follower: Option<ConnectionId>,
     ) -> (Arc<FetchSession>, Option<Arc<FetchSession>>) {
         let mut evicted = None;
-        if follower.is_none() && self.places.len() >= slots {
-            let oldest = self.places.first().copied();
-            let unused = oldest.filter(|(used, _)| now.since(*used) > UNUSED_MAX);
+        if follower.is_none() && self.lru.len() >= slots {
+            let oldest = self.lru.first().copied();
+            let unused = oldest.filter(|(used, _)| now.since(*used) > EVICTION_IDLE_TIME);
             let Some((_, unused)) = unused else {
                 return (FetchSession::new(0, None), None);
             };
@@ -247,7 +237,7 @@ impl Known {
         let session = FetchSession::new(self.next_id, follower);
         self.sessions.insert(self.next_id, (now, session.clone()));
         if follower.is_none() {
-            self.places.insert((now, self.next_id));
+            self.lru.insert((now, self.next_id));
         }
         (session, evicted)
     }
@@ -260,7 +250,7 @@ mod tests {
 
     use super::*;
     use replicas::runtime::return_address::ReturnAddress;
-    use replicas::waiting::{ParkedFetch, SessionKey, SessionPartition, TopicRef, Unparked};
+    use replicas::waiting::{ParkError, ParkedFetch, SessionKey, SessionPartition, TopicRef};
 
     const NOW: Instant = Instant(1_000_000_000);
 
@@ -287,8 +277,7 @@ mod tests {
         }
     }
 
-    // RENAME asked session_partition
-    fn asked() -> SessionPartition {
+    fn session_partition() -> SessionPartition {
         SessionPartition {
             fetch_offset: Offset::ZERO,
             max_bytes: 1,
@@ -330,7 +319,7 @@ mod tests {
     fn topic_id_mismatch_is_rejected_without_advancing_epoch() {
         let sessions = FetchSessions::new(1, 0);
         let session = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
-        session.put(key(0), asked());
+        session.put(key(0), session_partition());
         let begin = |epoch, uses_topic_ids| {
             let request = SessionRequest {
                 uses_topic_ids,
@@ -340,7 +329,7 @@ mod tests {
         };
         assert_eq!(begin(2, true).unwrap_err(), SessionError::InvalidEpoch);
         let refused = begin(1, true).unwrap_err();
-        assert_eq!(refused, SessionError::NamesTopicsOtherwise);
+        assert_eq!(refused, SessionError::TopicIdMismatch);
         assert!(begin(1, false).is_ok(), "the epoch must not advance");
     }
 
@@ -350,7 +339,7 @@ mod tests {
         let open = |now| sessions.begin(now, consumer(0, 0)).unwrap();
         let (first, second) = (open(NOW).session.id, open(NOW).session.id);
         assert_eq!(open(NOW).session.id, 0, "all slots are in use");
-        let later = NOW + UNUSED_MAX;
+        let later = NOW + EVICTION_IDLE_TIME;
         sessions.begin(later, consumer(first, 1)).unwrap();
         let newcomer = open(later);
         assert_eq!((newcomer.session.id, newcomer.displaced.len()), (0, 0));
@@ -370,14 +359,14 @@ mod tests {
     fn dirty_partitions_are_read_in_round_robin_order() {
         let session = FetchSession::new(1, None);
         for partition in 0..4 {
-            session.put(key(partition), asked());
+            session.put(key(partition), session_partition());
         }
         assert_eq!(session.take_dirty(false).len(), 4);
         assert!(session.take_dirty(false).is_empty());
         session.note_sent(&key(1), None, true);
         session.note_sent(&key(0), None, true);
         for partition in [0, 1, 3] {
-            session.mark(&key(partition));
+            session.mark_changed(&key(partition));
         }
         let order: Vec<i32> = session
             .take_dirty(false)
@@ -394,11 +383,11 @@ mod tests {
     #[test]
     fn forgotten_partition_stays_watched_when_added_again() {
         let session = FetchSession::new(1, None);
-        session.put(key(0), asked());
+        session.put(key(0), session_partition());
         session.watch(&key(0), 7);
         session.forget(&key(0));
         assert_eq!(session.watched(), [key(0)]);
-        session.put(key(0), asked());
+        session.put(key(0), session_partition());
         let (_, again) = session.take_dirty(false).remove(0);
         assert_eq!(again.watched, 7, "the partition must not be watched twice");
     }
@@ -444,7 +433,7 @@ mod tests {
             "overtaken by the next request"
         );
         assert!(first.park(fetch(1)).is_ok());
-        let later = NOW + UNUSED_MAX * 2;
+        let later = NOW + EVICTION_IDLE_TIME * 2;
         let opened = sessions.begin(later, consumer(0, 0)).unwrap();
         assert!(
             opened.displaced[0].take_parked().is_some(),
@@ -462,15 +451,18 @@ mod tests {
     #[test]
     fn change_between_read_and_park_is_not_missed() {
         let session = FetchSession::new(1, None);
-        session.put(key(0), asked());
+        session.put(key(0), session_partition());
         session.take_dirty(false);
-        assert!(!session.mark(&key(0)), "no fetch is parked yet");
-        let Err(Unparked::Changed(fetch)) = session.park(fetch(0)) else {
+        assert!(!session.mark_changed(&key(0)), "no fetch is parked yet");
+        let Err(ParkError::Changed(fetch)) = session.park(fetch(0)) else {
             panic!("parking must fail after a change");
         };
         assert_eq!(session.take_dirty(false).len(), 1);
         let serial = session.park(*fetch).expect("nothing changed since");
-        assert!(session.mark(&key(0)), "a change wakes the parked fetch");
+        assert!(
+            session.mark_changed(&key(0)),
+            "a change wakes the parked fetch"
+        );
         assert!(session.take_parked_if(serial + 1).is_none());
         assert!(session.take_parked_if(serial).is_some());
     }
@@ -487,12 +479,12 @@ mod tests {
             "the thread that took the fetch responds"
         );
         session.park(fetch(next.sequence)).unwrap();
-        assert!(matches!(session.park(taken), Err(Unparked::Overtaken(_))));
+        assert!(matches!(session.park(taken), Err(ParkError::Superseded(_))));
         let waiting = session.take_parked().unwrap();
         assert_eq!(waiting.sequence, next.sequence, "the later one still waits");
         sessions.begin(NOW, consumer(session.id, -1)).unwrap();
         let ended = session.park(waiting);
-        assert!(matches!(ended, Err(Unparked::Overtaken(_))), "closed");
+        assert!(matches!(ended, Err(ParkError::Superseded(_))), "closed");
     }
 
     #[test]
@@ -510,8 +502,8 @@ mod tests {
         let other = sessions.begin(NOW, replica(0, 0, ConnectionId(7))).unwrap();
         assert!(other.session.id > 0 && other.displaced.is_empty());
         assert!(sessions.begin(NOW, replica(id, 1, follower)).is_ok());
-        assert!(sessions.end_of(ConnectionId(6)).is_empty());
-        assert_eq!(sessions.end_of(follower)[0].id, id);
+        assert!(sessions.remove_by_connection(ConnectionId(6)).is_empty());
+        assert_eq!(sessions.remove_by_connection(follower)[0].id, id);
         assert!(sessions.begin(NOW, replica(id, 2, follower)).is_err());
         assert!(sessions.begin(NOW, consumer(consumers, 1)).is_ok());
     }

@@ -7,24 +7,23 @@ use metadata::{Image, Topic};
 use protocol::messages::fetch::FetchResponse;
 use replicas::Replicas;
 use replicas::fetcher::throttles::is_in_sync;
-use replicas::waiting::{Consumer, FetchSession, ParkedFetch, SessionKey};
+use replicas::waiting::{FetchSession, ParkedFetch, QuotaIdentity, SessionKey};
 use types::Instant;
 
 use super::FetchHandler;
-use super::found::Found;
-use super::read::Look;
+use super::partition_read::PartitionRead;
+use super::read::SessionRead;
 use crate::api::quotas::{self, ClientQuotas};
 use crate::api::request::Request;
 
 /// Returns the client whose quota a fetch is charged to, and the response size limit. The client is
 /// `None` for followers and when no quotas are configured.
-// RENAME consumer quota_client_and_limit
-pub(super) fn consumer(
+pub(super) fn quota_client_and_limit(
     quotas: &ClientQuotas,
     request: &Request<'_>,
     bytes_max: u64,
-) -> (Option<Consumer>, u64) {
-    if !request.takes_time.get() || !quotas.limits_fetches() {
+) -> (Option<QuotaIdentity>, u64) {
+    if !request.counts_toward_time_quota.get() || !quotas.limits_fetches() {
         return (None, bytes_max);
     }
     let quota = quotas.fetch_bytes_max(request.client());
@@ -39,16 +38,15 @@ impl FetchHandler {
         &self,
         session: &Arc<FetchSession>,
         fetch: &ParkedFetch,
-        // RENAME look read
-        look: &Look,
+        read: &SessionRead,
     ) -> Option<FetchResponse> {
         let (principal, client_id) = fetch.consumer.as_ref()?;
-        let client = quotas::name(principal, client_id.as_ref());
-        let time = self.quotas.fetched(client, look.bytes);
+        let client = quotas::client_name(principal, client_id.as_ref());
+        let time = self.quotas.record_fetch(client, read.bytes);
         if time.is_zero() {
             return None;
         }
-        for found in &look.found {
+        for found in &read.partitions {
             session.keep_dirty(&found.key);
         }
         if fetch.full {
@@ -65,8 +63,7 @@ impl FetchHandler {
 
 /// Returns whether the replication quota currently blocks this partition for an out-of-sync
 /// follower.
-// RENAME holds_back is_replication_throttled
-pub(super) fn holds_back(
+pub(super) fn is_replication_throttled(
     replicas: &Replicas,
     image: &Image,
     topic: &Topic,
@@ -78,16 +75,15 @@ pub(super) fn holds_back(
         return false;
     };
     let throttle = &replicas.throttles.leaders;
-    throttle.holds_back(topic.id, key.partition, now)
+    throttle.is_throttled(topic.id, key.partition, now)
         && !is_in_sync(image, topic.id, key.partition, follower)
 }
 
 /// Records the bytes sent to a follower against the replication quota.
-// RENAME note_replicated record_replicated_bytes
-pub(super) fn note_replicated(
+pub(super) fn record_replicated_bytes(
     replicas: &Replicas,
     topic: &Topic,
-    found: &Found,
+    found: &PartitionRead,
     fetch: &ParkedFetch,
     now: Instant,
 ) {

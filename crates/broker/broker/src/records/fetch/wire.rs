@@ -59,29 +59,27 @@ impl ReadLimit {
 
 pub(super) fn read_request(
     fetch: &ParkedFetch,
-    // RENAME asked requested
-    asked: &SessionPartition,
+    requested: &SessionPartition,
     limit: ReadLimit,
 ) -> ReadRequest {
     let left = usize::try_from(limit.max_bytes).unwrap_or(usize::MAX);
     ReadRequest {
-        reader: reader(fetch, asked),
-        offset: asked.fetch_offset,
-        max_bytes: asked.max_bytes.min(left),
+        reader: reader(fetch, requested),
+        offset: requested.fetch_offset,
+        max_bytes: requested.max_bytes.min(left),
         at_least_one: limit.at_least_one,
-        current_leader_epoch: asked.current_leader_epoch,
-        last_fetched_epoch: asked.last_fetched_epoch,
+        current_leader_epoch: requested.current_leader_epoch,
+        last_fetched_epoch: requested.last_fetched_epoch,
     }
 }
 
-// RENAME asked requested
-fn reader(fetch: &ParkedFetch, asked: &SessionPartition) -> Reader {
+fn reader(fetch: &ParkedFetch, requested: &SessionPartition) -> Reader {
     match fetch.replica {
         Some((broker, broker_epoch)) => Reader::Follower(FollowerFetch {
             broker,
             broker_epoch,
-            offset: asked.fetch_offset,
-            log_start: asked.log_start,
+            offset: requested.fetch_offset,
+            log_start: requested.log_start,
         }),
         None => Reader::Consumer(Consumer {
             isolation: fetch.isolation,
@@ -92,8 +90,7 @@ fn reader(fetch: &ParkedFetch, asked: &SessionPartition) -> Reader {
 }
 
 /// Applies the request's added, updated and forgotten partitions to the session.
-// RENAME fill update_session
-pub(super) fn fill(session: &FetchSession, version: i16, body: &FetchRequest) {
+pub(super) fn update_session(session: &FetchSession, version: i16, body: &FetchRequest) {
     let topic_ref = |name: &Text, id: types::Uuid| {
         if version >= TOPIC_ID_VERSION {
             TopicRef::Id(id)
@@ -143,9 +140,8 @@ pub(super) fn fill(session: &FetchSession, version: i16, body: &FetchRequest) {
 /// Returns the high watermark and log start offset that a follower reports (KIP-1166), so that the
 /// leader can respond promptly if they are outdated.
 fn known_to_follower(version: i16, partition: &FetchPartition) -> Option<(Offset, Offset)> {
-    // RENAME UNSAID NOT_REPORTED
-    const UNSAID: i64 = i64::MAX;
-    let says = version >= HIGH_WATERMARK_VERSION && partition.high_watermark != UNSAID;
+    const NOT_REPORTED: i64 = i64::MAX;
+    let says = version >= HIGH_WATERMARK_VERSION && partition.high_watermark != NOT_REPORTED;
     says.then_some((
         Offset(partition.high_watermark),
         Offset(partition.log_start_offset),

@@ -23,18 +23,19 @@ use protocol::messages::produce::{
 };
 use replica_core::{AckOutcome, Acks};
 use replicas::Replicas;
-use replicas::partitions::{AppendFailure, Appended, HostedPartition, NewBatch};
+use replicas::partitions::{AppendFailure, AppendInfo, HostedPartition, NewBatch};
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::Due;
+use replicas::runtime::deadlines::TimerEvent;
 use replicas::runtime::shared::{ImageView, Shared};
 use replicas::waiting::{PendingProduce, Slot, Waiter};
-use transactional::Verified;
+use transactional::VerificationResults;
 use types::{PartitionIndex, TopicId, TopicName, TopicPartition};
 
 use self::wire::{
-    append_failed, failed, has_errors, has_log_start, mark_failed, places, refused, single_batch,
+    append_failed, error_response, failed, has_errors, has_log_start, mark_failed,
+    response_template, single_batch,
 };
-use crate::api::access::{Operation, Resource, Topics, own_topic};
+use crate::api::access::{Operation, Resource, Topics, topic_without_acl_check};
 use crate::api::endpoints::{ClientEndpoint, client_endpoint};
 use crate::api::error_map;
 use crate::api::parts::PartitionResult;
@@ -48,13 +49,12 @@ const ADMIN_CLIENT_ID: &str = "__admin_client";
 const RELEASE_BYTES_MIN: u64 = 4 << 10;
 
 /// The state shared by all partitions of a Produce request.
-// RENAME Producing ProduceContext
-struct Producing<'a> {
+struct ProduceContext<'a> {
     request: &'a Request<'a>,
     image: &'a Image,
     acks: Acks,
     pending: &'a Arc<PendingProduce>,
-    verified: &'a Verified,
+    verified: &'a VerificationResults,
 }
 
 pub(crate) fn produce(
@@ -66,7 +66,7 @@ pub(crate) fn produce(
     request: &Request<'_>,
     body: ProduceRequest,
 ) -> Reply {
-    let throttled = throttled(quotas, cx, request, &body);
+    let throttled = apply_quotas(quotas, cx, request, &body);
     let request = throttled.as_ref().unwrap_or(request);
     let acks = match body.acks {
         0 => Some(Acks::None),
@@ -85,10 +85,10 @@ pub(crate) fn produce(
         Ok(found) => found,
         // As in Kafka, an invalid or unauthorized transaction fails the whole request.
         Err(error) if acks == Some(Acks::None) => return Reply::Close(error.name().to_owned()),
-        Err(error) => return request.reply(&refused(&body, error)),
+        Err(error) => return request.reply(&error_response(&body, error)),
     };
     let Some(acks) = acks else {
-        return request.reply(&refuse_acks(shared, request, &body));
+        return request.reply(&reject_invalid_acks(shared, request, &body));
     };
     match transaction {
         Some(transaction) => {
@@ -101,28 +101,27 @@ pub(crate) fn produce(
             request,
             acks,
             &body,
-            &Verified::default(),
+            &VerificationResults::default(),
         ),
     }
 }
 
 /// Records the request against the client's quotas and, if one is exceeded, returns a copy with the
 /// throttle time. As in Kafka, `acks=0` is exempt from the request time quota.
-// RENAME throttled apply_quotas
-fn throttled<'a>(
+fn apply_quotas<'a>(
     quotas: &ClientQuotas,
     cx: &Context<'_>,
     request: &Request<'a>,
     body: &ProduceRequest,
 ) -> Option<Request<'a>> {
     let (client, now) = (request.client(), cx.now.instant);
-    let by_bytes = quotas.produced(client, request.bytes, now);
+    let by_bytes = quotas.record_produce(client, request.bytes, now);
     if body.acks == 0 {
-        request.takes_time.set(false);
+        request.counts_toward_time_quota.set(false);
     }
     let by_time = match body.acks {
         0 => Duration::ZERO,
-        _ => quotas.throttle_by_time(client, now),
+        _ => quotas.request_time_throttle(client, now),
     };
     let time = by_bytes.max(by_time);
     (!time.is_zero()).then(|| request.throttled(quotas::milliseconds(time)))
@@ -136,15 +135,15 @@ fn append_all(
     request: &Request<'_>,
     acks: Acks,
     body: &ProduceRequest,
-    verified: &Verified,
+    verified: &VerificationResults,
 ) -> Reply {
     let image = shared.image.load();
     let pending = Arc::new(PendingProduce::new(
         request.to,
         &request.from.listener,
-        places(body),
+        response_template(body),
     ));
-    let producing = Producing {
+    let producing = ProduceContext {
         request,
         image: &image,
         acks,
@@ -161,7 +160,7 @@ fn append_all(
             {
                 let next = topic.partition_data.iter().skip(partition_at);
                 let next = next.map(|data| (*topic_id, PartitionIndex(data.index)));
-                replicas.name_new_logs(next);
+                replicas.register_new_logs(next);
             }
             let slot = Slot {
                 topic: topic_at,
@@ -172,18 +171,21 @@ fn append_all(
                 Err(error) => PartitionResult::complete(failed(data.index, *error, None)),
             };
             count_produced(shared, result.response.error_code);
-            pending.note(slot, result.response, result.is_waiting);
+            pending.record_result(slot, result.response, result.is_waiting);
         }
     }
-    answer_produce(shared, cx, request, acks, body, &pending)
+    respond_or_park(shared, cx, request, acks, body, &pending)
 }
 
 /// Rejects an invalid `acks` value. As in Kafka, errors for unknown or unauthorized partitions take
 /// precedence.
-// RENAME refuse_acks reject_invalid_acks
-fn refuse_acks(shared: &Shared, request: &Request<'_>, body: &ProduceRequest) -> ProduceResponse {
+fn reject_invalid_acks(
+    shared: &Shared,
+    request: &Request<'_>,
+    body: &ProduceRequest,
+) -> ProduceResponse {
     let image = shared.image.load();
-    let mut response = refused(body, ErrorCode::InvalidRequiredAcks);
+    let mut response = error_response(body, ErrorCode::InvalidRequiredAcks);
     for (topic, asked) in response.responses.iter_mut().zip(&body.topic_data) {
         let known = find_topic(request.topics(&image), request.version(), asked);
         for place in &mut topic.partition_responses {
@@ -203,14 +205,14 @@ fn produce_partition(
     shared: &Shared,
     replicas: &Replicas,
     cx: &mut Context<'_>,
-    producing: &Producing<'_>,
+    producing: &ProduceContext<'_>,
     topic: &(TopicId, TopicName),
     data: &PartitionProduceData,
     slot: Slot,
 ) -> PartitionResult<PartitionProduceResponse> {
-    let Producing { request, image, .. } = *producing;
+    let ProduceContext { request, image, .. } = *producing;
     let index = PartitionIndex(data.index);
-    if is_closed_to(request, &topic.1) {
+    if is_forbidden_internal_topic(request, &topic.1) {
         let why = format!("clients cannot write to the internal topic {}", topic.1);
         let error = ErrorCode::InvalidTopicException;
         return PartitionResult::complete(failed(data.index, error, Some(why)));
@@ -220,7 +222,7 @@ fn produce_partition(
             // As in Kafka, an invalid batch is reported even by a broker that does not host the
             // partition.
             Some(_) => match single_batch(data, request.version()) {
-                Ok(_) => (replicas.not_hosted(topic.0, index), None),
+                Ok(_) => (replicas.not_hosted_error(topic.0, index), None),
                 Err((error, why)) => (error, Some(why)),
             },
             None => (ErrorCode::UnknownTopicOrPartition, None),
@@ -229,19 +231,19 @@ fn produce_partition(
     };
     let produced = append_produced(shared, cx, producing, &hosted, data, slot);
     let failed = produced.response.error_code != ErrorCode::None.code();
-    hosted.counters().produced(failed);
+    hosted.counters().count_produce(failed);
     produced
 }
 
 fn append_produced(
     shared: &Shared,
     cx: &mut Context<'_>,
-    producing: &Producing<'_>,
+    producing: &ProduceContext<'_>,
     hosted: &Arc<HostedPartition>,
     data: &PartitionProduceData,
     slot: Slot,
 ) -> PartitionResult<PartitionProduceResponse> {
-    let Producing {
+    let ProduceContext {
         request,
         image,
         acks,
@@ -297,16 +299,16 @@ fn append_produced(
 
 /// Updates the metrics for one partition of a Produce request.
 fn count_produced(shared: &Shared, error_code: i16) {
-    shared.counters.produce_requests.one();
+    shared.counters.produce_requests.increment();
     if error_code != ErrorCode::None.code() {
-        shared.counters.failed_produce_requests.one();
+        shared.counters.failed_produce_requests.increment();
     }
 }
 
 fn appended_response(
     name: &TopicPartition,
     index: i32,
-    appended: &Appended,
+    appended: &AppendInfo,
 ) -> PartitionResult<PartitionProduceResponse> {
     let response = PartitionProduceResponse {
         index,
@@ -328,8 +330,7 @@ fn appended_response(
     }
 }
 
-// RENAME answer_produce respond_or_park
-fn answer_produce(
+fn respond_or_park(
     shared: &Shared,
     cx: &mut Context<'_>,
     request: &Request<'_>,
@@ -337,7 +338,7 @@ fn answer_produce(
     body: &ProduceRequest,
     pending: &Arc<PendingProduce>,
 ) -> Reply {
-    let answer = pending.filled();
+    let answer = pending.finish_handling();
     if acks == Acks::None {
         // With acks=0 there is no response to carry an error. Like Kafka, close the connection so
         // that the client refreshes its metadata.
@@ -345,16 +346,16 @@ fn answer_produce(
         return if failed {
             Reply::Close("a produce request with acks=0 failed".into())
         } else {
-            request.to.without_answer()
+            request.to.without_response()
         };
     }
     match answer {
         Some(response) => request.reply(&with_leaders(shared, pending, response)),
         None => {
             let timeout = Duration::from_millis(u64::try_from(body.timeout_ms).unwrap_or(0));
-            let due = Due::Produce(Arc::downgrade(pending));
+            let due = TimerEvent::Produce(Arc::downgrade(pending));
             let at = cx.now.instant + timeout;
-            shared.deadlines.enter(at, due, cx.out);
+            shared.deadlines.schedule(at, due, cx.out);
             park(body, pending)
         }
     }
@@ -382,10 +383,10 @@ pub(crate) fn settle(
 ) {
     let (error, why) = error_map::ack_outcome(&partition.name, outcome);
     if !error.is_none() {
-        shared.counters.failed_produce_requests.one();
-        partition.counters().failed_produce_requests.one();
+        shared.counters.failed_produce_requests.increment();
+        partition.counters().failed_produce_requests.increment();
     }
-    let answer = pending.settle(slot, |result| mark_failed(result, error, why));
+    let answer = pending.complete(slot, |result| mark_failed(result, error, why));
     if let Some(response) = answer {
         let response = with_leaders(shared, pending, response);
         pending.to.send(&response, out);
@@ -399,7 +400,7 @@ pub(crate) fn expire(shared: &Shared, pending: &Weak<PendingProduce>, out: &mut 
     };
     let answer = pending.expire(|result| {
             let why = "the in-sync replicas did not replicate the record within the request's timeout; it may still be committed";
-            shared.counters.failed_produce_requests.one();
+            shared.counters.failed_produce_requests.increment();
             mark_failed(result, ErrorCode::RequestTimedOut, Some(why.to_owned()));
         });
     if let Some(response) = answer {
@@ -426,7 +427,7 @@ fn with_leaders(
         let id = if version >= 13 {
             Some(topic.topic_id)
         } else {
-            own_topic(&image, &topic.name).map(|topic| topic.id)
+            topic_without_acl_check(&image, &topic.name).map(|topic| topic.id)
         };
         for partition in &mut topic.partition_responses {
             if partition.error_code != ErrorCode::NotLeaderOrFollower.code() {
@@ -460,8 +461,7 @@ fn with_leaders(
 
 /// Returns whether the request may not write to `topic` because it is internal. As in Kafka,
 /// [`ADMIN_CLIENT_ID`] is exempt.
-// RENAME is_closed_to is_forbidden_internal_topic
-fn is_closed_to(request: &Request<'_>, topic: &TopicName) -> bool {
+fn is_forbidden_internal_topic(request: &Request<'_>, topic: &TopicName) -> bool {
     WRITTEN_BY_BROKERS.contains(&topic.as_str())
         && request.client_id.as_deref() != Some(ADMIN_CLIENT_ID)
 }
@@ -470,12 +470,11 @@ fn is_closed_to(request: &Request<'_>, topic: &TopicName) -> bool {
 fn find_topic(
     topics: Topics<'_>,
     version: i16,
-    // RENAME asked requested
-    asked: &TopicProduceData,
+    requested: &TopicProduceData,
 ) -> Result<(TopicId, TopicName), ErrorCode> {
     let topic = match version {
-        13.. => topics.by_id(asked.topic_id, Operation::Write)?,
-        _ => topics.by_name(&asked.name, Operation::Write)?,
+        13.. => topics.by_id(requested.topic_id, Operation::Write)?,
+        _ => topics.by_name(&requested.name, Operation::Write)?,
     };
     Ok((topic.id, topic.name.clone()))
 }

@@ -22,7 +22,9 @@ use super::{append_all, find_topic};
 use crate::api::access::{Access, authorizer};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::transactions::verification::{ClientSupport, Question, Refused, Turn, Verifications};
+use crate::transactions::verification::{
+    ClientSupport, JobOutcome, RejectedPartitions, VerificationRequest, Verifications,
+};
 
 /// First version in which the partition leader adds partitions to the transaction.
 const LEADER_ADDS_VERSION: i16 = 12;
@@ -40,8 +42,7 @@ pub(super) struct Transaction {
 
 /// The verification result for each partition of a request.
 #[derive(Debug, Default)]
-// RENAME Verified VerificationResults
-pub(super) struct Verified(BTreeMap<Slot, Result<Verification, (ErrorCode, String)>>);
+pub(super) struct VerificationResults(BTreeMap<Slot, Result<Verification, (ErrorCode, String)>>);
 
 impl Transaction {
     pub(super) fn id(&self) -> &str {
@@ -49,10 +50,10 @@ impl Transaction {
     }
 }
 
-impl Verified {
+impl VerificationResults {
     pub(super) fn of(&self, slot: Slot) -> Result<Verification, (ErrorCode, String)> {
         let said = self.0.get(&slot).cloned();
-        said.unwrap_or(Ok(Verification::NotAsked))
+        said.unwrap_or(Ok(Verification::NotRequested))
     }
 }
 
@@ -96,8 +97,7 @@ fn transactional_header(data: &PartitionProduceData) -> Option<BatchHeader> {
 }
 
 /// A request that may have to wait for verification.
-// RENAME Held UnverifiedProduce
-struct Held {
+struct UnverifiedProduce {
     from: ConnectionInfo,
     requester: Requester,
     to: ReturnAddress,
@@ -118,7 +118,7 @@ pub(super) fn produce(
     transaction: Transaction,
 ) -> Reply {
     let id = transaction.id.clone();
-    let held = Held {
+    let held = UnverifiedProduce {
         from: request.from.clone(),
         requester: request.requester.clone(),
         to: request.to,
@@ -127,20 +127,20 @@ pub(super) fn produce(
         body,
         transaction,
     };
-    verifications.take_turn(cx, &id, request.to.id, move |verifications, cx| {
+    verifications.run_or_queue(cx, &id, request.to.id, move |verifications, cx| {
         held.verify(verifications, cx)
     })
 }
 
-impl Held {
-    fn verify(self, verifications: &Verifications, cx: &mut Context<'_>) -> Turn {
-        let mut verified = Verified::default();
+impl UnverifiedProduce {
+    fn verify(self, verifications: &Verifications, cx: &mut Context<'_>) -> JobOutcome {
+        let mut verified = VerificationResults::default();
         let mut asked = BTreeMap::new();
-        self.begin(verifications, cx, &mut verified, &mut asked);
+        self.begin_verification(verifications, cx, &mut verified, &mut asked);
         if asked.is_empty() {
-            return Turn::Done(self.append(verifications, cx, &verified));
+            return JobOutcome::Done(self.append(verifications, cx, &verified));
         }
-        let question = Question {
+        let question = VerificationRequest {
             transactional_id: self.transaction.id.clone(),
             producer_id: self.transaction.producer_id,
             producer_epoch: self.transaction.producer_epoch,
@@ -148,22 +148,20 @@ impl Held {
             support: self.transaction.support,
         };
         let request = self.to.id;
-        verifications.ask(cx, question, request, move |verifications, cx, refused| {
-            note_refused(&mut verified, &asked, &refused, self.transaction.support);
+        verifications.verify(cx, question, request, move |verifications, cx, refused| {
+            record_rejections(&mut verified, &asked, &refused, self.transaction.support);
             self.append(verifications, cx, &verified)
         })
     }
 
     /// Fills in the results that are known locally, and collects the partitions that the
     /// coordinator must verify.
-    // RENAME begin begin_verification
-    fn begin(
+    fn begin_verification(
         &self,
         verifications: &Verifications,
         cx: &Context<'_>,
-        verified: &mut Verified,
-        // RENAME asked to_verify
-        asked: &mut BTreeMap<Slot, (TopicName, PartitionIndex)>,
+        verified: &mut VerificationResults,
+        to_verify: &mut BTreeMap<Slot, (TopicName, PartitionIndex)>,
     ) {
         let image = verifications.shared.image.load();
         let topics = Access::of(&verifications.shared.config, &self.requester, &image).topics();
@@ -199,7 +197,7 @@ impl Held {
                     Ok(None) => {}
                     Ok(Some(guard)) => {
                         verified.0.insert(place, Ok(Verification::Verified(guard)));
-                        asked.insert(place, (name.clone(), index));
+                        to_verify.insert(place, (name.clone(), index));
                     }
                     Err(failure) => {
                         let why = error_map::append_failure(&hosted.name, &failure);
@@ -214,14 +212,14 @@ impl Held {
         &self,
         verifications: &Verifications,
         cx: &mut Context<'_>,
-        verified: &Verified,
+        verified: &VerificationResults,
     ) -> Reply {
         let request = Request {
             from: &self.from,
             to: self.to,
             // The quotas were applied when the request arrived.
             bytes: 0,
-            takes_time: Cell::new(false),
+            counts_toward_time_quota: Cell::new(false),
             client_id: self.client_id.clone(),
             metadata: &verifications.shared.image,
             authorizer: authorizer(&verifications.shared.config),
@@ -239,28 +237,24 @@ impl Held {
     }
 }
 
-// RENAME note_refused record_rejections
-fn note_refused(
-    verified: &mut Verified,
-    // RENAME asked requested
-    asked: &BTreeMap<Slot, (TopicName, PartitionIndex)>,
-    // RENAME refused rejected
-    refused: &Refused,
+fn record_rejections(
+    verified: &mut VerificationResults,
+    requested: &BTreeMap<Slot, (TopicName, PartitionIndex)>,
+    rejected: &RejectedPartitions,
     support: ClientSupport,
 ) {
-    for (place, partition) in asked {
-        if let Some(error) = refused.get(partition) {
+    for (place, partition) in requested {
+        if let Some(error) = rejected.get(partition) {
             verified
                 .0
-                .insert(*place, Err(for_producer(*error, support)));
+                .insert(*place, Err(to_produce_error(*error, support)));
         }
     }
 }
 
 /// Maps a verification error to an error for the producer. Transient coordinator errors become
 /// NOT_ENOUGH_REPLICAS, which makes the producer retry without looking for a new leader.
-// RENAME for_producer to_produce_error
-fn for_producer(error: ErrorCode, support: ClientSupport) -> (ErrorCode, String) {
+fn to_produce_error(error: ErrorCode, support: ClientSupport) -> (ErrorCode, String) {
     let may_pass = match error {
         ErrorCode::ConcurrentTransactions => support != ClientSupport::LeaderAdds,
         ErrorCode::NetworkException

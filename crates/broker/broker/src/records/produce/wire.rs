@@ -14,8 +14,7 @@ use types::{Offset, TopicPartition};
 use crate::api::error_map;
 
 /// Maximum number of invalid records per batch that get their own error message.
-// RENAME EXPLAINED_MAX ERROR_MESSAGES_MAX
-const EXPLAINED_MAX: usize = 100;
+const ERROR_MESSAGES_MAX: usize = 100;
 
 /// First version that supports zstd (KIP-110).
 const ZSTD_VERSION: i16 = 7;
@@ -63,8 +62,7 @@ pub(super) fn single_batch(
 }
 
 /// Builds a response with an entry for every requested partition.
-// RENAME places response_template
-pub(super) fn places(body: &ProduceRequest) -> ProduceResponse {
+pub(super) fn response_template(body: &ProduceRequest) -> ProduceResponse {
     let topics = body.topic_data.iter().map(|topic| TopicProduceResponse {
         name: topic.name.clone(),
         topic_id: topic.topic_id,
@@ -77,9 +75,8 @@ pub(super) fn places(body: &ProduceRequest) -> ProduceResponse {
 }
 
 /// Builds a response that fails every partition with `error`.
-// RENAME refused error_response
-pub(super) fn refused(body: &ProduceRequest, error: ErrorCode) -> ProduceResponse {
-    let mut response = places(body);
+pub(super) fn error_response(body: &ProduceRequest, error: ErrorCode) -> ProduceResponse {
+    let mut response = response_template(body);
     for (topic, asked) in response.responses.iter_mut().zip(&body.topic_data) {
         for (place, data) in topic
             .partition_responses
@@ -132,16 +129,17 @@ pub(super) fn append_failed(
     failure: &AppendFailure,
 ) -> PartitionProduceResponse {
     let (mut error, why) = error_map::append_failure(name, failure);
-    if let AppendFailure::Batch(BatchError::AboveSegment { .. }) = failure {
+    if let AppendFailure::Batch(BatchError::LargerThanSegment { .. }) = failure {
         error = ErrorCode::RecordListTooLarge;
     }
     let mut result = failed(index, error, Some(why));
     if let AppendFailure::Batch(batch) = failure {
-        let refused = batch.refused_records().iter().enumerate();
+        let refused = batch.rejected_records().iter().enumerate();
         let errors = refused.map(|(at, record)| BatchIndexAndErrorMessage {
             batch_index: record.index,
             // For a record without a message, clients use the partition's error message.
-            batch_index_error_message: (at < EXPLAINED_MAX).then(|| Text::from(record.to_string())),
+            batch_index_error_message: (at < ERROR_MESSAGES_MAX)
+                .then(|| Text::from(record.to_string())),
         });
         result.record_errors = errors.collect();
     }

@@ -23,8 +23,8 @@ use in_flight::InFlightChanges;
 use replicas::locked;
 use replicas::runtime::sync::{Mutex, Swap};
 use settings::{
-    BrokerConfig, Elsewhere, ListenerSettings, SaslConfig, SecurityValues, applies_to_listener,
-    is_security_password,
+    BrokerConfig, HostEnvironment, ListenerSettings, SaslConfig, SecurityValues,
+    applies_to_listener, is_security_password,
 };
 
 pub use platform::{NoSecurityPlatform, SecurityPlatform, StoreReload};
@@ -34,7 +34,7 @@ pub struct ListenerSecurity {
     /// The settings at startup.
     config: Arc<BrokerConfig>,
     platform: Arc<dyn SecurityPlatform>,
-    active: Swap<Active>,
+    active: Swap<ActiveSettings>,
     /// Held while files are read. Request threads never take it.
     state: Mutex<State>,
     pub(crate) in_flight: InFlightChanges,
@@ -42,8 +42,7 @@ pub struct ListenerSecurity {
 
 /// The settings that new connections use.
 #[derive(Clone)]
-// RENAME Active ActiveSettings
-struct Active {
+struct ActiveSettings {
     config: Arc<BrokerConfig>,
     /// Listeners that reject connections.
     closed: BTreeSet<String>,
@@ -59,7 +58,7 @@ struct State {
     initialized: BTreeSet<String>,
 }
 
-impl Active {
+impl ActiveSettings {
     /// Describes the state of a listener whose committed settings are unusable.
     fn describe_failure(&self, listener: &str, reason: &str) -> String {
         let effect = if self.closed.contains(listener) {
@@ -80,7 +79,7 @@ pub fn stored_listener_settings(
     config: &BrokerConfig,
     listener: &str,
     stored: &SecurityValues,
-    sources: &dyn Elsewhere,
+    sources: &dyn HostEnvironment,
 ) -> Result<ListenerSettings, String> {
     let encoder = config.password_encoder();
     let mut values = stored.clone();
@@ -103,7 +102,7 @@ pub fn stored_listener_settings(
 
 impl ListenerSecurity {
     pub(crate) fn new(config: Arc<BrokerConfig>, platform: Arc<dyn SecurityPlatform>) -> Self {
-        let active = Active {
+        let active = ActiveSettings {
             config: Arc::clone(&config),
             closed: BTreeSet::new(),
             failed: BTreeMap::new(),
@@ -195,9 +194,12 @@ impl ListenerSecurity {
         if let (Some(current), Some(new)) = (self.config().sasl.get(listener), &settings.sasl) {
             checks::check_node_login(current, new, current.node_user.as_ref())?;
         }
-        let token_endpoint = settings.sasl.as_ref().and_then(|it| it.own_tokens.as_ref());
+        let token_endpoint = settings
+            .sasl
+            .as_ref()
+            .and_then(|it| it.token_endpoint.as_ref());
         let at_startup = self.config.sasl.get(listener);
-        let at_startup = at_startup.and_then(|it| it.own_tokens.as_ref());
+        let at_startup = at_startup.and_then(|it| it.token_endpoint.as_ref());
         if token_endpoint.is_some() && token_endpoint != at_startup {
             return Err(
                 "The settings with which a broker requests its own OAuth tokens cannot change dynamically. \
@@ -239,7 +241,7 @@ impl ListenerSecurity {
             Ok(settings) => settings,
             Err(reason) => return self.record_failure(state, listener, reason),
         };
-        let mut active = Active::clone(&self.active.load());
+        let mut active = ActiveSettings::clone(&self.active.load());
         Arc::make_mut(&mut active.config).set_listener_settings(listener, settings);
         active.closed.remove(listener);
         let had_failed = active.failed.remove(listener).is_some();
@@ -254,7 +256,7 @@ impl ListenerSecurity {
     /// Records that a listener's committed settings are unusable, and closes it if it has no safe
     /// fallback.
     fn record_failure(&self, state: &mut State, listener: &str, reason: String) {
-        let mut active = Active::clone(&self.active.load());
+        let mut active = ActiveSettings::clone(&self.active.load());
         if active.failed.get(listener) == Some(&reason) {
             return;
         }

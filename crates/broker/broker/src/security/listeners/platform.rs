@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use settings::{Elsewhere, ListenerSettings, SecurityValues, TlsConfig};
+use settings::{HostEnvironment, ListenerSettings, SecurityValues, TlsConfig};
 
 /// When [`SecurityPlatform::install_tls`] loads the key and trust stores.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -16,7 +16,7 @@ pub enum StoreReload {
 /// Loads key stores, and supplies the values of config providers. All methods may block on a disk.
 pub trait SecurityPlatform: Send + Sync {
     /// Returns the files and variables that config providers read.
-    fn sources(&self) -> &dyn Elsewhere;
+    fn sources(&self) -> &dyn HostEnvironment;
 
     /// Loads the files referenced by `settings` and builds the TLS configuration without installing
     /// it. Fails if either is unusable.
@@ -42,7 +42,7 @@ pub trait SecurityPlatform: Send + Sync {
 #[derive(Clone, Copy, Debug)]
 pub struct NoSecurityPlatform;
 
-impl Elsewhere for NoSecurityPlatform {
+impl HostEnvironment for NoSecurityPlatform {
     fn file(&self, _: &Path) -> Result<String, String> {
         Err("there are no files".to_owned())
     }
@@ -53,7 +53,7 @@ impl Elsewhere for NoSecurityPlatform {
 }
 
 impl SecurityPlatform for NoSecurityPlatform {
-    fn sources(&self) -> &dyn Elsewhere {
+    fn sources(&self) -> &dyn HostEnvironment {
         self
     }
 

@@ -10,7 +10,7 @@ use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use protocol::{ErrorCode, decode_response, encode_request};
-use replicas::runtime::calls::{CallNumbers, Calls, LANE_FORWARD};
+use replicas::runtime::calls::{CallIds, Calls, LANE_FORWARD};
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use settings::{SecurityValues, is_security_password, security_setting};
@@ -43,7 +43,7 @@ impl ListenerSettingsUpdater {
     pub(crate) fn new(
         shared: &Arc<Shared>,
         security: &Arc<ListenerSecurity>,
-        calls: &CallNumbers,
+        calls: &CallIds,
     ) -> Self {
         Self {
             shared: Arc::clone(shared),
@@ -132,7 +132,7 @@ impl ListenerSettingsUpdater {
         };
         let timeout = shared.config.request_timeout;
         let controller = shared.controllers.target(LANE_FORWARD, timeout);
-        self.calls.ask(cx, controller, envelope, |_, _, response| {
+        self.calls.send(cx, controller, envelope, |_, _, response| {
             log_reencryption(outcome(response));
         });
     }

@@ -23,9 +23,9 @@ use protocol::messages::describe_transactions::{
 };
 use protocol::messages::list_transactions::{ListTransactionsRequest, ListTransactionsResponse};
 use replicas::partitions::{HostedPartition, OpenTransaction};
-use replicas::runtime::calls::{CallNumbers, Calls, LANE_TRANSACTIONS};
+use replicas::runtime::calls::{CallIds, Calls, LANE_TRANSACTIONS};
 use replicas::runtime::context::Context;
-use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::shared::{ImageView, Shared};
 use replicas::runtime::sync::Mutex;
 use replicas::{Replicas, locked};
@@ -40,19 +40,16 @@ use crate::coordinator::{Leadership, partition_of};
 use crate::groups::GroupCoordinator;
 
 /// Interval between checks of the open transactions.
-// RENAME LOOK_EVERY CHECK_INTERVAL
-const LOOK_EVERY: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Time for which a transaction must be open before it is looked up at the coordinators.
-// RENAME OPEN_FOR LOOKUP_AGE_MIN
-const OPEN_FOR: Duration = Duration::from_secs(30);
+const LOOKUP_AGE_MIN: Duration = Duration::from_secs(30);
 /// As in Kafka, a transaction is late once its producer has been idle for the maximum transaction
 /// timeout plus this margin.
 const LATE_AFTER_TIMEOUT_MS: i64 = 300_000;
 
 /// Identifies an open transaction in a partition.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-// RENAME Place TransactionKey
-struct Place {
+struct TransactionKey {
     topic: TopicId,
     partition: PartitionIndex,
     producer_id: ProducerId,
@@ -75,27 +72,24 @@ pub(crate) struct HangingTransactions {
 #[derive(Default)]
 struct State {
     /// When each open transaction was first seen.
-    open: BTreeMap<Place, Instant>,
+    open: BTreeMap<TransactionKey, Instant>,
     /// Transactions that the last lookup found to be hanging, with the coordinators at that time.
-    // RENAME denied suspected
-    denied: BTreeMap<Place, Coordinators>,
+    suspected: BTreeMap<TransactionKey, Coordinators>,
     lookup: Option<Lookup>,
     /// Number of locally led partitions whose oldest transaction is late.
     late_partitions: usize,
     /// The broker without transaction support about which a warning has been logged.
-    // RENAME logged_without warned_about
-    logged_without: Option<BrokerId>,
+    warned_about: Option<BrokerId>,
 }
 
 impl State {
     /// Warns once if a broker has been downgraded to a release without transactions while some are
     /// open.
-    // RENAME log_release_without warn_about_downgraded_broker
-    fn log_release_without(&mut self, shared: &Shared, is_any_open: bool) {
+    fn warn_about_downgraded_broker(&mut self, shared: &Shared, is_any_open: bool) {
         let without = shared.image.load().transaction_version().err();
         let without = without.filter(|_| is_any_open);
         if let Some(without) = without
-            && self.logged_without != Some(without)
+            && self.warned_about != Some(without)
         {
             tracing::warn!(
                 "transactions are open while broker {without} runs a release without them, and cannot end in the partitions that it \
@@ -103,7 +97,7 @@ impl State {
                  back to that release: `highwater transaction list --open` shows them"
             );
         }
-        self.logged_without = without;
+        self.warned_about = without;
     }
 }
 
@@ -111,7 +105,7 @@ impl State {
 struct Lookup {
     started: Instant,
     /// The transactions as they were when the lookup began.
-    suspects: Vec<(Place, OpenTransaction)>,
+    suspects: Vec<(TransactionKey, OpenTransaction)>,
     coordinators: Coordinators,
     /// The coordinators that have not responded yet.
     waiting: BTreeSet<BrokerId>,
@@ -135,13 +129,13 @@ impl Query {
         request: R,
         on_response: impl FnOnce(&HangingTransactions, &mut Context<'_>, R::Response) + Send + 'static,
     ) {
-        let (shared, timeout) = (&hanging_transactions.shared, LOOK_EVERY / 2);
+        let (shared, timeout) = (&hanging_transactions.shared, CHECK_INTERVAL / 2);
         let image = shared.image.load();
         let target = shared.broker_target(&image, self.coordinator, LANE_TRANSACTIONS, timeout);
         let Some(target) = target else { return };
         hanging_transactions
             .calls
-            .ask(cx, target, request, move |this, cx, response| {
+            .send(cx, target, request, move |this, cx, response| {
                 if let Ok(response) = response {
                     on_response(this, cx, response);
                 }
@@ -160,7 +154,7 @@ impl HangingTransactions {
         shared: &Arc<Shared>,
         replicas: &Arc<Replicas>,
         group_coordinator: &Arc<GroupCoordinator>,
-        calls: &CallNumbers,
+        calls: &CallIds,
     ) -> Self {
         Self {
             shared: Arc::clone(shared),
@@ -178,22 +172,22 @@ impl HangingTransactions {
 
     /// Scans the open transactions, and starts a lookup for those that have been open for a long
     /// time.
-    // RENAME look check_open_transactions
-    pub(crate) fn look(&self, cx: &mut Context<'_>) {
-        let due = Due::Task(Task::Transactions);
-        let at = cx.now.instant + LOOK_EVERY;
-        self.shared.deadlines.enter(at, due, cx.out);
-        let (open, late_partitions) = open_here(&self.shared, &self.replicas, cx.now.wall);
+    pub(crate) fn check_open_transactions(&self, cx: &mut Context<'_>) {
+        let due = TimerEvent::Task(Task::Transactions);
+        let at = cx.now.instant + CHECK_INTERVAL;
+        self.shared.deadlines.schedule(at, due, cx.out);
+        let (open, late_partitions) =
+            local_open_transactions(&self.shared, &self.replicas, cx.now.wall);
         let mut state = locked(&self.state);
         state.late_partitions = late_partitions;
-        state.log_release_without(&self.shared, !open.is_empty());
+        state.warn_about_downgraded_broker(&self.shared, !open.is_empty());
         let mut known = std::mem::take(&mut state.open);
-        let mut since = |place: &Place| known.remove(place).unwrap_or(cx.now.instant);
+        let mut since = |place: &TransactionKey| known.remove(place).unwrap_or(cx.now.instant);
         state.open = open.keys().map(|place| (*place, since(place))).collect();
-        state.denied.retain(|place, _| open.contains_key(place));
-        let is_suspect = |place: &Place| {
+        state.suspected.retain(|place, _| open.contains_key(place));
+        let is_suspect = |place: &TransactionKey| {
             let since = state.open.get(place).copied();
-            since.is_some_and(|since| cx.now.instant.since(since) >= OPEN_FOR)
+            since.is_some_and(|since| cx.now.instant.since(since) >= LOOKUP_AGE_MIN)
         };
         let suspects: Vec<_> = open.into_iter().filter(|it| is_suspect(&it.0)).collect();
         if suspects.is_empty() {
@@ -215,7 +209,7 @@ impl HangingTransactions {
         });
         drop(state);
         if waiting.is_empty() {
-            return self.judge(cx);
+            return self.evaluate_lookup(cx);
         }
         for coordinator in waiting {
             // List all real states too. Kafka would match nothing if the only filter were an
@@ -288,13 +282,12 @@ impl HangingTransactions {
             lookup.waiting.remove(&query.coordinator) && lookup.waiting.is_empty()
         };
         if is_last {
-            self.judge(cx);
+            self.evaluate_lookup(cx);
         }
     }
 
     /// Evaluates a completed lookup and ends the transactions that it confirms as hanging.
-    // RENAME judge evaluate_lookup
-    fn judge(&self, cx: &mut Context<'_>) {
+    fn evaluate_lookup(&self, cx: &mut Context<'_>) {
         let current = coordinators(&self.shared);
         let image = self.shared.image.load();
         let mut state = locked(&self.state);
@@ -313,10 +306,10 @@ impl HangingTransactions {
             let epoch = transaction.producer_epoch;
             let verdict = lookup.evidence.verdict(partition, place.producer_id, epoch);
             let Verdict::Hanging { committed } = verdict else {
-                state.denied.remove(&place);
+                state.suspected.remove(&place);
                 continue;
             };
-            let before = state.denied.insert(place, lookup.coordinators.clone());
+            let before = state.suspected.insert(place, lookup.coordinators.clone());
             if before.as_ref() == Some(&lookup.coordinators) {
                 hanging.push((place, transaction, committed));
             }
@@ -350,8 +343,8 @@ impl HangingTransactions {
             };
             let groups = &self.group_coordinator;
             // The group coordinator is the only writer, so its lock makes the check and the marker atomic.
-            groups.act_on(cx, hosted.name.partition, |_, step| {
-                ended = hosted.open_transactions_led().contains(transaction);
+            groups.write_to_partition(cx, hosted.name.partition, |_, step| {
+                ended = hosted.open_transactions_if_leader().contains(transaction);
                 if ended {
                     step.end_transaction(end);
                 }
@@ -359,7 +352,13 @@ impl HangingTransactions {
         } else {
             let image = self.shared.image.load();
             let view = ImageView(&image);
-            ended = hosted.end_hanging(cx.now, transaction, committed, &view, &mut cx.effects);
+            ended = hosted.end_hanging_transaction(
+                cx.now,
+                transaction,
+                committed,
+                &view,
+                &mut cx.effects,
+            );
         }
         if ended {
             tracing::warn!(
@@ -372,20 +371,19 @@ impl HangingTransactions {
 
 /// Returns the open transactions in the partitions that this broker leads, and the number of
 /// partitions whose oldest transaction is late.
-// RENAME open_here local_open_transactions
-fn open_here(
+fn local_open_transactions(
     shared: &Shared,
     replicas: &Replicas,
     now: Timestamp,
-) -> (BTreeMap<Place, OpenTransaction>, usize) {
+) -> (BTreeMap<TransactionKey, OpenTransaction>, usize) {
     let (mut open, mut late) = (BTreeMap::new(), 0);
     let timeout_ms = i64::from(shared.config.transactions.timeout_ms_max);
     for hosted in replicas.partitions.all() {
-        let transactions = hosted.open_transactions_led();
+        let transactions = hosted.open_transactions_if_leader();
         let oldest = transactions.iter().min_by_key(|it| it.first_offset);
         late += usize::from(oldest.is_some_and(|it| is_late(it.last_timestamp, now, timeout_ms)));
         for transaction in transactions {
-            let place = Place {
+            let place = TransactionKey {
                 topic: hosted.topic_id(),
                 partition: hosted.name.partition,
                 producer_id: transaction.producer_id,

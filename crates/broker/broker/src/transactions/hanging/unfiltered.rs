@@ -27,7 +27,7 @@ pub(super) const COMMITTED_WITH_EPOCH_BUMP: &str = "CompleteCommitWithEpochBump"
 /// Returns the state name for an unfiltered description.
 pub(crate) fn state_name(transaction: &Transaction) -> &'static str {
     match transaction.state {
-        State::CompleteCommit if transaction.client_version.raises_epoch() => {
+        State::CompleteCommit if transaction.client_version.bumps_epoch() => {
             COMMITTED_WITH_EPOCH_BUMP
         }
         state => state.name(),

@@ -13,19 +13,16 @@ use crate::partitions::HostedPartition;
 const PARTITIONS_MAX: usize = 2000;
 
 #[derive(Debug)]
-// RENAME Reported ReplicaStats
-struct Reported {
+struct ReplicaStats {
     name: TopicPartition,
     size_bytes: u64,
     /// `None` if this broker is not the leader.
-    // RENAME led leader_stats
-    led: Option<Led>,
+    leader_stats: Option<LeaderStats>,
 }
 
 /// Replication statistics that only the leader has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Led LeaderStats
-struct Led {
+struct LeaderStats {
     replicas: usize,
     in_sync: usize,
     is_under_replicated: bool,
@@ -33,28 +30,25 @@ struct Led {
     is_at_min_in_sync: bool,
 }
 
-impl Reported {
-    // RENAME is_in_trouble is_unhealthy
-    fn is_in_trouble(&self) -> bool {
-        let led = self.led;
+impl ReplicaStats {
+    fn is_unhealthy(&self) -> bool {
+        let led = self.leader_stats;
         led.is_some_and(|it| it.is_under_replicated || it.is_under_min_in_sync)
     }
 }
 
 /// The statistics of all replicas on a broker.
 #[derive(Debug, Default)]
-// RENAME Tally PartitionMetrics
-pub(super) struct Tally {
-    replicas: Vec<Reported>,
+pub(super) struct PartitionMetrics {
+    replicas: Vec<ReplicaStats>,
     /// Number of replicas whose lock could not be acquired.
     stalled: usize,
     reassigning: usize,
     lag_max: i64,
 }
 
-impl Tally {
-    // RENAME of collect
-    pub(super) fn of(partitions: &[Arc<HostedPartition>], image: &Image) -> Self {
+impl PartitionMetrics {
+    pub(super) fn collect(partitions: &[Arc<HostedPartition>], image: &Image) -> Self {
         let mut tally = Self::default();
         for hosted in partitions {
             // A hung disk must not block the scrape. The replica is counted as stalled instead.
@@ -78,7 +72,7 @@ impl Tally {
             let registered = image.partition(hosted.topic_id, hosted.name.partition);
             let adding = registered.map_or(0, |it| it.adding_replicas.len());
             tally.reassigning += usize::from(registered.is_some_and(|it| it.is_reassigning()));
-            let led = Led {
+            let led = LeaderStats {
                 replicas,
                 in_sync,
                 // As in Kafka, a replica that is still being added does not count as missing.
@@ -88,29 +82,29 @@ impl Tally {
             };
             tally.add(hosted, size_bytes, Some(led));
         }
-        let order = |it: &Reported| (!it.is_in_trouble(), it.name.clone());
+        let order = |it: &ReplicaStats| (!it.is_unhealthy(), it.name.clone());
         tally.replicas.sort_by_cached_key(order);
         tally
     }
 
-    fn add(&mut self, hosted: &HostedPartition, size_bytes: u64, led: Option<Led>) {
-        self.replicas.push(Reported {
+    fn add(&mut self, hosted: &HostedPartition, size_bytes: u64, led: Option<LeaderStats>) {
+        self.replicas.push(ReplicaStats {
             name: hosted.name.clone(),
             size_bytes,
-            led,
+            leader_stats: led,
         });
     }
 
-    // RENAME led led_partitions
-    fn led(&self) -> impl Iterator<Item = (&TopicPartition, Led)> {
+    fn led_partitions(&self) -> impl Iterator<Item = (&TopicPartition, LeaderStats)> {
         let replicas = self.replicas.iter();
-        replicas.filter_map(|it| Some((&it.name, it.led?)))
+        replicas.filter_map(|it| Some((&it.name, it.leader_stats?)))
     }
 
     pub(super) fn expose(&self, text: &mut Exposition) {
-        let count = |is: fn(Led) -> bool| self.led().filter(|(_, led)| is(*led)).count();
+        let count =
+            |is: fn(LeaderStats) -> bool| self.led_partitions().filter(|(_, led)| is(*led)).count();
         text.value(&metric::PARTITIONS, self.replicas.len() + self.stalled);
-        text.value(&metric::LEADERS, self.led().count());
+        text.value(&metric::LEADERS, self.led_partitions().count());
         text.value(
             &metric::UNDER_REPLICATED,
             count(|it| it.is_under_replicated),
@@ -118,9 +112,8 @@ impl Tally {
         text.value(&metric::UNDER_MIN_ISR, count(|it| it.is_under_min_in_sync));
         text.value(&metric::AT_MIN_ISR, count(|it| it.is_at_min_in_sync));
         text.value(&metric::REASSIGNING, self.reassigning);
-        // RENAME OfLeader LeaderGaugeFn
-        type OfLeader = fn(Led) -> usize;
-        let each: [(&'static Metric, OfLeader); 5] = [
+        type LeaderGaugeFn = fn(LeaderStats) -> usize;
+        let each: [(&'static Metric, LeaderGaugeFn); 5] = [
             (&metric::PARTITION_REPLICAS, |it| it.replicas),
             (&metric::PARTITION_IN_SYNC, |it| it.in_sync),
             (&metric::PARTITION_UNDER_REPLICATED, |it| {
@@ -134,19 +127,18 @@ impl Tally {
             }),
         ];
         for (metric, value) in each {
-            for (name, led) in self.led().take(PARTITIONS_MAX) {
-                named(text, metric, name, value(led));
+            for (name, led) in self.led_partitions().take(PARTITIONS_MAX) {
+                write_partition_metric(text, metric, name, value(led));
             }
         }
         for replica in self.replicas.iter().take(PARTITIONS_MAX) {
-            named(text, &metric::LOG_SIZE, &replica.name, replica.size_bytes);
+            write_partition_metric(text, &metric::LOG_SIZE, &replica.name, replica.size_bytes);
         }
         text.labelled(&metric::MAX_LAG, &["Replica"], self.lag_max);
     }
 }
 
-// RENAME named write_partition_metric
-fn named(
+fn write_partition_metric(
     text: &mut Exposition,
     metric: &'static Metric,
     name: &TopicPartition,

@@ -29,19 +29,17 @@ pub struct TopicCounters {
 
 impl TopicCounters {
     /// Counts one partition of a produce request.
-    // RENAME produced count_produce
-    pub fn produced(&self, failed: bool) {
-        self.produce_requests.one();
+    pub fn count_produce(&self, failed: bool) {
+        self.produce_requests.increment();
         self.failed_produce_requests.add(failed.into());
     }
 
     /// Counts one partition of a fetch response.
-    // RENAME fetched count_fetch
-    pub fn fetched(&self, by_follower: bool, bytes: u64, failed: bool) {
+    pub fn count_fetch(&self, by_follower: bool, bytes: u64, failed: bool) {
         if by_follower {
             self.replication_bytes_out.add(bytes);
         } else {
-            self.fetch_requests.one();
+            self.fetch_requests.increment();
             self.bytes_out.add(bytes);
         }
         self.failed_fetch_requests.add(failed.into());

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use controller_core::{
     BrokerRegistrationRequest, Cluster, ClusterSettings, Decision, Heartbeat, HeartbeatOutcome,
-    IsrProposal, Liveness, NewTopic, Recoveries, Registered, RegisteredProcess, RegistrationTerms,
-    decide_activation, decide_alter_partitions, decide_create_topics, decide_fence,
-    decide_heartbeat, decide_recoveries, decide_register_broker, random_topic_id,
+    IsrProposal, Liveness, NewTopic, Recoveries, RegisteredProcess, RegistrationContext,
+    RegistrationOutcome, decide_activation, decide_alter_partitions, decide_create_topics,
+    decide_fence, decide_heartbeat, decide_recoveries, decide_register_broker, random_topic_id,
     supported_features,
 };
 use metadata::{Image, PartitionRegistration, Topic, replay};
@@ -24,8 +24,7 @@ pub(crate) struct Simulation {
     pub(crate) next_offset: Offset,
     incarnations: u128,
     /// Whether to check the invariants, which assume that ELR is enabled, after every change.
-    // RENAME checked checks_invariants
-    pub(crate) checked: bool,
+    pub(crate) checks_invariants: bool,
 }
 
 pub(crate) fn id(id: i32) -> BrokerId {
@@ -63,21 +62,20 @@ impl Simulation {
     pub(crate) fn formatted(features: &[(&str, i16)]) -> Self {
         let features = features.iter();
         let features = features.map(|(name, level)| ((*name).to_owned(), *level));
-        Self::begun(ClusterSettings {
+        Self::with_settings(ClusterSettings {
             formatted_features: features.collect(),
             ..settings()
         })
     }
 
     /// Creates a cluster with these controller settings.
-    // RENAME begun with_settings
-    pub(crate) fn begun(settings: ClusterSettings) -> Self {
+    pub(crate) fn with_settings(settings: ClusterSettings) -> Self {
         let mut simulation = Self {
             image: Image::empty(),
             settings,
             next_offset: Offset(0),
             incarnations: 1_000,
-            checked: true,
+            checks_invariants: true,
         };
         let activation = decide_activation(simulation.cluster());
         simulation.apply(activation);
@@ -128,7 +126,7 @@ impl Simulation {
                 }
             }
         }
-        if self.checked {
+        if self.checks_invariants {
             self.check();
         }
         assert!(before.position() < self.image.position());
@@ -139,7 +137,7 @@ impl Simulation {
     #[track_caller]
     pub(crate) fn check(&self) {
         for topic in self.image.topics().iter() {
-            let minimum = self.minimum(topic);
+            let minimum = self.min_isr(topic);
             for (index, partition) in topic.partitions.iter() {
                 let name = format!("{}-{index}: {partition:?}", topic.name);
                 let no_duplicates = |ids: &[BrokerId]| {
@@ -211,8 +209,7 @@ impl Simulation {
         }
     }
 
-    // RENAME minimum min_isr
-    pub(crate) fn minimum(&self, topic: &Topic) -> usize {
+    pub(crate) fn min_isr(&self, topic: &Topic) -> usize {
         let key = "min.insync.replicas";
         let own = self
             .image
@@ -242,9 +239,8 @@ impl Simulation {
         }
     }
 
-    // RENAME terms registration_context
-    pub(crate) fn terms(&self) -> RegistrationTerms {
-        RegistrationTerms {
+    pub(crate) fn registration_context(&self) -> RegistrationContext {
+        RegistrationContext {
             epoch: BrokerEpoch(self.next_offset.0),
             registered: RegisteredProcess::WithoutSession,
             renews_epoch: false,
@@ -253,7 +249,11 @@ impl Simulation {
 
     /// Registers a new incarnation of a broker that remembers the epoch `previous`.
     #[track_caller]
-    pub(crate) fn start(&mut self, broker: i32, previous: Option<BrokerEpoch>) -> Registered {
+    pub(crate) fn start(
+        &mut self,
+        broker: i32,
+        previous: Option<BrokerEpoch>,
+    ) -> RegistrationOutcome {
         let mut request = self.registration_request(broker);
         request.previous_broker_epoch = Some(previous.unwrap_or(BrokerEpoch::NONE));
         self.register(&request)
@@ -267,8 +267,8 @@ impl Simulation {
     }
 
     #[track_caller]
-    pub(crate) fn register(&mut self, request: &BrokerRegistrationRequest) -> Registered {
-        let decision = decide_register_broker(self.cluster(), request, self.terms());
+    pub(crate) fn register(&mut self, request: &BrokerRegistrationRequest) -> RegistrationOutcome {
+        let decision = decide_register_broker(self.cluster(), request, self.registration_context());
         self.apply(decision.expect("it may register"))
     }
 
@@ -295,8 +295,7 @@ impl Simulation {
         self.image.broker(id(broker)).expect("registered").epoch
     }
 
-    // RENAME beat heartbeat_request
-    pub(crate) fn beat(&self, broker: i32) -> Heartbeat {
+    pub(crate) fn heartbeat_request(&self, broker: i32) -> Heartbeat {
         Heartbeat {
             broker: id(broker),
             broker_epoch: self.epoch(broker),
@@ -320,7 +319,7 @@ impl Simulation {
 
     #[track_caller]
     pub(crate) fn unfence(&mut self, broker: i32) -> HeartbeatOutcome {
-        let heartbeat = self.beat(broker);
+        let heartbeat = self.heartbeat_request(broker);
         self.heartbeat(&heartbeat, alive())
     }
 
@@ -342,9 +341,8 @@ impl Simulation {
 
     /// Creates a single-partition topic with these replicas and its own `min.insync.replicas`.
     #[track_caller]
-    // RENAME topic create_topic
-    pub(crate) fn topic(&mut self, name: &str, replicas: &[i32], minimum: usize) {
-        self.topic_with(
+    pub(crate) fn create_topic(&mut self, name: &str, replicas: &[i32], minimum: usize) {
+        self.create_topic_with(
             name,
             &[replicas],
             &[("min.insync.replicas", &minimum.to_string())],
@@ -352,8 +350,7 @@ impl Simulation {
     }
 
     #[track_caller]
-    // RENAME topic_with create_topic_with
-    pub(crate) fn topic_with(
+    pub(crate) fn create_topic_with(
         &mut self,
         name: &str,
         assignments: &[&[i32]],
@@ -425,8 +422,7 @@ impl Simulation {
 
     /// Proposes this ISR for partition 0 and asserts that it is accepted.
     #[track_caller]
-    // RENAME alter alter_isr
-    pub(crate) fn alter(&mut self, topic: &str, in_sync: &[i32]) {
+    pub(crate) fn alter_isr(&mut self, topic: &str, in_sync: &[i32]) {
         let proposal = self.proposal(topic, in_sync);
         let answer = self.propose(topic, proposal);
         answer.expect("it is accepted");
@@ -487,10 +483,9 @@ pub(crate) fn alive() -> Liveness {
 }
 
 /// A seeded SplitMix64 generator.
-// RENAME Dice Random
-pub(crate) struct Dice(pub(crate) u64);
+pub(crate) struct Random(pub(crate) u64);
 
-impl Dice {
+impl Random {
     pub(crate) fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;

@@ -3,10 +3,15 @@
 use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::ErrorCode;
 use protocol::messages::{begin_quorum_epoch, end_quorum_epoch};
-use quorum_core::{BeginQuorumEpochRequest, EndQuorumEpochRequest, EpochAnswer, EpochRefusal};
+use quorum_core::{
+    BeginQuorumEpochRequest, EndQuorumEpochRequest, QuorumEpochResponse, QuorumError,
+};
 use types::{BrokerId, LeaderEpoch};
 
-use super::{Voters, codes, id, leader_endpoint, node, read_refusal, string, text};
+use super::{
+    Voters, decode_node_id, encode_node_id, error_codes, from_error_code, leader_endpoint,
+    to_owned_string, to_text,
+};
 
 pub(super) fn begin_request(
     request: &BeginQuorumEpochRequest,
@@ -27,7 +32,7 @@ pub(super) fn begin_request(
         port,
     });
     begin_quorum_epoch::BeginQuorumEpochRequest {
-        cluster_id: text(&request.cluster_id),
+        cluster_id: to_text(&request.cluster_id),
         voter_id: to.0,
         topics: vec![TopicData {
             topic_name: CLUSTER_METADATA.into(),
@@ -37,8 +42,7 @@ pub(super) fn begin_request(
     }
 }
 
-// RENAME read_begin read_begin_request
-pub(crate) fn read_begin(
+pub(crate) fn read_begin_request(
     request: &begin_quorum_epoch::BeginQuorumEpochRequest,
 ) -> Option<BeginQuorumEpochRequest> {
     let [topic] = request.topics.as_slice() else {
@@ -49,14 +53,13 @@ pub(crate) fn read_begin(
     };
     let ours = topic.topic_name.as_str() == CLUSTER_METADATA && partition.partition_index == 0;
     ours.then(|| BeginQuorumEpochRequest {
-        cluster_id: string(&request.cluster_id),
+        cluster_id: to_owned_string(&request.cluster_id),
         leader: BrokerId(partition.leader_id),
         epoch: LeaderEpoch(partition.leader_epoch),
     })
 }
 
-// RENAME begin_invalid invalid_begin_response
-pub(crate) fn begin_invalid() -> begin_quorum_epoch::BeginQuorumEpochResponse {
+pub(crate) fn invalid_begin_response() -> begin_quorum_epoch::BeginQuorumEpochResponse {
     begin_quorum_epoch::BeginQuorumEpochResponse {
         error_code: ErrorCode::InvalidRequest as i16,
         ..begin_quorum_epoch::BeginQuorumEpochResponse::default()
@@ -64,15 +67,15 @@ pub(crate) fn begin_invalid() -> begin_quorum_epoch::BeginQuorumEpochResponse {
 }
 
 pub(crate) fn begin_response(
-    result: EpochAnswer,
+    result: QuorumEpochResponse,
     voters: &Voters,
 ) -> begin_quorum_epoch::BeginQuorumEpochResponse {
     use begin_quorum_epoch::response::{NodeEndpoint, PartitionData, TopicData};
-    let (error_code, partition_error) = codes(result.refusal);
+    let (error_code, partition_error) = error_codes(result.error);
     let partition = PartitionData {
         partition_index: 0,
         error_code: partition_error,
-        leader_id: id(result.leader),
+        leader_id: encode_node_id(result.leader),
         leader_epoch: result.epoch.0,
     };
     let topic = TopicData {
@@ -103,19 +106,21 @@ pub(super) struct PartitionResult {
     pub(super) leader_epoch: i32,
 }
 
-// RENAME read_epoch read_epoch_response
-pub(super) fn read_epoch(error_code: i16, partition: Option<PartitionResult>) -> EpochAnswer {
-    let top = read_refusal(error_code);
+pub(super) fn read_epoch_response(
+    error_code: i16,
+    partition: Option<PartitionResult>,
+) -> QuorumEpochResponse {
+    let top = from_error_code(error_code);
     match partition {
-        Some(partition) => EpochAnswer {
+        Some(partition) => QuorumEpochResponse {
             epoch: LeaderEpoch(partition.leader_epoch),
-            leader: node(partition.leader_id),
-            refusal: top.or(read_refusal(partition.error_code)),
+            leader: decode_node_id(partition.leader_id),
+            error: top.or(from_error_code(partition.error_code)),
         },
-        None => EpochAnswer {
+        None => QuorumEpochResponse {
             epoch: LeaderEpoch::NONE,
             leader: None,
-            refusal: Some(top.unwrap_or(EpochRefusal::Invalid)),
+            error: Some(top.unwrap_or(QuorumError::Invalid)),
         },
     }
 }
@@ -143,7 +148,7 @@ pub(super) fn end_request(
         port,
     });
     end_quorum_epoch::EndQuorumEpochRequest {
-        cluster_id: text(&request.cluster_id),
+        cluster_id: to_text(&request.cluster_id),
         topics: vec![TopicData {
             topic_name: CLUSTER_METADATA.into(),
             partitions: vec![partition],
@@ -152,8 +157,7 @@ pub(super) fn end_request(
     }
 }
 
-// RENAME read_end read_end_request
-pub(crate) fn read_end(
+pub(crate) fn read_end_request(
     request: &end_quorum_epoch::EndQuorumEpochRequest,
 ) -> Option<EndQuorumEpochRequest> {
     let [topic] = request.topics.as_slice() else {
@@ -169,15 +173,14 @@ pub(crate) fn read_end(
         .map(|it| BrokerId(it.candidate_id));
     let named = named.chain(partition.preferred_successors.iter().copied().map(BrokerId));
     ours.then(|| EndQuorumEpochRequest {
-        cluster_id: string(&request.cluster_id),
+        cluster_id: to_owned_string(&request.cluster_id),
         leader: BrokerId(partition.leader_id),
         epoch: LeaderEpoch(partition.leader_epoch),
         preferred_successors: named.collect(),
     })
 }
 
-// RENAME end_invalid invalid_end_response
-pub(crate) fn end_invalid() -> end_quorum_epoch::EndQuorumEpochResponse {
+pub(crate) fn invalid_end_response() -> end_quorum_epoch::EndQuorumEpochResponse {
     end_quorum_epoch::EndQuorumEpochResponse {
         error_code: ErrorCode::InvalidRequest as i16,
         ..end_quorum_epoch::EndQuorumEpochResponse::default()
@@ -185,15 +188,15 @@ pub(crate) fn end_invalid() -> end_quorum_epoch::EndQuorumEpochResponse {
 }
 
 pub(crate) fn end_response(
-    result: EpochAnswer,
+    result: QuorumEpochResponse,
     voters: &Voters,
 ) -> end_quorum_epoch::EndQuorumEpochResponse {
     use end_quorum_epoch::response::{NodeEndpoint, PartitionData, TopicData};
-    let (error_code, partition_error) = codes(result.refusal);
+    let (error_code, partition_error) = error_codes(result.error);
     let partition = PartitionData {
         partition_index: 0,
         error_code: partition_error,
-        leader_id: id(result.leader),
+        leader_id: encode_node_id(result.leader),
         leader_epoch: result.epoch.0,
     };
     let topic = TopicData {

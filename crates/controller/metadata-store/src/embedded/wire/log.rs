@@ -8,13 +8,14 @@ use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
 use protocol::ErrorCode;
 use protocol::messages::{fetch, fetch_snapshot};
 use quorum_core::{
-    EpochRefusal, FetchAnswer, FetchRequest, FetchResponse, LogPosition, SnapshotChunk,
+    FetchPlan, FetchRequest, FetchResponse, LogPosition, QuorumError, SnapshotChunk,
     SnapshotRequest,
 };
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, Uuid};
 
 use super::{
-    Voters, id, is_top_level, leader_endpoint, node, read_refusal, refusal_code, string, text,
+    Voters, decode_node_id, encode_node_id, from_error_code, is_top_level, leader_endpoint,
+    to_error_code, to_owned_string, to_text,
 };
 use crate::embedded::SnapshotPart;
 use crate::{FetchedLog, LogFetch};
@@ -43,9 +44,9 @@ pub(super) fn fetch_request(
         partitions: vec![partition],
     };
     fetch::FetchRequest {
-        cluster_id: text(&request.cluster_id),
+        cluster_id: to_text(&request.cluster_id),
         replica_state: fetch::request::ReplicaState {
-            replica_id: id(request.replica),
+            replica_id: encode_node_id(request.replica),
             replica_epoch: -1,
         },
         max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
@@ -59,14 +60,14 @@ pub(super) fn fetch_request(
 pub(super) fn read_fetch_response(
     response: fetch::FetchResponse,
 ) -> (FetchResponse, Option<Bytes>) {
-    let top = read_refusal(response.error_code);
+    let top = from_error_code(response.error_code);
     let partition = response.responses.into_iter().next();
     let partition = partition.and_then(|topic| topic.partitions.into_iter().next());
     let Some(partition) = partition else {
         let refused = FetchResponse {
             epoch: LeaderEpoch::NONE,
             leader: None,
-            refusal: Some(top.unwrap_or(EpochRefusal::Invalid)),
+            error: Some(top.unwrap_or(QuorumError::Invalid)),
             high_watermark: None,
             diverging: None,
             snapshot: None,
@@ -88,8 +89,8 @@ pub(super) fn read_fetch_response(
     let high_watermark = partition.high_watermark;
     let response = FetchResponse {
         epoch: LeaderEpoch(partition.current_leader.leader_epoch),
-        leader: node(partition.current_leader.leader_id),
-        refusal: top.or(read_refusal(partition.error_code)),
+        leader: decode_node_id(partition.current_leader.leader_id),
+        error: top.or(from_error_code(partition.error_code)),
         high_watermark: (high_watermark >= 0).then_some(Offset(high_watermark)),
         diverging: position(
             partition.diverging_epoch.epoch,
@@ -120,7 +121,7 @@ pub(super) fn snapshot_request(
         ..PartitionSnapshot::default()
     };
     fetch_snapshot::FetchSnapshotRequest {
-        cluster_id: text(&request.cluster_id),
+        cluster_id: to_text(&request.cluster_id),
         replica_id: request.replica.0,
         max_bytes,
         topics: vec![TopicSnapshot {
@@ -148,7 +149,7 @@ pub fn read_snapshot_request(
     let bytes_max = u64::try_from(request.max_bytes).ok()?;
     ours.then(|| {
         let parsed = SnapshotRequest {
-            cluster_id: string(&request.cluster_id),
+            cluster_id: to_owned_string(&request.cluster_id),
             replica: BrokerId(request.replica_id),
             leader_epoch: LeaderEpoch(partition.current_leader_epoch),
             snapshot: LogPosition {
@@ -164,14 +165,14 @@ pub fn read_snapshot_request(
 pub(super) fn read_snapshot_response(
     response: fetch_snapshot::FetchSnapshotResponse,
 ) -> (SnapshotChunk, Option<Bytes>) {
-    let top = read_refusal(response.error_code);
+    let top = from_error_code(response.error_code);
     let partition = response.topics.into_iter().next();
     let partition = partition.and_then(|topic| topic.partitions.into_iter().next());
     let Some(partition) = partition else {
         let refused = SnapshotChunk {
             epoch: LeaderEpoch::NONE,
             leader: None,
-            refusal: Some(top.unwrap_or(EpochRefusal::Invalid)),
+            error: Some(top.unwrap_or(QuorumError::Invalid)),
             size: 0,
             position: 0,
             len: 0,
@@ -181,8 +182,8 @@ pub(super) fn read_snapshot_response(
     let bytes = partition.unaligned_records.into_bytes().unwrap_or_default();
     let chunk = SnapshotChunk {
         epoch: LeaderEpoch(partition.current_leader.leader_epoch),
-        leader: node(partition.current_leader.leader_id),
-        refusal: top.or(read_refusal(partition.error_code)),
+        leader: decode_node_id(partition.current_leader.leader_id),
+        error: top.or(from_error_code(partition.error_code)),
         size: u64::try_from(partition.size).unwrap_or(0),
         position: u64::try_from(partition.position).unwrap_or(0),
         len: bytes.len() as u64,
@@ -192,19 +193,20 @@ pub(super) fn read_snapshot_response(
 
 /// A parsed Fetch request for the metadata log.
 #[derive(Clone, Debug)]
-// RENAME AskedLog MetadataFetchRequest
-pub struct AskedLog {
+pub struct MetadataFetchRequest {
     pub fetch: LogFetch,
     /// Maximum time to wait for records before responding.
-    // RENAME wait max_wait
-    pub wait: Duration,
+    pub max_wait: Duration,
     /// Topic name and ID from the request, echoed in the response.
     topic: (Text, Uuid),
 }
 
 /// Parses a Fetch request. Returns `None` unless it is for the metadata log and nothing else.
 #[must_use]
-pub fn read_fetch_request(request: &fetch::FetchRequest, version: i16) -> Option<AskedLog> {
+pub fn read_fetch_request(
+    request: &fetch::FetchRequest,
+    version: i16,
+) -> Option<MetadataFetchRequest> {
     let [topic] = request.topics.as_slice() else {
         return None;
     };
@@ -229,20 +231,20 @@ pub fn read_fetch_request(request: &fetch::FetchRequest, version: i16) -> Option
         .min(partition.partition_max_bytes)
         .clamp(1, RESPONSE_BYTES_MAX);
     let parsed = FetchRequest {
-        cluster_id: string(&request.cluster_id),
-        replica: node(replica),
+        cluster_id: to_owned_string(&request.cluster_id),
+        replica: decode_node_id(replica),
         leader_epoch: LeaderEpoch(partition.current_leader_epoch),
         log_end: LogPosition {
             epoch: LeaderEpoch(partition.last_fetched_epoch),
             offset: Offset(partition.fetch_offset),
         },
     };
-    Some(AskedLog {
+    Some(MetadataFetchRequest {
         fetch: LogFetch {
             request: parsed,
             bytes_max: u64::from(bytes.unsigned_abs()),
         },
-        wait: Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)),
+        max_wait: Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)),
         topic: (topic.topic.detached(), topic.topic_id),
     })
 }
@@ -250,7 +252,7 @@ pub fn read_fetch_request(request: &fetch::FetchRequest, version: i16) -> Option
 /// Builds the response to a fetch of the metadata log.
 #[must_use]
 pub fn fetch_response(
-    request: &AskedLog,
+    request: &MetadataFetchRequest,
     fetched: FetchedLog,
     voters: &Voters,
 ) -> fetch::FetchResponse {
@@ -265,34 +267,34 @@ pub fn fetch_response(
         last_stable_offset: mark,
         log_start_offset: fetched.log_start_offset.0,
         current_leader: LeaderIdAndEpoch {
-            leader_id: id(fetched.leader),
+            leader_id: encode_node_id(fetched.leader),
             leader_epoch: fetched.epoch.0,
         },
         records: Some(fetched.records),
         ..PartitionData::default()
     };
-    match fetched.answer {
-        FetchAnswer::Read { .. } => {}
-        FetchAnswer::Diverging(end) => {
+    match fetched.outcome {
+        FetchPlan::Read { .. } => {}
+        FetchPlan::Diverging(end) => {
             partition.diverging_epoch = EpochEndOffset {
                 epoch: end.epoch.0,
                 end_offset: end.offset.0,
             };
         }
-        FetchAnswer::Snapshot(snapshot) => {
+        FetchPlan::Snapshot(snapshot) => {
             partition.snapshot_id = SnapshotId {
                 end_offset: snapshot.offset.0,
                 epoch: snapshot.epoch.0,
             };
         }
-        FetchAnswer::Refused(refusal) if is_top_level(refusal) => {
-            let error_code = refusal_code(refusal).code();
+        FetchPlan::Rejected(refusal) if is_top_level(refusal) => {
+            let error_code = to_error_code(refusal).code();
             return fetch::FetchResponse {
                 error_code,
                 ..fetch::FetchResponse::default()
             };
         }
-        FetchAnswer::Refused(refusal) => partition.error_code = refusal_code(refusal).code(),
+        FetchPlan::Rejected(refusal) => partition.error_code = to_error_code(refusal).code(),
     }
     let (topic, topic_id) = request.topic.clone();
     let endpoint = leader_endpoint(fetched.leader, voters);
@@ -317,7 +319,7 @@ pub fn fetch_response(
 #[must_use]
 pub fn snapshot_response(
     request: &SnapshotRequest,
-    part: Result<SnapshotPart, EpochRefusal>,
+    part: Result<SnapshotPart, QuorumError>,
     leader: (ControllerEpoch, Option<BrokerId>),
     voters: &Voters,
 ) -> fetch_snapshot::FetchSnapshotResponse {
@@ -332,7 +334,7 @@ pub fn snapshot_response(
             epoch: request.snapshot.epoch.0,
         },
         current_leader: LeaderIdAndEpoch {
-            leader_id: id(leader),
+            leader_id: encode_node_id(leader),
             leader_epoch: epoch.0,
         },
         position: i64::try_from(request.position).unwrap_or(i64::MAX),
@@ -343,8 +345,10 @@ pub fn snapshot_response(
             partition.size = i64::try_from(part.size).unwrap_or(i64::MAX);
             partition.unaligned_records = part.bytes;
         }
-        Err(refusal) if is_top_level(refusal) => return snapshot_refused(refusal_code(refusal)),
-        Err(refusal) => partition.error_code = refusal_code(refusal).code(),
+        Err(refusal) if is_top_level(refusal) => {
+            return snapshot_error_response(to_error_code(refusal));
+        }
+        Err(refusal) => partition.error_code = to_error_code(refusal).code(),
     }
     let endpoint = leader_endpoint(leader, voters);
     let endpoint = endpoint.map(|(node_id, host, port)| NodeEndpoint {
@@ -364,8 +368,7 @@ pub fn snapshot_response(
 
 /// Builds a FetchSnapshot response with a top-level error.
 #[must_use]
-// RENAME snapshot_refused snapshot_error_response
-pub fn snapshot_refused(error: ErrorCode) -> fetch_snapshot::FetchSnapshotResponse {
+pub fn snapshot_error_response(error: ErrorCode) -> fetch_snapshot::FetchSnapshotResponse {
     fetch_snapshot::FetchSnapshotResponse {
         error_code: error.code(),
         ..fetch_snapshot::FetchSnapshotResponse::default()

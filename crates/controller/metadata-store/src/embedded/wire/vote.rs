@@ -3,10 +3,13 @@
 use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::ErrorCode;
 use protocol::messages::vote;
-use quorum_core::{EpochRefusal, LogPosition, VoteRequest, VoteResponse};
+use quorum_core::{LogPosition, QuorumError, VoteRequest, VoteResponse};
 use types::{BrokerId, LeaderEpoch, Offset};
 
-use super::{Voters, codes, id, leader_endpoint, node, read_refusal, string, text};
+use super::{
+    Voters, decode_node_id, encode_node_id, error_codes, from_error_code, leader_endpoint,
+    to_owned_string, to_text,
+};
 
 pub(super) fn vote_request(request: &VoteRequest, to: BrokerId) -> vote::VoteRequest {
     let partition = vote::request::PartitionData {
@@ -23,7 +26,7 @@ pub(super) fn vote_request(request: &VoteRequest, to: BrokerId) -> vote::VoteReq
         partitions: vec![partition],
     };
     vote::VoteRequest {
-        cluster_id: text(&request.cluster_id),
+        cluster_id: to_text(&request.cluster_id),
         voter_id: to.0,
         topics: vec![topic],
     }
@@ -33,9 +36,11 @@ pub(super) fn vote_request(request: &VoteRequest, to: BrokerId) -> vote::VoteReq
 ///
 /// Without this check, a candidate with an outdated address for another voter would count this
 /// node's vote twice.
-// RENAME read_vote read_vote_request
-pub(crate) fn read_vote(request: &vote::VoteRequest, local: BrokerId) -> Option<VoteRequest> {
-    if node(request.voter_id).is_some_and(|voter| voter != local) {
+pub(crate) fn read_vote_request(
+    request: &vote::VoteRequest,
+    local: BrokerId,
+) -> Option<VoteRequest> {
+    if decode_node_id(request.voter_id).is_some_and(|voter| voter != local) {
         return None;
     }
     let [topic] = request.topics.as_slice() else {
@@ -49,7 +54,7 @@ pub(crate) fn read_vote(request: &vote::VoteRequest, local: BrokerId) -> Option<
     }
     let sensible = partition.last_offset >= 0 && partition.last_offset_epoch >= 0;
     sensible.then(|| VoteRequest {
-        cluster_id: string(&request.cluster_id),
+        cluster_id: to_owned_string(&request.cluster_id),
         candidate: BrokerId(partition.replica_id),
         epoch: LeaderEpoch(partition.replica_epoch),
         log_end: LogPosition {
@@ -60,8 +65,7 @@ pub(crate) fn read_vote(request: &vote::VoteRequest, local: BrokerId) -> Option<
     })
 }
 
-// RENAME vote_invalid invalid_vote_response
-pub(crate) fn vote_invalid() -> vote::VoteResponse {
+pub(crate) fn invalid_vote_response() -> vote::VoteResponse {
     vote::VoteResponse {
         error_code: ErrorCode::InvalidRequest as i16,
         ..vote::VoteResponse::default()
@@ -69,11 +73,11 @@ pub(crate) fn vote_invalid() -> vote::VoteResponse {
 }
 
 pub(crate) fn vote_response(result: &VoteResponse, voters: &Voters) -> vote::VoteResponse {
-    let (error_code, partition_error) = codes(result.refusal);
+    let (error_code, partition_error) = error_codes(result.error);
     let partition = vote::response::PartitionData {
         partition_index: 0,
         error_code: partition_error,
-        leader_id: id(result.leader),
+        leader_id: encode_node_id(result.leader),
         leader_epoch: result.epoch.0,
         vote_granted: result.granted,
     };
@@ -103,19 +107,19 @@ pub(super) fn read_vote_response(response: &vote::VoteResponse) -> VoteResponse 
         .topics
         .first()
         .and_then(|topic| topic.partitions.first());
-    let top = read_refusal(response.error_code);
+    let top = from_error_code(response.error_code);
     match partition {
         Some(partition) => VoteResponse {
             epoch: LeaderEpoch(partition.leader_epoch),
-            leader: node(partition.leader_id),
+            leader: decode_node_id(partition.leader_id),
             granted: partition.vote_granted && top.is_none() && partition.error_code == 0,
-            refusal: top.or(read_refusal(partition.error_code)),
+            error: top.or(from_error_code(partition.error_code)),
         },
         None => VoteResponse {
             epoch: LeaderEpoch::NONE,
             leader: None,
             granted: false,
-            refusal: Some(top.unwrap_or(EpochRefusal::Invalid)),
+            error: Some(top.unwrap_or(QuorumError::Invalid)),
         },
     }
 }
@@ -136,7 +140,8 @@ mod tests {
             },
             pre_vote: false,
         };
-        let is_accepted = |to| read_vote(&vote_request(&request, to), BrokerId(2)).is_some();
+        let is_accepted =
+            |to| read_vote_request(&vote_request(&request, to), BrokerId(2)).is_some();
         assert!(is_accepted(BrokerId(2)));
         assert!(is_accepted(BrokerId::NONE), "version 0 has no voter id");
         assert!(!is_accepted(BrokerId(3)));

@@ -5,9 +5,9 @@ use std::time::Duration;
 use environment::CallError;
 use types::Instant;
 
-use super::{Happening, Quorum};
+use super::{SimEvent, TestQuorum};
 use crate::Store;
-use crate::tests::{Cluster, contest_all, winner};
+use crate::tests::{TestCluster, campaign_all, wait_for_leader};
 
 const fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
@@ -15,19 +15,19 @@ const fn ms(milliseconds: u64) -> Duration {
 
 /// Runs a quorum whose disks and links are slow, and whose requests time out.
 struct SlowQuorum {
-    quorum: Quorum,
+    quorum: TestQuorum,
     /// Duration of one flush on each member. Persisting a vote takes two flushes.
     flush: [Duration; 3],
     /// One-way network delay.
     delay: Duration,
 }
 
-fn receiver(event: &Happening) -> usize {
+fn receiver(event: &SimEvent) -> usize {
     match event {
-        Happening::Flush(member, ..)
-        | Happening::Run(member, ..)
-        | Happening::Request(member, ..)
-        | Happening::Answer(member, ..) => *member,
+        SimEvent::Flush(member, ..)
+        | SimEvent::Run(member, ..)
+        | SimEvent::Request(member, ..)
+        | SimEvent::Response(member, ..) => *member,
     }
 }
 
@@ -36,42 +36,42 @@ impl SlowQuorum {
     fn step(&mut self) {
         let quorum = &self.quorum;
         let timers = quorum.members.iter().enumerate().map(|(index, member)| {
-            let parked = member.parked.iter().map(|parked| parked.deadline);
+            let parked = member.delayed_fetches.iter().map(|parked| parked.deadline);
             let at = parked.fold(member.store.next_deadline(), Instant::min);
             (at, index, None)
         });
-        let events = quorum.happenings.iter();
+        let events = quorum.queue.iter();
         let events = events.map(|(key, event)| (key.0, receiver(event), Some(*key)));
         let next = timers.chain(events).min();
         let (at, member, key) = next.expect("a member");
         self.quorum.now.instant = self.quorum.now.instant.max(at);
-        let order = self.quorum.order;
-        match key.and_then(|key| self.quorum.happenings.remove(&key)) {
-            Some(event) => self.quorum.happen(event),
+        let order = self.quorum.sequence;
+        match key.and_then(|key| self.quorum.queue.remove(&key)) {
+            Some(event) => self.quorum.dispatch(event),
             None => self
                 .quorum
-                .with(member, |store, now, effects| store.tick(now, effects)),
+                .with_store(member, |store, now, effects| store.tick(now, effects)),
         }
         self.delay_events_after(order, member);
     }
 
     /// Delays the events that `member` has just caused.
     fn delay_events_after(&mut self, order: u64, member: usize) {
-        let keys = self.quorum.happenings.keys().copied();
+        let keys = self.quorum.queue.keys().copied();
         for key in keys.filter(|key| key.1 > order).collect::<Vec<_>>() {
-            let event = self.quorum.happenings.remove(&key).expect("it exists");
+            let event = self.quorum.queue.remove(&key).expect("it exists");
             let takes = match &event {
-                Happening::Flush(..) => self.flush[member],
-                Happening::Run(..) => self.flush[member] * 2,
-                Happening::Request(..) | Happening::Answer(..) => self.delay,
+                SimEvent::Flush(..) => self.flush[member],
+                SimEvent::Run(..) => self.flush[member] * 2,
+                SimEvent::Request(..) | SimEvent::Response(..) => self.delay,
             };
-            if let Happening::Request(_, from, call) = &event {
-                let timeout = Happening::Answer(*from, call.id, Err(CallError::TimedOut));
+            if let SimEvent::Request(_, from, call) = &event {
+                let timeout = SimEvent::Response(*from, call.id, Err(CallError::TimedOut));
                 let after = call.deadline.since(self.quorum.now.instant);
                 self.quorum.schedule(after, timeout);
             }
             let delayed = (key.0 + takes, key.1);
-            self.quorum.happenings.insert(delayed, event);
+            self.quorum.queue.insert(delayed, event);
         }
     }
 }
@@ -80,12 +80,12 @@ impl SlowQuorum {
 /// `flush` holds the flush times of the two remaining members.
 fn assert_fails_over(flush: [Duration; 2], delay: Duration, limit: Duration) {
     for seed in 0..10 {
-        let mut quorum = Quorum::new(3, seed);
-        contest_all(&mut quorum);
-        let (old, _) = winner(&mut quorum);
+        let mut quorum = TestQuorum::new(3, seed);
+        campaign_all(&mut quorum);
+        let (old, _) = wait_for_leader(&mut quorum);
         // Let the followers persist the cluster ID while their disks are still fast.
-        quorum.pass(ms(600));
-        quorum.cut.insert(old, Instant::NEVER);
+        quorum.advance(ms(600));
+        quorum.isolated_until.insert(old, Instant::NEVER);
         let deadline = quorum.now.instant + limit;
         let mut slow = SlowQuorum {
             quorum,
@@ -96,7 +96,7 @@ fn assert_fails_over(flush: [Duration; 2], delay: Duration, limit: Duration) {
         (slow.flush[others[0]], slow.flush[others[1]]) = flush.into();
         let won = |slow: &SlowQuorum| {
             let mut others = others.iter();
-            others.find_map(|&member| slow.quorum.members[member].store.won)
+            others.find_map(|&member| slow.quorum.members[member].store.elected_epoch)
         };
         while won(&slow).is_none() {
             assert!(slow.quorum.now.instant < deadline, "seed {seed}: no leader");

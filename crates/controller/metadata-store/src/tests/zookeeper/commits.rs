@@ -5,42 +5,43 @@ use std::time::Duration;
 use metadata::records::PartitionChangeRecord;
 use types::ControllerEpoch;
 
-use super::{Instances, end_of, holder, large_topic, reported_records, topic_id};
-use crate::tests::{Cluster, account, contest_all, records, wait_for};
+use super::{
+    ZookeeperCluster, large_topic, outcome_of, reported_records, topic_id, wait_for_controller,
+};
+use crate::tests::{TestCluster, campaign_all, records, view_of, wait_for};
 use crate::{StoreEvent, Ticket};
 
 #[test]
 fn large_commit_is_split_and_reported_in_several_batches() {
-    let mut instances = Instances::quiet(2, 1);
-    contest_all(&mut instances);
-    let (instance, epoch) = holder(&mut instances, ControllerEpoch(0));
+    let mut instances = ZookeeperCluster::without_faults(2, 1);
+    campaign_all(&mut instances);
+    let (instance, epoch) = wait_for_controller(&mut instances, ControllerEpoch(0));
     let records = large_topic("large", 5_000);
     instances.commit(instance, epoch, Ticket(1), records.clone());
     wait_for(&mut instances, "the commit completes", |cluster| {
-        end_of(cluster.reported(instance), Ticket(1)).is_some()
+        outcome_of(cluster.events(instance), Ticket(1)).is_some()
     });
     assert!(matches!(
-        end_of(instances.reported(instance), Ticket(1)),
+        outcome_of(instances.events(instance), Ticket(1)),
         Some(StoreEvent::Committed { .. })
     ));
-    let batches = instances.reported[instance]
+    let batches = instances.events[instance]
         .iter()
         .filter(|event| matches!(event, StoreEvent::Batch(_)));
     assert!(batches.count() > 2);
-    assert_eq!(reported_records(instances.reported(instance)), records);
+    assert_eq!(reported_records(instances.events(instance)), records);
     instances.restart(instance);
-    let (successor, _) = holder(&mut instances, epoch);
+    let (successor, _) = wait_for_controller(&mut instances, epoch);
     assert_eq!(
-        reported_records(instances.reported(successor)).len(),
+        reported_records(instances.events(successor)).len(),
         records.len()
     );
 }
 
 /// Counts the existing `state` znodes of a topic.
-// RENAME states count_state_znodes
-fn states(instances: &Instances, topic: &str, partitions: i32) -> usize {
+fn count_state_znodes(instances: &ZookeeperCluster, topic: &str, partitions: i32) -> usize {
     let path = |index| format!("/brokers/topics/{topic}/partitions/{index}/state");
-    let found = (0..partitions).filter(|index| instances.data(&path(*index)).is_some());
+    let found = (0..partitions).filter(|index| instances.znode(&path(*index)).is_some());
     found.count()
 }
 
@@ -48,24 +49,24 @@ fn states(instances: &Instances, topic: &str, partitions: i32) -> usize {
 fn large_topic_creation_is_atomic_across_failover() {
     let mut finished = 0;
     for seed in 0..5 {
-        let mut instances = Instances::quiet(2, seed);
-        contest_all(&mut instances);
-        let (instance, epoch) = holder(&mut instances, ControllerEpoch(0));
+        let mut instances = ZookeeperCluster::without_faults(2, seed);
+        campaign_all(&mut instances);
+        let (instance, epoch) = wait_for_controller(&mut instances, ControllerEpoch(0));
         instances.commit(instance, epoch, Ticket(1), large_topic("large", 12_000));
-        instances.pass(Duration::from_micros(500 + seed * 1_000));
+        instances.advance(Duration::from_micros(500 + seed * 1_000));
         instances.delete_controller();
-        let before = states(&instances, "large", 12_000);
-        let (successor, newer) = holder(&mut instances, epoch);
-        let found = reported_records(instances.reported(successor)).len();
+        let before = count_state_znodes(&instances, "large", 12_000);
+        let (successor, newer) = wait_for_controller(&mut instances, epoch);
+        let found = reported_records(instances.events(successor)).len();
         assert!(
             [0, 12_001].contains(&found),
             "seed {seed}: {found} of 12,001 records"
         );
         wait_for(&mut instances, "the commit completes", |cluster| {
-            end_of(cluster.reported(instance), Ticket(1)).is_some()
+            outcome_of(cluster.events(instance), Ticket(1)).is_some()
         });
-        match end_of(instances.reported(instance), Ticket(1)) {
-            Some(StoreEvent::Cut { records, .. }) if instance != successor => {
+        match outcome_of(instances.events(instance), Ticket(1)) {
+            Some(StoreEvent::PartiallyCommitted { records, .. }) if instance != successor => {
                 assert_eq!((records, found), (0, 0), "seed {seed}");
             }
             Some(StoreEvent::Committed { .. }) => assert_eq!(found, 12_001),
@@ -81,11 +82,11 @@ fn large_topic_creation_is_atomic_across_failover() {
             };
             instances.commit(successor, newer, Ticket(2), vec![last.into()]);
             wait_for(&mut instances, "the commit completes", |cluster| {
-                end_of(cluster.reported(successor), Ticket(2)).is_some()
+                outcome_of(cluster.events(successor), Ticket(2)).is_some()
             });
-            let end = end_of(instances.reported(successor), Ticket(2));
+            let end = outcome_of(instances.events(successor), Ticket(2));
             assert!(matches!(end, Some(StoreEvent::Committed { .. })), "{end:?}");
-            assert_eq!(states(&instances, "large", 12_000), 12_000);
+            assert_eq!(count_state_znodes(&instances, "large", 12_000), 12_000);
             finished += usize::from(before < 12_000);
         }
     }
@@ -95,30 +96,32 @@ fn large_topic_creation_is_atomic_across_failover() {
 #[test]
 fn commit_completes_after_its_response_is_lost() {
     for moment in 0..100 {
-        let mut instances = Instances::quiet(1, moment);
-        contest_all(&mut instances);
-        let (instance, epoch) = holder(&mut instances, ControllerEpoch(0));
-        instances.pass(Duration::from_millis(100));
+        let mut instances = ZookeeperCluster::without_faults(1, moment);
+        campaign_all(&mut instances);
+        let (instance, epoch) = wait_for_controller(&mut instances, ControllerEpoch(0));
+        instances.advance(Duration::from_millis(100));
         for ticket in 1..=3 {
             instances.commit(instance, epoch, Ticket(ticket), records(Ticket(ticket), 2));
         }
-        instances.pass(Duration::from_micros(moment * 15));
+        instances.advance(Duration::from_micros(moment * 15));
         let client = instances.client(instance);
-        instances.ensemble.disconnect(instances.now.instant, client);
+        instances
+            .zookeeper
+            .disconnect(instances.now.instant, client);
         for ticket in 1..=3 {
             let ticket = Ticket(ticket);
             wait_for(&mut instances, "the commit completes", |cluster| {
-                end_of(cluster.reported(instance), ticket).is_some()
+                outcome_of(cluster.events(instance), ticket).is_some()
             });
-            let end = end_of(instances.reported(instance), ticket);
+            let end = outcome_of(instances.events(instance), ticket);
             assert!(
                 matches!(end, Some(StoreEvent::Committed { .. })),
                 "{moment}: {end:?}"
             );
-            assert_eq!(account(&instances, instance).count(ticket), 2);
+            assert_eq!(view_of(&instances, instance).count(ticket), 2);
         }
         assert_eq!(
-            account(&instances, instance).holds,
+            view_of(&instances, instance).active_epoch,
             Some(epoch),
             "the session and the leadership survive the disconnect"
         );

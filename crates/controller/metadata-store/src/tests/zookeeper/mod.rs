@@ -2,8 +2,7 @@
 //! ZooKeeper-specific tests.
 
 mod commits;
-// RENAME outside external_changes
-mod outside;
+mod external_changes;
 mod sessions;
 mod trees;
 
@@ -13,15 +12,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use environment::{Call, CallError, Disk as _, EnsembleSettings, Output, Response, Stat, Write};
-use environment_sim::{Ensemble, EnsembleClient, EnsembleModel, Random, SimDisk};
+use environment::{
+    Call, CallError, Disk as _, Output, Response, Stat, Write, ZookeeperClientSettings,
+};
+use environment_sim::{Random, SimDisk, SimZookeeper, SimZookeeperSettings, ZookeeperClientId};
 use metadata::records::{PartitionRecord, TopicRecord};
 use metadata::{Endpoint, Record, SecurityProtocol};
 use types::{ControllerEpoch, Instant, Now, Timestamp, Uuid};
 
 use super::{
-    Cluster, an_epoch_that_has_ended_commits_nothing,
-    commits_are_reported_in_order_and_to_everybody, ends_agree_with_the_log, node, winner,
+    TestCluster, check_commit_order, check_outcomes_match_log, check_stale_epoch_is_fenced, node,
+    wait_for_leader,
 };
 use crate::{BrokerAddress, Effects, Store, StoreEvent, Ticket, Zookeeper, ZookeeperSettings};
 
@@ -38,29 +39,23 @@ fn new_disk() -> SimDisk {
 /// Creates a store whose log directory is on `disk`.
 fn start(settings: ZookeeperSettings, disk: &SimDisk) -> Zookeeper {
     let mut store = Zookeeper::new(settings);
-    store.keep_sessions(Arc::new(disk.clone()), vec!["/logs".into()]);
+    store.enable_session_files(Arc::new(disk.clone()), vec!["/logs".into()]);
     store
 }
 
-// RENAME Instances ZookeeperCluster
-struct Instances {
+struct ZookeeperCluster {
     now: Now,
-    // RENAME ensemble zookeeper
-    ensemble: Ensemble,
+    zookeeper: SimZookeeper,
     instances: Vec<Zookeeper>,
-    // RENAME reported events
-    reported: Vec<Vec<StoreEvent>>,
+    events: Vec<Vec<StoreEvent>>,
     exits: Vec<Option<String>>,
     /// Number of restarts per instance. Each new process is a new ZooKeeper client.
-    // RENAME runs restarts
-    runs: Vec<u64>,
+    restarts: Vec<u64>,
     disks: Vec<SimDisk>,
     /// Ports that accept connections but never respond.
-    // RENAME silent unresponsive_ports
-    silent: BTreeSet<u16>,
+    unresponsive_ports: BTreeSet<u16>,
     /// Number of requests sent to ZooKeeper.
-    // RENAME asked request_count
-    asked: usize,
+    request_count: usize,
     random: Random,
 }
 
@@ -68,7 +63,7 @@ struct Instances {
 fn settings(instance: usize) -> ZookeeperSettings {
     ZookeeperSettings {
         node: node(instance),
-        ensemble: EnsembleSettings::open(
+        connection: ZookeeperClientSettings::open(
             Vec::new(),
             Duration::from_secs(6),
             Duration::from_secs(6),
@@ -85,12 +80,12 @@ fn settings(instance: usize) -> ZookeeperSettings {
         },
         cluster_id: None,
         proposed_cluster_id: format!("cluster-of-{instance}"),
-        epoch_seen: ControllerEpoch::NONE,
+        highest_seen_epoch: ControllerEpoch::NONE,
     }
 }
 
-impl Instances {
-    fn new(count: usize, model: EnsembleModel) -> Self {
+impl ZookeeperCluster {
+    fn new(count: usize, model: SimZookeeperSettings) -> Self {
         let now = Now {
             instant: Instant(1),
             wall: Timestamp(1_000),
@@ -98,33 +93,32 @@ impl Instances {
         let disks: Vec<_> = (0..count).map(|_| new_disk()).collect();
         Self {
             now,
-            ensemble: Ensemble::new(model),
+            zookeeper: SimZookeeper::new(model),
             instances: (0..count)
                 .map(|instance| start(settings(instance), &disks[instance]))
                 .collect(),
             disks,
-            silent: BTreeSet::new(),
-            reported: vec![Vec::new(); count],
+            unresponsive_ports: BTreeSet::new(),
+            events: vec![Vec::new(); count],
             exits: vec![None; count],
-            runs: vec![0; count],
-            asked: 0,
+            restarts: vec![0; count],
+            request_count: 0,
             random: Random::new(model.seed),
         }
     }
 
-    // RENAME quiet without_faults
-    fn quiet(count: usize, seed: u64) -> Self {
+    fn without_faults(count: usize, seed: u64) -> Self {
         Self::new(
             count,
-            EnsembleModel {
+            SimZookeeperSettings {
                 seed,
-                ..EnsembleModel::default()
+                ..SimZookeeperSettings::default()
             },
         )
     }
 
-    fn client(&self, instance: usize) -> EnsembleClient {
-        EnsembleClient(self.runs[instance] * 100 + instance as u64)
+    fn client(&self, instance: usize) -> ZookeeperClientId {
+        ZookeeperClientId(self.restarts[instance] * 100 + instance as u64)
     }
 
     /// Kills an instance without closing its session, and starts a new process.
@@ -135,20 +129,19 @@ impl Instances {
 
     fn restart_with(&mut self, instance: usize, settings: ZookeeperSettings, disk: &SimDisk) {
         let client = self.client(instance);
-        self.ensemble.vanish(self.now.instant, client);
-        self.runs[instance] += 1;
+        self.zookeeper.crash_client(self.now.instant, client);
+        self.restarts[instance] += 1;
         self.instances[instance] = start(settings, disk);
-        self.reported[instance].clear();
-        self.contest(instance);
+        self.events[instance].clear();
+        self.campaign(instance);
     }
 
     /// Simulates a probe. Instances respond unless their port is marked unresponsive, and all other
     /// ports refuse the connection.
-    // RENAME answer probe_result
-    fn answer(&self, call: &Call) -> Result<Response, CallError> {
+    fn probe_result(&self, call: &Call) -> Result<Response, CallError> {
         let is_running =
             (0..self.instances.len()).any(|instance| port(instance) == call.endpoint.port);
-        match self.silent.contains(&call.endpoint.port) {
+        match self.unresponsive_ports.contains(&call.endpoint.port) {
             true => Err(CallError::TimedOut),
             false if is_running => Ok(Response {
                 version: 0,
@@ -159,47 +152,47 @@ impl Instances {
     }
 
     /// Reads a znode below the chroot.
-    // RENAME data znode
-    fn data(&self, path: &str) -> Option<(Bytes, Stat)> {
-        self.ensemble.get(&format!("/a/chroot{path}"))
+    fn znode(&self, path: &str) -> Option<(Bytes, Stat)> {
+        self.zookeeper.get(&format!("/a/chroot{path}"))
     }
 
-    // RENAME write_by_hand set_znode
-    fn write_by_hand(&mut self, path: &str, data: &'static str) {
+    fn set_znode(&mut self, path: &str, data: &'static str) {
         let set = Write::Set {
             path: format!("/a/chroot{path}"),
             data: Bytes::from_static(data.as_bytes()),
             version: None,
         };
-        self.ensemble
-            .write_by_hand(self.now.instant, &[set])
+        self.zookeeper
+            .write_as_operator(self.now.instant, &[set])
             .expect("it is there");
     }
 
-    // RENAME with with_store
-    fn with(&mut self, instance: usize, call: impl FnOnce(&mut Zookeeper, Now, &mut Effects)) {
+    fn with_store(
+        &mut self,
+        instance: usize,
+        call: impl FnOnce(&mut Zookeeper, Now, &mut Effects),
+    ) {
         let mut effects = Effects::default();
         call(&mut self.instances[instance], self.now, &mut effects);
-        self.carry_out(instance, effects);
+        self.apply_effects(instance, effects);
     }
 
-    // RENAME carry_out apply_effects
-    fn carry_out(&mut self, instance: usize, mut effects: Effects) {
-        self.reported[instance].append(&mut effects.events);
+    fn apply_effects(&mut self, instance: usize, mut effects: Effects) {
+        self.events[instance].append(&mut effects.events);
         for output in effects.outputs {
             match output {
-                Output::Ensemble(request) => {
+                Output::Zookeeper(request) => {
                     let client = self.client(instance);
-                    self.asked += 1;
-                    self.ensemble.request(self.now.instant, client, request);
+                    self.request_count += 1;
+                    self.zookeeper.request(self.now.instant, client, request);
                 }
                 Output::Exit(reason) => self.exits[instance] = Some(reason),
                 Output::Call(call) => {
-                    let answer = self.answer(&call);
+                    let answer = self.probe_result(&call);
                     let mut next = Effects::default();
                     let store = &mut self.instances[instance];
-                    assert!(store.on_called(self.now, call.id, &answer, &mut next));
-                    self.carry_out(instance, next);
+                    assert!(store.on_call_completed(self.now, call.id, &answer, &mut next));
+                    self.apply_effects(instance, next);
                 }
                 other => panic!("unexpected output: {other:?}"),
             }
@@ -212,17 +205,19 @@ impl Instances {
             version: None,
         };
         // The znode may not exist at the moment.
-        let _ = self.ensemble.write_by_hand(self.now.instant, &[delete]);
+        let _ = self
+            .zookeeper
+            .write_as_operator(self.now.instant, &[delete]);
     }
 }
 
-impl Cluster for Instances {
-    fn instances(&self) -> usize {
+impl TestCluster for ZookeeperCluster {
+    fn instance_count(&self) -> usize {
         self.instances.len()
     }
 
-    fn contest(&mut self, instance: usize) {
-        self.with(instance, |store, now, effects| store.contest(now, effects));
+    fn campaign(&mut self, instance: usize) {
+        self.with_store(instance, |store, now, effects| store.campaign(now, effects));
     }
 
     fn commit(
@@ -232,7 +227,7 @@ impl Cluster for Instances {
         ticket: Ticket,
         records: Vec<Record>,
     ) {
-        self.with(instance, |store, now, effects| {
+        self.with_store(instance, |store, now, effects| {
             store.commit(now, epoch, ticket, records, effects)
         });
     }
@@ -241,64 +236,64 @@ impl Cluster for Instances {
         let (now, client) = (self.now.instant, self.client(instance));
         match self.random.below(3) {
             0 => self.delete_controller(),
-            1 => self.ensemble.expire(now, client),
+            1 => self.zookeeper.expire(now, client),
             _ => self
-                .ensemble
-                .cut(now, client, now + Duration::from_secs(12)),
+                .zookeeper
+                .partition(now, client, now + Duration::from_secs(12)),
         }
     }
 
-    fn pass(&mut self, time: Duration) {
+    fn advance(&mut self, time: Duration) {
         let end = self.now.instant + time;
         loop {
-            let due = (0..self.instances())
+            let due = (0..self.instance_count())
                 .map(|instance| (self.instances[instance].next_deadline(), instance));
             let (due, instance) = due.min().expect("an instance");
-            let next = self.ensemble.next_event().min(due);
+            let next = self.zookeeper.next_event().min(due);
             if next > end {
                 break;
             }
             self.now.instant = next.max(self.now.instant);
             self.now.wall =
                 Timestamp(1_000 + i64::try_from(self.now.instant.0 / 1_000_000).expect("small"));
-            for (client, event) in self.ensemble.run(self.now.instant) {
+            for (client, event) in self.zookeeper.run(self.now.instant) {
                 let instance = usize::try_from(client.0 % 100).expect("an instance");
                 if client != self.client(instance) {
                     continue;
                 }
-                self.with(instance, |store, now, effects| {
-                    store.on_ensemble(now, event, effects)
+                self.with_store(instance, |store, now, effects| {
+                    store.on_zookeeper_event(now, event, effects)
                 });
             }
             if due <= self.now.instant {
-                self.with(instance, |store, now, effects| store.tick(now, effects));
+                self.with_store(instance, |store, now, effects| store.tick(now, effects));
             }
         }
         self.now.instant = end;
     }
 
-    fn reported(&self, instance: usize) -> &[StoreEvent] {
-        &self.reported[instance]
+    fn events(&self, instance: usize) -> &[StoreEvent] {
+        &self.events[instance]
     }
 
-    fn notify_all(&mut self) {
-        let before: Vec<_> = self.reported.iter().map(Vec::len).collect();
+    fn catch_up_all(&mut self) {
+        let before: Vec<_> = self.events.iter().map(Vec::len).collect();
         let has_won = |reported: &[StoreEvent]| {
             reported
                 .iter()
-                .any(|event| matches!(event, StoreEvent::Won { .. }))
+                .any(|event| matches!(event, StoreEvent::Elected { .. }))
         };
         for _ in 0..1_000 {
-            let (holder, _) = winner(self);
-            let missing = (0..self.instances()).any(|instance| {
-                instance != holder && !has_won(&self.reported[instance][before[instance]..])
+            let (holder, _) = wait_for_leader(self);
+            let missing = (0..self.instance_count()).any(|instance| {
+                instance != holder && !has_won(&self.events[instance][before[instance]..])
             });
             if !missing {
                 return;
             }
             self.delete_controller();
             // Give partitioned instances time to reconnect.
-            self.pass(Duration::from_millis(200));
+            self.advance(Duration::from_millis(200));
         }
         panic!("some instance was never elected");
     }
@@ -306,35 +301,35 @@ impl Cluster for Instances {
 
 #[test]
 fn commits_are_reported_in_order() {
-    commits_are_reported_in_order_and_to_everybody(&mut Instances::quiet(1, 1));
-    commits_are_reported_in_order_and_to_everybody(&mut Instances::quiet(3, 2));
+    check_commit_order(&mut ZookeeperCluster::without_faults(1, 1));
+    check_commit_order(&mut ZookeeperCluster::without_faults(3, 2));
 }
 
 #[test]
 fn stale_epoch_commits_nothing() {
     for seed in 0..12 {
-        an_epoch_that_has_ended_commits_nothing(&mut Instances::quiet(3, seed));
-        an_epoch_that_has_ended_commits_nothing(&mut Instances::quiet(1, seed));
+        check_stale_epoch_is_fenced(&mut ZookeeperCluster::without_faults(3, seed));
+        check_stale_epoch_is_fenced(&mut ZookeeperCluster::without_faults(1, seed));
     }
 }
 
 #[test]
 fn commit_outcomes_match_log_across_failovers() {
     for seed in 0..40 {
-        ends_agree_with_the_log(&mut Instances::quiet(3, seed), seed, 30);
+        check_outcomes_match_log(&mut ZookeeperCluster::without_faults(3, seed), seed, 30);
     }
 }
 
 #[test]
 fn commit_outcomes_match_log_when_responses_are_lost() {
     for seed in 0..25 {
-        let model = EnsembleModel {
+        let model = SimZookeeperSettings {
             seed,
             breaks_one_in: 300 + seed * 40,
             lag: (Duration::ZERO, Duration::from_millis(seed % 20)),
-            ..EnsembleModel::default()
+            ..SimZookeeperSettings::default()
         };
-        ends_agree_with_the_log(&mut Instances::new(3, model), seed, 30);
+        check_outcomes_match_log(&mut ZookeeperCluster::new(3, model), seed, 30);
     }
 }
 
@@ -380,36 +375,37 @@ fn reported_records(reported: &[StoreEvent]) -> Vec<Record> {
     all
 }
 
-// RENAME end_of outcome_of
-fn end_of(reported: &[StoreEvent], wanted: Ticket) -> Option<StoreEvent> {
+fn outcome_of(reported: &[StoreEvent], wanted: Ticket) -> Option<StoreEvent> {
     let mut events = reported.iter();
     let is_end = |event: &&StoreEvent| match event {
         StoreEvent::Committed { ticket, .. }
-        | StoreEvent::Cut { ticket, .. }
-        | StoreEvent::Unknown { ticket } => *ticket == wanted,
+        | StoreEvent::PartiallyCommitted { ticket, .. }
+        | StoreEvent::OutcomeUnknown { ticket } => *ticket == wanted,
         _ => false,
     };
     events.find(is_end).cloned()
 }
 
 /// Waits for a controller with an epoch greater than `above`, without inspecting the records.
-// RENAME holder wait_for_controller
-fn holder(instances: &mut Instances, above: ControllerEpoch) -> (usize, ControllerEpoch) {
+fn wait_for_controller(
+    instances: &mut ZookeeperCluster,
+    above: ControllerEpoch,
+) -> (usize, ControllerEpoch) {
     for _ in 0..30_000 {
-        for instance in 0..instances.instances() {
-            let won = instances.reported[instance]
+        for instance in 0..instances.instance_count() {
+            let won = instances.events[instance]
                 .iter()
                 .rev()
                 .find_map(|event| match event {
-                    StoreEvent::Won { epoch } => Some(Some(*epoch)),
-                    StoreEvent::Lost { .. } => Some(None),
+                    StoreEvent::Elected { epoch } => Some(Some(*epoch)),
+                    StoreEvent::LeadershipLost { .. } => Some(None),
                     _ => None,
                 });
             if let Some(Some(epoch)) = won.filter(|epoch| *epoch > Some(above)) {
                 return (instance, epoch);
             }
         }
-        instances.pass(Duration::from_millis(1));
+        instances.advance(Duration::from_millis(1));
     }
     panic!("no controller was elected");
 }

@@ -9,21 +9,21 @@ use metadata::Record;
 use metadata::records::ProducerIdsRecord;
 use types::ControllerEpoch;
 
-use super::{Instances, holder, large_topic, reported_records, settings};
-use crate::tests::{Cluster, contest_all};
+use super::{ZookeeperCluster, large_topic, reported_records, settings, wait_for_controller};
+use crate::tests::{TestCluster, campaign_all};
 use crate::{StoreEvent, Ticket, Zookeeper, ZookeeperSettings};
 
 #[test]
 fn cluster_id_mismatch_exits_without_changing_znodes() {
-    let mut instances = Instances::quiet(2, 6);
-    instances.contest(0);
-    holder(&mut instances, ControllerEpoch(0));
-    let before = instances.ensemble.paths();
+    let mut instances = ZookeeperCluster::without_faults(2, 6);
+    instances.campaign(0);
+    wait_for_controller(&mut instances, ControllerEpoch(0));
+    let before = instances.zookeeper.paths();
     let mut stranger = settings(1);
     stranger.cluster_id = Some("another".to_owned());
     instances.instances[1] = Zookeeper::new(stranger.clone());
-    instances.contest(1);
-    instances.pass(Duration::from_secs(1));
+    instances.campaign(1);
+    instances.advance(Duration::from_secs(1));
     let reason = instances.exits[1].clone().expect("the process exits");
     assert!(
         reason.contains("cluster-of-0")
@@ -32,15 +32,15 @@ fn cluster_id_mismatch_exits_without_changing_znodes() {
         "{reason}"
     );
     assert_eq!(
-        instances.ensemble.paths(),
+        instances.zookeeper.paths(),
         before,
         "no znode was created, not even an ephemeral one"
     );
     // A node that already belongs to a cluster also rejects an empty tree.
-    let mut instances = Instances::quiet(1, 7);
+    let mut instances = ZookeeperCluster::without_faults(1, 7);
     instances.instances[0] = Zookeeper::new(stranger);
-    instances.contest(0);
-    instances.pass(Duration::from_secs(1));
+    instances.campaign(0);
+    instances.advance(Duration::from_secs(1));
     assert!(
         instances.exits[0]
             .as_deref()
@@ -50,22 +50,22 @@ fn cluster_id_mismatch_exits_without_changing_znodes() {
 
 #[test]
 fn corrupt_state_znode_blocks_election_until_repaired() {
-    let mut instances = Instances::quiet(2, 8);
-    contest_all(&mut instances);
-    let (instance, epoch) = holder(&mut instances, ControllerEpoch(0));
+    let mut instances = ZookeeperCluster::without_faults(2, 8);
+    campaign_all(&mut instances);
+    let (instance, epoch) = wait_for_controller(&mut instances, ControllerEpoch(0));
     instances.commit(instance, epoch, Ticket(1), large_topic("t", 2));
-    instances.pass(Duration::from_millis(100));
+    instances.advance(Duration::from_millis(100));
     let path = "/brokers/topics/t/partitions/1/state";
-    let (good, _) = instances.data(path).expect("a state");
-    instances.write_by_hand(path, "no JSON");
+    let (good, _) = instances.znode(path).expect("a state");
+    instances.set_znode(path, "no JSON");
     instances.delete_controller();
-    instances.pass(Duration::from_secs(20));
-    let wins = |instances: &Instances| {
+    instances.advance(Duration::from_secs(20));
+    let wins = |instances: &ZookeeperCluster| {
         instances
-            .reported
+            .events
             .iter()
             .flatten()
-            .filter(|event| matches!(event, StoreEvent::Won { .. }))
+            .filter(|event| matches!(event, StoreEvent::Elected { .. }))
             .count()
     };
     assert_eq!(
@@ -73,24 +73,23 @@ fn corrupt_state_znode_blocks_election_until_repaired() {
         1,
         "no controller while a znode is corrupt"
     );
-    assert!(instances.data(path).is_some());
+    assert!(instances.znode(path).is_some());
     let set = Write::Set {
         path: format!("/a/chroot{path}"),
         data: good,
         version: None,
     };
     instances
-        .ensemble
-        .write_by_hand(instances.now.instant, &[set])
+        .zookeeper
+        .write_as_operator(instances.now.instant, &[set])
         .expect("repaired");
-    instances.pass(Duration::from_secs(12));
+    instances.advance(Duration::from_secs(12));
     assert_eq!(wins(&instances), 2);
 }
 
 /// Creates the znodes of `import/kafka-3.9.1.txt` below the chroot.
-// RENAME lay_tree_of_kafka create_kafka_znodes
-fn lay_tree_of_kafka(instances: &mut Instances) {
-    let mut tree: crate::Tree = include_str!("../../zookeeper/import/kafka-3.9.1.txt")
+fn create_kafka_znodes(instances: &mut ZookeeperCluster) {
+    let mut tree: crate::ZnodeTree = include_str!("../../zookeeper/import/kafka-3.9.1.txt")
         .lines()
         .map(|line| {
             let mut words = line.splitn(3, ' ');
@@ -112,17 +111,17 @@ fn lay_tree_of_kafka(instances: &mut Instances) {
             ephemeral: false,
         };
         instances
-            .ensemble
-            .write_by_hand(now, &[create])
+            .zookeeper
+            .write_as_operator(now, &[create])
             .expect("a parent");
     }
 }
 
 /// Returns all znodes below the chroot.
-fn tree(instances: &Instances) -> crate::Tree {
-    let paths = instances.ensemble.paths().into_iter();
+fn tree(instances: &ZookeeperCluster) -> crate::ZnodeTree {
+    let paths = instances.zookeeper.paths().into_iter();
     let below = paths.filter_map(|path| {
-        let node = instances.ensemble.get(&path)?;
+        let node = instances.zookeeper.get(&path)?;
         Some((path.strip_prefix("/a/chroot")?.to_owned(), node))
     });
     below.filter(|(path, _)| !path.is_empty()).collect()
@@ -130,11 +129,11 @@ fn tree(instances: &Instances) -> crate::Tree {
 
 #[test]
 fn kafka_znodes_are_untouched_before_import_and_loaded_after() {
-    let mut instances = Instances::quiet(2, 4);
-    lay_tree_of_kafka(&mut instances);
+    let mut instances = ZookeeperCluster::without_faults(2, 4);
+    create_kafka_znodes(&mut instances);
     let before = tree(&instances);
-    contest_all(&mut instances);
-    instances.pass(Duration::from_secs(2));
+    campaign_all(&mut instances);
+    instances.advance(Duration::from_secs(2));
     for exit in &instances.exits {
         let reason = exit.as_deref().expect("the process exits");
         assert!(
@@ -142,13 +141,16 @@ fn kafka_znodes_are_untouched_before_import_and_loaded_after() {
             "{reason}"
         );
     }
-    let contents = |tree: &crate::Tree| {
+    let contents = |tree: &crate::ZnodeTree| {
         let all = tree.iter();
         all.map(|(path, (data, _))| (path.clone(), data.clone()))
             .collect::<Vec<_>>()
     };
     assert_eq!(contents(&tree(&instances)), contents(&before));
-    for write in crate::survey(&before).expect("no import blockers").writes {
+    for write in crate::plan_import(&before)
+        .expect("no import blockers")
+        .writes
+    {
         let below = write.into_iter().map(|write| match write {
             Write::Create {
                 path,
@@ -163,16 +165,16 @@ fn kafka_znodes_are_untouched_before_import_and_loaded_after() {
         });
         let below: Vec<_> = below.collect();
         instances
-            .ensemble
-            .write_by_hand(instances.now.instant, &below)
+            .zookeeper
+            .write_as_operator(instances.now.instant, &below)
             .expect("it fits");
     }
     instances.exits = vec![None; 2];
     instances.restart(0);
     instances.restart(1);
-    let (instance, epoch) = holder(&mut instances, ControllerEpoch(0));
+    let (instance, epoch) = wait_for_controller(&mut instances, ControllerEpoch(0));
     assert_eq!(epoch, ControllerEpoch(2));
-    let read = reported_records(&instances.reported[instance]);
+    let read = reported_records(&instances.events[instance]);
     let count = |name: &str| read.iter().filter(|record| record.name() == name).count();
     assert_eq!(count("TopicRecord"), 2);
     assert_eq!(count("PartitionRecord"), 7);
@@ -193,9 +195,9 @@ fn malformed_znode_blocks_election_and_nothing_is_deleted() {
         ("/controller_epoch", "many"),
     ];
     for (path, data) in wrong {
-        let mut instances = Instances::quiet(1, 4);
-        lay_tree_of_kafka(&mut instances);
-        let survey = crate::survey(&tree(&instances)).expect("no import blockers");
+        let mut instances = ZookeeperCluster::without_faults(1, 4);
+        create_kafka_znodes(&mut instances);
+        let survey = crate::plan_import(&tree(&instances)).expect("no import blockers");
         for write in survey.writes.concat() {
             if let Write::Create { path, data, .. } = write {
                 let path = format!("/a/chroot{path}");
@@ -206,75 +208,79 @@ fn malformed_znode_blocks_election_and_nothing_is_deleted() {
                     ephemeral,
                 };
                 instances
-                    .ensemble
-                    .write_by_hand(instances.now.instant, &[create])
+                    .zookeeper
+                    .write_as_operator(instances.now.instant, &[create])
                     .expect("it fits");
             }
         }
-        instances.write_by_hand(path, data);
+        instances.set_znode(path, data);
         let before: Vec<String> = tree(&instances).into_keys().collect();
-        contest_all(&mut instances);
-        instances.pass(Duration::from_secs(12));
-        let won = instances.reported[0]
+        campaign_all(&mut instances);
+        instances.advance(Duration::from_secs(12));
+        let won = instances.events[0]
             .iter()
-            .any(|event| matches!(event, StoreEvent::Won { .. }));
+            .any(|event| matches!(event, StoreEvent::Elected { .. }));
         assert!(!won, "{path}");
         let after = tree(&instances);
         assert!(before.iter().all(|path| after.contains_key(path)), "{path}");
-        assert_eq!(instances.data(path).expect("it is there").0, data, "{path}");
+        assert_eq!(
+            instances.znode(path).expect("it is there").0,
+            data,
+            "{path}"
+        );
     }
 }
 
 #[test]
 fn corrupt_epoch_deposes_controller_until_repaired() {
-    let mut instances = Instances::quiet(2, 4);
-    contest_all(&mut instances);
-    let (first, epoch) = holder(&mut instances, ControllerEpoch(0));
-    instances.write_by_hand("/controller_epoch", "many");
+    let mut instances = ZookeeperCluster::without_faults(2, 4);
+    campaign_all(&mut instances);
+    let (first, epoch) = wait_for_controller(&mut instances, ControllerEpoch(0));
+    instances.set_znode("/controller_epoch", "many");
     instances.commit(first, epoch, Ticket(1), large_topic("orders", 1));
-    instances.pass(Duration::from_secs(12));
-    let lost = StoreEvent::Lost { epoch };
+    instances.advance(Duration::from_secs(12));
+    let lost = StoreEvent::LeadershipLost { epoch };
     assert!(
-        instances.reported[first].contains(&lost),
+        instances.events[first].contains(&lost),
         "the commit is rejected"
     );
     assert_eq!(instances.exits, [None, None]);
-    instances.write_by_hand("/controller_epoch", "7");
-    let (_, next) = holder(&mut instances, epoch);
+    instances.set_znode("/controller_epoch", "7");
+    let (_, next) = wait_for_controller(&mut instances, epoch);
     assert_eq!(next, ControllerEpoch(8));
 }
 
 #[test]
 fn restored_backup_blocks_election_until_epoch_is_raised() {
-    let mut instances = Instances::quiet(2, 4);
-    contest_all(&mut instances);
-    let (_, epoch) = holder(&mut instances, ControllerEpoch(0));
+    let mut instances = ZookeeperCluster::without_faults(2, 4);
+    campaign_all(&mut instances);
+    let (_, epoch) = wait_for_controller(&mut instances, ControllerEpoch(0));
     assert_eq!(epoch, ControllerEpoch(1));
     for instance in 0..2 {
         let (now, client) = (instances.now.instant, instances.client(instance));
-        instances.ensemble.vanish(now, client);
-        instances.runs[instance] += 1;
+        instances.zookeeper.crash_client(now, client);
+        instances.restarts[instance] += 1;
         instances.instances[instance] = Zookeeper::new(ZookeeperSettings {
-            epoch_seen: ControllerEpoch(6),
+            highest_seen_epoch: ControllerEpoch(6),
             ..settings(instance)
         });
-        instances.reported[instance].clear();
-        instances.contest(instance);
+        instances.events[instance].clear();
+        instances.campaign(instance);
     }
-    instances.pass(Duration::from_secs(12));
-    let won = |event: &StoreEvent| matches!(event, StoreEvent::Won { .. });
-    assert!(!instances.reported.iter().flatten().any(won));
+    instances.advance(Duration::from_secs(12));
+    let won = |event: &StoreEvent| matches!(event, StoreEvent::Elected { .. });
+    assert!(!instances.events.iter().flatten().any(won));
     assert_eq!(instances.exits, [None, None]);
-    instances.write_by_hand("/controller_epoch", "6");
-    let (_, next) = holder(&mut instances, ControllerEpoch(0));
+    instances.set_znode("/controller_epoch", "6");
+    let (_, next) = wait_for_controller(&mut instances, ControllerEpoch(0));
     assert_eq!(next, ControllerEpoch(7));
 }
 
 #[test]
 fn missing_commit_znode_blocks_election_without_busy_retries() {
-    let mut instances = Instances::quiet(1, 4);
-    contest_all(&mut instances);
-    let (_, epoch) = holder(&mut instances, ControllerEpoch(0));
+    let mut instances = ZookeeperCluster::without_faults(1, 4);
+    campaign_all(&mut instances);
+    let (_, epoch) = wait_for_controller(&mut instances, ControllerEpoch(0));
     let path = "/a/chroot/highwater/commit".to_owned();
     let (delete, version) = (path.clone(), None);
     let delete = Write::Delete {
@@ -283,22 +289,22 @@ fn missing_commit_znode_blocks_election_without_busy_retries() {
     };
     let now = instances.now.instant;
     instances
-        .ensemble
-        .write_by_hand(now, &[delete])
+        .zookeeper
+        .write_as_operator(now, &[delete])
         .expect("it is there");
     instances.delete_controller();
-    let before = instances.reported[0].len();
-    let asked = instances.asked;
-    instances.pass(Duration::from_secs(12));
+    let before = instances.events[0].len();
+    let asked = instances.request_count;
+    instances.advance(Duration::from_secs(12));
     assert!(
-        instances.asked - asked < 100,
+        instances.request_count - asked < 100,
         "{} requests",
-        instances.asked - asked
+        instances.request_count - asked
     );
     assert!(
-        !instances.reported[0][before..]
+        !instances.events[0][before..]
             .iter()
-            .any(|event| matches!(event, StoreEvent::Won { .. }))
+            .any(|event| matches!(event, StoreEvent::Elected { .. }))
     );
     let create = Write::Create {
         path,
@@ -307,10 +313,10 @@ fn missing_commit_znode_blocks_election_without_busy_retries() {
     };
     let now = instances.now.instant;
     instances
-        .ensemble
-        .write_by_hand(now, &[create])
+        .zookeeper
+        .write_as_operator(now, &[create])
         .expect("there is none");
-    holder(&mut instances, epoch);
+    wait_for_controller(&mut instances, epoch);
 }
 
 #[test]
@@ -328,11 +334,11 @@ fn producer_ids_are_not_reused_after_block_znode_is_deleted() {
         broker_epoch: 4,
         next_producer_id,
     };
-    let mut instances = Instances::quiet(1, 4);
-    contest_all(&mut instances);
-    let (_, epoch) = holder(&mut instances, ControllerEpoch(0));
+    let mut instances = ZookeeperCluster::without_faults(1, 4);
+    campaign_all(&mut instances);
+    let (_, epoch) = wait_for_controller(&mut instances, ControllerEpoch(0));
     instances.commit(0, epoch, Ticket(1), vec![block(1_000).into()]);
-    instances.pass(Duration::from_secs(1));
+    instances.advance(Duration::from_secs(1));
     let path = "/latest_producer_id_block";
     let delete = Write::Delete {
         path: format!("/a/chroot{path}"),
@@ -340,40 +346,40 @@ fn producer_ids_are_not_reused_after_block_znode_is_deleted() {
     };
     let now = instances.now.instant;
     instances
-        .ensemble
-        .write_by_hand(now, &[delete])
+        .zookeeper
+        .write_as_operator(now, &[delete])
         .expect("it is there");
     // The write of the current controller is rejected. The next controller sees that the znode is
     // gone.
     instances.commit(0, epoch, Ticket(2), vec![block(2_000).into()]);
-    let (_, epoch) = holder(&mut instances, epoch);
-    assert_eq!(next(&instances.reported[0]), Some(1_000));
+    let (_, epoch) = wait_for_controller(&mut instances, epoch);
+    assert_eq!(next(&instances.events[0]), Some(1_000));
     instances.commit(0, epoch, Ticket(3), vec![block(2_000).into()]);
-    instances.pass(Duration::from_secs(1));
-    let (data, _) = instances.data(path).expect("it is there again");
+    instances.advance(Duration::from_secs(1));
+    let (data, _) = instances.znode(path).expect("it is there again");
     assert!(data.windows(6).any(|it| it == b"\"1999\""));
     // Another process recreates the znode without data.
-    instances.write_by_hand(path, "");
+    instances.set_znode(path, "");
     instances.restart(0);
-    holder(&mut instances, epoch);
-    assert_eq!(next(&instances.reported[0]), Some(2_000));
+    wait_for_controller(&mut instances, epoch);
+    assert_eq!(next(&instances.events[0]), Some(2_000));
 }
 
 #[test]
 fn running_node_survives_deletion_of_cluster_id_znode() {
-    let mut instances = Instances::quiet(1, 6);
-    instances.contest(0);
-    holder(&mut instances, ControllerEpoch(0));
+    let mut instances = ZookeeperCluster::without_faults(1, 6);
+    instances.campaign(0);
+    wait_for_controller(&mut instances, ControllerEpoch(0));
     let (now, client) = (instances.now.instant, instances.client(0));
     let delete = Write::Delete {
         path: "/a/chroot/cluster/id".to_owned(),
         version: None,
     };
-    let deleted = instances.ensemble.write_by_hand(now, &[delete]);
+    let deleted = instances.zookeeper.write_as_operator(now, &[delete]);
     deleted.expect("the znode exists");
-    instances.ensemble.expire(now, client);
-    instances.pass(Duration::from_secs(10));
+    instances.zookeeper.expire(now, client);
+    instances.advance(Duration::from_secs(10));
     assert_eq!(instances.exits[0], None);
     assert!(!instances.instances[0].is_registered());
-    assert_eq!(instances.data("/controller"), None);
+    assert_eq!(instances.znode("/controller"), None);
 }

@@ -15,48 +15,44 @@ use metadata::{Image, PartitionRegistration, Position, Topic};
 use types::{BrokerId, ControllerEpoch, Offset, Uuid};
 
 use super::znodes::content::MalformedZnode;
-use super::znodes::{Picture, content, paths, read_whole, registrations};
+use super::znodes::{ZnodeCache, content, paths, read_records_lenient, registrations};
 
 /// Znodes keyed by their path relative to the chroot.
-// RENAME Tree ZnodeTree
-pub type Tree = BTreeMap<String, (Bytes, Stat)>;
+pub type ZnodeTree = BTreeMap<String, (Bytes, Stat)>;
 
 /// Exists in a cluster that has started to migrate to KRaft.
 const MIGRATION: &str = "/migration";
 
 /// Placeholder incarnation ID for a broker that last ran Kafka.
-// RENAME NO_RUN NO_INCARNATION_ID
-pub(super) const NO_RUN: Uuid = Uuid([0; 16]);
+pub(super) const NO_INCARNATION_ID: Uuid = Uuid([0; 16]);
 
 /// A problem that prevents the import.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Obstacle ImportBlocker
-pub struct Obstacle {
+pub struct ImportBlocker {
     /// Path of the znode, relative to the chroot.
     pub path: String,
     /// Description of the problem and its remedy.
-    // RENAME why reason
-    pub why: String,
+    pub reason: String,
 }
 
-impl Obstacle {
+impl ImportBlocker {
     fn new(path: impl Into<String>, why: impl Into<String>) -> Self {
         Self {
             path: path.into(),
-            why: why.into(),
+            reason: why.into(),
         }
     }
 }
 
-impl fmt::Display for Obstacle {
+impl fmt::Display for ImportBlocker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.path, self.why)
+        write!(f, "{}: {}", self.path, self.reason)
     }
 }
 
-impl std::error::Error for Obstacle {}
+impl std::error::Error for ImportBlocker {}
 
-impl From<MalformedZnode> for Obstacle {
+impl From<MalformedZnode> for ImportBlocker {
     fn from(error: MalformedZnode) -> Self {
         let why = format!("{}; repair it with ZooKeeper's shell", error.reason);
         Self::new(error.path, why)
@@ -65,19 +61,16 @@ impl From<MalformedZnode> for Obstacle {
 
 /// Znodes that are not imported.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME LeftBehind SkippedZnodes
-pub struct LeftBehind {
+pub struct SkippedZnodes {
     /// Path of the znode, or of the common parent of several.
     pub path: String,
     pub count: usize,
-    // RENAME why reason
-    pub why: &'static str,
+    pub reason: &'static str,
 }
 
 /// The contents of a Kafka cluster's znodes, and the writes needed to import them.
 #[derive(Clone, Debug)]
-// RENAME Survey ImportPlan
-pub struct Survey {
+pub struct ImportPlan {
     /// `/cluster/id`.
     pub cluster_id: String,
     /// `/controller_epoch`.
@@ -85,19 +78,16 @@ pub struct Survey {
     /// The metadata that a Highwater controller will load.
     pub image: Image,
     /// Whether the cluster has already been imported.
-    // RENAME is_ready is_imported
-    pub is_ready: bool,
+    pub is_imported: bool,
     /// Topics marked for deletion. Highwater completes the deletion.
-    // RENAME removals pending_deletions
-    pub removals: Vec<String>,
-    // RENAME left_behind skipped
-    pub left_behind: Vec<LeftBehind>,
+    pub pending_deletions: Vec<String>,
+    pub skipped: Vec<SkippedZnodes>,
     /// Writes that perform the import; each inner list is atomic. Empty if the cluster is already
     /// imported.
     pub writes: Vec<Vec<Write>>,
 }
 
-impl Survey {
+impl ImportPlan {
     /// Returns the brokers that host at least one replica.
     #[must_use]
     pub fn brokers(&self) -> BTreeSet<BrokerId> {
@@ -113,23 +103,23 @@ impl Survey {
 }
 
 /// Validates `tree` and plans its import. On failure, returns all problems found.
-// RENAME survey plan_import
-pub fn survey(tree: &Tree) -> Result<Survey, Vec<Obstacle>> {
+pub fn plan_import(tree: &ZnodeTree) -> Result<ImportPlan, Vec<ImportBlocker>> {
     let mut obstacles = Vec::new();
-    let cluster_id = keep(&mut obstacles, cluster_id(tree));
-    let controller_epoch = keep(&mut obstacles, controller_epoch(tree));
-    living(tree, &mut obstacles);
+    let cluster_id = ok_or_collect(&mut obstacles, cluster_id(tree));
+    let controller_epoch = ok_or_collect(&mut obstacles, controller_epoch(tree));
+    check_cluster_stopped(tree, &mut obstacles);
     let epoch = controller_epoch.unwrap_or(ControllerEpoch(i32::MAX));
-    let picture: Picture = tree.clone();
-    let (records, malformed) = read_whole(&picture, epoch);
-    obstacles.extend(malformed.into_iter().map(Obstacle::from));
+    let picture: ZnodeCache = tree.clone();
+    let (records, malformed) = read_records_lenient(&picture, epoch);
+    obstacles.extend(malformed.into_iter().map(ImportBlocker::from));
     let position = Position {
         epoch,
         offset: Offset::ZERO,
     };
-    let image = Image::from_snapshot(position, records)
-        .map_err(|error| Obstacle::new("/", format!("the znodes contradict each other: {error}")));
-    let image = keep(&mut obstacles, image);
+    let image = Image::from_snapshot(position, records).map_err(|error| {
+        ImportBlocker::new("/", format!("the znodes contradict each other: {error}"))
+    });
+    let image = ok_or_collect(&mut obstacles, image);
     if let Some(image) = &image {
         for topic in image.topics().iter() {
             check_topic(topic, &mut obstacles);
@@ -140,46 +130,46 @@ pub fn survey(tree: &Tree) -> Result<Survey, Vec<Obstacle>> {
     else {
         return Err(obstacles);
     };
-    let mut survey = Survey {
+    let mut survey = ImportPlan {
         cluster_id,
         controller_epoch,
-        is_ready: tree.contains_key(paths::COMMIT),
-        removals: names(tree, paths::DELETIONS),
-        left_behind: left_behind(tree),
+        is_imported: tree.contains_key(paths::COMMIT),
+        pending_deletions: child_names(tree, paths::DELETIONS),
+        skipped: skipped_znodes(tree),
         image,
         writes: Vec::new(),
     };
-    survey.writes = preparation(tree, &survey);
+    survey.writes = import_writes(tree, &survey);
     Ok(survey)
 }
 
-// RENAME keep ok_or_collect
-fn keep<T>(obstacles: &mut Vec<Obstacle>, read: Result<T, Obstacle>) -> Option<T> {
+fn ok_or_collect<T>(
+    obstacles: &mut Vec<ImportBlocker>,
+    read: Result<T, ImportBlocker>,
+) -> Option<T> {
     read.map_err(|obstacle| obstacles.push(obstacle)).ok()
 }
 
-// RENAME missing missing_znode
-fn missing(path: &str) -> Obstacle {
+fn missing_znode(path: &str) -> ImportBlocker {
     let why = "it is missing, so this is not a Kafka cluster: correct zookeeper.connect (with its chroot)";
-    Obstacle::new(path, why)
+    ImportBlocker::new(path, why)
 }
 
-// RENAME read parse_znode
-fn read<T>(
-    tree: &Tree,
+fn parse_znode<T>(
+    tree: &ZnodeTree,
     path: &str,
     read: impl FnOnce(&[u8]) -> Result<T, String>,
-) -> Result<T, Obstacle> {
-    let (data, _) = tree.get(path).ok_or_else(|| missing(path))?;
-    content::at(path, read(data)).map_err(Obstacle::from)
+) -> Result<T, ImportBlocker> {
+    let (data, _) = tree.get(path).ok_or_else(|| missing_znode(path))?;
+    content::with_path(path, read(data)).map_err(ImportBlocker::from)
 }
 
-fn cluster_id(tree: &Tree) -> Result<String, Obstacle> {
-    read(tree, paths::CLUSTER_ID, content::read_cluster_id)
+fn cluster_id(tree: &ZnodeTree) -> Result<String, ImportBlocker> {
+    parse_znode(tree, paths::CLUSTER_ID, content::read_cluster_id)
 }
 
-fn controller_epoch(tree: &Tree) -> Result<ControllerEpoch, Obstacle> {
-    read(
+fn controller_epoch(tree: &ZnodeTree) -> Result<ControllerEpoch, ImportBlocker> {
+    parse_znode(
         tree,
         paths::CONTROLLER_EPOCH,
         content::read_controller_epoch,
@@ -187,8 +177,7 @@ fn controller_epoch(tree: &Tree) -> Result<ControllerEpoch, Obstacle> {
 }
 
 /// Returns the names of a znode's children.
-// RENAME names child_names
-fn names(tree: &Tree, parent: &str) -> Vec<String> {
+fn child_names(tree: &ZnodeTree, parent: &str) -> Vec<String> {
     let prefix = format!("{parent}/");
     let below = tree.range(prefix.clone()..);
     let below = below.map_while(|(path, _)| path.strip_prefix(&prefix));
@@ -200,14 +189,13 @@ fn names(tree: &Tree, parent: &str) -> Vec<String> {
 
 /// Checks that no broker is running, that no KRaft migration has started, and that the required
 /// znodes exist.
-// RENAME living check_cluster_stopped
-fn living(tree: &Tree, obstacles: &mut Vec<Obstacle>) {
-    for broker in names(tree, paths::BROKER_IDS) {
+fn check_cluster_stopped(tree: &ZnodeTree, obstacles: &mut Vec<ImportBlocker>) {
+    for broker in child_names(tree, paths::BROKER_IDS) {
         let why = format!(
             "broker {broker} is running: stop every broker first. The znode of a killed broker disappears when its session ends \
              (zookeeper.session.timeout.ms)"
         );
-        obstacles.push(Obstacle::new(
+        obstacles.push(ImportBlocker::new(
             format!("{}/{broker}", paths::BROKER_IDS),
             why,
         ));
@@ -218,21 +206,21 @@ fn living(tree: &Tree, obstacles: &mut Vec<Obstacle>) {
             Err(why) => format!("a controller is active, but {why}"),
         };
         let why = format!("{who}: stop every broker first");
-        obstacles.push(Obstacle::new(paths::CONTROLLER, why));
+        obstacles.push(ImportBlocker::new(paths::CONTROLLER, why));
     }
     if tree.contains_key(MIGRATION) {
         let why = "the cluster has begun to migrate to KRaft: finish or revert that with Kafka's tools first";
-        obstacles.push(Obstacle::new(MIGRATION, why));
+        obstacles.push(ImportBlocker::new(MIGRATION, why));
     }
     for path in [paths::BROKER_IDS, paths::TOPICS] {
         if !tree.contains_key(path) {
-            obstacles.push(missing(path));
+            obstacles.push(missing_znode(path));
         }
     }
 }
 
 /// Checks for inconsistencies that Kafka never writes, even though each znode is well-formed.
-fn check_topic(topic: &Topic, obstacles: &mut Vec<Obstacle>) {
+fn check_topic(topic: &Topic, obstacles: &mut Vec<ImportBlocker>) {
     let name = topic.name.as_str();
     let path = paths::topic(name);
     let below = format!("{path}/");
@@ -246,16 +234,15 @@ fn check_topic(topic: &Topic, obstacles: &mut Vec<Obstacle>) {
     for (place, (index, partition)) in topic.partitions.iter().enumerate() {
         if i32::try_from(place) != Ok(index.0) {
             let why = format!("partition {place} is missing, but partition {index} exists");
-            obstacles.push(Obstacle::new(&path, why));
+            obstacles.push(ImportBlocker::new(&path, why));
             return;
         }
-        let wrong = wrong_state(partition);
-        obstacles.extend(wrong.map(|why| Obstacle::new(paths::state(name, *index), why)));
+        let wrong = partition_state_error(partition);
+        obstacles.extend(wrong.map(|why| ImportBlocker::new(paths::state(name, *index), why)));
     }
 }
 
-// RENAME wrong_state partition_state_error
-fn wrong_state(partition: &PartitionRegistration) -> Option<String> {
+fn partition_state_error(partition: &PartitionRegistration) -> Option<String> {
     let nobody = partition.in_sync.is_empty() && partition.eligible_leaders.is_empty();
     if nobody && partition.last_known_eligible_leaders.is_empty() {
         return Some("\"isr\" is empty, so no replica is known to have all records".to_owned());
@@ -268,8 +255,7 @@ fn wrong_state(partition: &PartitionRegistration) -> Option<String> {
 }
 
 /// Paths that Highwater does not import, each with the explanation shown to the user.
-// RENAME UNKNOWN_TO_US SKIPPED_PATHS
-const UNKNOWN_TO_US: [(&str, &str); 4] = [
+const SKIPPED_PATHS: [(&str, &str); 4] = [
     (
         "/delegation_token/tokens",
         "clients have to ask for new delegation tokens",
@@ -288,16 +274,19 @@ const UNKNOWN_TO_US: [(&str, &str); 4] = [
     ),
 ];
 
-// RENAME left_behind skipped_znodes
-fn left_behind(tree: &Tree) -> Vec<LeftBehind> {
+fn skipped_znodes(tree: &ZnodeTree) -> Vec<SkippedZnodes> {
     let mut left = Vec::new();
     let mut say = |path: &str, count: usize, why| {
         if count > 0 {
             let path = path.to_owned();
-            left.push(LeftBehind { path, count, why });
+            left.push(SkippedZnodes {
+                path,
+                count,
+                reason: why,
+            });
         }
     };
-    for (path, why) in UNKNOWN_TO_US {
+    for (path, why) in SKIPPED_PATHS {
         let below = format!("{path}/");
         let leaves = tree
             .iter()
@@ -308,7 +297,7 @@ fn left_behind(tree: &Tree) -> Vec<LeftBehind> {
             .count();
         say(path, leaves, why);
     }
-    for name in names(tree, "") {
+    for name in child_names(tree, "") {
         let path = format!("/{name}");
         if !is_known(&path) {
             say(&path, 1, "it is nothing of Kafka's");
@@ -328,19 +317,18 @@ fn is_known(path: &str) -> bool {
     let others = [
         "/controller",
         "/controller_epoch",
-        paths::NO_FEATURES,
+        paths::KAFKA_FEATURES,
         "/delegation_token",
         "/zookeeper",
     ];
-    paths::FOUNDATIONS.contains(&path) || kafkas.contains(&path) || others.contains(&path)
+    paths::INITIAL_ZNODES.contains(&path) || kafkas.contains(&path) || others.contains(&path)
 }
 
 /// Returns the writes that create the missing initial znodes and a placeholder registration for
 /// each broker. The placeholder records that the broker last ran Kafka, and has lost no data if it
 /// shut down cleanly.
-// RENAME preparation import_writes
-fn preparation(tree: &Tree, survey: &Survey) -> Vec<Vec<Write>> {
-    if survey.is_ready {
+fn import_writes(tree: &ZnodeTree, survey: &ImportPlan) -> Vec<Vec<Write>> {
+    if survey.is_imported {
         return Vec::new();
     }
     let create = |path: String, data: Bytes| Write::Create {
@@ -349,22 +337,24 @@ fn preparation(tree: &Tree, survey: &Survey) -> Vec<Vec<Write>> {
         ephemeral: false,
     };
     // The Highwater marker is written last, so an interrupted import can be repeated.
-    let foundations = paths::FOUNDATIONS
+    let foundations = paths::INITIAL_ZNODES
         .into_iter()
         .filter(|path| *path != paths::COMMIT && !tree.contains_key(*path))
         .map(|path| create(path.to_owned(), Bytes::new()));
     let brokers = survey.brokers().into_iter().filter_map(|broker| {
         let path = paths::broker(broker);
-        let registration = registrations::of_kafka(broker);
+        let registration = registrations::kafka_placeholder(broker);
         (!tree.contains_key(&path)).then(|| create(path, registration))
     });
     let all: Vec<Write> = foundations.chain(brokers).collect();
-    let mut writes: Vec<Vec<Write>> = all.chunks(WRITES_AT_ONCE).map(<[Write]>::to_vec).collect();
+    let mut writes: Vec<Vec<Write>> = all
+        .chunks(CREATIONS_PER_WRITE_MAX)
+        .map(<[Write]>::to_vec)
+        .collect();
     writes.push(vec![create(paths::COMMIT.to_owned(), Bytes::new())]);
     writes
 }
 
 /// Maximum number of znodes created per write. Each takes about 100 bytes of ZooKeeper's default
 /// limit of 1 MB.
-// RENAME WRITES_AT_ONCE CREATIONS_PER_WRITE_MAX
-const WRITES_AT_ONCE: usize = 1_000;
+const CREATIONS_PER_WRITE_MAX: usize = 1_000;

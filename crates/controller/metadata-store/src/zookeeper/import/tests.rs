@@ -7,8 +7,7 @@ use types::TopicId;
 
 use super::*;
 
-// RENAME tree_of_kafka kafka_tree
-fn tree_of_kafka() -> Tree {
+fn kafka_tree() -> ZnodeTree {
     let line = |line: &str| {
         let mut words = line.splitn(3, ' ');
         let path = words.next().unwrap_or_default().to_owned();
@@ -23,24 +22,23 @@ fn tree_of_kafka() -> Tree {
     include_str!("kafka-3.9.1.txt").lines().map(line).collect()
 }
 
-fn put(tree: &mut Tree, path: &str, data: &str) {
+fn put(tree: &mut ZnodeTree, path: &str, data: &str) {
     let data = Bytes::from(data.to_owned());
     tree.entry(path.to_owned()).or_default().0 = data;
 }
 
-// RENAME obstacles import_blockers
-fn obstacles(tree: &Tree) -> Vec<Obstacle> {
-    survey(tree).expect_err("the import is blocked")
+fn import_blockers(tree: &ZnodeTree) -> Vec<ImportBlocker> {
+    plan_import(tree).expect_err("the import is blocked")
 }
 
 #[test]
 fn all_metadata_of_real_kafka_cluster_is_imported() {
-    let tree = tree_of_kafka();
-    let survey = survey(&tree).expect("no import blockers");
+    let tree = kafka_tree();
+    let survey = plan_import(&tree).expect("no import blockers");
     assert_eq!(survey.cluster_id, "hQgOW922Qku8vVDq8NDs5w");
     assert_eq!(survey.controller_epoch, ControllerEpoch(1));
-    assert_eq!(survey.left_behind, []);
-    assert!(!survey.is_ready);
+    assert_eq!(survey.skipped, []);
+    assert!(!survey.is_imported);
     assert_eq!(survey.brokers(), [0, 1, 2].map(BrokerId).into());
     let orders = survey.image.topic("orders").expect("a topic");
     let id: TopicId = "eWv0zwh2S7ONK7bADjR8rg".parse().expect("an id");
@@ -56,9 +54,9 @@ fn all_metadata_of_real_kafka_cluster_is_imported() {
 
 #[test]
 fn import_only_creates_znodes_and_writes_marker_last() {
-    let mut tree = tree_of_kafka();
+    let mut tree = kafka_tree();
     let before = tree.clone();
-    for write in survey(&tree).expect("an import plan").writes.concat() {
+    for write in plan_import(&tree).expect("an import plan").writes.concat() {
         let Write::Create {
             path,
             data,
@@ -71,14 +69,14 @@ fn import_only_creates_znodes_and_writes_marker_last() {
         let is_below = parent.is_empty() || tree.contains_key(parent);
         assert!(is_below, "{path} has no parent");
         assert!(!tree.contains_key(&path), "{path} was there");
-        assert!(!survey(&tree).expect("an import plan").is_ready);
+        assert!(!plan_import(&tree).expect("an import plan").is_imported);
         tree.insert(path, (data, Stat::default()));
     }
     for (path, node) in &before {
         assert_eq!(tree.get(path), Some(node));
     }
-    let after = survey(&tree).expect("an import plan");
-    assert!(after.is_ready && after.writes.is_empty());
+    let after = plan_import(&tree).expect("an import plan");
+    assert!(after.is_imported && after.writes.is_empty());
     let brokers = after.image.brokers();
     assert_eq!(brokers.len(), 3);
     assert!(brokers.values().all(|broker| broker.fenced));
@@ -86,7 +84,7 @@ fn import_only_creates_znodes_and_writes_marker_last() {
 
 #[test]
 fn running_or_migrating_cluster_is_rejected() {
-    let mut tree = tree_of_kafka();
+    let mut tree = kafka_tree();
     put(&mut tree, "/brokers/ids/2", "{}");
     put(
         &mut tree,
@@ -94,20 +92,19 @@ fn running_or_migrating_cluster_is_rejected() {
         r#"{"version":2,"brokerid":2,"timestamp":"1","kraftControllerEpoch":-1}"#,
     );
     put(&mut tree, "/migration", "{}");
-    let found = obstacles(&tree);
+    let found = import_blockers(&tree);
     let paths: Vec<_> = found.iter().map(|it| it.path.as_str()).collect();
     assert_eq!(paths, ["/brokers/ids/2", "/controller", "/migration"]);
     assert!(
         found[0]
-            .why
+            .reason
             .contains("broker 2 is running: stop every broker")
     );
-    assert!(found[1].why.contains("broker 2 is the controller"));
+    assert!(found[1].reason.contains("broker 2 is the controller"));
 }
 
 /// Test cases: a znode path, its invalid data, and a fragment of the expected message.
-// RENAME WRONG MALFORMED_ZNODES
-const WRONG: [(&str, &str, &str); 30] = [
+const MALFORMED_ZNODES: [(&str, &str, &str); 30] = [
     ("/cluster/id", "", "valid JSON"),
     ("/cluster/id", r#"{"version":"1"}"#, "\"id\" is missing"),
     ("/cluster/id", r#"{"version":"2","id":"x"}"#, "only 1 to 1"),
@@ -226,14 +223,14 @@ const WRONG: [(&str, &str, &str); 30] = [
 
 #[test]
 fn malformed_or_missing_znode_is_reported_with_path_and_reason() {
-    for (path, data, why) in WRONG {
-        let mut tree = tree_of_kafka();
+    for (path, data, why) in MALFORMED_ZNODES {
+        let mut tree = kafka_tree();
         put(&mut tree, path, data);
-        let found = obstacles(&tree);
+        let found = import_blockers(&tree);
         assert!(
             found
                 .iter()
-                .any(|it| it.path == path && it.why.contains(why)),
+                .any(|it| it.path == path && it.reason.contains(why)),
             "{path} {data}: {found:?}"
         );
     }
@@ -245,22 +242,22 @@ fn malformed_or_missing_znode_is_reported_with_path_and_reason() {
         "/brokers/topics/orders/partitions/1/state",
     ];
     for path in needed {
-        let mut tree = tree_of_kafka();
+        let mut tree = kafka_tree();
         tree.remove(path);
-        let found = obstacles(&tree);
+        let found = import_blockers(&tree);
         assert!(
             found
                 .iter()
-                .any(|it| it.path == path && it.why.contains("missing")),
+                .any(|it| it.path == path && it.reason.contains("missing")),
             "{path}: {found:?}"
         );
     }
-    assert!(!obstacles(&Tree::new()).is_empty());
+    assert!(!import_blockers(&ZnodeTree::new()).is_empty());
 }
 
 #[test]
 fn all_blockers_are_reported_together() {
-    let mut tree = tree_of_kafka();
+    let mut tree = kafka_tree();
     put(&mut tree, "/brokers/topics/orders", "{}");
     put(
         &mut tree,
@@ -272,12 +269,12 @@ fn all_blockers_are_reported_together() {
         "/brokers/topics/__consumer_offsets/partitions/3/state",
         "[]",
     );
-    assert_eq!(obstacles(&tree).len(), 3);
+    assert_eq!(import_blockers(&tree).len(), 3);
 }
 
 #[test]
 fn skipped_znodes_are_counted() {
-    let mut tree = tree_of_kafka();
+    let mut tree = kafka_tree();
     for path in [
         "/mine",
         "/delegation_token",
@@ -291,9 +288,9 @@ fn skipped_znodes_are_counted() {
     put(&mut tree, "/admin/delete_topics/orders", "");
     let tokens = tree.get_mut("/delegation_token/tokens");
     tokens.expect("it is there").1.children = 2;
-    let survey = survey(&tree).expect("no import blockers");
+    let survey = plan_import(&tree).expect("no import blockers");
     let left: Vec<_> = survey
-        .left_behind
+        .skipped
         .iter()
         .map(|it| (it.path.as_str(), it.count))
         .collect();
@@ -305,13 +302,13 @@ fn skipped_znodes_are_counted() {
             ("/mine", 1)
         ]
     );
-    assert_eq!(survey.removals, ["orders"]);
+    assert_eq!(survey.pending_deletions, ["orders"]);
     assert!(survey.image.topic("orders").is_none());
 }
 
 #[test]
 fn random_corruption_never_panics() {
-    let whole = tree_of_kafka();
+    let whole = kafka_tree();
     let paths: Vec<String> = whole.keys().cloned().collect();
     let mut random = Random::new(7);
     let mut below = |count: usize| {
@@ -333,11 +330,11 @@ fn random_corruption_never_panics() {
             _ => data = whole[&paths[below(paths.len())]].0.to_vec(),
         }
         node.0 = data.into();
-        if let Err(found) = survey(&tree) {
+        if let Err(found) = plan_import(&tree) {
             assert!(
                 found
                     .iter()
-                    .all(|it| it.path.starts_with('/') && !it.why.is_empty())
+                    .all(|it| it.path.starts_with('/') && !it.reason.is_empty())
             );
         }
     }

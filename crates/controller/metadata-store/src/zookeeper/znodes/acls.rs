@@ -9,7 +9,7 @@ use metadata::records::AccessControlEntryRecord;
 use serde_json::{Value, json};
 use types::{Principal, Uuid};
 
-use super::content::{self, Read};
+use super::content::{self, ParseResult};
 use super::paths::{ACL_CHANGES, ACLS, EXTENDED_ACL_CHANGES, EXTENDED_ACLS};
 
 /// Name of the parent znode of prefixed patterns.
@@ -17,8 +17,7 @@ const PREFIXED: &str = "prefixed";
 
 /// The resource pattern that an ACL znode applies to.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-// RENAME Pattern ResourcePattern
-pub(crate) struct Pattern {
+pub(crate) struct ResourcePattern {
     resource_type: ResourceType,
     pattern_type: PatternType,
     name: String,
@@ -26,8 +25,7 @@ pub(crate) struct Pattern {
 
 /// One entry of an ACL znode.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-// RENAME Entry AclEntry
-pub(crate) struct Entry {
+pub(crate) struct AclEntry {
     principal: String,
     host: String,
     operation: Operation,
@@ -36,8 +34,7 @@ pub(crate) struct Entry {
 
 /// Converts a constant's name to the form used in znodes, such as `DESCRIBE_CONFIGS` to
 /// `DescribeConfigs`.
-// RENAME in_pascal_case to_pascal_case
-fn in_pascal_case(name: &str) -> String {
+fn to_pascal_case(name: &str) -> String {
     let words = name.split('_').filter_map(|word| word.split_at_checked(1));
     words
         .map(|(first, rest)| format!("{first}{}", rest.to_lowercase()))
@@ -45,8 +42,7 @@ fn in_pascal_case(name: &str) -> String {
 }
 
 /// Returns whether ZooKeeper accepts `name` as a znode name.
-// RENAME is_name_of_znode is_valid_znode_name
-fn is_name_of_znode(name: &str) -> bool {
+fn is_valid_znode_name(name: &str) -> bool {
     let is_refused = |letter: char| {
         letter == '/'
             || letter.is_control()
@@ -56,9 +52,8 @@ fn is_name_of_znode(name: &str) -> bool {
     !["", ".", ".."].contains(&name) && !name.chars().any(is_refused)
 }
 
-impl Pattern {
-    // RENAME of from_record
-    pub(crate) fn of(record: &AccessControlEntryRecord) -> Read<Self> {
+impl ResourcePattern {
+    pub(crate) fn from_record(record: &AccessControlEntryRecord) -> ParseResult<Self> {
         let resource_type = ResourceType::from_number(record.resource_type);
         let pattern_type = PatternType::from_number(record.pattern_type);
         let (Some(resource_type), Some(pattern_type)) = (resource_type, pattern_type) else {
@@ -75,8 +70,7 @@ impl Pattern {
     }
 
     /// Parses the pattern from a znode path. Returns `None` for an intermediate znode.
-    // RENAME of_path from_path
-    pub(super) fn of_path(path: &str) -> Read<Option<Self>> {
+    pub(super) fn from_path(path: &str) -> ParseResult<Option<Self>> {
         let below = |root: &str| path.strip_prefix(root)?.strip_prefix('/');
         let (pattern_type, rest) = match (below(ACLS), below(EXTENDED_ACLS)) {
             (Some(rest), _) => (PatternType::Literal, rest),
@@ -103,9 +97,8 @@ impl Pattern {
 
     /// Returns the ancestors of the pattern's znode, parents first, and the parent of its
     /// notifications. Kafka creates them when a broker with an authorizer starts.
-    // RENAME folders parent_paths
-    pub(super) fn folders(&self) -> Vec<String> {
-        let kind = in_pascal_case(self.resource_type.name());
+    pub(super) fn parent_paths(&self) -> Vec<String> {
+        let kind = to_pascal_case(self.resource_type.name());
         match self.pattern_type {
             PatternType::Literal => vec![
                 ACLS.to_owned(),
@@ -121,16 +114,16 @@ impl Pattern {
         }
     }
 
-    pub(super) fn path(&self) -> Read<String> {
+    pub(super) fn path(&self) -> ParseResult<String> {
         let name = &self.name;
-        if !is_name_of_znode(name) {
+        if !is_valid_znode_name(name) {
             return Err(format!(
                 "ZooKeeper cannot store an ACL for the resource name \"{}\": it contains a slash or a character that the name of a \
                  znode cannot have. Use a prefixed ACL that ends before it",
                 name.escape_debug()
             ));
         }
-        let kind = in_pascal_case(self.resource_type.name());
+        let kind = to_pascal_case(self.resource_type.name());
         Ok(match self.pattern_type {
             PatternType::Literal => format!("{ACLS}/{kind}/{name}"),
             PatternType::Prefixed => format!("{EXTENDED_ACLS}/{PREFIXED}/{kind}/{name}"),
@@ -151,26 +144,25 @@ impl Pattern {
                 let event = json!({"version": 1, "resourceType": kind, "name": name, "patternType": pattern_type});
                 (
                     format!("{EXTENDED_ACL_CHANGES}/acl_changes_"),
-                    content::bytes(&event),
+                    content::json_bytes(&event),
                 )
             }
         }
     }
 
     /// Returns the image's entries for this pattern, with their IDs.
-    pub(super) fn entries(&self, known: &AccessControl) -> Read<Vec<(Entry, Uuid)>> {
+    pub(super) fn entries(&self, known: &AccessControl) -> ParseResult<Vec<(AclEntry, Uuid)>> {
         let (resource_type, pattern_type) =
             (self.resource_type.number(), self.pattern_type.number());
-        let of_pattern = known.of_pattern(resource_type, pattern_type, &self.name);
+        let of_pattern = known.entries_for_pattern(resource_type, pattern_type, &self.name);
         let entries = of_pattern.into_iter().flat_map(|entries| entries.values());
         let entries = entries.flat_map(|entries| entries.iter());
         entries
-            .map(|entry| Ok((Entry::of(&entry.record)?, entry.record.id)))
+            .map(|entry| Ok((AclEntry::from_record(&entry.record)?, entry.record.id)))
             .collect()
     }
 
-    // RENAME record to_record
-    pub(super) fn record(&self, entry: Entry, id: Uuid) -> AccessControlEntryRecord {
+    pub(super) fn to_record(&self, entry: AclEntry, id: Uuid) -> AccessControlEntryRecord {
         AccessControlEntryRecord {
             id,
             resource_type: self.resource_type.number(),
@@ -184,9 +176,8 @@ impl Pattern {
     }
 }
 
-impl Entry {
-    // RENAME of from_record
-    fn of(record: &AccessControlEntryRecord) -> Read<Self> {
+impl AclEntry {
+    fn from_record(record: &AccessControlEntryRecord) -> ParseResult<Self> {
         let operation = Operation::from_number(record.operation);
         let permission = Permission::from_number(record.permission_type);
         match (operation, permission) {
@@ -205,48 +196,49 @@ impl Entry {
 }
 
 /// Encodes the data of an ACL znode.
-// RENAME data encode
-pub(super) fn data(entries: &BTreeSet<Entry>) -> Bytes {
+pub(super) fn encode(entries: &BTreeSet<AclEntry>) -> Bytes {
     let entries = entries.iter().map(|entry| {
         json!({
             "principal": entry.principal,
-            "permissionType": in_pascal_case(entry.permission.name()),
-            "operation": in_pascal_case(entry.operation.name()),
+            "permissionType": to_pascal_case(entry.permission.name()),
+            "operation": to_pascal_case(entry.operation.name()),
             "host": entry.host,
         })
     });
-    content::bytes(&json!({"version": 1, "acls": entries.collect::<Vec<_>>()}))
+    content::json_bytes(&json!({"version": 1, "acls": entries.collect::<Vec<_>>()}))
 }
 
 /// Decodes an ACL znode. One invalid entry fails the whole znode, because that entry might deny
 /// access.
-// RENAME read decode
-pub(super) fn read(data: &[u8]) -> Read<BTreeSet<Entry>> {
+pub(super) fn decode(data: &[u8]) -> ParseResult<BTreeSet<AclEntry>> {
     if data.is_empty() {
         return Ok(BTreeSet::new());
     }
-    let object = content::versioned(data, 1)?;
+    let object = content::parse_versioned(data, 1)?;
     let entries = content::list(content::field(&object, "acls")?, "acls")?;
     entries.iter().map(read_entry).collect()
 }
 
-fn read_entry(value: &Value) -> Read<Entry> {
-    let entry = value
-        .as_object()
-        .ok_or_else(|| format!("an ACL is {}, not an object", content::kind(value)))?;
+fn read_entry(value: &Value) -> ParseResult<AclEntry> {
+    let entry = value.as_object().ok_or_else(|| {
+        format!(
+            "an ACL is {}, not an object",
+            content::json_type_name(value)
+        )
+    })?;
     let unknown = |name: &str, value: &str| {
         let value = value.escape_debug();
         format!("the \"{name}\" of an ACL is \"{value}\", which this release does not know")
     };
-    let principal = content::text(entry, "principal")?;
+    let principal = content::string_field(entry, "principal")?;
     if let Err(error) = principal.parse::<Principal>() {
         return Err(format!("the \"principal\" of an ACL is malformed: {error}"));
     }
-    let operation = content::text(entry, "operation")?;
-    let permission = content::text(entry, "permissionType")?;
-    Ok(Entry {
+    let operation = content::string_field(entry, "operation")?;
+    let permission = content::string_field(entry, "permissionType")?;
+    Ok(AclEntry {
         principal: principal.to_owned(),
-        host: content::text(entry, "host")?.to_owned(),
+        host: content::string_field(entry, "host")?.to_owned(),
         operation: Operation::from_name(operation)
             .ok_or_else(|| unknown("operation", operation))?,
         permission: Permission::from_name(permission)

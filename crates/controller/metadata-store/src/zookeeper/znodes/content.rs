@@ -21,36 +21,34 @@ pub(crate) struct MalformedZnode {
     pub(crate) reason: String,
 }
 
-// RENAME Read ParseResult
-pub(super) type Read<T> = Result<T, String>;
+pub(super) type ParseResult<T> = Result<T, String>;
 
 /// Attaches the znode's path to a parse error.
-// RENAME at with_path
-pub(crate) fn at<T>(path: &str, read: Read<T>) -> Result<T, MalformedZnode> {
+pub(crate) fn with_path<T>(path: &str, read: ParseResult<T>) -> Result<T, MalformedZnode> {
     read.map_err(|reason| MalformedZnode {
         path: path.to_owned(),
         reason,
     })
 }
 
-// RENAME bytes json_bytes
-pub(super) fn bytes(value: &Value) -> Bytes {
+pub(super) fn json_bytes(value: &Value) -> Bytes {
     Bytes::from(value.to_string())
 }
 
-// RENAME object parse_object
-pub(super) fn object(data: &[u8]) -> Read<Map<String, Value>> {
+pub(super) fn parse_object(data: &[u8]) -> ParseResult<Map<String, Value>> {
     match serde_json::from_slice(data) {
         Ok(Value::Object(object)) => Ok(object),
-        Ok(other) => Err(format!("it contains {}, not a JSON object", kind(&other))),
+        Ok(other) => Err(format!(
+            "it contains {}, not a JSON object",
+            json_type_name(&other)
+        )),
         Err(error) => Err(format!("it does not contain valid JSON: {error}")),
     }
 }
 
 /// Parses a JSON object whose `version` must be between 1 and `newest`.
-// RENAME versioned parse_versioned
-pub(super) fn versioned(data: &[u8], newest: i32) -> Read<Map<String, Value>> {
-    let object = object(data)?;
+pub(super) fn parse_versioned(data: &[u8], newest: i32) -> ParseResult<Map<String, Value>> {
+    let object = parse_object(data)?;
     let value = field(&object, "version")?;
     let text = value.as_str().and_then(|text| text.parse().ok());
     let version = value.as_i64().or(text);
@@ -62,8 +60,7 @@ pub(super) fn versioned(data: &[u8], newest: i32) -> Read<Map<String, Value>> {
     }
 }
 
-// RENAME kind json_type_name
-pub(super) fn kind(value: &Value) -> &'static str {
+pub(super) fn json_type_name(value: &Value) -> &'static str {
     match value {
         Value::Null => "null",
         Value::Bool(_) => "a boolean",
@@ -74,88 +71,83 @@ pub(super) fn kind(value: &Value) -> &'static str {
     }
 }
 
-pub(super) fn field<'a>(object: &'a Map<String, Value>, name: &str) -> Read<&'a Value> {
+pub(super) fn field<'a>(object: &'a Map<String, Value>, name: &str) -> ParseResult<&'a Value> {
     object
         .get(name)
         .ok_or_else(|| format!("the field \"{name}\" is missing"))
 }
 
-pub(super) fn integer<T: TryFrom<i64>>(value: &Value, name: &str) -> Read<T> {
+pub(super) fn integer<T: TryFrom<i64>>(value: &Value, name: &str) -> ParseResult<T> {
     let number = value.as_i64().and_then(|number| T::try_from(number).ok());
     number.ok_or_else(|| format!("\"{name}\" is {value}, not a number in its range"))
 }
 
-// RENAME number integer_field
-pub(super) fn number<T: TryFrom<i64>>(object: &Map<String, Value>, name: &str) -> Read<T> {
+pub(super) fn integer_field<T: TryFrom<i64>>(
+    object: &Map<String, Value>,
+    name: &str,
+) -> ParseResult<T> {
     integer(field(object, name)?, name)
 }
 
-// RENAME text string_field
-pub(super) fn text<'a>(object: &'a Map<String, Value>, name: &str) -> Read<&'a str> {
+pub(super) fn string_field<'a>(object: &'a Map<String, Value>, name: &str) -> ParseResult<&'a str> {
     let value = field(object, name)?;
     value
         .as_str()
-        .ok_or_else(|| format!("\"{name}\" is {}, not a string", kind(value)))
+        .ok_or_else(|| format!("\"{name}\" is {}, not a string", json_type_name(value)))
 }
 
-// RENAME truth bool_field
-pub(super) fn truth(object: &Map<String, Value>, name: &str) -> Read<bool> {
+pub(super) fn bool_field(object: &Map<String, Value>, name: &str) -> ParseResult<bool> {
     let value = field(object, name)?;
     value
         .as_bool()
-        .ok_or_else(|| format!("\"{name}\" is {}, not true or false", kind(value)))
+        .ok_or_else(|| format!("\"{name}\" is {}, not true or false", json_type_name(value)))
 }
 
-// RENAME id parse_uuid
-pub(super) fn id(text: &str) -> Read<Uuid> {
+pub(super) fn parse_uuid(text: &str) -> ParseResult<Uuid> {
     text.parse::<Uuid>()
 }
 
-pub(super) fn list<'a>(value: &'a Value, name: &str) -> Read<&'a Vec<Value>> {
+pub(super) fn list<'a>(value: &'a Value, name: &str) -> ParseResult<&'a Vec<Value>> {
     value
         .as_array()
-        .ok_or_else(|| format!("\"{name}\" is {}, not a list", kind(value)))
+        .ok_or_else(|| format!("\"{name}\" is {}, not a list", json_type_name(value)))
 }
 
-fn broker_list(value: &Value, name: &str) -> Read<Vec<BrokerId>> {
+fn broker_list(value: &Value, name: &str) -> ParseResult<Vec<BrokerId>> {
     let ids = list(value, name)?.iter();
     ids.map(|id| integer(id, name).map(BrokerId)).collect()
 }
 
-// RENAME brokers broker_list_field
-fn brokers(object: &Map<String, Value>, name: &str) -> Read<Vec<BrokerId>> {
+fn broker_list_field(object: &Map<String, Value>, name: &str) -> ParseResult<Vec<BrokerId>> {
     broker_list(field(object, name)?, name)
 }
 
-// RENAME uuids uuid_list_field
-pub(super) fn uuids(object: &Map<String, Value>, name: &str) -> Read<Vec<Uuid>> {
+pub(super) fn uuid_list_field(object: &Map<String, Value>, name: &str) -> ParseResult<Vec<Uuid>> {
     let ids = list(field(object, name)?, name)?.iter();
-    ids.map(|value| id(value.as_str().unwrap_or_default()))
+    ids.map(|value| parse_uuid(value.as_str().unwrap_or_default()))
         .collect()
 }
 
-// RENAME numbers raw_ids
-fn numbers(ids: &[BrokerId]) -> Vec<i32> {
+fn raw_ids(ids: &[BrokerId]) -> Vec<i32> {
     ids.iter().map(|id| id.0).collect()
 }
 
-// RENAME texts uuid_strings
-pub(super) fn texts(ids: &[Uuid]) -> Vec<String> {
+pub(super) fn uuid_strings(ids: &[Uuid]) -> Vec<String> {
     ids.iter().map(Uuid::to_string).collect()
 }
 
 /// Encodes `/cluster/id`.
 pub(crate) fn cluster_id(id: &str) -> Bytes {
-    bytes(&json!({"version": "1", "id": id}))
+    json_bytes(&json!({"version": "1", "id": id}))
 }
 
-pub(crate) fn read_cluster_id(data: &[u8]) -> Read<String> {
-    Ok(text(&versioned(data, 1)?, "id")?.to_owned())
+pub(crate) fn read_cluster_id(data: &[u8]) -> ParseResult<String> {
+    Ok(string_field(&parse_versioned(data, 1)?, "id")?.to_owned())
 }
 
 /// Encodes `/controller` in the format of Kafka 3.4 and later.
 pub(crate) fn controller(broker: BrokerId, now_ms: i64) -> Bytes {
-    bytes(&json!({
+    json_bytes(&json!({
         "version": 2,
         "brokerid": broker.0,
         "timestamp": now_ms.to_string(),
@@ -163,8 +155,8 @@ pub(crate) fn controller(broker: BrokerId, now_ms: i64) -> Bytes {
     }))
 }
 
-pub(crate) fn read_controller(data: &[u8]) -> Read<BrokerId> {
-    number(&versioned(data, 2)?, "brokerid").map(BrokerId)
+pub(crate) fn read_controller(data: &[u8]) -> ParseResult<BrokerId> {
+    integer_field(&parse_versioned(data, 2)?, "brokerid").map(BrokerId)
 }
 
 /// Encodes `/controller_epoch` as a decimal number.
@@ -172,7 +164,7 @@ pub(crate) fn controller_epoch(epoch: ControllerEpoch) -> Bytes {
     Bytes::from(epoch.0.to_string())
 }
 
-pub(crate) fn read_controller_epoch(data: &[u8]) -> Read<ControllerEpoch> {
+pub(crate) fn read_controller_epoch(data: &[u8]) -> ParseResult<ControllerEpoch> {
     let text = std::str::from_utf8(data).unwrap_or_default();
     match text.trim().parse::<i32>() {
         Ok(epoch) if epoch >= 0 => Ok(ControllerEpoch(epoch)),
@@ -182,24 +174,24 @@ pub(crate) fn read_controller_epoch(data: &[u8]) -> Read<ControllerEpoch> {
 
 /// Encodes `/feature` as a ZooKeeper-mode cluster without finalized features has it.
 pub(crate) fn no_features() -> Bytes {
-    bytes(&json!({"version": 2, "status": 1, "features": {}}))
+    json_bytes(&json!({"version": 2, "status": 1, "features": {}}))
 }
 
 /// Encodes `/highwater/commit`.
 pub(crate) fn commit(epoch: ControllerEpoch, sequence: u64) -> Bytes {
-    bytes(&json!({"version": 1, "controller_epoch": epoch.0, "sequence": sequence}))
+    json_bytes(&json!({"version": 1, "controller_epoch": epoch.0, "sequence": sequence}))
 }
 
 /// Returns the epoch and sequence number of the last commit, or `None` before the first commit.
-pub(crate) fn read_commit(data: &[u8]) -> Read<Option<(ControllerEpoch, u64)>> {
+pub(crate) fn read_commit(data: &[u8]) -> ParseResult<Option<(ControllerEpoch, u64)>> {
     if data.is_empty() {
         return Ok(None);
     }
-    let object = versioned(data, 1)?;
-    let sequence: i64 = number(&object, "sequence")?;
+    let object = parse_versioned(data, 1)?;
+    let sequence: i64 = integer_field(&object, "sequence")?;
     let sequence = u64::try_from(sequence).map_err(|_| "\"sequence\" is negative".to_owned())?;
     Ok(Some((
-        ControllerEpoch(number(&object, "controller_epoch")?),
+        ControllerEpoch(integer_field(&object, "controller_epoch")?),
         sequence,
     )))
 }
@@ -212,12 +204,12 @@ pub(crate) fn topic(topic: &Topic, later: &[&PartitionRecord]) -> Bytes {
     for (index, partition) in topic.partitions.iter() {
         let index = index.to_string();
         if !partition.adding_replicas.is_empty() {
-            adding.insert(index.clone(), json!(numbers(&partition.adding_replicas)));
+            adding.insert(index.clone(), json!(raw_ids(&partition.adding_replicas)));
         }
         if !partition.removing_replicas.is_empty() {
-            removing.insert(index.clone(), json!(numbers(&partition.removing_replicas)));
+            removing.insert(index.clone(), json!(raw_ids(&partition.removing_replicas)));
         }
-        partitions.insert(index, json!(numbers(&partition.replicas)));
+        partitions.insert(index, json!(raw_ids(&partition.replicas)));
     }
     for partition in later {
         partitions.insert(
@@ -225,7 +217,7 @@ pub(crate) fn topic(topic: &Topic, later: &[&PartitionRecord]) -> Bytes {
             json!(partition.replicas),
         );
     }
-    bytes(&json!({
+    json_bytes(&json!({
         "version": 3,
         "topic_id": topic.id.to_string(),
         "partitions": partitions,
@@ -244,21 +236,21 @@ pub(crate) struct Assignment {
 
 pub(crate) type Assignments = BTreeMap<i32, Assignment>;
 
-pub(crate) fn read_topic(data: &[u8]) -> Read<(TopicId, Assignments)> {
-    let object = versioned(data, 3)?;
-    let Ok(topic_id) = text(&object, "topic_id") else {
+pub(crate) fn read_topic(data: &[u8]) -> ParseResult<(TopicId, Assignments)> {
+    let object = parse_versioned(data, 3)?;
+    let Ok(topic_id) = string_field(&object, "topic_id") else {
         let reason = "it has no \"topic_id\": a release of Kafka before 2.8 wrote it last. Start the cluster once with Kafka 2.8 or \
                    later, which gives every topic an id";
         return Err(reason.to_owned());
     };
-    let topic_id = id(topic_id)?;
-    let read = |name: &str| -> Read<BTreeMap<i32, Vec<BrokerId>>> {
+    let topic_id = parse_uuid(topic_id)?;
+    let read = |name: &str| -> ParseResult<BTreeMap<i32, Vec<BrokerId>>> {
         let Some(value) = object.get(name) else {
             return Ok(BTreeMap::new());
         };
         let entries = value
             .as_object()
-            .ok_or_else(|| format!("\"{name}\" is {}, not an object", kind(value)))?;
+            .ok_or_else(|| format!("\"{name}\" is {}, not an object", json_type_name(value)))?;
         let mut lists = BTreeMap::new();
         for (index, ids) in entries {
             let number = index.parse::<i32>().ok().filter(|index| *index >= 0);
@@ -292,7 +284,7 @@ pub(crate) fn state(partition: &PartitionRegistration, epoch: ControllerEpoch) -
         "leader": partition.leader.0,
         "version": 1,
         "leader_epoch": partition.leader_epoch.0,
-        "isr": numbers(&partition.in_sync),
+        "isr": raw_ids(&partition.in_sync),
     });
     if partition.leader_recovery_state != LeaderRecoveryState::Recovered
         && let Some(state) = state.as_object_mut()
@@ -300,13 +292,12 @@ pub(crate) fn state(partition: &PartitionRegistration, epoch: ControllerEpoch) -
         let number = partition.leader_recovery_state.number();
         state.insert("leader_recovery_state".to_owned(), json!(number));
     }
-    bytes(&state)
+    json_bytes(&state)
 }
 
 /// The content of a partition's `state` znode.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME State PartitionState
-pub(crate) struct State {
+pub(crate) struct PartitionState {
     pub(crate) leader: BrokerId,
     pub(crate) leader_epoch: LeaderEpoch,
     pub(crate) controller_epoch: ControllerEpoch,
@@ -314,17 +305,17 @@ pub(crate) struct State {
     pub(crate) leader_recovery_state: i8,
 }
 
-pub(crate) fn read_state(data: &[u8]) -> Read<State> {
-    let object = versioned(data, 1)?;
+pub(crate) fn read_state(data: &[u8]) -> ParseResult<PartitionState> {
+    let object = parse_versioned(data, 1)?;
     let leader_recovery_state = match object.get("leader_recovery_state") {
         Some(value) => integer(value, "leader_recovery_state")?,
         None => 0,
     };
-    Ok(State {
-        leader: BrokerId(number(&object, "leader")?),
-        leader_epoch: LeaderEpoch(number(&object, "leader_epoch")?),
-        controller_epoch: ControllerEpoch(number(&object, "controller_epoch")?),
-        in_sync: brokers(&object, "isr")?,
+    Ok(PartitionState {
+        leader: BrokerId(integer_field(&object, "leader")?),
+        leader_epoch: LeaderEpoch(integer_field(&object, "leader_epoch")?),
+        controller_epoch: ControllerEpoch(integer_field(&object, "controller_epoch")?),
+        in_sync: broker_list_field(&object, "isr")?,
         leader_recovery_state,
     })
 }
@@ -332,39 +323,38 @@ pub(crate) fn read_state(data: &[u8]) -> Read<State> {
 /// Encodes `/highwater/topics/T`. The topic ID ties the child znodes to one incarnation of the
 /// topic.
 pub(crate) fn topic_extras(topic: TopicId) -> Bytes {
-    bytes(&json!({"version": 1, "topic_id": topic.to_string()}))
+    json_bytes(&json!({"version": 1, "topic_id": topic.to_string()}))
 }
 
-pub(crate) fn read_topic_extras(data: &[u8]) -> Read<TopicId> {
-    id(text(&versioned(data, 1)?, "topic_id")?)
+pub(crate) fn read_topic_extras(data: &[u8]) -> ParseResult<TopicId> {
+    parse_uuid(string_field(&parse_versioned(data, 1)?, "topic_id")?)
 }
 
 /// Encodes `/highwater/topics/T/P`, which holds the partition fields that Kafka's `state` znode
 /// lacks.
 pub(crate) fn partition_extras(partition: &PartitionRegistration) -> Bytes {
-    bytes(&json!({
+    json_bytes(&json!({
         "version": 1,
-        "directories": texts(&partition.directories),
-        "eligible_leaders": numbers(&partition.eligible_leaders),
-        "last_known_eligible_leaders": numbers(&partition.last_known_eligible_leaders),
+        "directories": uuid_strings(&partition.directories),
+        "eligible_leaders": raw_ids(&partition.eligible_leaders),
+        "last_known_eligible_leaders": raw_ids(&partition.last_known_eligible_leaders),
     }))
 }
 
 /// See [`partition_extras`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-// RENAME Extras PartitionExtras
-pub(crate) struct Extras {
+pub(crate) struct PartitionExtras {
     pub(crate) directories: Vec<Uuid>,
     pub(crate) eligible_leaders: Vec<BrokerId>,
     pub(crate) last_known_eligible_leaders: Vec<BrokerId>,
 }
 
-pub(crate) fn read_partition_extras(data: &[u8]) -> Read<Extras> {
-    let object = versioned(data, 1)?;
-    Ok(Extras {
-        directories: uuids(&object, "directories")?,
-        eligible_leaders: brokers(&object, "eligible_leaders")?,
-        last_known_eligible_leaders: brokers(&object, "last_known_eligible_leaders")?,
+pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras> {
+    let object = parse_versioned(data, 1)?;
+    Ok(PartitionExtras {
+        directories: uuid_list_field(&object, "directories")?,
+        eligible_leaders: broker_list_field(&object, "eligible_leaders")?,
+        last_known_eligible_leaders: broker_list_field(&object, "last_known_eligible_leaders")?,
     })
 }
 
@@ -374,23 +364,26 @@ pub(crate) fn config(config: Option<&Config>) -> Bytes {
     let keys: Map<_, _> = keys
         .map(|(key, value)| (key.to_string(), json!(&**value)))
         .collect();
-    bytes(&json!({"version": 1, "config": keys}))
+    json_bytes(&json!({"version": 1, "config": keys}))
 }
 
-pub(crate) fn read_config(data: &[u8]) -> Read<Config> {
+pub(crate) fn read_config(data: &[u8]) -> ParseResult<Config> {
     if data.is_empty() {
         return Ok(Config::new());
     }
-    let object = versioned(data, 1)?;
+    let object = parse_versioned(data, 1)?;
     let value = field(&object, "config")?;
     let entries = value
         .as_object()
-        .ok_or_else(|| format!("\"config\" is {}, not an object", kind(value)))?;
+        .ok_or_else(|| format!("\"config\" is {}, not an object", json_type_name(value)))?;
     let mut config = Config::new();
     for (key, value) in entries {
-        let value = value
-            .as_str()
-            .ok_or_else(|| format!("the value of {key} is {}, not a string", kind(value)))?;
+        let value = value.as_str().ok_or_else(|| {
+            format!(
+                "the value of {key} is {}, not a string",
+                json_type_name(value)
+            )
+        })?;
         config.insert(key.as_str().into(), value.into());
     }
     Ok(config)
@@ -398,7 +391,7 @@ pub(crate) fn read_config(data: &[u8]) -> Read<Config> {
 
 /// Encodes `/latest_producer_id_block`.
 pub(crate) fn producer_ids(broker: i32, first: i64, next: i64) -> Bytes {
-    bytes(&json!({
+    json_bytes(&json!({
         "version": 1,
         "broker": broker,
         "block_start": first.to_string(),
@@ -407,12 +400,12 @@ pub(crate) fn producer_ids(broker: i32, first: i64, next: i64) -> Bytes {
 }
 
 /// Returns the first producer ID after the latest block, or `None` if no block has been allocated.
-pub(crate) fn read_producer_ids(data: &[u8]) -> Read<Option<i64>> {
+pub(crate) fn read_producer_ids(data: &[u8]) -> ParseResult<Option<i64>> {
     if data.is_empty() {
         return Ok(None);
     }
-    let object = versioned(data, 1)?;
-    let end = text(&object, "block_end")?;
+    let object = parse_versioned(data, 1)?;
+    let end = string_field(&object, "block_end")?;
     let end = end
         .parse::<i64>()
         .ok()
@@ -423,11 +416,11 @@ pub(crate) fn read_producer_ids(data: &[u8]) -> Read<Option<i64>> {
 
 /// Encodes `/highwater/producer_ids`.
 pub(crate) fn next_producer_id(next: i64) -> Bytes {
-    bytes(&json!({"version": 1, "next_producer_id": next}))
+    json_bytes(&json!({"version": 1, "next_producer_id": next}))
 }
 
-pub(crate) fn read_next_producer_id(data: &[u8]) -> Read<i64> {
-    number(&versioned(data, 1)?, "next_producer_id")
+pub(crate) fn read_next_producer_id(data: &[u8]) -> ParseResult<i64> {
+    integer_field(&parse_versioned(data, 1)?, "next_producer_id")
 }
 
 /// Encodes `/highwater/features`.
@@ -436,18 +429,18 @@ pub(crate) fn features(levels: &BTreeMap<Arc<str>, i16>) -> Bytes {
         .iter()
         .map(|(name, level)| (name.to_string(), json!(level)))
         .collect();
-    bytes(&json!({"version": 1, "features": levels}))
+    json_bytes(&json!({"version": 1, "features": levels}))
 }
 
-pub(crate) fn read_features(data: &[u8]) -> Read<BTreeMap<String, i16>> {
+pub(crate) fn read_features(data: &[u8]) -> ParseResult<BTreeMap<String, i16>> {
     if data.is_empty() {
         return Ok(BTreeMap::new());
     }
-    let object = versioned(data, 1)?;
+    let object = parse_versioned(data, 1)?;
     let value = field(&object, "features")?;
     let entries = value
         .as_object()
-        .ok_or_else(|| format!("\"features\" is {}, not an object", kind(value)))?;
+        .ok_or_else(|| format!("\"features\" is {}, not an object", json_type_name(value)))?;
     entries
         .iter()
         .map(|(name, level)| Ok((name.clone(), integer(level, name)?)))
@@ -458,19 +451,19 @@ pub(crate) fn read_features(data: &[u8]) -> Read<BTreeMap<String, i16>> {
 pub(crate) fn record(record: &Record) -> Result<Bytes, String> {
     let encoded = record.encode().map_err(|error| error.to_string())?;
     let digits: String = encoded.iter().map(|byte| format!("{byte:02x}")).collect();
-    Ok(bytes(
+    Ok(json_bytes(
         &json!({"version": 1, "kind": record.name(), "record": digits}),
     ))
 }
 
-pub(crate) fn read_record(data: &[u8]) -> Read<Record> {
-    let object = versioned(data, 1)?;
-    let digits = text(&object, "record")?.as_bytes().chunks(2);
+pub(crate) fn read_record(data: &[u8]) -> ParseResult<Record> {
+    let object = parse_versioned(data, 1)?;
+    let digits = string_field(&object, "record")?.as_bytes().chunks(2);
     let byte = |digits: &[u8]| {
         let digits = std::str::from_utf8(digits).unwrap_or_default();
         u8::from_str_radix(digits, 16)
             .map_err(|_| format!("\"{}\" are not hexadecimal digits", digits.escape_debug()))
     };
-    let encoded: Vec<u8> = digits.map(byte).collect::<Read<_>>()?;
+    let encoded: Vec<u8> = digits.map(byte).collect::<ParseResult<_>>()?;
     Record::decode(encoded.into()).map_err(|error| error.to_string())
 }

@@ -12,7 +12,7 @@ use metadata::records::{
 use metadata::{Config, QuotaEntity, Record, SecurityAndQuotas};
 use serde_json::json;
 
-use super::content::{self, Read};
+use super::content::{self, ParseResult};
 use super::paths::{
     CLIENT_CONFIGS, CONFIG_CHANGES, CONFIGS, DEFAULT_ENTITY, IP_CONFIGS, USER_CONFIGS, sanitize,
     unescape,
@@ -37,8 +37,7 @@ pub(crate) struct Entity(QuotaEntity);
 
 type Name = Option<Arc<str>>;
 
-// RENAME name_of_znode encode_name
-fn name_of_znode(name: &Name) -> Read<String> {
+fn encode_name(name: &Name) -> ParseResult<String> {
     match name.as_deref() {
         None => Ok(DEFAULT_ENTITY.to_owned()),
         Some("") => Err("A user, client id or address needs a name.".to_owned()),
@@ -46,8 +45,7 @@ fn name_of_znode(name: &Name) -> Read<String> {
     }
 }
 
-// RENAME name_in_znode decode_name
-fn name_in_znode(name: &str) -> Name {
+fn decode_name(name: &str) -> Name {
     (name != DEFAULT_ENTITY).then(|| unescape(name).into())
 }
 
@@ -56,8 +54,7 @@ impl Entity {
         Self(vec![(USER.into(), Some(name.into()))])
     }
 
-    // RENAME of_quota from_quota_record
-    pub(super) fn of_quota(record: &ClientQuotaRecord) -> Self {
+    pub(super) fn from_quota_record(record: &ClientQuotaRecord) -> Self {
         let parts = record.entity.iter().map(|part| {
             let name = part.entity_name.as_ref().map(|name| name.as_str().into());
             (part.entity_type.as_str().into(), name)
@@ -68,10 +65,9 @@ impl Entity {
     }
 
     /// Parses the entity from a znode path. Returns `None` for an intermediate znode.
-    // RENAME of_path from_path
-    pub(super) fn of_path(path: &str) -> Option<Self> {
+    pub(super) fn from_path(path: &str) -> Option<Self> {
         let names: Vec<&str> = path.strip_prefix(CONFIGS)?.split('/').skip(1).collect();
-        let part = |kind: &str, name: &str| (kind.into(), name_in_znode(name));
+        let part = |kind: &str, name: &str| (kind.into(), decode_name(name));
         Some(Self(match names.as_slice() {
             ["users", user] => vec![part(USER, user)],
             ["users", user, "clients", client] => vec![part(CLIENT, client), part(USER, user)],
@@ -81,14 +77,14 @@ impl Entity {
         }))
     }
 
-    pub(super) fn path(&self) -> Read<String> {
+    pub(super) fn path(&self) -> ParseResult<String> {
         let parts = self.0.iter().map(|(kind, name)| (&**kind, name));
         Ok(match parts.collect::<Vec<_>>().as_slice() {
-            [(USER, user)] => format!("{USER_CONFIGS}/{}", name_of_znode(user)?),
-            [(CLIENT, client)] => format!("{CLIENT_CONFIGS}/{}", name_of_znode(client)?),
-            [(IP, address)] => format!("{IP_CONFIGS}/{}", name_of_znode(address)?),
+            [(USER, user)] => format!("{USER_CONFIGS}/{}", encode_name(user)?),
+            [(CLIENT, client)] => format!("{CLIENT_CONFIGS}/{}", encode_name(client)?),
+            [(IP, address)] => format!("{IP_CONFIGS}/{}", encode_name(address)?),
             [(CLIENT, client), (USER, user)] => {
-                let (user, client) = (name_of_znode(user)?, name_of_znode(client)?);
+                let (user, client) = (encode_name(user)?, encode_name(client)?);
                 format!("{USER_CONFIGS}/{user}/clients/{client}")
             }
             other => {
@@ -108,7 +104,7 @@ impl Entity {
         let event = json!({"version": 2, "entity_path": entity.trim_start_matches('/')});
         (
             format!("{CONFIG_CHANGES}/config_change_"),
-            content::bytes(&event),
+            content::json_bytes(&event),
         )
     }
 
@@ -122,8 +118,12 @@ impl Entity {
 
     /// Returns the znode's new configuration: the credentials and quotas from the image, plus any
     /// unrelated keys in `before`.
-    pub(super) fn config(&self, security: &SecurityAndQuotas, before: &Config) -> Read<Config> {
-        let is_ours = |key: &str| is_quota(key) || hash_of(key).is_some();
+    pub(super) fn config(
+        &self,
+        security: &SecurityAndQuotas,
+        before: &Config,
+    ) -> ParseResult<Config> {
+        let is_ours = |key: &str| is_quota(key) || scram_hash_for_key(key).is_some();
         let others = before.iter().filter(|(key, _)| !is_ours(key));
         let others = others.map(|(key, value)| (key.clone(), value.clone()));
         let mut config: Config = others.collect();
@@ -132,7 +132,7 @@ impl Entity {
                 let key = (user.clone(), hash.number());
                 if let Some(credential) = security.scram_credentials.get(&key) {
                     let name = Mechanism::Scram(hash).name();
-                    config.insert(name.into(), write_credential(credential).into());
+                    config.insert(name.into(), format_credential(credential).into());
                 }
             }
         }
@@ -140,7 +140,7 @@ impl Entity {
             let Some((_, is_whole)) = QUOTAS.iter().find(|(name, _)| *name == &**key) else {
                 return Err(format!("ZooKeeper has no place for the quota {key}."));
             };
-            config.insert(key.clone(), write_quota(value, *is_whole).into());
+            config.insert(key.clone(), format_quota(value, *is_whole).into());
         }
         Ok(config)
     }
@@ -156,12 +156,11 @@ impl Entity {
     }
 
     /// Returns the records that bring the image in line with the znode's configuration.
-    // RENAME differences reconcile
-    pub(super) fn differences(
+    pub(super) fn reconcile(
         &self,
         config: &Config,
         security: &SecurityAndQuotas,
-    ) -> Read<Vec<Record>> {
+    ) -> ParseResult<Vec<Record>> {
         let mut records = Vec::new();
         if let Some(user) = self.named_user() {
             for hash in HASHES {
@@ -193,15 +192,14 @@ impl Entity {
                 None => None,
             };
             if found != known {
-                records.push(self.quota(key, found).into());
+                records.push(self.quota_record(key, found).into());
             }
         }
         Ok(records)
     }
 
     /// Builds a record that sets a quota, or removes it if `value` is `None`.
-    // RENAME quota quota_record
-    fn quota(&self, key: &str, value: Option<f64>) -> ClientQuotaRecord {
+    fn quota_record(&self, key: &str, value: Option<f64>) -> ClientQuotaRecord {
         let entity = self.0.iter().map(|(kind, name)| EntityData {
             entity_type: (&**kind).into(),
             entity_name: name.as_deref().map(Into::into),
@@ -219,15 +217,13 @@ fn is_quota(key: &str) -> bool {
     QUOTAS.iter().any(|(name, _)| *name == key)
 }
 
-// RENAME hash_of scram_hash_for_key
-fn hash_of(key: &str) -> Option<Hash> {
+fn scram_hash_for_key(key: &str) -> Option<Hash> {
     let is_it = |hash: &Hash| Mechanism::Scram(*hash).name() == key;
     HASHES.into_iter().find(is_it)
 }
 
 /// Formats a quota so that Kafka can parse it as a Java `Long` or `Double`.
-// RENAME write_quota format_quota
-fn write_quota(value: f64, is_whole: bool) -> String {
+fn format_quota(value: f64, is_whole: bool) -> String {
     match is_whole {
         // The cast saturates at the largest value that Kafka can parse.
         true => (value.round() as i64).to_string(),
@@ -235,7 +231,7 @@ fn write_quota(value: f64, is_whole: bool) -> String {
     }
 }
 
-fn read_quota(key: &str, text: &str) -> Read<f64> {
+fn read_quota(key: &str, text: &str) -> ParseResult<f64> {
     let value = text.trim().parse::<f64>().ok();
     value
         .filter(|value| value.is_finite() && *value >= 0.0)
@@ -247,8 +243,7 @@ fn read_quota(key: &str, text: &str) -> Read<f64> {
         })
 }
 
-// RENAME write_credential format_credential
-fn write_credential(credential: &UserScramCredentialRecord) -> String {
+fn format_credential(credential: &UserScramCredentialRecord) -> String {
     format!(
         "salt={},stored_key={},server_key={},iterations={}",
         Base64::encode_string(&credential.salt),
@@ -260,7 +255,7 @@ fn write_credential(credential: &UserScramCredentialRecord) -> String {
 
 /// Parses a SCRAM credential. Errors never include the text, which would allow an offline attack on
 /// the password.
-fn read_credential(user: &str, hash: Hash, text: &str) -> Read<UserScramCredentialRecord> {
+fn read_credential(user: &str, hash: Hash, text: &str) -> ParseResult<UserScramCredentialRecord> {
     let mechanism = Mechanism::Scram(hash);
     let field = |name: &str| {
         let mut fields = text.split(',').filter_map(|field| field.split_once('='));

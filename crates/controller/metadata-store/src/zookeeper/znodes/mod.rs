@@ -16,7 +16,8 @@ mod write;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use read::{Needed, Picture, needed, read_records, read_whole};
+pub(crate) use read::{ReadScope, ZnodeCache, read_records, read_records_lenient, read_scope};
 pub(crate) use write::{
-    Change, Known, Planned, cleanup, missing_partitions, move_from_earlier_place, writes,
+    ExistingPaths, ImageChange, WritePlan, migrate_legacy_security_znodes, missing_partitions,
+    plan_writes, topic_cleanup,
 };

@@ -1,6 +1,6 @@
 //! Znode paths. Metadata for which Kafka has no znode is stored under `/highwater`.
 
-use environment::Access;
+use environment::AclPolicy;
 use metadata::ConfigResourceType;
 use metadata::{ConfigResource, Record};
 use types::{BrokerId, PartitionIndex};
@@ -8,8 +8,7 @@ use types::{BrokerId, PartitionIndex};
 pub(crate) const CLUSTER_ID: &str = "/cluster/id";
 pub(crate) const CONTROLLER: &str = "/controller";
 pub(crate) const CONTROLLER_EPOCH: &str = "/controller_epoch";
-// RENAME NO_FEATURES KAFKA_FEATURES
-pub(crate) const NO_FEATURES: &str = "/feature";
+pub(crate) const KAFKA_FEATURES: &str = "/feature";
 pub(crate) const BROKER_IDS: &str = "/brokers/ids";
 pub(crate) const TOPICS: &str = "/brokers/topics";
 pub(crate) const TOPIC_CONFIGS: &str = "/config/topics";
@@ -25,8 +24,7 @@ pub(crate) const EXTENDED_ACLS: &str = "/kafka-acl-extended";
 pub(crate) const EXTENDED_ACL_CHANGES: &str = "/kafka-acl-extended-changes";
 pub(crate) const PRODUCER_IDS: &str = "/latest_producer_id_block";
 pub(crate) const DELETIONS: &str = "/admin/delete_topics";
-// RENAME OURS HIGHWATER_ROOT
-pub(crate) const OURS: &str = "/highwater";
+pub(crate) const HIGHWATER_ROOT: &str = "/highwater";
 /// Identifies the last commit. Every commit updates it, so the outcome can be determined after a
 /// lost response.
 pub(crate) const COMMIT: &str = "/highwater/commit";
@@ -44,8 +42,7 @@ pub(crate) const SECURITY: &str = "/highwater/security";
 pub(crate) const DEFAULT_ENTITY: &str = "<default>";
 
 /// Persistent znodes that every cluster starts with, parents first.
-// RENAME FOUNDATIONS INITIAL_ZNODES
-pub(crate) const FOUNDATIONS: [&str; 28] = [
+pub(crate) const INITIAL_ZNODES: [&str; 28] = [
     "/cluster",
     "/brokers",
     BROKER_IDS,
@@ -64,7 +61,7 @@ pub(crate) const FOUNDATIONS: [&str; 28] = [
     "/isr_change_notification",
     "/log_dir_event_notification",
     PRODUCER_IDS,
-    OURS,
+    HIGHWATER_ROOT,
     COMMIT,
     BROKERS,
     CONTROLLERS,
@@ -88,12 +85,12 @@ const SECRET: [&str; 4] = [
 
 /// Returns the znode ACL policy for `zookeeper.set.acl`. As in Kafka 3.9, brokers have full access,
 /// and other clients can read all paths that are not secret.
-pub fn secure_access(chroot: &str) -> Access {
+pub fn secure_access(chroot: &str) -> AclPolicy {
     let below = |paths: &[&str]| {
         let paths = paths.iter().map(|path| format!("{chroot}{path}"));
         paths.collect()
     };
-    Access::Secure {
+    AclPolicy::Secure {
         open: below(&OPEN),
         secret: below(&SECRET),
     }
@@ -106,7 +103,7 @@ pub(crate) const WATCHED: [&str; 6] = [
     BROKER_CONFIGS,
     DELETIONS,
     PRODUCER_IDS,
-    OURS,
+    HIGHWATER_ROOT,
 ];
 /// Paths of ACLs, users and quotas. The active controller watches them too, because Kafka's tools
 /// change them directly.
@@ -162,8 +159,7 @@ pub(crate) fn controller(controller: BrokerId) -> String {
 
 /// Returns the parent path for a resource type's configurations, or `None` if the type cannot be
 /// stored.
-// RENAME config_folder config_parent
-fn config_folder(kind: ConfigResourceType) -> Option<&'static str> {
+fn config_parent(kind: ConfigResourceType) -> Option<&'static str> {
     match kind {
         ConfigResourceType::TOPIC => Some(TOPIC_CONFIGS),
         ConfigResourceType::BROKER => Some(BROKER_CONFIGS),
@@ -181,13 +177,12 @@ const CONFIG_KINDS: [ConfigResourceType; 4] = [
     ConfigResourceType::GROUP,
 ];
 
-// RENAME config_folders config_parents
-pub(crate) fn config_folders() -> impl Iterator<Item = &'static str> {
-    CONFIG_KINDS.into_iter().filter_map(config_folder)
+pub(crate) fn config_parents() -> impl Iterator<Item = &'static str> {
+    CONFIG_KINDS.into_iter().filter_map(config_parent)
 }
 
 pub(crate) fn config(resource: &ConfigResource) -> Option<String> {
-    let folder = config_folder(resource.resource_type)?;
+    let folder = config_parent(resource.resource_type)?;
     let name = if resource.name.is_empty() {
         DEFAULT_ENTITY.to_owned()
     } else {
@@ -197,12 +192,11 @@ pub(crate) fn config(resource: &ConfigResource) -> Option<String> {
 }
 
 /// Returns the resource that a znode configures, or `None` if `path` is not a configuration znode.
-// RENAME configured parse_config_path
-pub(crate) fn configured(path: &str) -> Option<ConfigResource> {
+pub(crate) fn parse_config_path(path: &str) -> Option<ConfigResource> {
     let (folder, name) = path.rsplit_once('/')?;
     let kind = CONFIG_KINDS
         .into_iter()
-        .find(|kind| config_folder(*kind) == Some(folder))?;
+        .find(|kind| config_parent(*kind) == Some(folder))?;
     let name = if name == DEFAULT_ENTITY {
         String::new()
     } else {
@@ -268,21 +262,30 @@ pub(super) fn unescape(name: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use environment::Grant;
+    use environment::ZnodeAcl;
 
     use super::*;
 
     #[test]
     fn secure_access_protects_secrets_and_leaves_consumers_writable() {
         let access = secure_access("/a");
-        assert_eq!(access.grant("/a/brokers/topics/t"), Grant::Readers);
-        assert_eq!(access.grant("/a"), Grant::Readers);
-        assert_eq!(access.grant("/a/config/brokers/1"), Grant::Creator);
-        assert_eq!(access.grant("/a/highwater/security"), Grant::Creator);
-        assert_eq!(access.grant("/a/consumers"), Grant::Everybody);
-        assert_eq!(access.grant("/a/consumers/group"), Grant::Readers);
-        assert_eq!(access.grant("/consumers"), Grant::Readers);
-        assert_eq!(Access::Open.grant("/a/config/users"), Grant::Everybody);
+        assert_eq!(
+            access.acl_for("/a/brokers/topics/t"),
+            ZnodeAcl::WorldReadable
+        );
+        assert_eq!(access.acl_for("/a"), ZnodeAcl::WorldReadable);
+        assert_eq!(access.acl_for("/a/config/brokers/1"), ZnodeAcl::CreatorOnly);
+        assert_eq!(
+            access.acl_for("/a/highwater/security"),
+            ZnodeAcl::CreatorOnly
+        );
+        assert_eq!(access.acl_for("/a/consumers"), ZnodeAcl::Open);
+        assert_eq!(
+            access.acl_for("/a/consumers/group"),
+            ZnodeAcl::WorldReadable
+        );
+        assert_eq!(access.acl_for("/consumers"), ZnodeAcl::WorldReadable);
+        assert_eq!(AclPolicy::Open.acl_for("/a/config/users"), ZnodeAcl::Open);
     }
 
     #[test]
@@ -317,7 +320,7 @@ mod tests {
         ];
         for resource in resources {
             let path = config(&resource).expect("a storable resource type");
-            assert_eq!(configured(&path), Some(resource));
+            assert_eq!(parse_config_path(&path), Some(resource));
         }
         assert_eq!(
             config(&ConfigResource::all_brokers()).as_deref(),

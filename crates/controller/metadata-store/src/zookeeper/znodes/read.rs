@@ -8,22 +8,21 @@ use metadata::records::{
     ConfigRecord, FeatureLevelRecord, PartitionRecord, ProducerIdsRecord, TopicRecord,
 };
 use metadata::{
-    ConfigResourceType, Level, METADATA_VERSION, Record, SecurityAndQuotas, UNASSIGNED_DIRECTORY,
+    ConfigResourceType, METADATA_VERSION, MetadataVersion, Record, SecurityAndQuotas,
+    UNASSIGNED_DIRECTORY,
 };
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, PartitionIndex, TopicId};
 
-use super::content::{self, Assignment, Extras, MalformedZnode, at};
-use super::shared::{self, AclIds, Shared};
+use super::content::{self, Assignment, MalformedZnode, PartitionExtras, with_path};
+use super::shared::{self, AclIdGenerator, SharedZnodes};
 use super::{paths, registrations};
 
 /// Cached znodes, keyed by path.
-// RENAME Picture ZnodeCache
-pub(crate) type Picture = BTreeMap<String, (Bytes, Stat)>;
+pub(crate) type ZnodeCache = BTreeMap<String, (Bytes, Stat)>;
 
 /// The parts of a znode that must be read into the cache.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Needed ReadScope
-pub(crate) enum Needed {
+pub(crate) enum ReadScope {
     /// The znode is ignored.
     Nothing,
     /// Only the znode's existence matters.
@@ -35,38 +34,39 @@ pub(crate) enum Needed {
 }
 
 /// Returns which parts of the znode at `path` must be cached.
-// RENAME needed read_scope
-pub(crate) fn needed(path: &str) -> Needed {
+pub(crate) fn read_scope(path: &str) -> ReadScope {
     let parts: Vec<&str> = path.split('/').skip(1).collect();
     match parts.as_slice() {
-        ["brokers", "topics"] | ["admin", "delete_topics"] => Needed::Children,
-        ["config", "topics" | "brokers" | "users" | "clients" | "ips"] => Needed::Children,
-        ["config", "clients" | "ips", _] | ["config", "users", _, "clients", _] => Needed::Data,
-        ["config", "users", _] => Needed::All,
-        ["config", "users", _, "clients"] => Needed::Children,
-        ["kafka-acl" | "kafka-acl-extended"] => Needed::Children,
-        ["kafka-acl", _] | ["kafka-acl-extended", _] => Needed::Children,
-        ["kafka-acl", _, _] | ["kafka-acl-extended", _, _, _] => Needed::Data,
-        ["kafka-acl-extended", _, _] => Needed::Children,
+        ["brokers", "topics"] | ["admin", "delete_topics"] => ReadScope::Children,
+        ["config", "topics" | "brokers" | "users" | "clients" | "ips"] => ReadScope::Children,
+        ["config", "clients" | "ips", _] | ["config", "users", _, "clients", _] => ReadScope::Data,
+        ["config", "users", _] => ReadScope::All,
+        ["config", "users", _, "clients"] => ReadScope::Children,
+        ["kafka-acl" | "kafka-acl-extended"] => ReadScope::Children,
+        ["kafka-acl", _] | ["kafka-acl-extended", _] => ReadScope::Children,
+        ["kafka-acl", _, _] | ["kafka-acl-extended", _, _, _] => ReadScope::Data,
+        ["kafka-acl-extended", _, _] => ReadScope::Children,
         [
             "highwater",
             "brokers" | "controllers" | "topics" | "config" | "security",
-        ] => Needed::Children,
-        ["highwater", "config", "client-metrics" | "groups"] => Needed::Children,
-        ["brokers", "topics", _] | ["highwater", "topics", _] => Needed::All,
-        ["brokers", "topics", _, "partitions"] => Needed::Children,
-        ["brokers", "topics", _, "partitions", _] => Needed::Presence,
-        ["brokers", "topics", _, "partitions", _, "state"] => Needed::Data,
-        ["admin", "delete_topics", _] | ["config", "topics" | "brokers", _] => Needed::Data,
-        ["latest_producer_id_block"] | ["highwater", "features" | "producer_ids"] => Needed::Data,
-        ["highwater", "brokers" | "controllers" | "security", _] => Needed::Data,
-        ["highwater", "config" | "topics", _, _] => Needed::Data,
-        _ => Needed::Nothing,
+        ] => ReadScope::Children,
+        ["highwater", "config", "client-metrics" | "groups"] => ReadScope::Children,
+        ["brokers", "topics", _] | ["highwater", "topics", _] => ReadScope::All,
+        ["brokers", "topics", _, "partitions"] => ReadScope::Children,
+        ["brokers", "topics", _, "partitions", _] => ReadScope::Presence,
+        ["brokers", "topics", _, "partitions", _, "state"] => ReadScope::Data,
+        ["admin", "delete_topics", _] | ["config", "topics" | "brokers", _] => ReadScope::Data,
+        ["latest_producer_id_block"] | ["highwater", "features" | "producer_ids"] => {
+            ReadScope::Data
+        }
+        ["highwater", "brokers" | "controllers" | "security", _] => ReadScope::Data,
+        ["highwater", "config" | "topics", _, _] => ReadScope::Data,
+        _ => ReadScope::Nothing,
     }
 }
 
 fn children<'a>(
-    picture: &'a Picture,
+    picture: &'a ZnodeCache,
     parent: &str,
 ) -> impl Iterator<Item = (&'a str, &'a str, &'a (Bytes, Stat))> {
     let prefix = format!("{parent}/");
@@ -82,16 +82,15 @@ fn children<'a>(
 }
 
 /// Returns whether a topic exists and is not marked for deletion.
-fn has_topic(picture: &Picture, name: &str) -> bool {
+fn has_topic(picture: &ZnodeCache, name: &str) -> bool {
     picture.contains_key(&paths::topic(name)) && !picture.contains_key(&paths::deletion(name))
 }
 
-// RENAME broker_of parse_broker_id
-fn broker_of(path: &str, name: &str) -> Result<BrokerId, MalformedZnode> {
+fn parse_broker_id(path: &str, name: &str) -> Result<BrokerId, MalformedZnode> {
     let id = name
         .parse::<i32>()
         .map_err(|_| format!("\"{}\" is not a broker id", name.escape_debug()));
-    at(path, id.map(BrokerId))
+    with_path(path, id.map(BrokerId))
 }
 
 /// Returns the records that rebuild the image from the cached znodes, restricted to what their
@@ -99,97 +98,91 @@ fn broker_of(path: &str, name: &str) -> Result<BrokerId, MalformedZnode> {
 ///
 /// Fails with the first malformed znode.
 pub(crate) fn read_records(
-    picture: &Picture,
+    picture: &ZnodeCache,
     epoch: ControllerEpoch,
 ) -> Result<Vec<Record>, MalformedZnode> {
-    let (records, malformed) = read_whole(picture, epoch);
+    let (records, malformed) = read_records_lenient(picture, epoch);
     match malformed.into_iter().next() {
         Some(first) => Err(first),
-        None => Ok(Level::LATEST.restrict_all(records)),
+        None => Ok(MetadataVersion::LATEST.restrict_all(records)),
     }
 }
 
 /// Like [`read_records`], but skips malformed znodes and returns all of them alongside the records.
-// RENAME read_whole read_records_lenient
-pub(crate) fn read_whole(
-    picture: &Picture,
+pub(crate) fn read_records_lenient(
+    picture: &ZnodeCache,
     epoch: ControllerEpoch,
 ) -> (Vec<Record>, Vec<MalformedZnode>) {
-    let mut reading = Reading {
-        picture,
+    let mut reading = TreeReader {
+        cache: picture,
         epoch,
-        running: BTreeSet::new(),
+        unfenced_brokers: BTreeSet::new(),
         records: Vec::new(),
         malformed: Vec::new(),
     };
-    let read = reading.features();
-    reading.keep(read);
+    let read = reading.read_features();
+    reading.ok_or_collect(read);
     for (path, name, (data, _)) in children(picture, paths::BROKERS) {
-        let read = broker_of(path, name)
-            .and_then(|broker| at(path, registrations::read_broker(broker, data)));
-        if let Some(registration) = reading.keep(read) {
+        let read = parse_broker_id(path, name)
+            .and_then(|broker| with_path(path, registrations::read_broker(broker, data)));
+        if let Some(registration) = reading.ok_or_collect(read) {
             if !registration.fenced {
-                reading.running.insert(registration.id);
+                reading.unfenced_brokers.insert(registration.id);
             }
             reading.records.push(registration.to_record().into());
         }
     }
     for (path, name, (data, _)) in children(picture, paths::CONTROLLERS) {
-        let read = broker_of(path, name).and_then(|controller| {
+        let read = parse_broker_id(path, name).and_then(|controller| {
             let read = registrations::read_controller_registration(controller, data);
-            at(path, read)
+            with_path(path, read)
         });
-        if let Some(registration) = reading.keep(read) {
+        if let Some(registration) = reading.ok_or_collect(read) {
             reading.records.push(registration.to_record().into());
         }
     }
     for (path, name, (data, _)) in children(picture, paths::TOPICS) {
         if has_topic(picture, name) {
-            let read = reading.topic(path, name, data);
-            reading.keep(read);
+            let read = reading.read_topic(path, name, data);
+            reading.ok_or_collect(read);
         }
     }
-    reading.configs();
-    let read = reading.producer_ids();
-    reading.keep(read);
-    reading.shared();
+    reading.read_configs();
+    let read = reading.read_producer_ids();
+    reading.ok_or_collect(read);
+    reading.read_shared();
     // An earlier release also stored ACLs, users and quotas here. They are newer than the ones in
     // Kafka's znodes.
     for (path, _, (data, _)) in children(picture, paths::SECURITY) {
-        let read = reading.keep(at(path, content::read_record(data)));
+        let read = reading.ok_or_collect(with_path(path, content::read_record(data)));
         reading.records.extend(read);
     }
     (reading.records, reading.malformed)
 }
 
 /// Accumulates records and errors while the cached znodes are read.
-// RENAME Reading TreeReader
-struct Reading<'a> {
-    // RENAME picture cache
-    picture: &'a Picture,
+struct TreeReader<'a> {
+    cache: &'a ZnodeCache,
     epoch: ControllerEpoch,
-    // RENAME running unfenced_brokers
-    running: BTreeSet<BrokerId>,
+    unfenced_brokers: BTreeSet<BrokerId>,
     records: Vec<Record>,
     malformed: Vec<MalformedZnode>,
 }
 
-impl Reading<'_> {
-    // RENAME keep ok_or_collect
-    fn keep<T>(&mut self, read: Result<T, MalformedZnode>) -> Option<T> {
+impl TreeReader<'_> {
+    fn ok_or_collect<T>(&mut self, read: Result<T, MalformedZnode>) -> Option<T> {
         read.map_err(|error| self.malformed.push(error)).ok()
     }
 
-    // RENAME producer_ids read_producer_ids
-    fn producer_ids(&mut self) -> Result<(), MalformedZnode> {
+    fn read_producer_ids(&mut self) -> Result<(), MalformedZnode> {
         let path = paths::PRODUCER_IDS;
-        let given = match self.picture.get(path) {
-            Some((data, _)) => at(path, content::read_producer_ids(data))?,
+        let given = match self.cache.get(path) {
+            Some((data, _)) => with_path(path, content::read_producer_ids(data))?,
             None => None,
         };
         let own = paths::NEXT_PRODUCER_ID;
-        let known = match self.picture.get(own) {
-            Some((data, _)) => Some(at(own, content::read_next_producer_id(data))?),
+        let known = match self.cache.get(own) {
+            Some((data, _)) => Some(with_path(own, content::read_next_producer_id(data))?),
             None => None,
         };
         // Use the higher of the two values, so that no ID is allocated twice.
@@ -204,12 +197,11 @@ impl Reading<'_> {
         Ok(())
     }
 
-    // RENAME features read_features
-    fn features(&mut self) -> Result<(), MalformedZnode> {
-        let Some((data, _)) = self.picture.get(paths::FEATURES) else {
+    fn read_features(&mut self) -> Result<(), MalformedZnode> {
+        let Some((data, _)) = self.cache.get(paths::FEATURES) else {
             return Ok(());
         };
-        let mut levels = at(paths::FEATURES, content::read_features(data))?;
+        let mut levels = with_path(paths::FEATURES, content::read_features(data))?;
         let first = levels.remove_entry(METADATA_VERSION);
         for (name, feature_level) in first.into_iter().chain(levels) {
             let name = name.as_str().into();
@@ -222,31 +214,31 @@ impl Reading<'_> {
         Ok(())
     }
 
-    // RENAME topic read_topic
-    fn topic(&mut self, path: &str, name: &str, data: &[u8]) -> Result<(), MalformedZnode> {
-        let (topic_id, assignments) = at(path, content::read_topic(data))?;
+    fn read_topic(&mut self, path: &str, name: &str, data: &[u8]) -> Result<(), MalformedZnode> {
+        let (topic_id, assignments) = with_path(path, content::read_topic(data))?;
         let record = TopicRecord {
             name: name.into(),
             topic_id,
         };
         self.records.push(record.into());
         let extras_path = paths::topic_extras(name);
-        let extras_are_its_own = match self.picture.get(&extras_path) {
-            Some((data, _)) => at(&extras_path, content::read_topic_extras(data))? == topic_id,
+        let extras_are_its_own = match self.cache.get(&extras_path) {
+            Some((data, _)) => {
+                with_path(&extras_path, content::read_topic_extras(data))? == topic_id
+            }
             None => false,
         };
         for (index, assignment) in assignments {
             let index = PartitionIndex(index);
-            let read = self.partition(name, topic_id, index, assignment, extras_are_its_own);
-            if let Some(record) = self.keep(read) {
+            let read = self.read_partition(name, topic_id, index, assignment, extras_are_its_own);
+            if let Some(record) = self.ok_or_collect(read) {
                 self.records.push(record.into());
             }
         }
         Ok(())
     }
 
-    // RENAME partition read_partition
-    fn partition(
+    fn read_partition(
         &self,
         name: &str,
         topic_id: TopicId,
@@ -254,37 +246,39 @@ impl Reading<'_> {
         assignment: Assignment,
         extras_are_its_own: bool,
     ) -> Result<PartitionRecord, MalformedZnode> {
-        if let Some(reason) = wrong_assignment(&assignment.replicas) {
+        if let Some(reason) = assignment_error(&assignment.replicas) {
             let path = paths::topic(name);
             let reason = format!("partition {index}: {reason}");
             return Err(MalformedZnode { path, reason });
         }
         let extras_path = paths::partition_extras(name, index);
-        let found = self.picture.get(&extras_path);
+        let found = self.cache.get(&extras_path);
         let extras = match found.filter(|_| extras_are_its_own) {
-            Some((data, _)) => at(&extras_path, content::read_partition_extras(data))?,
-            None => Extras::default(),
+            Some((data, _)) => with_path(&extras_path, content::read_partition_extras(data))?,
+            None => PartitionExtras::default(),
         };
         let path = paths::state(name, index);
-        let Some((data, stat)) = self.picture.get(&path) else {
-            if !self.picture.contains_key(&paths::partition(name, index)) {
-                let state = self.first_state(&assignment.replicas);
-                return Ok(partition(topic_id, index, assignment, state, extras, 0));
+        let Some((data, stat)) = self.cache.get(&path) else {
+            if !self.cache.contains_key(&paths::partition(name, index)) {
+                let state = self.initial_state(&assignment.replicas);
+                return Ok(partition_record(
+                    topic_id, index, assignment, state, extras, 0,
+                ));
             }
             let reason = "it is missing, although the topic has the partition".to_owned();
             return Err(MalformedZnode { path, reason });
         };
-        let state = at(&path, content::read_state(data))?;
+        let state = with_path(&path, content::read_state(data))?;
         if state.controller_epoch > self.epoch {
             let (newer, epoch) = (state.controller_epoch, self.epoch);
             let reason =
                 format!("a controller of epoch {newer} wrote it, and /controller_epoch is {epoch}");
             return Err(MalformedZnode { path, reason });
         }
-        if let Some(reason) = strangers(&state, &assignment.replicas) {
+        if let Some(reason) = non_replica_error(&state, &assignment.replicas) {
             return Err(MalformedZnode { path, reason });
         }
-        Ok(partition(
+        Ok(partition_record(
             topic_id,
             index,
             assignment,
@@ -296,15 +290,14 @@ impl Reading<'_> {
 
     /// Returns the state for a partition that was assigned but never created. No broker has any
     /// records for it.
-    // RENAME first_state initial_state
-    fn first_state(&self, replicas: &[BrokerId]) -> content::State {
-        let is_running = |id: &&BrokerId| self.running.contains(id);
+    fn initial_state(&self, replicas: &[BrokerId]) -> content::PartitionState {
+        let is_running = |id: &&BrokerId| self.unfenced_brokers.contains(id);
         let mut in_sync: Vec<_> = replicas.iter().filter(is_running).copied().collect();
         let leader = in_sync.first().copied().unwrap_or(BrokerId(-1));
         if in_sync.is_empty() {
             in_sync = replicas.to_vec();
         }
-        content::State {
+        content::PartitionState {
             leader,
             leader_epoch: LeaderEpoch(0),
             controller_epoch: self.epoch,
@@ -314,30 +307,28 @@ impl Reading<'_> {
     }
 
     /// Reads ACLs, users and quotas.
-    // RENAME shared read_shared
-    fn shared(&mut self) {
+    fn read_shared(&mut self) {
         let nothing = SecurityAndQuotas::default();
-        let mut ids = AclIds::new(self.epoch);
-        let shared = Shared::of_picture(self.picture);
+        let mut ids = AclIdGenerator::new(self.epoch);
+        let shared = SharedZnodes::from_cache(self.cache);
         for (path, node) in shared.iter() {
-            let read = shared::differences(path, &node.data, &nothing, &mut ids);
-            let records = self.keep(read).unwrap_or_default();
+            let read = shared::reconcile_znode(path, &node.data, &nothing, &mut ids);
+            let records = self.ok_or_collect(read).unwrap_or_default();
             self.records.extend(records);
         }
     }
 
-    // RENAME configs read_configs
-    fn configs(&mut self) {
-        for folder in paths::config_folders() {
-            for (path, _, (data, _)) in children(self.picture, folder) {
-                let Some(resource) = paths::configured(path) else {
+    fn read_configs(&mut self) {
+        for folder in paths::config_parents() {
+            for (path, _, (data, _)) in children(self.cache, folder) {
+                let Some(resource) = paths::parse_config_path(path) else {
                     continue;
                 };
                 let is_topic = resource.resource_type == ConfigResourceType::TOPIC;
-                if is_topic && !has_topic(self.picture, &resource.name) {
+                if is_topic && !has_topic(self.cache, &resource.name) {
                     continue;
                 }
-                let config = self.keep(at(path, content::read_config(data)));
+                let config = self.ok_or_collect(with_path(path, content::read_config(data)));
                 let config = config.unwrap_or_default();
                 self.records.extend(config.iter().map(|(name, value)| {
                     let record = ConfigRecord {
@@ -354,8 +345,7 @@ impl Reading<'_> {
 }
 
 /// Returns an error message if the replica list is invalid.
-// RENAME wrong_assignment assignment_error
-fn wrong_assignment(replicas: &[BrokerId]) -> Option<String> {
+fn assignment_error(replicas: &[BrokerId]) -> Option<String> {
     let different: BTreeSet<_> = replicas.iter().collect();
     match (replicas.is_empty(), different.len() == replicas.len()) {
         (true, _) => Some("it has no replicas".to_owned()),
@@ -369,8 +359,7 @@ fn wrong_assignment(replicas: &[BrokerId]) -> Option<String> {
 
 /// Returns an error message if the leader or an ISR member is not a replica, and so has none of the
 /// records.
-// RENAME strangers non_replica_error
-fn strangers(state: &content::State, replicas: &[BrokerId]) -> Option<String> {
+fn non_replica_error(state: &content::PartitionState, replicas: &[BrokerId]) -> Option<String> {
     let is_stranger = |id: &BrokerId| !replicas.contains(id);
     let numbers = |ids: &[BrokerId]| {
         let ids: Vec<_> = ids.iter().map(BrokerId::to_string).collect();
@@ -394,13 +383,12 @@ fn strangers(state: &content::State, replicas: &[BrokerId]) -> Option<String> {
     })
 }
 
-// RENAME partition partition_record
-fn partition(
+fn partition_record(
     topic_id: TopicId,
     index: PartitionIndex,
     assignment: Assignment,
-    state: content::State,
-    extras: Extras,
+    state: content::PartitionState,
+    extras: PartitionExtras,
     version: i32,
 ) -> PartitionRecord {
     let numbers = |ids: Vec<BrokerId>| -> Vec<i32> { ids.into_iter().map(|id| id.0).collect() };

@@ -10,9 +10,10 @@ use metadata::{
 use serde_json::{Map, Value, json};
 use types::{BrokerEpoch, BrokerId, Offset};
 
-use super::super::import::NO_RUN;
+use super::super::import::NO_INCARNATION_ID;
 use super::content::{
-    Read, bytes, field, id, integer, list, number, text, texts, truth, uuids, versioned,
+    ParseResult, bool_field, field, integer, integer_field, json_bytes, list, parse_uuid,
+    parse_versioned, string_field, uuid_list_field, uuid_strings,
 };
 
 fn endpoints(endpoints: &[Endpoint]) -> Value {
@@ -27,31 +28,29 @@ fn endpoints(endpoints: &[Endpoint]) -> Value {
     Value::Array(endpoints.collect())
 }
 
-fn read_endpoints(value: &Value) -> Read<Vec<Endpoint>> {
-    let read = |value: &Value| -> Read<Endpoint> {
+fn read_endpoints(value: &Value) -> ParseResult<Vec<Endpoint>> {
+    let read = |value: &Value| -> ParseResult<Endpoint> {
         let endpoint = value.as_object().ok_or("an endpoint is not an object")?;
         Ok(Endpoint {
-            name: text(endpoint, "name")?.into(),
-            host: text(endpoint, "host")?.into(),
-            port: number(endpoint, "port")?,
-            security_protocol: SecurityProtocol(number(endpoint, "security_protocol")?),
+            name: string_field(endpoint, "name")?.into(),
+            host: string_field(endpoint, "host")?.into(),
+            port: integer_field(endpoint, "port")?,
+            security_protocol: SecurityProtocol(integer_field(endpoint, "security_protocol")?),
         })
     };
     list(value, "endpoints")?.iter().map(read).collect()
 }
 
-// RENAME ranges feature_ranges
-fn ranges(features: &BTreeMap<Arc<str>, FeatureRange>) -> Value {
+fn feature_ranges(features: &BTreeMap<Arc<str>, FeatureRange>) -> Value {
     let ranges = features
         .iter()
         .map(|(name, range)| (name.to_string(), json!([range.min, range.max])));
     Value::Object(ranges.collect())
 }
 
-// RENAME read_ranges read_feature_ranges
-fn read_ranges(value: &Value) -> Read<BTreeMap<Arc<str>, FeatureRange>> {
+fn read_feature_ranges(value: &Value) -> ParseResult<BTreeMap<Arc<str>, FeatureRange>> {
     let entries = value.as_object().ok_or("\"features\" is not an object")?;
-    let read = |(name, value): (&String, &Value)| -> Read<(Arc<str>, FeatureRange)> {
+    let read = |(name, value): (&String, &Value)| -> ParseResult<(Arc<str>, FeatureRange)> {
         let [min, max] = list(value, name)?.as_slice() else {
             return Err(format!("the levels of {name} are not two numbers"));
         };
@@ -66,28 +65,27 @@ fn read_ranges(value: &Value) -> Read<BTreeMap<Arc<str>, FeatureRange>> {
 
 /// Encodes `/highwater/brokers/N`, the registration that outlives a broker's session.
 pub(crate) fn broker(broker: &BrokerRegistration) -> Bytes {
-    bytes(&json!({
+    json_bytes(&json!({
         "version": 1,
         "epoch": broker.epoch.0,
         "incarnation_id": broker.incarnation_id.to_string(),
         "rack": broker.rack.as_deref(),
         "endpoints": endpoints(&broker.endpoints),
-        "features": ranges(&broker.features),
+        "features": feature_ranges(&broker.features),
         "fenced": broker.fenced,
         "in_controlled_shutdown": broker.in_controlled_shutdown,
-        "log_dirs": texts(&broker.log_dirs),
-        "cordoned_log_dirs": broker.cordoned_log_dirs.as_deref().map(texts),
+        "log_dirs": uuid_strings(&broker.log_dirs),
+        "cordoned_log_dirs": broker.cordoned_log_dirs.as_deref().map(uuid_strings),
     }))
 }
 
 /// Encodes a placeholder registration for a broker that last ran Kafka. After a clean shutdown,
 /// that broker reports this placeholder's epoch as its previous one.
-// RENAME of_kafka kafka_placeholder
-pub(crate) fn of_kafka(id: BrokerId) -> Bytes {
+pub(crate) fn kafka_placeholder(id: BrokerId) -> Bytes {
     broker(&BrokerRegistration {
         id,
         epoch: BrokerEpoch::NOT_NUMBERED,
-        incarnation_id: NO_RUN,
+        incarnation_id: NO_INCARNATION_ID,
         rack: None,
         endpoints: Vec::new(),
         features: BTreeMap::new(),
@@ -99,23 +97,23 @@ pub(crate) fn of_kafka(id: BrokerId) -> Bytes {
     })
 }
 
-pub(crate) fn read_broker(broker: BrokerId, data: &[u8]) -> Read<BrokerRegistration> {
-    let object = versioned(data, 1)?;
+pub(crate) fn read_broker(broker: BrokerId, data: &[u8]) -> ParseResult<BrokerRegistration> {
+    let object = parse_versioned(data, 1)?;
     let cordoned = object
         .get("cordoned_log_dirs")
         .is_some_and(|it| !it.is_null());
     Ok(BrokerRegistration {
         id: broker,
-        epoch: BrokerEpoch(number(&object, "epoch")?),
-        incarnation_id: id(text(&object, "incarnation_id")?)?,
+        epoch: BrokerEpoch(integer_field(&object, "epoch")?),
+        incarnation_id: parse_uuid(string_field(&object, "incarnation_id")?)?,
         rack: object.get("rack").and_then(Value::as_str).map(Arc::from),
         endpoints: read_endpoints(field(&object, "endpoints")?)?,
-        features: read_ranges(field(&object, "features")?)?,
-        fenced: truth(&object, "fenced")?,
-        in_controlled_shutdown: truth(&object, "in_controlled_shutdown")?,
-        log_dirs: uuids(&object, "log_dirs")?,
+        features: read_feature_ranges(field(&object, "features")?)?,
+        fenced: bool_field(&object, "fenced")?,
+        in_controlled_shutdown: bool_field(&object, "in_controlled_shutdown")?,
+        log_dirs: uuid_list_field(&object, "log_dirs")?,
         cordoned_log_dirs: cordoned
-            .then(|| uuids(&object, "cordoned_log_dirs"))
+            .then(|| uuid_list_field(&object, "cordoned_log_dirs"))
             .transpose()?,
         registered_at: Offset::NONE,
     })
@@ -123,24 +121,24 @@ pub(crate) fn read_broker(broker: BrokerId, data: &[u8]) -> Read<BrokerRegistrat
 
 /// Encodes `/highwater/controllers/N`.
 pub(crate) fn controller_registration(controller: &ControllerRegistration) -> Bytes {
-    bytes(&json!({
+    json_bytes(&json!({
         "version": 1,
         "incarnation_id": controller.incarnation_id.to_string(),
         "endpoints": endpoints(&controller.endpoints),
-        "features": ranges(&controller.features),
+        "features": feature_ranges(&controller.features),
     }))
 }
 
 pub(crate) fn read_controller_registration(
     controller: BrokerId,
     data: &[u8],
-) -> Read<ControllerRegistration> {
-    let object = versioned(data, 1)?;
+) -> ParseResult<ControllerRegistration> {
+    let object = parse_versioned(data, 1)?;
     Ok(ControllerRegistration {
         id: controller,
-        incarnation_id: id(text(&object, "incarnation_id")?)?,
+        incarnation_id: parse_uuid(string_field(&object, "incarnation_id")?)?,
         endpoints: read_endpoints(field(&object, "endpoints")?)?,
-        features: read_ranges(field(&object, "features")?)?,
+        features: read_feature_ranges(field(&object, "features")?)?,
     })
 }
 
@@ -154,8 +152,7 @@ pub struct BrokerAddress {
 }
 
 /// Encodes `/brokers/ids/N` in version 5.
-// RENAME broker_id broker_address
-pub(crate) fn broker_id(address: &BrokerAddress, now_ms: i64) -> Bytes {
+pub(crate) fn broker_address(address: &BrokerAddress, now_ms: i64) -> Bytes {
     let protocol = |protocol: SecurityProtocol| match protocol {
         SecurityProtocol::SSL => "SSL",
         SecurityProtocol::SASL_PLAINTEXT => "SASL_PLAINTEXT",
@@ -195,16 +192,15 @@ pub(crate) fn broker_id(address: &BrokerAddress, now_ms: i64) -> Bytes {
     if let (Some(rack), Some(broker)) = (&address.rack, broker.as_object_mut()) {
         broker.insert("rack".to_owned(), json!(rack));
     }
-    bytes(&broker)
+    json_bytes(&broker)
 }
 
-// RENAME read_broker_id read_broker_address
-pub(crate) fn read_broker_id(data: &[u8]) -> Read<BrokerAddress> {
-    let object = versioned(data, 5)?;
+pub(crate) fn read_broker_address(data: &[u8]) -> ParseResult<BrokerAddress> {
+    let object = parse_versioned(data, 5)?;
     let protocols = object
         .get("listener_security_protocol_map")
         .and_then(Value::as_object);
-    let read = |value: &Value| -> Read<Endpoint> {
+    let read = |value: &Value| -> ParseResult<Endpoint> {
         let uri = value.as_str().unwrap_or_default();
         let bad = || format!("\"{}\" is not an endpoint", uri.escape_debug());
         let (name, rest) = uri.split_once("://").ok_or_else(bad)?;
@@ -225,7 +221,7 @@ pub(crate) fn read_broker_id(data: &[u8]) -> Read<BrokerAddress> {
     };
     let endpoints = list(field(&object, "endpoints")?, "endpoints")?.iter();
     Ok(BrokerAddress {
-        endpoints: endpoints.map(read).collect::<Read<_>>()?,
+        endpoints: endpoints.map(read).collect::<ParseResult<_>>()?,
         rack: object
             .get("rack")
             .and_then(Value::as_str)

@@ -12,10 +12,10 @@ use metadata::records::RemoveAccessControlEntryRecord;
 use metadata::{Image, Record, SecurityAndQuotas};
 use types::{ControllerEpoch, Uuid};
 
-use super::acls::{self, Pattern};
-use super::content::{self, MalformedZnode, Read, at};
+use super::acls::{self, ResourcePattern};
+use super::content::{self, MalformedZnode, ParseResult, with_path};
 use super::entities::Entity;
-use super::{Picture, paths};
+use super::{ZnodeCache, paths};
 
 #[cfg(test)]
 pub(super) mod tests;
@@ -27,30 +27,27 @@ const ACLS_BYTES_MAX: usize = 900_000;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Subject {
     /// The ACLs of one resource pattern.
-    Pattern(Pattern),
+    Pattern(ResourcePattern),
     /// The credentials and quotas of one entity.
     Entity(Entity),
 }
 
 /// The last known data and version of a shared znode.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-// RENAME SharedNode SharedZnode
-pub(crate) struct SharedNode {
+pub(crate) struct SharedZnode {
     pub(crate) data: Bytes,
     pub(crate) version: i32,
 }
 
 /// All existing shared znodes, keyed by path.
 #[derive(Clone, Debug, Default)]
-// RENAME Shared SharedZnodes
-pub(crate) struct Shared(BTreeMap<String, SharedNode>);
+pub(crate) struct SharedZnodes(BTreeMap<String, SharedZnode>);
 
 /// Generates IDs for ACLs read from znodes, which do not store any.
 #[derive(Clone, Copy, Debug)]
-// RENAME AclIds AclIdGenerator
-pub(crate) struct AclIds(u128);
+pub(crate) struct AclIdGenerator(u128);
 
-impl AclIds {
+impl AclIdGenerator {
     /// Starts at the beginning of the ID range reserved for `epoch`.
     pub(crate) fn new(epoch: ControllerEpoch) -> Self {
         let epoch = u128::from(epoch.0.unsigned_abs());
@@ -62,7 +59,7 @@ impl AclIds {
         let first = Self::new(epoch);
         let end = Uuid::from_u128(first.0 | u128::from(u64::MAX));
         let entries = &image.security_and_quotas().access_control_entries;
-        let last = entries.last_to(&end);
+        let last = entries.floor_entry(&end);
         let last = last.map_or(0, |(id, _)| u128::from_be_bytes(id.0));
         Self(first.0.max(last))
     }
@@ -83,29 +80,28 @@ pub(crate) fn is_shared(path: &str) -> bool {
     paths::SHARED.iter().any(|root| is_below(path, root))
 }
 
-impl Shared {
-    // RENAME of_picture from_cache
-    pub(crate) fn of_picture(picture: &Picture) -> Self {
+impl SharedZnodes {
+    pub(crate) fn from_cache(picture: &ZnodeCache) -> Self {
         let below = paths::SHARED.into_iter().flat_map(|root| {
             let from = picture.range(format!("{root}/")..);
             from.take_while(move |(path, _)| is_below(path, root))
         });
         let nodes = below.map(|(path, (data, stat))| {
             let (data, version) = (data.clone(), stat.version);
-            (path.clone(), SharedNode { data, version })
+            (path.clone(), SharedZnode { data, version })
         });
         Self(nodes.collect())
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&String, &SharedNode)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&String, &SharedZnode)> {
         self.0.iter()
     }
 
-    pub(crate) fn get(&self, path: &str) -> Option<&SharedNode> {
+    pub(crate) fn get(&self, path: &str) -> Option<&SharedZnode> {
         self.0.get(path)
     }
 
-    pub(crate) fn set(&mut self, path: String, node: Option<SharedNode>) {
+    pub(crate) fn set(&mut self, path: String, node: Option<SharedZnode>) {
         match node {
             Some(node) => self.0.insert(path, node),
             None => self.0.remove(&path),
@@ -113,15 +109,14 @@ impl Shared {
     }
 
     /// Applies the changes of a planned write.
-    pub(crate) fn apply(&mut self, changed: &BTreeMap<String, Option<SharedNode>>) {
+    pub(crate) fn apply(&mut self, changed: &BTreeMap<String, Option<SharedZnode>>) {
         for (path, node) in changed {
             self.set(path.clone(), node.clone());
         }
     }
 
     /// Returns the paths of all descendants of `path`.
-    // RENAME below descendants
-    pub(crate) fn below(&self, path: &str) -> impl Iterator<Item = &str> {
+    pub(crate) fn descendants(&self, path: &str) -> impl Iterator<Item = &str> {
         let prefix = format!("{path}/");
         let from = self.0.range(prefix.clone()..);
         from.map(|(path, _)| path.as_str())
@@ -131,15 +126,14 @@ impl Shared {
 
 impl Subject {
     /// Parses the subject from a znode path. Returns `None` for an intermediate znode.
-    // RENAME of_path from_path
-    pub(crate) fn of_path(path: &str) -> Read<Option<Self>> {
-        match Entity::of_path(path) {
+    pub(crate) fn from_path(path: &str) -> ParseResult<Option<Self>> {
+        match Entity::from_path(path) {
             Some(entity) => Ok(Some(Self::Entity(entity))),
-            None => Ok(Pattern::of_path(path)?.map(Self::Pattern)),
+            None => Ok(ResourcePattern::from_path(path)?.map(Self::Pattern)),
         }
     }
 
-    fn path(&self) -> Read<String> {
+    fn path(&self) -> ParseResult<String> {
         match self {
             Self::Pattern(pattern) => pattern.path(),
             Self::Entity(entity) => entity.path(),
@@ -148,24 +142,23 @@ impl Subject {
 
     /// Checks that the znode can be parsed. A malformed znode is never overwritten, because it
     /// might deny access.
-    fn check(&self, path: &str, node: &SharedNode) -> Result<(), MalformedZnode> {
-        let ids = &mut AclIds::new(ControllerEpoch(0));
-        let read = self.differences(&node.data, &SecurityAndQuotas::default(), ids);
-        at(path, read).map(drop)
+    fn check(&self, path: &str, node: &SharedZnode) -> Result<(), MalformedZnode> {
+        let ids = &mut AclIdGenerator::new(ControllerEpoch(0));
+        let read = self.reconcile(&node.data, &SecurityAndQuotas::default(), ids);
+        with_path(path, read).map(drop)
     }
 
     /// Encodes the znode's data from the image. Returns `None` if the znode is no longer needed.
-    // RENAME data encode
-    fn data(&self, security: &SecurityAndQuotas, before: &[u8]) -> Read<Option<Bytes>> {
+    fn encode(&self, security: &SecurityAndQuotas, before: &[u8]) -> ParseResult<Option<Bytes>> {
         match self {
             Self::Pattern(pattern) => {
-                let known = acls::read(before)?;
+                let known = acls::decode(before)?;
                 let entries = pattern.entries(&security.access_control)?.into_iter();
                 let entries: BTreeSet<_> = entries.map(|(entry, _)| entry).collect();
                 Ok(match (entries.is_empty(), entries == known) {
                     (true, _) => None,
                     (false, true) => Some(Bytes::copy_from_slice(before)),
-                    (false, false) => Some(acls::data(&entries)),
+                    (false, false) => Some(acls::encode(&entries)),
                 })
             }
             Self::Entity(entity) => {
@@ -181,20 +174,19 @@ impl Subject {
     }
 
     /// Returns the records that bring the image in line with the znode's data.
-    // RENAME differences reconcile
-    fn differences(
+    fn reconcile(
         &self,
         data: &[u8],
         security: &SecurityAndQuotas,
-        ids: &mut AclIds,
-    ) -> Read<Vec<Record>> {
+        ids: &mut AclIdGenerator,
+    ) -> ParseResult<Vec<Record>> {
         let pattern = match self {
             Self::Pattern(pattern) => pattern,
             Self::Entity(entity) => {
-                return entity.differences(&content::read_config(data)?, security);
+                return entity.reconcile(&content::read_config(data)?, security);
             }
         };
-        let mut found = acls::read(data)?;
+        let mut found = acls::decode(data)?;
         let mut records = Vec::new();
         for (entry, id) in pattern.entries(&security.access_control)? {
             if !found.remove(&entry) {
@@ -203,38 +195,39 @@ impl Subject {
             }
         }
         let added = found.into_iter();
-        records.extend(added.map(|entry| pattern.record(entry, ids.next()).into()));
+        records.extend(added.map(|entry| pattern.to_record(entry, ids.next()).into()));
         Ok(records)
     }
 }
 
 /// Returns the records that bring the image in line with a shared znode. Empty `data` stands for a
 /// deleted znode. Fails if the znode is malformed.
-// RENAME differences reconcile_znode
-pub(crate) fn differences(
+pub(crate) fn reconcile_znode(
     path: &str,
     data: &[u8],
     security: &SecurityAndQuotas,
-    ids: &mut AclIds,
+    ids: &mut AclIdGenerator,
 ) -> Result<Vec<Record>, MalformedZnode> {
-    let mut read = || match Subject::of_path(path)? {
-        Some(subject) => subject.differences(data, security, ids),
+    let mut read = || match Subject::from_path(path)? {
+        Some(subject) => subject.reconcile(data, security, ids),
         None => Ok(Vec::new()),
     };
-    at(path, read())
+    with_path(path, read())
 }
 
 /// Returns the subjects that `records` change. Fails if an ACL has an unknown resource type or
 /// pattern type.
-// RENAME subjects affected_subjects
-pub(crate) fn subjects(records: &[Record], before: &Image) -> Read<BTreeSet<Subject>> {
+pub(crate) fn affected_subjects(
+    records: &[Record],
+    before: &Image,
+) -> ParseResult<BTreeSet<Subject>> {
     let known = &before.security_and_quotas().access_control_entries;
     let mut created = BTreeMap::new();
     let mut subjects = BTreeSet::new();
     for record in records {
         let entity = match record {
             Record::AccessControlEntry(entry) => {
-                subjects.insert(Subject::Pattern(Pattern::of(entry)?));
+                subjects.insert(Subject::Pattern(ResourcePattern::from_record(entry)?));
                 created.insert(entry.id, entry);
                 continue;
             }
@@ -242,13 +235,13 @@ pub(crate) fn subjects(records: &[Record], before: &Image) -> Read<BTreeSet<Subj
                 let known = known.get(&removal.id).map(|entry| &**entry);
                 let entry = created.get(&removal.id).copied().or(known);
                 if let Some(entry) = entry {
-                    subjects.insert(Subject::Pattern(Pattern::of(entry)?));
+                    subjects.insert(Subject::Pattern(ResourcePattern::from_record(entry)?));
                 }
                 continue;
             }
             Record::UserScramCredential(credential) => Entity::user(&credential.name),
             Record::RemoveUserScramCredential(removal) => Entity::user(&removal.name),
-            Record::ClientQuota(quota) => Entity::of_quota(quota),
+            Record::ClientQuota(quota) => Entity::from_quota_record(quota),
             _ => continue,
         };
         subjects.insert(Subject::Entity(entity));
@@ -257,9 +250,12 @@ pub(crate) fn subjects(records: &[Record], before: &Image) -> Read<BTreeSet<Subj
 }
 
 /// Returns the reason why `records` cannot be stored in shared znodes, if any.
-// RENAME refusal rejection_reason
-pub(crate) fn refusal(records: &[Record], before: &Image, shared: &Shared) -> Option<String> {
-    let subjects = match subjects(records, before) {
+pub(crate) fn rejection_reason(
+    records: &[Record],
+    before: &Image,
+    shared: &SharedZnodes,
+) -> Option<String> {
+    let subjects = match affected_subjects(records, before) {
         Ok(subjects) => subjects,
         Err(reason) => return Some(reason),
     };
@@ -286,26 +282,25 @@ pub(crate) fn refusal(records: &[Record], before: &Image, shared: &Shared) -> Op
 
 /// Collects the changes to shared znodes for one write.
 pub(super) struct SharedPlan<'a> {
-    shared: &'a Shared,
+    shared: &'a SharedZnodes,
     /// Znodes changed so far. `None` marks a deletion.
-    pub(super) changed: BTreeMap<String, Option<SharedNode>>,
+    pub(super) changed: BTreeMap<String, Option<SharedZnode>>,
     pub(super) writes: Vec<Write>,
     /// Parent znodes that must exist first, in creation order.
-    // RENAME folders parents
-    pub(super) folders: Vec<String>,
+    pub(super) parents: Vec<String>,
 }
 
 impl<'a> SharedPlan<'a> {
-    pub(super) fn new(shared: &'a Shared) -> Self {
+    pub(super) fn new(shared: &'a SharedZnodes) -> Self {
         Self {
             shared,
             changed: BTreeMap::new(),
             writes: Vec::new(),
-            folders: Vec::new(),
+            parents: Vec::new(),
         }
     }
 
-    fn get(&self, path: &str) -> Option<&SharedNode> {
+    fn get(&self, path: &str) -> Option<&SharedZnode> {
         match self.changed.get(path) {
             Some(changed) => changed.as_ref(),
             None => self.shared.get(path),
@@ -316,14 +311,14 @@ impl<'a> SharedPlan<'a> {
         let prefix = format!("{path}/");
         let made = self.changed.range(prefix.clone()..);
         let mut made = made.take_while(|(path, _)| path.starts_with(&prefix));
-        let mut known = self.shared.below(path);
+        let mut known = self.shared.descendants(path);
         made.any(|(_, node)| node.is_some()) || known.any(|path| self.get(path).is_some())
     }
 
     fn write(&mut self, path: &str, data: Bytes) {
         let path = path.to_owned();
         let version = self.get(&path).map(|node| node.version);
-        let node = SharedNode {
+        let node = SharedZnode {
             data: data.clone(),
             version: version.map_or(0, |version| version + 1),
         };
@@ -371,7 +366,11 @@ impl<'a> SharedPlan<'a> {
     }
 
     /// Updates a subject's znode to match the image, and adds a notification if it changes.
-    pub(super) fn put(&mut self, subject: &Subject, security: &SecurityAndQuotas) -> Read<()> {
+    pub(super) fn put(
+        &mut self,
+        subject: &Subject,
+        security: &SecurityAndQuotas,
+    ) -> ParseResult<()> {
         let path = subject.path()?;
         let before = self.get(&path).cloned();
         if let Some(node) = &before {
@@ -380,7 +379,7 @@ impl<'a> SharedPlan<'a> {
                 .map_err(|error| error.to_string())?;
         }
         let known = before.as_ref().map(|node| &*node.data).unwrap_or_default();
-        match (&before, subject.data(security, known)?) {
+        match (&before, subject.encode(security, known)?) {
             (None, None) => return Ok(()),
             (Some(before), Some(data)) if before.data == data => return Ok(()),
             // The user has no credentials or quotas left, but still has per-client quotas.
@@ -392,7 +391,7 @@ impl<'a> SharedPlan<'a> {
             }
             (Some(_), None) => self.delete(&path),
             (_, Some(data)) => {
-                self.make_parents(subject, &path);
+                self.create_parents(subject, &path);
                 self.write(&path, data);
             }
         }
@@ -400,14 +399,13 @@ impl<'a> SharedPlan<'a> {
             Subject::Pattern(pattern) => pattern.notification(),
             Subject::Entity(_) => Entity::notification(&path),
         };
-        self.writes.push(Write::CreateNumbered { path, data });
+        self.writes.push(Write::CreateSequential { path, data });
         Ok(())
     }
 
-    // RENAME make_parents create_parents
-    fn make_parents(&mut self, subject: &Subject, path: &str) {
+    fn create_parents(&mut self, subject: &Subject, path: &str) {
         if let Subject::Pattern(pattern) = subject {
-            self.folders.extend(pattern.folders());
+            self.parents.extend(pattern.parent_paths());
             return;
         }
         let ends = path.match_indices('/').map(|(end, _)| end);

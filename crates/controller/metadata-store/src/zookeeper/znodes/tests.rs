@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use environment::Write;
-use environment_sim::{Ensemble, EnsembleModel, Random};
+use environment_sim::{Random, SimZookeeper, SimZookeeperSettings};
 use metadata::records::{
     AccessControlEntryRecord, BrokerRegistrationChangeRecord, ClientQuotaRecord, ConfigRecord,
     FeatureLevelRecord, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord,
@@ -13,25 +13,22 @@ use metadata::records::{
 use metadata::{Image, Position, Record, replay};
 use types::{ControllerEpoch, Instant, Offset, Uuid};
 
-use super::shared::Shared;
-use super::shared::tests::some_entity;
+use super::shared::SharedZnodes;
+use super::shared::tests::random_entity;
 use super::*;
 
 const EPOCH: ControllerEpoch = ControllerEpoch(3);
 
 /// A simulated znode tree and the image that it should represent.
-// RENAME Scene Fixture
-struct Scene {
-    tree: Ensemble,
+struct Fixture {
+    tree: SimZookeeper,
     image: Image,
-    // RENAME known existing_paths
-    known: Known,
-    shared: Shared,
+    existing_paths: ExistingPaths,
+    shared: SharedZnodes,
     next: Offset,
 }
 
-// RENAME folder create_empty
-fn folder(path: &str) -> Write {
+fn create_empty(path: &str) -> Write {
     Write::Create {
         path: path.to_owned(),
         data: bytes::Bytes::new(),
@@ -39,57 +36,61 @@ fn folder(path: &str) -> Write {
     }
 }
 
-impl Scene {
+impl Fixture {
     fn new() -> Self {
         let mut fixture = Self {
-            tree: Ensemble::new(EnsembleModel::default()),
+            tree: SimZookeeper::new(SimZookeeperSettings::default()),
             image: Image::empty(),
-            known: Known::new(),
-            shared: Shared::default(),
+            existing_paths: ExistingPaths::new(),
+            shared: SharedZnodes::default(),
             next: Offset::ZERO,
         };
-        for path in paths::FOUNDATIONS {
-            fixture.write(&[folder(path)]);
-            fixture.known.insert(path.to_owned());
+        for path in paths::INITIAL_ZNODES {
+            fixture.write(&[create_empty(path)]);
+            fixture.existing_paths.insert(path.to_owned());
         }
         fixture
     }
 
     fn write(&mut self, writes: &[Write]) {
         self.tree
-            .write_by_hand(Instant(1), writes)
+            .write_as_operator(Instant(1), writes)
             .unwrap_or_else(|error| panic!("{error}: {writes:?}"));
     }
 
-    fn commit(&mut self, records: &[Record]) -> Planned {
+    fn commit(&mut self, records: &[Record]) -> WritePlan {
         let (after, delta) = replay(&self.image, self.next, EPOCH, records)
             .unwrap_or_else(|error| panic!("{error}: {records:?}"));
-        let change = Change {
+        let change = ImageChange {
             before: &self.image,
             after: &after,
             delta: &delta,
             records,
-            later: &[],
-            assigned: None,
+            remaining: &[],
+            incomplete_topic: None,
             epoch: EPOCH,
             shared: &self.shared,
         };
-        let planned = writes(&change, &self.known).expect("all records can be stored");
-        for path in &planned.folders {
+        let planned =
+            plan_writes(&change, &self.existing_paths).expect("all records can be stored");
+        for path in &planned.parents {
             // The parent may already exist.
-            drop(self.tree.write_by_hand(Instant(1), &[folder(path)]));
+            drop(
+                self.tree
+                    .write_as_operator(Instant(1), &[create_empty(path)]),
+            );
         }
         self.write(&planned.writes);
         self.shared.apply(&planned.shared);
-        self.known.retain(|path| !planned.removed.contains(path));
-        self.known.extend(planned.made.iter().cloned());
+        self.existing_paths
+            .retain(|path| !planned.removed.contains(path));
+        self.existing_paths.extend(planned.created.iter().cloned());
         self.image = after;
         self.next = self.next + i64::try_from(records.len()).expect("few");
         planned
     }
 
-    // RENAME picture cache
-    fn picture(&self) -> Picture {
+    fn cache(&self) -> ZnodeCache {
         let paths = self.tree.paths().into_iter();
         let nodes = paths.map(|path| {
             let node = self.tree.get(&path).expect("it is there");
@@ -99,9 +100,8 @@ impl Scene {
     }
 
     /// Asserts that a new controller would read the same image from the znodes.
-    // RENAME check assert_round_trip
-    fn check(&self) {
-        let records = read_records(&self.picture(), EPOCH).expect("readable");
+    fn assert_round_trip(&self) {
+        let records = read_records(&self.cache(), EPOCH).expect("readable");
         let position = Position {
             epoch: EPOCH,
             offset: Offset(1),
@@ -159,9 +159,9 @@ fn change(id: u128, index: i32) -> PartitionChangeRecord {
 
 #[test]
 fn non_replicas_are_dropped_from_elr() {
-    let mut fixture = Scene::new();
+    let mut fixture = Fixture::new();
     fixture.commit(&[topic("t", 1), partition(1, 0, &[1, 2])]);
-    let mut picture = fixture.picture();
+    let mut picture = fixture.cache();
     let left = r#"{"version":1,"directories":[],"eligible_leaders":[7,2],"last_known_eligible_leaders":[7]}"#;
     let stat = environment::Stat::default();
     picture.insert("/highwater/topics/t/0".to_owned(), (left.into(), stat));
@@ -177,7 +177,7 @@ fn non_replicas_are_dropped_from_elr() {
 
 #[test]
 fn topic_znodes_use_kafka_json_format() {
-    let mut fixture = Scene::new();
+    let mut fixture = Fixture::new();
     fixture.commit(&[topic("orders", 7), partition(7, 0, &[1, 2, 3])]);
     let json = |path: &str| {
         let (data, _) = fixture
@@ -205,7 +205,7 @@ fn topic_znodes_use_kafka_json_format() {
 
 #[test]
 fn state_znode_version_equals_partition_epoch() {
-    let mut fixture = Scene::new();
+    let mut fixture = Fixture::new();
     fixture.commit(&[topic("t", 1), partition(1, 0, &[1, 2])]);
     let shrink = PartitionChangeRecord {
         isr: Some(vec![2]),
@@ -225,20 +225,20 @@ fn state_znode_version_equals_partition_epoch() {
     assert_eq!(stat.version, 2);
     let state = content::read_state(&data).expect("readable");
     assert_eq!((state.leader.0, state.leader_epoch.0), (2, 2));
-    fixture.check();
+    fixture.assert_round_trip();
 }
 
 #[test]
 fn random_records_round_trip_through_znodes() {
     for seed in 0..150 {
-        let mut fixture = Scene::new();
+        let mut fixture = Fixture::new();
         let mut random = Random::new(seed);
         let mut ids = 100;
         for _ in 0..40 {
             let mut records = Vec::new();
             let mut image = fixture.image.clone();
             for _ in 0..=random.below(4) {
-                let more = one_of(&mut random, &image, &mut ids);
+                let more = random_records(&mut random, &image, &mut ids);
                 let at = image.position().offset.next();
                 if let Ok((after, _)) = replay(&image, at, EPOCH, &more) {
                     image = after;
@@ -247,14 +247,13 @@ fn random_records_round_trip_through_znodes() {
             }
             if !records.is_empty() {
                 fixture.commit(&records);
-                fixture.check();
+                fixture.assert_round_trip();
             }
         }
     }
 }
 
-// RENAME one_of random_records
-fn one_of(random: &mut Random, image: &Image, ids: &mut u128) -> Vec<Record> {
+fn random_records(random: &mut Random, image: &Image, ids: &mut u128) -> Vec<Record> {
     let number =
         |random: &mut Random, below: u64| i32::try_from(random.below(below)).expect("small");
     let topics: Vec<_> = image.topics().iter().cloned().collect();
@@ -395,7 +394,7 @@ fn one_of(random: &mut Random, image: &Image, ids: &mut u128) -> Vec<Record> {
         _ => {
             let id = random.below(6);
             let quota = ClientQuotaRecord {
-                entity: some_entity(random),
+                entity: random_entity(random),
                 key: "request_percentage".into(),
                 value: 12.5,
                 remove: random.below(3) == 0,
@@ -421,7 +420,7 @@ fn one_of(random: &mut Random, image: &Image, ids: &mut u128) -> Vec<Record> {
 
 #[test]
 fn large_topic_is_marked_for_deletion_then_cleaned_up() {
-    let mut fixture = Scene::new();
+    let mut fixture = Fixture::new();
     let mut records = vec![topic("large", 1)];
     records.extend((0..700).map(|index| partition(1, index, &[1, 2])));
     fixture.commit(&records);
@@ -429,12 +428,12 @@ fn large_topic_is_marked_for_deletion_then_cleaned_up() {
         topic_id: Uuid::from_u128(1),
     }
     .into()]);
-    assert_eq!(planned.marked, ["large"]);
-    fixture.check();
+    assert_eq!(planned.marked_for_deletion, ["large"]);
+    fixture.assert_round_trip();
     let left: BTreeSet<_> = fixture.tree.paths().into_iter().collect();
-    for writes in cleanup("large", &left).chunks(100) {
+    for writes in topic_cleanup("large", &left).chunks(100) {
         fixture.write(writes);
-        fixture.check();
+        fixture.assert_round_trip();
     }
     let left: Vec<_> = fixture
         .tree
@@ -509,9 +508,9 @@ fn malformed_znode_error_names_its_path() {
         ("/highwater/brokers/x", "{}", "not a broker id"),
     ];
     for (path, data, reason) in cases {
-        let mut fixture = Scene::new();
+        let mut fixture = Fixture::new();
         fixture.commit(&[topic("t", 1), partition(1, 0, &[1])]);
-        let mut picture = fixture.picture();
+        let mut picture = fixture.cache();
         picture.insert(
             path.to_owned(),
             (data.to_owned().into(), environment::Stat::default()),
@@ -520,9 +519,9 @@ fn malformed_znode_error_names_its_path() {
         assert_eq!(error.path, path);
         assert!(error.to_string().contains(reason), "{error}");
     }
-    let mut fixture = Scene::new();
+    let mut fixture = Fixture::new();
     fixture.commit(&[topic("t", 1), partition(1, 0, &[1])]);
-    let mut picture = fixture.picture();
+    let mut picture = fixture.cache();
     picture.remove("/brokers/topics/t/partitions/0/state");
     assert!(
         read_records(&picture, EPOCH)
@@ -539,14 +538,14 @@ fn producer_ids_are_not_reused_if_kafka_znode_is_lost_or_stale() {
         broker_epoch: 4,
         next_producer_id: next,
     };
-    let mut fixture = Scene::new();
+    let mut fixture = Fixture::new();
     fixture.commit(&[block(1_000).into()]);
     fixture.commit(&[block(2_000).into()]);
     let path = "/latest_producer_id_block";
     let (newest, _) = fixture.tree.get(path).expect("it is there");
     let older = content::producer_ids(1, 0, 1_000);
     let next = |data: Option<bytes::Bytes>| {
-        let mut picture = fixture.picture();
+        let mut picture = fixture.cache();
         picture.remove(path);
         if let Some(data) = data {
             picture.insert(path.to_owned(), (data, environment::Stat::default()));
@@ -572,9 +571,9 @@ fn producer_ids_are_not_reused_if_kafka_znode_is_lost_or_stale() {
 
 #[test]
 fn tree_without_highwater_znodes_is_readable() {
-    let mut fixture = Scene::new();
+    let mut fixture = Fixture::new();
     fixture.commit(&[topic("t", 1), partition(1, 0, &[1, 2])]);
-    let mut picture = fixture.picture();
+    let mut picture = fixture.cache();
     picture.retain(|path, _| !path.starts_with("/highwater"));
     let records = read_records(&picture, EPOCH).expect("readable");
     assert_eq!(records.len(), 2);
@@ -595,6 +594,6 @@ fn broker_address_round_trips() {
         ],
         rack: Some("r".to_owned()),
     };
-    let written = registrations::broker_id(&address, 5);
-    assert_eq!(registrations::read_broker_id(&written), Ok(address));
+    let written = registrations::broker_address(&address, 5);
+    assert_eq!(registrations::read_broker_address(&written), Ok(address));
 }

@@ -7,66 +7,55 @@ use environment::Write;
 use metadata::{Delta, Image, PartitionRegistration, Record, Topic, TopicChange};
 use types::{ControllerEpoch, PartitionIndex, TopicId};
 
-use super::shared::{Shared, SharedNode, SharedPlan, subjects};
-use super::{Picture, content, paths, registrations};
+use super::shared::{SharedPlan, SharedZnode, SharedZnodes, affected_subjects};
+use super::{ZnodeCache, content, paths, registrations};
 
 /// A topic with more partitions is first marked for deletion, and then cleaned up in several
 /// writes.
-// RENAME PARTITIONS_REMOVED_AT_ONCE ATOMIC_DELETION_PARTITIONS_MAX
-const PARTITIONS_REMOVED_AT_ONCE: usize = 500;
+const ATOMIC_DELETION_PARTITIONS_MAX: usize = 500;
 
 /// Number of new partitions that always fit into one write, even with the longest topic names.
-// RENAME PARTITIONS_CREATED_AT_ONCE PARTITIONS_PER_WRITE
-const PARTITIONS_CREATED_AT_ONCE: usize = 400;
+const PARTITIONS_PER_WRITE: usize = 400;
 
 /// Number of legacy user and ACL znodes migrated per write.
-// RENAME MOVED_AT_ONCE MIGRATIONS_PER_WRITE
-const MOVED_AT_ONCE: usize = 500;
+const MIGRATIONS_PER_WRITE: usize = 500;
 
 /// Paths of existing znodes, except those under `/brokers/topics`, whose existence follows from the
 /// image.
-// RENAME Known ExistingPaths
-pub(crate) type Known = BTreeSet<String>;
+pub(crate) type ExistingPaths = BTreeSet<String>;
 
 /// A change from one image to the next.
-// RENAME Change ImageChange
-pub(crate) struct Change<'a> {
+pub(crate) struct ImageChange<'a> {
     pub(crate) before: &'a Image,
     pub(crate) after: &'a Image,
     pub(crate) delta: &'a Delta,
     /// Records that turn `before` into `after`.
     pub(crate) records: &'a [Record],
     /// Records of the same commit that go into later writes.
-    // RENAME later remaining
-    pub(crate) later: &'a [Record],
+    pub(crate) remaining: &'a [Record],
     /// Topic whose full assignment was written by an earlier part of the commit.
-    // RENAME assigned incomplete_topic
-    pub(crate) assigned: Option<TopicId>,
+    pub(crate) incomplete_topic: Option<TopicId>,
     /// Epoch of the controller that makes the change.
     pub(crate) epoch: ControllerEpoch,
     /// Current ACL, user and quota znodes.
-    pub(crate) shared: &'a Shared,
+    pub(crate) shared: &'a SharedZnodes,
 }
 
-// RENAME Plan PlanBuilder
-struct Plan<'a> {
-    // RENAME known existing_paths
-    known: &'a Known,
+struct PlanBuilder<'a> {
+    existing_paths: &'a ExistingPaths,
     /// Paths that this plan has created.
-    // RENAME made created
-    made: BTreeSet<String>,
+    created: BTreeSet<String>,
     removed: BTreeSet<String>,
     writes: Vec<Write>,
     /// Topics that are only marked for deletion.
-    // RENAME marked marked_for_deletion
-    marked: Vec<String>,
-    // RENAME assigned incomplete_topic
-    assigned: Option<TopicId>,
+    marked_for_deletion: Vec<String>,
+    incomplete_topic: Option<TopicId>,
 }
 
-impl Plan<'_> {
+impl PlanBuilder<'_> {
     fn exists(&self, path: &str) -> bool {
-        self.made.contains(path) || self.known.contains(path) && !self.removed.contains(path)
+        self.created.contains(path)
+            || self.existing_paths.contains(path) && !self.removed.contains(path)
     }
 
     fn create(&mut self, path: String, data: Bytes) {
@@ -98,14 +87,14 @@ impl Plan<'_> {
             self.set(path, data, None);
         } else {
             self.removed.remove(&path);
-            self.made.insert(path.clone());
+            self.created.insert(path.clone());
             self.create(path, data);
         }
     }
 
     fn remove(&mut self, path: String) {
         if self.exists(&path) {
-            self.made.remove(&path);
+            self.created.remove(&path);
             self.removed.insert(path.clone());
             self.delete(path);
         }
@@ -114,43 +103,40 @@ impl Plan<'_> {
 
 /// The znode operations for one change, and their effect on the tracked state.
 #[derive(Debug, Default)]
-// RENAME Planned WritePlan
-pub(crate) struct Planned {
+pub(crate) struct WritePlan {
     pub(crate) writes: Vec<Write>,
     /// Parent znodes to create first if they do not exist, in creation order.
-    // RENAME folders parents
-    pub(crate) folders: Vec<String>,
+    pub(crate) parents: Vec<String>,
     /// Shared znodes after the write. `None` marks a deletion.
-    pub(crate) shared: BTreeMap<String, Option<SharedNode>>,
+    pub(crate) shared: BTreeMap<String, Option<SharedZnode>>,
     /// Paths to add to [`ExistingPaths`].
-    // RENAME made created
-    pub(crate) made: BTreeSet<String>,
+    pub(crate) created: BTreeSet<String>,
     pub(crate) removed: BTreeSet<String>,
     /// Topics that are only marked for deletion. [`topic_cleanup`] deletes their znodes later.
-    // RENAME marked marked_for_deletion
-    pub(crate) marked: Vec<String>,
+    pub(crate) marked_for_deletion: Vec<String>,
     /// Topic whose full assignment is written although some partitions are not created yet. If this
     /// controller fails, the next one creates them.
-    // RENAME assigned incomplete_topic
-    pub(crate) assigned: Option<TopicId>,
+    pub(crate) incomplete_topic: Option<TopicId>,
 }
 
 /// Plans the znode writes for a change. Each partition's `state` znode is written once per
 /// increment of its partition epoch.
 ///
 /// Fails if a record cannot be stored in a znode.
-// RENAME writes plan_writes
-pub(crate) fn writes(change: &Change<'_>, known: &Known) -> Result<Planned, String> {
-    let mut plan = Plan {
-        known,
-        made: BTreeSet::new(),
+pub(crate) fn plan_writes(
+    change: &ImageChange<'_>,
+    known: &ExistingPaths,
+) -> Result<WritePlan, String> {
+    let mut plan = PlanBuilder {
+        existing_paths: known,
+        created: BTreeSet::new(),
         removed: BTreeSet::new(),
         writes: Vec::new(),
-        marked: Vec::new(),
-        assigned: None,
+        marked_for_deletion: Vec::new(),
+        incomplete_topic: None,
     };
     for removal in change.delta.removed_topics.values() {
-        let last = &removal.last;
+        let last = &removal.last_state;
         if let Some(topic) = change.before.topics().by_id(last.id) {
             plan.remove_topic(topic);
         }
@@ -158,7 +144,7 @@ pub(crate) fn writes(change: &Change<'_>, known: &Known) -> Result<Planned, Stri
     for (id, diff) in &change.delta.topics {
         let before = change.before.topics().by_id(*id).map(|topic| &**topic);
         if let Some(topic) = change.after.topics().by_id(*id) {
-            plan.topic(before, topic, diff, change);
+            plan.write_topic(before, topic, diff, change);
         }
     }
     for (&broker, diff) in &change.delta.brokers {
@@ -195,41 +181,39 @@ pub(crate) fn writes(change: &Change<'_>, known: &Known) -> Result<Planned, Stri
             content::features(change.after.features()),
         );
     }
-    plan.producer_ids(change);
-    plan.tokens(change.records)?;
+    plan.write_producer_ids(change);
+    plan.write_tokens(change.records)?;
     let mut shared = SharedPlan::new(change.shared);
-    for subject in subjects(change.records, change.before)? {
+    for subject in affected_subjects(change.records, change.before)? {
         shared.put(&subject, change.after.security_and_quotas())?;
     }
-    Ok(plan.with(shared))
+    Ok(plan.finish(shared))
 }
 
-impl Plan<'_> {
-    // RENAME with finish
-    fn with(mut self, mut shared: SharedPlan<'_>) -> Planned {
+impl PlanBuilder<'_> {
+    fn finish(mut self, mut shared: SharedPlan<'_>) -> WritePlan {
         self.writes.append(&mut shared.writes);
-        Planned {
-            folders: shared.folders,
+        WritePlan {
+            parents: shared.parents,
             shared: shared.changed,
             writes: self.writes,
-            made: self.made,
+            created: self.created,
             removed: self.removed,
-            marked: self.marked,
-            assigned: self.assigned,
+            marked_for_deletion: self.marked_for_deletion,
+            incomplete_topic: self.incomplete_topic,
         }
     }
 
-    // RENAME topic write_topic
-    fn topic(
+    fn write_topic(
         &mut self,
         before: Option<&Topic>,
         topic: &Topic,
         diff: &TopicChange,
-        change: &Change<'_>,
+        change: &ImageChange<'_>,
     ) {
         let name = topic.name.as_str();
         let later: Vec<_> = change
-            .later
+            .remaining
             .iter()
             .map_while(|record| match record {
                 Record::Partition(partition) if partition.topic_id == topic.id => Some(partition),
@@ -237,7 +221,7 @@ impl Plan<'_> {
             })
             .collect();
         if !later.is_empty() {
-            self.assigned = Some(topic.id);
+            self.incomplete_topic = Some(topic.id);
         }
         if before.is_none() {
             self.create(paths::topic(name), content::topic(topic, &later));
@@ -247,7 +231,7 @@ impl Plan<'_> {
                 format!("{}/{name}", paths::TOPIC_CONFIGS),
                 content::config(None),
             );
-        } else if change.assigned != Some(topic.id)
+        } else if change.incomplete_topic != Some(topic.id)
             && diff
                 .partitions
                 .values()
@@ -259,7 +243,7 @@ impl Plan<'_> {
             let before = before
                 .and_then(|topic| topic.partition(index))
                 .map(|it| &**it);
-            self.partition(name, index, before, &diff.after, change.epoch);
+            self.write_partition(name, index, before, &diff.after, change.epoch);
             let extras = content::partition_extras(&diff.after);
             if before.is_none_or(|before| content::partition_extras(before) != extras) {
                 if !self.exists(&paths::topic_extras(name)) {
@@ -271,8 +255,7 @@ impl Plan<'_> {
         }
     }
 
-    // RENAME partition write_partition
-    fn partition(
+    fn write_partition(
         &mut self,
         topic: &str,
         index: PartitionIndex,
@@ -299,9 +282,9 @@ impl Plan<'_> {
     fn remove_topic(&mut self, topic: &Topic) {
         let name = topic.name.as_str();
         let indexes: Vec<_> = topic.partitions.keys().copied().collect();
-        if indexes.len() > PARTITIONS_REMOVED_AT_ONCE {
+        if indexes.len() > ATOMIC_DELETION_PARTITIONS_MAX {
             self.put(paths::deletion(name), Bytes::new());
-            self.marked.push(name.to_owned());
+            self.marked_for_deletion.push(name.to_owned());
             return;
         }
         for index in indexes {
@@ -319,8 +302,7 @@ impl Plan<'_> {
         self.remove(paths::partition_extras(topic, index));
     }
 
-    // RENAME producer_ids write_producer_ids
-    fn producer_ids(&mut self, change: &Change<'_>) {
+    fn write_producer_ids(&mut self, change: &ImageChange<'_>) {
         if !change.delta.producer_ids {
             return;
         }
@@ -337,8 +319,7 @@ impl Plan<'_> {
     }
 
     /// Writes delegation tokens, which are stored under `/highwater/security`.
-    // RENAME tokens write_tokens
-    fn tokens(&mut self, records: &[Record]) -> Result<(), String> {
+    fn write_tokens(&mut self, records: &[Record]) -> Result<(), String> {
         for record in records {
             match (paths::token(record), record) {
                 (Some(path), Record::RemoveDelegationToken(_)) => self.remove(path),
@@ -350,7 +331,7 @@ impl Plan<'_> {
     }
 }
 
-impl From<Vec<Write>> for Planned {
+impl From<Vec<Write>> for WritePlan {
     fn from(writes: Vec<Write>) -> Self {
         Self {
             writes,
@@ -362,12 +343,11 @@ impl From<Vec<Write>> for Planned {
 /// Plans the migration of ACLs, users and quotas from `/highwater/security`, where an earlier
 /// release stored them, to Kafka's znodes. `image` already contains them. Each returned plan is
 /// written atomically.
-// RENAME move_from_earlier_place migrate_legacy_security_znodes
-pub(crate) fn move_from_earlier_place(
-    picture: &Picture,
+pub(crate) fn migrate_legacy_security_znodes(
+    picture: &ZnodeCache,
     image: &Image,
-    shared: &mut Shared,
-) -> Vec<Planned> {
+    shared: &mut SharedZnodes,
+) -> Vec<WritePlan> {
     let below = format!("{}/", paths::SECURITY);
     let old = picture.range(below.clone()..);
     let old: Vec<_> = old
@@ -376,13 +356,14 @@ pub(crate) fn move_from_earlier_place(
         .filter(|(_, record)| paths::token(record).is_none())
         .collect();
     let mut parts = Vec::new();
-    for part in old.chunks(MOVED_AT_ONCE) {
+    for part in old.chunks(MIGRATIONS_PER_WRITE) {
         let mut plan = SharedPlan::new(shared);
         for (path, record) in part {
-            let moved = subjects(std::slice::from_ref(record), image).and_then(|subjects| {
-                let mut subjects = subjects.iter();
-                subjects.try_for_each(|subject| plan.put(subject, image.security_and_quotas()))
-            });
+            let moved =
+                affected_subjects(std::slice::from_ref(record), image).and_then(|subjects| {
+                    let mut subjects = subjects.iter();
+                    subjects.try_for_each(|subject| plan.put(subject, image.security_and_quotas()))
+                });
             match moved {
                 Ok(()) => plan.writes.push(Write::Delete {
                     path: (*path).clone(),
@@ -391,11 +372,11 @@ pub(crate) fn move_from_earlier_place(
                 Err(reason) => tracing::warn!("the znode {path} stays where it is: {reason}"),
             }
         }
-        let planned = Planned {
+        let planned = WritePlan {
             writes: plan.writes,
-            folders: plan.folders,
+            parents: plan.parents,
             shared: plan.changed,
-            ..Planned::default()
+            ..WritePlan::default()
         };
         shared.apply(&planned.shared);
         parts.push(planned);
@@ -407,7 +388,7 @@ pub(crate) fn move_from_earlier_place(
 /// create. Each inner list is atomic.
 pub(crate) fn missing_partitions(
     image: &Image,
-    picture: &Picture,
+    picture: &ZnodeCache,
     epoch: ControllerEpoch,
 ) -> Vec<Vec<Write>> {
     let create = |path: String, data: Bytes| Write::Create {
@@ -431,8 +412,8 @@ pub(crate) fn missing_partitions(
             }
         }
     }
-    let parents = parents.chunks(PARTITIONS_CREATED_AT_ONCE);
-    let partitions = partitions.chunks(PARTITIONS_CREATED_AT_ONCE);
+    let parents = parents.chunks(PARTITIONS_PER_WRITE);
+    let partitions = partitions.chunks(PARTITIONS_PER_WRITE);
     parents
         .map(<[Write]>::to_vec)
         .chain(partitions.map(<[[Write; 2]]>::concat))
@@ -452,8 +433,7 @@ fn assignment_differs(
 
 /// Returns the deletions for a topic that is marked for deletion: children first, and the marker
 /// last. `known` must include the topic's existing znodes.
-// RENAME cleanup topic_cleanup
-pub(crate) fn cleanup(topic: &str, known: &BTreeSet<String>) -> Vec<Write> {
+pub(crate) fn topic_cleanup(topic: &str, known: &BTreeSet<String>) -> Vec<Write> {
     let roots = [
         paths::topic(topic),
         paths::topic_extras(topic),

@@ -48,7 +48,7 @@ fn status<const N: usize>(reports: [Result<BrokerReport, ClientError>; N]) -> St
     let reports: BrokerReports = (4..).zip(reports).collect();
     Status {
         topics: Vec::new(),
-        tally: Tally::of(&[], &BTreeMap::new()),
+        tally: PartitionCounts::of(&[], &BTreeMap::new()),
         members: reports.keys().map(|id| member(*id, false)).collect(),
         quorum: QuorumStatus::of(&reports, 4),
         reports,
@@ -57,7 +57,7 @@ fn status<const N: usize>(reports: [Result<BrokerReport, ClientError>; N]) -> St
 }
 
 fn rejected(code: ErrorCode) -> ClientError {
-    ClientError::refused("request", code.code(), None)
+    ClientError::rejected("request", code.code(), None)
 }
 
 fn timeout() -> ClientError {
@@ -177,7 +177,7 @@ fn unsupported_checks_are_listed_and_do_not_fail() {
 fn fenced_brokers_and_degraded_partitions_are_reported() {
     let mut status = status([Ok(healthy())]);
     status.members.push(member(2, true));
-    status.tally = Tally::of(&topics(), &BTreeMap::new());
+    status.tally = PartitionCounts::of(&topics(), &BTreeMap::new());
     let expected = [
         "fenced: broker 2;",
         "1 partition without a leader (`highwater ",

@@ -33,8 +33,7 @@ const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) type AddressChange = Pin<Box<dyn Future<Output = io::Error> + Send>>;
 
 /// An established connection.
-// RENAME Dialed DialedConnection
-pub(super) struct Dialed {
+pub(super) struct DialedConnection {
     pub(super) stream: TcpStream,
     pub(super) address_change: AddressChange,
 }
@@ -108,7 +107,7 @@ impl Dialer {
         &self,
         endpoint: &Endpoint,
         failed_dials: usize,
-    ) -> Result<Dialed, DialError> {
+    ) -> Result<DialedConnection, DialError> {
         let race = |addresses: &[SocketAddr]| {
             let mut ordered = interleave_families(addresses);
             let first = failed_dials % ordered.len();
@@ -116,7 +115,7 @@ impl Dialer {
             ordered.iter_mut().for_each(|it| it.set_port(endpoint.port));
             Race::new(ordered)
         };
-        let mut updates = Updates::new(&self.resolver, &endpoint.host);
+        let mut updates = AddressUpdates::new(&self.resolver, &endpoint.host);
         let (mut addresses, mut is_cached) = updates.first().await?;
         let mut attempts = race(&addresses);
         let result = loop {
@@ -140,7 +139,7 @@ impl Dialer {
             Ok(address) if is_cached => Box::pin(updates.wait_for_removal(address.ip())),
             _ => Box::pin(pending()),
         };
-        Ok(Dialed {
+        Ok(DialedConnection {
             stream,
             address_change,
         })
@@ -161,15 +160,14 @@ impl Dialer {
 }
 
 /// Repeated lookups of one host name.
-// RENAME Updates AddressUpdates
-struct Updates {
+struct AddressUpdates {
     resolver: Arc<Resolver>,
     host: String,
     /// The lookup whose result has not been returned yet.
     lookup: Option<Lookup>,
 }
 
-impl Updates {
+impl AddressUpdates {
     fn new(resolver: &Arc<Resolver>, host: &str) -> Self {
         Self {
             resolver: Arc::clone(resolver),

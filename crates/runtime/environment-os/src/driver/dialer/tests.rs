@@ -94,7 +94,7 @@ impl Fixture {
         (listener, filler.expect("one connection fits"))
     }
 
-    async fn dial(&self, failed_dials: usize) -> Result<Dialed, DialError> {
+    async fn dial(&self, failed_dials: usize) -> Result<DialedConnection, DialError> {
         within_timeout(self.dialer.dial(&self.endpoint, failed_dials)).await
     }
 

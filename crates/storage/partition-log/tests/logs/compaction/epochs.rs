@@ -4,7 +4,7 @@ use partition_log::ReadRequest;
 use records::Batch;
 use types::{LeaderEpoch, Offset};
 
-use super::{CompactionFixture, TERMS, config};
+use super::{CompactionFixture, OPTIONS, config};
 
 /// Returns a log with 20 updates of one key in each of the epochs 2, 5 and 7.
 fn written() -> CompactionFixture {
@@ -20,7 +20,7 @@ fn written() -> CompactionFixture {
 }
 
 fn compacted(mut fixture: CompactionFixture) -> CompactionFixture {
-    fixture.clean(i64::MAX, &TERMS).unwrap().unwrap();
+    fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
     assert!(fixture.records().keys().all(|offset| *offset > 40));
     fixture
 }

@@ -6,7 +6,7 @@ use environment::{Disk as _, Job as _};
 use partition_log::{Cleaning, CleaningProgress};
 use types::Offset;
 
-use super::{CompactionFixture, TERMS, filled, filled_with, newest};
+use super::{CompactionFixture, OPTIONS, filled, filled_with, newest};
 use crate::support::{ROOT, log_path};
 
 const OUTPUT: &str = "00000000000000000000.log.cleaned";
@@ -16,7 +16,7 @@ pub(super) fn begin(fixture: &mut CompactionFixture) -> Cleaning {
     let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
     fixture
         .log()
-        .begin_cleaning(&cleanable, &TERMS, now)
+        .begin_cleaning(&cleanable, &OPTIONS, now)
         .unwrap()
 }
 
@@ -45,7 +45,7 @@ fn second_concurrent_cleaning_is_rejected() {
     assert!(
         fixture
             .log()
-            .begin_cleaning(&cleanable, &TERMS, now)
+            .begin_cleaning(&cleanable, &OPTIONS, now)
             .is_err()
     );
     let end = finish(&mut fixture, &first);
@@ -57,7 +57,7 @@ fn second_concurrent_cleaning_is_rejected() {
 fn dropped_cleaning_releases_log() {
     let mut fixture = filled();
     drop(begin(&mut fixture));
-    assert!(fixture.clean(i64::MAX, &TERMS).unwrap().is_some());
+    assert!(fixture.clean(i64::MAX, &OPTIONS).unwrap().is_some());
 }
 
 #[test]

@@ -4,7 +4,7 @@ use partition_log::{LogError, ReadRequest};
 use records::Batch;
 use types::Offset;
 
-use super::{CompactionFixture, TERMS, filled};
+use super::{CompactionFixture, OPTIONS, filled};
 use crate::support::segment_path;
 
 /// Truncates the first segment's file, and returns the first lost offset.
@@ -32,7 +32,7 @@ fn read(fixture: &mut CompactionFixture, from: Offset) -> Vec<Batch> {
 }
 
 fn assert_rejected(fixture: &mut CompactionFixture, batches: impl Fn(Offset) -> Vec<Batch>) {
-    let before = fixture.log().damaged();
+    let before = fixture.log().corrupt_ranges();
     let from = before[0].start;
     let repair = fixture.log().repair(from, &batches(from));
     assert!(
@@ -40,7 +40,7 @@ fn assert_rejected(fixture: &mut CompactionFixture, batches: impl Fn(Offset) -> 
         "{repair:?}"
     );
     assert_eq!(
-        fixture.log().damaged(),
+        fixture.log().corrupt_ranges(),
         before,
         "intact records stay readable"
     );
@@ -64,7 +64,7 @@ fn emptied_batch_does_not_replace_uncompacted_records() {
 #[test]
 fn original_batches_do_not_replace_compacted_ones() {
     let mut fixture = filled();
-    fixture.clean(i64::MAX, &TERMS).unwrap();
+    fixture.clean(i64::MAX, &OPTIONS).unwrap();
     lose_tail(&mut fixture, 1);
     assert_rejected(&mut fixture, |from| read(&mut filled(), from));
 }

@@ -7,7 +7,7 @@ use records::BatchBuilder;
 use types::{Offset, Timestamp};
 
 use super::ownership::{begin, finish, step};
-use super::{CompactionFixture, DAY, TERMS, config, filled, newest};
+use super::{CompactionFixture, DAY, OPTIONS, config, filled, newest};
 
 const HOUR: Duration = Duration::from_secs(3600);
 
@@ -62,10 +62,10 @@ fn future_timestamp_stops_neither_rolling_nor_cleaning() {
     fixture.append_batch(&batch);
     for value in ["old", "new"] {
         fixture.append(&[(Some(1), Some(value.into()))]);
-        fixture.pass(2 * HOUR);
+        fixture.advance_time(2 * HOUR);
     }
     fixture.flush();
     assert_eq!(fixture.log().segment_count(), 2);
-    fixture.clean(i64::MAX, &TERMS).unwrap().unwrap();
+    fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
     assert_eq!(fixture.records().into_keys().collect::<Vec<_>>(), [1, 2]);
 }

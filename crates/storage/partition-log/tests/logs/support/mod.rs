@@ -649,7 +649,7 @@ impl Fixture {
     }
 
     /// Appends one batch with a record for each value, as the leader of `epoch`.
-    pub fn append(&mut self, epoch: i32, values: &[&str]) -> partition_log::Appended {
+    pub fn append(&mut self, epoch: i32, values: &[&str]) -> partition_log::AppendInfo {
         self.try_append(epoch, values).unwrap()
     }
 
@@ -657,7 +657,7 @@ impl Fixture {
         &mut self,
         epoch: i32,
         values: &[&str],
-    ) -> Result<partition_log::Appended, partition_log::LogError> {
+    ) -> Result<partition_log::AppendInfo, partition_log::LogError> {
         let batch = batch(0, values, self.now.wall.0);
         let now = self.now;
         let batches = [partition_log::LeaderBatch::trusted(&batch)];

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use environment::Job as _;
-use partition_log::{LogError, ReadRequest, ScrubPlace};
+use partition_log::{LogError, ReadRequest, ScrubPosition};
 use records::Batch;
 use types::Offset;
 
@@ -25,7 +25,7 @@ pub fn filled(batches: usize) -> Fixture {
 pub fn scrub(fixture: &mut Fixture, bytes: u64) -> (Vec<Range<Offset>>, u64) {
     let mut found = Vec::new();
     let mut read = 0;
-    let mut place: Option<ScrubPlace> = None;
+    let mut place: Option<ScrubPosition> = None;
     for _ in 0..10_000 {
         let Some(slice) = fixture.log().begin_scrub(place, bytes).unwrap() else {
             return (found, read);
@@ -39,8 +39,7 @@ pub fn scrub(fixture: &mut Fixture, bytes: u64) -> (Vec<Range<Offset>>, u64) {
     panic!("the scrub pass did not finish");
 }
 
-// RENAME logs segment_bases
-pub fn logs(fixture: &Fixture) -> Vec<i64> {
+pub fn segment_bases(fixture: &Fixture) -> Vec<i64> {
     let names = fixture.disk.names(&log_path());
     let bases = names.iter().filter_map(|name| name.strip_suffix(".log"));
     bases.map(|base| base.parse().unwrap()).collect()
@@ -62,14 +61,14 @@ pub fn batches_of(intact: &mut Fixture, from: Offset, up_to: Offset) -> Vec<Batc
 
 pub fn repair_all(fixture: &mut Fixture, intact: &mut Fixture, batches_at_once: usize) {
     for _ in 0..100 {
-        let Some(range) = fixture.log().damaged().first().cloned() else {
+        let Some(range) = fixture.log().corrupt_ranges().first().cloned() else {
             return;
         };
         let mut batches = batches_of(intact, range.start, range.end);
         batches.truncate(batches_at_once);
         let repair = fixture.log().repair(range.start, &batches).unwrap();
         assert!(
-            fixture.log().damaged().contains(&range),
+            fixture.log().corrupt_ranges().contains(&range),
             "the range stays corrupt until the repair is flushed"
         );
         repair.file().sync_data().unwrap();
@@ -79,10 +78,13 @@ pub fn repair_all(fixture: &mut Fixture, intact: &mut Fixture, batches_at_once: 
 }
 
 /// Repairs all corrupt ranges, retrying when a rejected repair has widened one.
-// RENAME repair_joined repair_with_widening
-pub fn repair_joined(fixture: &mut Fixture, intact: &mut Fixture, moved: (usize, usize, usize)) {
+pub fn repair_with_widening(
+    fixture: &mut Fixture,
+    intact: &mut Fixture,
+    moved: (usize, usize, usize),
+) {
     for _ in 0..100 {
-        let Some(range) = fixture.log().damaged().first().cloned() else {
+        let Some(range) = fixture.log().corrupt_ranges().first().cloned() else {
             return;
         };
         let batches = batches_of(intact, range.start, range.end);
@@ -94,5 +96,8 @@ pub fn repair_joined(fixture: &mut Fixture, intact: &mut Fixture, moved: (usize,
             Err(error) => assert!(matches!(error, LogError::InvalidBatch(_)), "{error}"),
         }
     }
-    panic!("{moved:?}: {:?} is never repaired", fixture.log().damaged());
+    panic!(
+        "{moved:?}: {:?} is never repaired",
+        fixture.log().corrupt_ranges()
+    );
 }

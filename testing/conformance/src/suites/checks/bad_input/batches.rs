@@ -11,7 +11,7 @@ use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicPro
 use records::{Batch, BatchBuilder, Compression, HEADER_LEN};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use super::Answers;
+use super::Responses;
 use crate::Failure;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::Broker;
@@ -40,33 +40,30 @@ const TARGET: Target = Target {
 };
 
 /// Sends each case and records the error code in the response.
-// RENAME answers run_cases
-pub(super) fn answers(broker: &Broker) -> Result<Answers, Failure> {
+pub(super) fn run_cases(broker: &Broker) -> Result<Responses, Failure> {
     let bootstrap = &broker.bootstrap();
-    make_topics(broker)?;
+    create_topics(broker)?;
     let mut answers = Vec::new();
     for (name, target, batch) in cases() {
-        let answer = produce(bootstrap, &target, batch).unwrap_or_else(|why| closed(&why));
+        let answer =
+            produce(bootstrap, &target, batch).unwrap_or_else(|why| describe_io_error(&why));
         answers.push((format!("batch, {name}"), answer));
     }
     Ok(answers)
 }
 
 /// Maps an I/O error to its golden file value: `closed`, or `silence` for a timeout.
-// RENAME closed describe_io_error
-// RENAME why error
-pub(super) fn closed(why: &str) -> String {
-    if why.contains("fill whole buffer") || why.contains("reset") {
+pub(super) fn describe_io_error(error: &str) -> String {
+    if error.contains("fill whole buffer") || error.contains("reset") {
         "closed".to_owned()
-    } else if why.contains("temporarily unavailable") {
+    } else if error.contains("temporarily unavailable") {
         "silence".to_owned()
     } else {
-        why.to_owned()
+        error.to_owned()
     }
 }
 
-// RENAME make_topics create_topics
-fn make_topics(broker: &Broker) -> Result<(), Failure> {
+fn create_topics(broker: &Broker) -> Result<(), Failure> {
     let bootstrap = &broker.bootstrap();
     let topic = |name: &str, configs: Vec<CreatableTopicConfig>| CreatableTopic {
         name: Text::from(name),
@@ -161,11 +158,10 @@ fn keyed() -> BatchBuilder {
 fn patched(batch: &Bytes, at: usize, with: &[u8]) -> Bytes {
     let mut bytes = batch.to_vec();
     bytes[at..at + with.len()].copy_from_slice(with);
-    sealed(bytes)
+    with_valid_crc(bytes)
 }
 
-// RENAME sealed with_valid_crc
-fn sealed(mut bytes: Vec<u8>) -> Bytes {
+fn with_valid_crc(mut bytes: Vec<u8>) -> Bytes {
     let crc = crc32c::crc32c(&bytes[21..]);
     bytes[17..21].copy_from_slice(&crc.to_be_bytes());
     bytes.into()
@@ -178,18 +174,18 @@ fn with_body(codec: Compression, body: &[u8]) -> Bytes {
     bytes.extend_from_slice(body);
     let length = u32::try_from(bytes.len() - 12).unwrap_or(0);
     bytes[8..12].copy_from_slice(&length.to_be_bytes());
-    sealed(bytes)
+    with_valid_crc(bytes)
 }
 
 type Case = (String, Target, Option<Bytes>);
 
 fn cases() -> Vec<Case> {
-    let mut cases = headers();
-    cases.extend(lengths());
-    cases.extend(bodies());
-    cases.extend(codecs());
-    cases.extend(producers());
-    cases.extend(requests());
+    let mut cases = header_cases();
+    cases.extend(length_cases());
+    cases.extend(record_cases());
+    cases.extend(codec_cases());
+    cases.extend(producer_cases());
+    cases.extend(request_cases());
     cases
 }
 
@@ -197,8 +193,7 @@ fn case(name: &str, batch: Bytes) -> Case {
     (name.to_owned(), TARGET, Some(batch))
 }
 
-// RENAME headers header_cases
-fn headers() -> Vec<Case> {
+fn header_cases() -> Vec<Case> {
     let good = keyed().build();
     let mut wrong_crc = good.to_vec();
     wrong_crc[17] ^= 1;
@@ -244,8 +239,7 @@ fn headers() -> Vec<Case> {
     ]
 }
 
-// RENAME lengths length_cases
-fn lengths() -> Vec<Case> {
+fn length_cases() -> Vec<Case> {
     let good = keyed().build();
     let length = |length: i32| patched(&good, 8, &length.to_be_bytes());
     let real = i32::try_from(good.len() - 12).unwrap_or(0);
@@ -277,8 +271,7 @@ fn lengths() -> Vec<Case> {
     ]
 }
 
-// RENAME bodies record_cases
-fn bodies() -> Vec<Case> {
+fn record_cases() -> Vec<Case> {
     let good = keyed().build();
     // Record layout: length, attributes, timestamp delta, offset delta, key, value, headers. Here,
     // each field before the key takes one byte.
@@ -331,8 +324,7 @@ fn bodies() -> Vec<Case> {
     ]
 }
 
-// RENAME codecs codec_cases
-fn codecs() -> Vec<Case> {
+fn codec_cases() -> Vec<Case> {
     let plain = keyed().build().slice(HEADER_LEN..);
     let mut cases = Vec::new();
     for codec in [
@@ -374,8 +366,7 @@ fn codecs() -> Vec<Case> {
     cases
 }
 
-// RENAME producers producer_cases
-fn producers() -> Vec<Case> {
+fn producer_cases() -> Vec<Case> {
     let from = |id: i64, epoch: i16, sequence: i32| {
         let mut batch =
             BatchBuilder::new(Offset(0)).producer(ProducerId(id), ProducerEpoch(epoch), sequence);
@@ -399,8 +390,7 @@ fn producers() -> Vec<Case> {
     ]
 }
 
-// RENAME requests request_cases
-fn requests() -> Vec<Case> {
+fn request_cases() -> Vec<Case> {
     let good = keyed().build();
     let to = |name: &str, target: Target| (name.to_owned(), target, Some(good.clone()));
     vec![
@@ -460,17 +450,14 @@ fn requests() -> Vec<Case> {
 }
 
 /// A topic with a few kilobytes of data that must survive fuzzing intact.
-// RENAME WITNESS CANARY_TOPIC
-pub(super) const WITNESS: &str = "bad-input-witness";
-// RENAME WITNESS_BATCHES CANARY_BATCHES
-const WITNESS_BATCHES: usize = 20;
+pub(super) const CANARY_TOPIC: &str = "bad-input-witness";
+const CANARY_BATCHES: usize = 20;
 
 /// Creates and fills the canary topic.
-// RENAME store_witness write_canary
-pub(super) fn store_witness(broker: &Broker) -> Result<(), Failure> {
+pub(super) fn write_canary(broker: &Broker) -> Result<(), Failure> {
     let bootstrap = &broker.bootstrap();
     let topic = CreatableTopic {
-        name: Text::from(WITNESS),
+        name: Text::from(CANARY_TOPIC),
         num_partitions: 1,
         replication_factor: 1,
         ..CreatableTopic::default()
@@ -481,19 +468,19 @@ pub(super) fn store_witness(broker: &Broker) -> Result<(), Failure> {
         validate_only: false,
     };
     Connection::open(bootstrap)?.call(5, &request)?;
-    broker.lead(WITNESS)?;
+    broker.lead(CANARY_TOPIC)?;
     let target = Target {
-        topic: WITNESS,
+        topic: CANARY_TOPIC,
         ..TARGET
     };
     let mut stored = 0;
     let end = std::time::Instant::now() + std::time::Duration::from_secs(20);
-    while stored < WITNESS_BATCHES {
+    while stored < CANARY_BATCHES {
         let answer = produce(bootstrap, &target, Some(keyed().build()))?;
         stored += usize::from(answer == "NONE");
         if std::time::Instant::now() > end {
             return Err(format!(
-                "{stored} of {WITNESS_BATCHES} batches were accepted: {answer}"
+                "{stored} of {CANARY_BATCHES} batches were accepted: {answer}"
             ));
         }
     }
@@ -501,8 +488,7 @@ pub(super) fn store_witness(broker: &Broker) -> Result<(), Failure> {
 }
 
 /// Checks that the canary topic still has all its records, with valid CRCs.
-// RENAME witness verify_canary
-pub(super) fn witness(bootstrap: &str) -> Result<(), Failure> {
+pub(super) fn verify_canary(bootstrap: &str) -> Result<(), Failure> {
     let partition = FetchPartition {
         partition: 0,
         fetch_offset: 0,
@@ -512,7 +498,7 @@ pub(super) fn witness(bootstrap: &str) -> Result<(), Failure> {
         ..FetchPartition::default()
     };
     let topic = FetchTopic {
-        topic: Text::from(WITNESS),
+        topic: Text::from(CANARY_TOPIC),
         partitions: vec![partition],
         ..FetchTopic::default()
     };
@@ -548,7 +534,7 @@ pub(super) fn witness(bootstrap: &str) -> Result<(), Failure> {
         batch.verify_crc().map_err(|error| error.to_string())?;
         records += batch.header().record_count;
     }
-    let wanted = 3 * WITNESS_BATCHES;
+    let wanted = 3 * CANARY_BATCHES;
     if usize::try_from(records) == Ok(wanted) {
         Ok(())
     } else {

@@ -4,19 +4,17 @@ use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::time::Duration;
 
-use super::Answers;
+use super::Responses;
 
 /// Time after which the broker is assumed not to respond.
-// RENAME SILENCE RESPONSE_TIMEOUT
-const SILENCE: Duration = Duration::from_millis(1500);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// Sends each case on a new connection.
-// RENAME answers run_cases
-pub(super) fn answers(bootstrap: &str) -> Answers {
+pub(super) fn run_cases(bootstrap: &str) -> Responses {
     let cases = cases();
     let answer = |(name, bytes): &(&str, Vec<u8>)| {
         let hang_up = name.contains("cut short");
-        let got = ask(bootstrap, bytes, hang_up).unwrap_or_else(|error| error.to_string());
+        let got = send_frame(bootstrap, bytes, hang_up).unwrap_or_else(|error| error.to_string());
         (format!("frame, {name}"), got)
     };
     cases.iter().map(answer).collect()
@@ -92,10 +90,9 @@ fn cases() -> Vec<(&'static str, Vec<u8>)> {
 }
 
 /// Sends `bytes` and reports whether the broker responds, closes the connection or stays silent.
-// RENAME ask send_frame
-fn ask(bootstrap: &str, bytes: &[u8], hang_up: bool) -> std::io::Result<String> {
+fn send_frame(bootstrap: &str, bytes: &[u8], hang_up: bool) -> std::io::Result<String> {
     let mut stream = TcpStream::connect(bootstrap)?;
-    stream.set_read_timeout(Some(SILENCE))?;
+    stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
     stream.write_all(bytes)?;
     if hang_up {
         stream.shutdown(Shutdown::Write)?;

@@ -7,11 +7,9 @@
 //! differences, each below its reason.
 
 mod batches;
+mod disconnect;
 mod frames;
-// RENAME hang_up disconnect
-mod hang_up;
-// RENAME mutants fuzz
-mod mutants;
+mod fuzz;
 mod requests;
 
 use std::collections::BTreeMap;
@@ -24,41 +22,36 @@ use crate::report::Outcome;
 use crate::{Failure, root};
 
 /// Golden files for a single broker, and for the differences in a three-broker cluster.
-// RENAME ALONE SINGLE_BROKER_FILE
-const ALONE: &str = "bad-input.txt";
-// RENAME AMONG_THREE THREE_BROKER_FILE
-const AMONG_THREE: &str = "bad-input-three.txt";
+const SINGLE_BROKER_FILE: &str = "bad-input.txt";
+const THREE_BROKER_FILE: &str = "bad-input-three.txt";
 
 /// Pairs of case name and response, normalized to be identical in every run.
-// RENAME Answers Responses
-type Answers = Vec<(String, String)>;
+type Responses = Vec<(String, String)>;
 
 /// Runs all cases. The fuzzing and disconnect checks run only against Highwater.
 pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
     let mut outcomes =
         compare(broker).unwrap_or_else(|why| vec![Outcome::of::<()>("bad input", Err(why))]);
-    if broker.kind().is_ours() {
+    if broker.kind().is_highwater() {
         outcomes.push(Outcome::of(
             "bad input: damaged requests harm nothing",
-            mutants::run(broker),
+            fuzz::run(broker),
         ));
         outcomes.push(Outcome::of(
             "bad input: who hangs up ends the wait",
-            hang_up::run(broker),
+            disconnect::run(broker),
         ));
     }
     outcomes
 }
 
-// RENAME golden golden_path
-fn golden(name: &str) -> PathBuf {
+fn golden_path(name: &str) -> PathBuf {
     root().join("testing/conformance/golden").join(name)
 }
 
 /// Reads a golden file into a map from case name to response.
-// RENAME read read_golden
-fn read(name: &str) -> Result<BTreeMap<String, String>, Failure> {
-    let text = fs::read_to_string(golden(name)).map_err(|error| format!("{name}: {error}"))?;
+fn read_golden(name: &str) -> Result<BTreeMap<String, String>, Failure> {
+    let text = fs::read_to_string(golden_path(name)).map_err(|error| format!("{name}: {error}"))?;
     let lines = text.lines().filter(|line| !line.starts_with('#'));
     Ok(lines
         .filter_map(|line| line.split_once(": "))
@@ -68,12 +61,10 @@ fn read(name: &str) -> Result<BTreeMap<String, String>, Failure> {
 
 /// Rewrites the golden file. For a three-broker cluster, only the differences from a single broker
 /// are written.
-// RENAME update update_golden
-// RENAME among is_multi_broker
-fn update(answers: &Answers, among: bool) -> Result<(), Failure> {
-    let (name, known) = match among {
-        true => (AMONG_THREE, read(ALONE)?),
-        false => (ALONE, BTreeMap::new()),
+fn update_golden(answers: &Responses, is_multi_broker: bool) -> Result<(), Failure> {
+    let (name, known) = match is_multi_broker {
+        true => (THREE_BROKER_FILE, read_golden(SINGLE_BROKER_FILE)?),
+        false => (SINGLE_BROKER_FILE, BTreeMap::new()),
     };
     let differ = answers
         .iter()
@@ -81,30 +72,30 @@ fn update(answers: &Answers, among: bool) -> Result<(), Failure> {
     let lines: String = differ
         .map(|(sent, got)| format!("{sent}: {got}\n"))
         .collect();
-    fs::write(golden(name), lines).map_err(|error| error.to_string())
+    fs::write(golden_path(name), lines).map_err(|error| error.to_string())
 }
 
 fn compare(broker: &Broker) -> Result<Vec<Outcome>, Failure> {
-    let mut answers = frames::answers(&broker.bootstrap());
-    answers.extend(batches::answers(broker)?);
-    answers.extend(requests::answers(broker)?);
-    let is_kafka = !broker.kind().is_ours();
-    let among = broker.is_among_others();
+    let mut answers = frames::run_cases(&broker.bootstrap());
+    answers.extend(batches::run_cases(broker)?);
+    answers.extend(requests::run_cases(broker)?);
+    let is_kafka = !broker.kind().is_highwater();
+    let among = broker.is_in_cluster();
     if is_kafka && std::env::var_os("UPDATE_GOLDEN").is_some() {
-        update(&answers, among)?;
+        update_golden(&answers, among)?;
     }
-    let mut wanted = read(ALONE)?;
+    let mut wanted = read_golden(SINGLE_BROKER_FILE)?;
     if among {
-        wanted.extend(read(AMONG_THREE)?);
+        wanted.extend(read_golden(THREE_BROKER_FILE)?);
     }
     if !is_kafka {
-        wanted.extend(read("bad-input-ours.txt")?);
+        wanted.extend(read_golden("bad-input-ours.txt")?);
     }
     let outcome = |(sent, got): &(String, String)| {
         let wanted = wanted
             .get(sent)
             .map_or("(no golden response)", String::as_str);
-        let same = got == wanted || !is_kafka && says_more(got, wanted);
+        let same = got == wanted || !is_kafka && only_adds_error_messages(got, wanted);
         Outcome::of(
             format!("bad input: {sent}"),
             expect(same, format!("got {got}, expected {wanted}")),
@@ -114,8 +105,7 @@ fn compare(broker: &Broker) -> Result<Vec<Outcome>, Failure> {
 }
 
 /// Returns whether the responses differ only in error messages that Kafka leaves null or empty.
-// RENAME says_more only_adds_error_messages
-fn says_more(got: &str, wanted: &str) -> bool {
+fn only_adds_error_messages(got: &str, wanted: &str) -> bool {
     const FIELD: &str = "error_message: ";
     const SAID: &str = "Some(\"said\")";
     let (got, wanted) = (got.split(FIELD), wanted.split(FIELD));
@@ -143,11 +133,26 @@ mod tests {
             format!("R {{ error_code: {code}, error_message: {message}, name: 1 }}")
         };
         let (said, none, empty) = ("Some(\"said\")", "None", "Some(\"\")");
-        assert!(says_more(&answer(3, said), &answer(3, none)));
-        assert!(says_more(&answer(3, said), &answer(3, empty)));
-        assert!(!says_more(&answer(3, none), &answer(3, said)));
-        assert!(!says_more(&answer(3, none), &answer(3, empty)));
-        assert!(!says_more(&answer(0, said), &answer(0, none)));
-        assert!(!says_more(&answer(4, said), &answer(3, none)));
+        assert!(only_adds_error_messages(&answer(3, said), &answer(3, none)));
+        assert!(only_adds_error_messages(
+            &answer(3, said),
+            &answer(3, empty)
+        ));
+        assert!(!only_adds_error_messages(
+            &answer(3, none),
+            &answer(3, said)
+        ));
+        assert!(!only_adds_error_messages(
+            &answer(3, none),
+            &answer(3, empty)
+        ));
+        assert!(!only_adds_error_messages(
+            &answer(0, said),
+            &answer(0, none)
+        ));
+        assert!(!only_adds_error_messages(
+            &answer(4, said),
+            &answer(3, none)
+        ));
     }
 }

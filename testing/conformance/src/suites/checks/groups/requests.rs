@@ -28,8 +28,7 @@ use crate::clients::wire::Connection;
 /// The single-partition topic for which the groups commit offsets.
 pub(super) const TOPIC: &str = "wire";
 /// A topic ID that does not exist.
-// RENAME UNKNOWN UNKNOWN_TOPIC_ID
-const UNKNOWN: Uuid = Uuid::from_u128(0x1234_5678_0000_0000_9999_0000_0000_0001);
+const UNKNOWN_TOPIC_ID: Uuid = Uuid::from_u128(0x1234_5678_0000_0000_9999_0000_0000_0001);
 /// First version of OffsetCommit and OffsetFetch that identifies topics by ID.
 const TOPIC_ID_VERSION: i16 = 10;
 
@@ -38,8 +37,7 @@ pub(super) fn text(text: &str) -> Text {
 }
 
 /// Creates the topic, waits for it and for a group coordinator, and returns the topic ID.
-// RENAME make_topic create_topic
-pub(super) fn make_topic(bootstrap: &str) -> Result<Uuid, Failure> {
+pub(super) fn create_topic(bootstrap: &str) -> Result<Uuid, Failure> {
     let mut connection = Connection::open(bootstrap)?;
     let topic = CreatableTopic {
         name: text(TOPIC),
@@ -188,7 +186,7 @@ pub(super) fn commit(
     let topic = OffsetCommitRequestTopic {
         name: if by_id { Text::EMPTY } else { text(name) },
         topic_id: if by_id {
-            topic.unwrap_or(UNKNOWN)
+            topic.unwrap_or(UNKNOWN_TOPIC_ID)
         } else {
             Uuid::ZERO
         },
@@ -229,7 +227,7 @@ pub(super) fn fetch(
         vec![OffsetFetchRequestTopics {
             name: if by_id { Text::EMPTY } else { text(name) },
             topic_id: if by_id {
-                topic.unwrap_or(UNKNOWN)
+                topic.unwrap_or(UNKNOWN_TOPIC_ID)
             } else {
                 Uuid::ZERO
             },

@@ -12,18 +12,16 @@ use protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use protocol::messages::list_groups::ListGroupsRequest;
 use protocol::messages::sync_group::SyncGroupRequest;
 
-use super::Stage;
+use super::Fixture;
 use super::requests::{TOPIC, commit, delete_offset, fetch, heartbeat, join, leave, sync, text};
 use crate::Failure;
 use crate::clients::wire::Connection;
 
-impl Stage {
+impl Fixture {
     /// Sends a request and records the response in the transcript.
-    // RENAME ask record
-    fn ask<R: Request>(
+    fn record<R: Request>(
         &mut self,
-        // RENAME what case
-        what: &str,
+        case: &str,
         version: i16,
         request: &R,
     ) -> Result<R::Response, Failure>
@@ -32,20 +30,19 @@ impl Stage {
     {
         let answer = self.connection.call(version, request)?;
         self.transcript
-            .note(&format!("{} v{version} {what}", R::KEY.name()), &answer);
+            .note(&format!("{} v{version} {case}", R::KEY.name()), &answer);
         Ok(answer)
     }
 
     /// Joins a group, retrying with the assigned member ID after `MEMBER_ID_REQUIRED`.
     fn join(
         &mut self,
-        // RENAME what case
-        what: &str,
+        case: &str,
         version: i16,
         request: &JoinGroupRequest,
     ) -> Result<JoinGroupResponse, Failure> {
         const MEMBER_ID_REQUIRED: i16 = 79;
-        let first = self.ask(what, version, request)?;
+        let first = self.record(case, version, request)?;
         if first.error_code != MEMBER_ID_REQUIRED {
             return Ok(first);
         }
@@ -53,7 +50,7 @@ impl Stage {
             member_id: first.member_id,
             ..request.clone()
         };
-        self.ask("with the id", version, &named)
+        self.record("with the id", version, &named)
     }
 
     fn describe(&mut self, version: i16, group: &str) -> Result<(), Failure> {
@@ -61,7 +58,7 @@ impl Stage {
             groups: vec![text(group)],
             include_authorized_operations: false,
         };
-        self.ask(group, version, &request).map(drop)
+        self.record(group, version, &request).map(drop)
     }
 
     /// Describes a group, including the authorized operations if `version` supports them.
@@ -70,14 +67,12 @@ impl Stage {
             groups: vec![text(group)],
             include_authorized_operations: version >= 3,
         };
-        self.ask(group, version, &request).map(drop)
+        self.record(group, version, &request).map(drop)
     }
 }
 
 /// Sends every group request for a missing group and for an empty group ID.
-// RENAME missing missing_groups
-// RENAME stage fixture
-pub(super) fn missing(stage: &mut Stage) -> Result<(), Failure> {
+pub(super) fn missing_groups(fixture: &mut Fixture) -> Result<(), Failure> {
     for version in 4..=6 {
         for key_type in [2, 7] {
             let find = FindCoordinatorRequest {
@@ -85,13 +80,13 @@ pub(super) fn missing(stage: &mut Stage) -> Result<(), Failure> {
                 coordinator_keys: vec![text("g")],
                 ..Default::default()
             };
-            let found = stage.connection.call(version, &find)?;
+            let found = fixture.connection.call(version, &find)?;
             let codes: Vec<i16> = found
                 .coordinators
                 .iter()
                 .map(|found| found.error_code)
                 .collect();
-            stage.transcript.note(
+            fixture.transcript.note(
                 &format!("coordinator of kind {key_type} v{version}"),
                 &codes,
             );
@@ -99,13 +94,13 @@ pub(super) fn missing(stage: &mut Stage) -> Result<(), Failure> {
     }
     for group in ["", "nope"] {
         for version in 0..=4 {
-            stage.ask(group, version, &heartbeat(group, "m", 1))?;
+            fixture.record(group, version, &heartbeat(group, "m", 1))?;
         }
         for version in 0..=5 {
-            stage.ask(group, version, &sync(version, group, "m", 1, &[]))?;
-            stage.ask(group, version, &leave(version, group, &[("m", None)]))?;
+            fixture.record(group, version, &sync(version, group, "m", 1, &[]))?;
+            fixture.record(group, version, &leave(version, group, &[("m", None)]))?;
         }
-        stage.ask(
+        fixture.record(
             "without a protocol",
             5,
             &SyncGroupRequest {
@@ -114,12 +109,12 @@ pub(super) fn missing(stage: &mut Stage) -> Result<(), Failure> {
             },
         )?;
         for version in 0..=6 {
-            stage.describe(version, group)?;
+            fixture.describe(version, group)?;
         }
-        stage.describe_with_operations(5, group)?;
-        stage.describe_with_operations(6, group)?;
+        fixture.describe_with_operations(5, group)?;
+        fixture.describe_with_operations(6, group)?;
         for version in 0..=3 {
-            stage.ask(
+            fixture.record(
                 group,
                 version,
                 &DeleteGroupsRequest {
@@ -128,71 +123,70 @@ pub(super) fn missing(stage: &mut Stage) -> Result<(), Failure> {
             )?;
         }
         for topic in [TOPIC, "missing"] {
-            stage.ask(group, 0, &delete_offset(group, topic, 0))?;
+            fixture.record(group, 0, &delete_offset(group, topic, 0))?;
         }
     }
     Ok(())
 }
 
 /// Commits and fetches offsets of groups without members.
-// RENAME stage fixture
-pub(super) fn offsets(stage: &mut Stage) -> Result<(), Failure> {
-    let (topic, none) = (Some(stage.topic_id), None);
+pub(super) fn offsets(fixture: &mut Fixture) -> Result<(), Failure> {
+    let (topic, none) = (Some(fixture.topic_id), None);
     let large = "x".repeat(5000);
     for version in 2..=10 {
         let group = format!("offsets-{version}");
         let stranger = (group.as_str(), "", -1);
-        stage.ask(
+        fixture.record(
             "simple",
             version,
             &commit(version, topic, stranger, (0, 7, "meta")),
         )?;
-        stage.ask(
+        fixture.record(
             "no such partition",
             version,
             &commit(version, topic, stranger, (99, 7, "meta")),
         )?;
-        stage.ask(
+        fixture.record(
             "no such topic",
             version,
             &commit(version, none, stranger, (0, 7, "meta")),
         )?;
-        stage.ask(
+        fixture.record(
             "too large",
             version,
             &commit(version, topic, stranger, (0, 8, &large)),
         )?;
-        stage.ask(
+        fixture.record(
             "no such group",
             version,
             &commit(version, topic, ("nope", "m", 1), (0, 7, "")),
         )?;
-        stage.ask(
+        fixture.record(
             "a stranger with a name",
             version,
             &commit(version, topic, (&group, "m", -1), (0, 9, "")),
         )?;
-        stage.ask(
+        fixture.record(
             "a generation that is not",
             version,
             &commit(version, topic, (&group, "m", 3), (0, 9, "")),
         )?;
-        stage.describe_with_operations(version.min(6), &group)?;
+        fixture.describe_with_operations(version.min(6), &group)?;
     }
     for version in 1..=10 {
         for group in ["offsets-5", "nope"] {
-            stage.ask(
+            fixture.record(
                 group,
                 version,
                 &fetch(version, topic, group, Some(&[0, 1, 77])),
             )?;
-            stage.ask(
+            fixture.record(
                 "no such topic",
                 version,
                 &fetch(version, none, group, Some(&[0])),
             )?;
             if version >= 2 {
-                stage.ask("all", version, &fetch(version, topic, group, None))?;
+                fixture.record("all", version, &fetch(version, topic, group, None))?;
             }
         }
     }
@@ -200,18 +194,16 @@ pub(super) fn offsets(stage: &mut Stage) -> Result<(), Failure> {
 }
 
 /// Sends invalid JoinGroup requests.
-// RENAME refused_joins rejected_joins
-// RENAME stage fixture
-pub(super) fn refused_joins(stage: &mut Stage) -> Result<(), Failure> {
+pub(super) fn rejected_joins(fixture: &mut Fixture) -> Result<(), Failure> {
     for version in 0..=9 {
         let good = join("refused", "");
-        stage.ask("no group", version, &join("", ""))?;
-        stage.ask(
+        fixture.record("no group", version, &join("", ""))?;
+        fixture.record(
             "an id that is not",
             version,
             &join("refused-none", "unknown"),
         )?;
-        stage.ask(
+        fixture.record(
             "a short session",
             version,
             &JoinGroupRequest {
@@ -219,7 +211,7 @@ pub(super) fn refused_joins(stage: &mut Stage) -> Result<(), Failure> {
                 ..good.clone()
             },
         )?;
-        stage.ask(
+        fixture.record(
             "a long session",
             version,
             &JoinGroupRequest {
@@ -227,7 +219,7 @@ pub(super) fn refused_joins(stage: &mut Stage) -> Result<(), Failure> {
                 ..good.clone()
             },
         )?;
-        stage.ask(
+        fixture.record(
             "no protocols",
             version,
             &JoinGroupRequest {
@@ -235,7 +227,7 @@ pub(super) fn refused_joins(stage: &mut Stage) -> Result<(), Failure> {
                 ..good.clone()
             },
         )?;
-        stage.ask(
+        fixture.record(
             "no type",
             version,
             &JoinGroupRequest {
@@ -248,43 +240,39 @@ pub(super) fn refused_joins(stage: &mut Stage) -> Result<(), Failure> {
 }
 
 /// Takes one member from its first join until it leaves, at each version.
-// RENAME life member_lifecycle
-// RENAME stage fixture
-pub(super) fn life(stage: &mut Stage) -> Result<(), Failure> {
+pub(super) fn member_lifecycle(fixture: &mut Fixture) -> Result<(), Failure> {
     for version in 0..=9 {
         let group = format!("life-{version}");
-        let member = stage
+        let member = fixture
             .join("first", version, &join(&group, ""))?
             .member_id
             .to_string();
-        becomes_stable(stage, version, &group, &member)?;
-        lives(stage, version, &group, &member)?;
-        leaves(stage, version, &group, &member)?;
+        sync_member(fixture, version, &group, &member)?;
+        use_stable_group(fixture, version, &group, &member)?;
+        leave_group(fixture, version, &group, &member)?;
     }
     Ok(())
 }
 
-// RENAME becomes_stable sync_member
-fn becomes_stable(
-    // RENAME stage fixture
-    stage: &mut Stage,
+fn sync_member(
+    fixture: &mut Fixture,
     version: i16,
     group: &str,
     member: &str,
 ) -> Result<(), Failure> {
-    let topic = Some(stage.topic_id);
+    let topic = Some(fixture.topic_id);
     let commits = (version + 1).clamp(2, 10);
     let syncs = version.min(5);
-    stage.ask(
+    fixture.record(
         "before sync",
         commits,
         &commit(commits, topic, (group, member, 1), (0, 1, "")),
     )?;
-    stage.ask("old generation", syncs, &sync(syncs, group, member, 9, &[]))?;
-    stage.ask("stranger", syncs, &sync(syncs, group, "zz", 1, &[]))?;
+    fixture.record("old generation", syncs, &sync(syncs, group, member, 9, &[]))?;
+    fixture.record("stranger", syncs, &sync(syncs, group, "zz", 1, &[]))?;
     if syncs == 5 {
         let good = sync(5, group, member, 1, &[]);
-        stage.ask(
+        fixture.record(
             "other type",
             5,
             &SyncGroupRequest {
@@ -292,7 +280,7 @@ fn becomes_stable(
                 ..good.clone()
             },
         )?;
-        stage.ask(
+        fixture.record(
             "other protocol",
             5,
             &SyncGroupRequest {
@@ -301,67 +289,72 @@ fn becomes_stable(
             },
         )?;
     }
-    stage.ask(
+    fixture.record(
         "leader",
         syncs,
         &sync(syncs, group, member, 1, &[(member, "all")]),
     )?;
-    stage.ask("again", syncs, &sync(syncs, group, member, 1, &[]))?;
+    fixture.record("again", syncs, &sync(syncs, group, member, 1, &[]))?;
     Ok(())
 }
 
-// RENAME lives use_stable_group
-// RENAME stage fixture
-fn lives(stage: &mut Stage, version: i16, group: &str, member: &str) -> Result<(), Failure> {
-    let topic = Some(stage.topic_id);
+fn use_stable_group(
+    fixture: &mut Fixture,
+    version: i16,
+    group: &str,
+    member: &str,
+) -> Result<(), Failure> {
+    let topic = Some(fixture.topic_id);
     let commits = (version + 1).clamp(2, 10);
     for (generation, id) in [(1, member), (2, member), (1, "zz")] {
-        stage.ask(
+        fixture.record(
             "heartbeat",
             version.min(4),
             &heartbeat(group, id, generation),
         )?;
     }
     for (generation, id) in [(1, member), (2, member), (1, "zz"), (-1, ""), (-1, member)] {
-        stage.ask(
+        fixture.record(
             "commit",
             commits,
             &commit(commits, topic, (group, id, generation), (0, 5, "")),
         )?;
     }
-    stage.describe(version.min(6), group)?;
+    fixture.describe(version.min(6), group)?;
     let delete = DeleteGroupsRequest {
         groups_names: vec![text(group)],
     };
-    stage.ask("with a member", version.min(2), &delete)?;
-    stage.ask("subscribed", 0, &delete_offset(group, TOPIC, 0))?;
-    stage.ask("no such partition", 0, &delete_offset(group, TOPIC, 98))?;
+    fixture.record("with a member", version.min(2), &delete)?;
+    fixture.record("subscribed", 0, &delete_offset(group, TOPIC, 0))?;
+    fixture.record("no such partition", 0, &delete_offset(group, TOPIC, 98))?;
     Ok(())
 }
 
-// RENAME leaves leave_group
-// RENAME stage fixture
-fn leaves(stage: &mut Stage, version: i16, group: &str, member: &str) -> Result<(), Failure> {
+fn leave_group(
+    fixture: &mut Fixture,
+    version: i16,
+    group: &str,
+    member: &str,
+) -> Result<(), Failure> {
     let leaves = version.min(5);
-    stage.ask(
+    fixture.record(
         "both",
         leaves,
         &leave(leaves, group, &[("zz", None), (member, None)]),
     )?;
-    stage.describe(version.min(6), group)?;
-    stage.ask("after", version.min(4), &heartbeat(group, member, 1))?;
-    stage.ask("unsubscribed", 0, &delete_offset(group, TOPIC, 0))?;
+    fixture.describe(version.min(6), group)?;
+    fixture.record("after", version.min(4), &heartbeat(group, member, 1))?;
+    fixture.record("unsubscribed", 0, &delete_offset(group, TOPIC, 0))?;
     let delete = DeleteGroupsRequest {
         groups_names: vec![text(group)],
     };
-    stage.ask("empty", version.min(2), &delete)?;
+    fixture.record("empty", version.min(2), &delete)?;
     Ok(())
 }
 
 /// Restarts, fences and removes static members.
-// RENAME stage fixture
-pub(super) fn static_members(stage: &mut Stage) -> Result<(), Failure> {
-    let topic = Some(stage.topic_id);
+pub(super) fn static_members(fixture: &mut Fixture) -> Result<(), Failure> {
+    let topic = Some(fixture.topic_id);
     for version in 5..=9 {
         let group = format!("static-{version}");
         let instance = Some(text("i1"));
@@ -369,24 +362,27 @@ pub(super) fn static_members(stage: &mut Stage) -> Result<(), Failure> {
             group_instance_id: instance.clone(),
             ..join(&group, "")
         };
-        let first = stage.ask("first", version, &request)?.member_id.to_string();
+        let first = fixture
+            .record("first", version, &request)?
+            .member_id
+            .to_string();
         let with = |member: &str, instance: &str| SyncGroupRequest {
             group_instance_id: Some(text(instance)),
             ..sync(5, &group, member, 1, &[(member, "kept")])
         };
-        stage.ask("another instance", 5, &with(&first, "i2"))?;
-        stage.ask("leader", 5, &with(&first, "i1"))?;
-        let second = stage
-            .ask("restarted", version, &request)?
+        fixture.record("another instance", 5, &with(&first, "i2"))?;
+        fixture.record("leader", 5, &with(&first, "i1"))?;
+        let second = fixture
+            .record("restarted", version, &request)?
             .member_id
             .to_string();
-        stage.ask("restarted", 5, &with(&second, "i1"))?;
-        stage.ask("fenced", 5, &with(&first, "i1"))?;
+        fixture.record("restarted", 5, &with(&second, "i1"))?;
+        fixture.record("fenced", 5, &with(&first, "i1"))?;
         let mut old = heartbeat(&group, &first, 1);
-        stage.ask("old id", 4, &old)?;
+        fixture.record("old id", 4, &old)?;
         old.group_instance_id.clone_from(&instance);
-        stage.ask("fenced", 4, &old)?;
-        stage.ask(
+        fixture.record("fenced", 4, &old)?;
+        fixture.record(
             "fenced",
             version,
             &JoinGroupRequest {
@@ -396,30 +392,29 @@ pub(super) fn static_members(stage: &mut Stage) -> Result<(), Failure> {
         )?;
         let mut late = commit(9, topic, (&group, &first, 1), (0, 3, ""));
         late.group_instance_id = instance;
-        stage.ask("fenced", 9, &late)?;
-        stage.describe_with_operations(6, &group)?;
+        fixture.record("fenced", 9, &late)?;
+        fixture.describe_with_operations(6, &group)?;
         let leaving = [
             ("", Some("zz")),
             (first.as_str(), Some("i1")),
             ("", Some("i1")),
         ];
-        stage.ask("by instance", 5, &leave(5, &group, &leaving))?;
+        fixture.record("by instance", 5, &leave(5, &group, &leaving))?;
     }
     Ok(())
 }
 
 /// Rebalances as a second member joins and leaves. Finally, the remaining member never sends
 /// SyncGroup.
-// RENAME stage fixture
-pub(super) fn rebalance(stage: &mut Stage) -> Result<(), Failure> {
-    let (group, topic) = ("rebalance", Some(stage.topic_id));
-    let mut other = Connection::open(&stage.bootstrap)?;
-    let a = stage
+pub(super) fn rebalance(fixture: &mut Fixture) -> Result<(), Failure> {
+    let (group, topic) = ("rebalance", Some(fixture.topic_id));
+    let mut other = Connection::open(&fixture.bootstrap)?;
+    let a = fixture
         .join("first", 9, &join(group, ""))?
         .member_id
         .to_string();
-    stage.ask("alone", 5, &sync(5, group, &a, 1, &[(&a, "all")]))?;
-    stage.ask(
+    fixture.record("alone", 5, &sync(5, group, &a, 1, &[(&a, "all")]))?;
+    fixture.record(
         "other type",
         9,
         &JoinGroupRequest {
@@ -431,16 +426,16 @@ pub(super) fn rebalance(stage: &mut Stage) -> Result<(), Failure> {
     for protocol in &mut strange.protocols {
         protocol.name = text("strange");
     }
-    stage.ask("other protocol", 9, &strange)?;
-    let b = stage
-        .ask("second", 9, &join(group, ""))?
+    fixture.record("other protocol", 9, &strange)?;
+    let b = fixture
+        .record("second", 9, &join(group, ""))?
         .member_id
         .to_string();
     other.send(9, &join(group, &b))?;
     sleep(Duration::from_millis(300));
-    stage.ask("preparing", 4, &heartbeat(group, &a, 1))?;
-    stage.ask("preparing", 5, &sync(5, group, &a, 1, &[]))?;
-    stage.ask(
+    fixture.record("preparing", 4, &heartbeat(group, &a, 1))?;
+    fixture.record("preparing", 5, &sync(5, group, &a, 1, &[]))?;
+    fixture.record(
         "preparing",
         9,
         &commit(9, topic, (group, &a, 1), (0, 3, "")),
@@ -449,8 +444,8 @@ pub(super) fn rebalance(stage: &mut Stage) -> Result<(), Failure> {
         states_filter: vec![text(state)],
         types_filter: vec![text("Classic")],
     };
-    stage.ask("preparing", 5, &list("preparingREBALANCE"))?;
-    let first = stage.connection.call(9, &join(group, &a))?;
+    fixture.record("preparing", 5, &list("preparingREBALANCE"))?;
+    let first = fixture.connection.call(9, &join(group, &a))?;
     let second = other.receive::<JoinGroupRequest>(9)?;
     for (who, joined) in [("first", &first), ("second", &second)] {
         let said = (
@@ -459,31 +454,30 @@ pub(super) fn rebalance(stage: &mut Stage) -> Result<(), Failure> {
             joined.members.len(),
             joined.leader == joined.member_id,
         );
-        stage.transcript.note(who, &said);
+        fixture.transcript.note(who, &said);
     }
     other.send(5, &sync(5, group, &b, 2, &[]))?;
     sleep(Duration::from_millis(300));
-    stage.ask(
+    fixture.record(
         "leader",
         5,
         &sync(5, group, &a, 2, &[(&a, "one"), (&b, "two")]),
     )?;
     let synced = other.receive::<SyncGroupRequest>(5)?;
-    stage.transcript.note("follower", &synced);
-    stage.ask("a follower unchanged", 9, &join(group, &b))?;
-    stage.ask("the follower leaves", 5, &leave(5, group, &[(&b, None)]))?;
-    stage.ask("alone again", 9, &join(group, &a))?;
+    fixture.transcript.note("follower", &synced);
+    fixture.record("a follower unchanged", 9, &join(group, &b))?;
+    fixture.record("the follower leaves", 5, &leave(5, group, &[(&b, None)]))?;
+    fixture.record("alone again", 9, &join(group, &a))?;
     // The rebalance timeout, which also limits the wait for SyncGroup, is 3 s.
     sleep(Duration::from_millis(4500));
-    stage.ask("too late", 4, &heartbeat(group, &a, 3))?;
-    stage.describe(6, group)
+    fixture.record("too late", 4, &heartbeat(group, &a, 3))?;
+    fixture.describe(6, group)
 }
 
 /// Lists and deletes the groups left by the earlier scenarios.
-// RENAME stage fixture
-pub(super) fn deletion(stage: &mut Stage) -> Result<(), Failure> {
+pub(super) fn deletion(fixture: &mut Fixture) -> Result<(), Failure> {
     for version in 0..=5 {
-        let mut list = stage
+        let mut list = fixture
             .connection
             .call(version, &ListGroupsRequest::default())?;
         list.groups.retain(|group| {
@@ -491,7 +485,7 @@ pub(super) fn deletion(stage: &mut Stage) -> Result<(), Failure> {
         });
         list.groups
             .sort_by(|a, b| a.group_id.as_str().cmp(b.group_id.as_str()));
-        stage.transcript.note(&format!("list v{version}"), &list);
+        fixture.transcript.note(&format!("list v{version}"), &list);
     }
     for (state, kind) in [("stable", ""), ("", "consumer"), ("", "what")] {
         let filter = |text_: &str| {
@@ -505,10 +499,10 @@ pub(super) fn deletion(stage: &mut Stage) -> Result<(), Failure> {
             states_filter: filter(state),
             types_filter: filter(kind),
         };
-        stage.ask(&format!("{state} {kind}"), 5, &request)?;
+        fixture.record(&format!("{state} {kind}"), 5, &request)?;
     }
     for group in ["offsets-5", "offsets-5", "static-5"] {
-        stage.ask(
+        fixture.record(
             group,
             2,
             &DeleteGroupsRequest {
@@ -516,10 +510,10 @@ pub(super) fn deletion(stage: &mut Stage) -> Result<(), Failure> {
             },
         )?;
     }
-    stage.ask(
+    fixture.record(
         "after",
         8,
-        &fetch(8, Some(stage.topic_id), "offsets-5", None),
+        &fetch(8, Some(fixture.topic_id), "offsets-5", None),
     )?;
     Ok(())
 }

@@ -1,19 +1,17 @@
 //! Generates admin requests for topics, brokers and their configs.
 
-use super::{Random, place, places, topic};
-use crate::suites::differential::ask::{Ask, Change, Target, Value};
+use super::{Random, random_partition, random_partitions, topic};
+use crate::suites::differential::spec::{ConfigChange, ConfigEntry, ConfigResource, RequestSpec};
 
 /// A config name, its valid values and its invalid values.
-// RENAME Values ConfigValues
-type Values = (
+type ConfigValues = (
     &'static str,
     &'static [&'static str],
     &'static [&'static str],
 );
 
 /// Topic configs. No value causes records to be deleted during a sequence.
-// RENAME OF_TOPICS TOPIC_CONFIGS
-const OF_TOPICS: [Values; 17] = [
+const TOPIC_CONFIGS: [ConfigValues; 17] = [
     ("retention.ms", &["-1", "99999999999"], &["-2", "x", ""]),
     ("retention.bytes", &["-1", "99999999999"], &["1.5"]),
     (
@@ -68,8 +66,7 @@ const OF_TOPICS: [Values; 17] = [
 ];
 
 /// Per-broker and cluster-wide configs.
-// RENAME OF_BROKERS BROKER_CONFIGS
-const OF_BROKERS: [Values; 24] = [
+const BROKER_CONFIGS: [ConfigValues; 24] = [
     ("log.retention.ms", &["-1", "99999999999"], &["x"]),
     ("log.retention.minutes", &["-1", "99999999"], &["0"]),
     ("log.retention.hours", &["-1", "99999"], &["x"]),
@@ -109,93 +106,93 @@ const OF_BROKERS: [Values; 24] = [
 ];
 
 /// Picks a config and a value, which is usually valid.
-fn setting(random: &mut Random, of: &[Values]) -> Value {
-    let (name, good, bad) = random.one(of);
+fn setting(random: &mut Random, of: &[ConfigValues]) -> ConfigEntry {
+    let (name, good, bad) = random.choose(of);
     let value = match good.is_empty() || random.percent(6) {
-        true => random.one(bad),
-        false => random.one(good),
+        true => random.choose(bad),
+        false => random.choose(good),
     };
     (name, (!random.percent(2)).then_some(value))
 }
 
-pub(super) fn create_topic(random: &mut Random, topic: u8) -> Ask {
+pub(super) fn create_topic(random: &mut Random, topic: u8) -> RequestSpec {
     let count = if random.percent(25) {
         1 + random.below(2)
     } else {
         0
     };
-    let mut settings: Vec<_> = (0..count).map(|_| setting(random, &OF_TOPICS)).collect();
+    let mut settings: Vec<_> = (0..count)
+        .map(|_| setting(random, &TOPIC_CONFIGS))
+        .collect();
     settings.sort();
     settings.dedup_by_key(|(name, _)| *name);
-    Ask::CreateTopic {
+    RequestSpec::CreateTopic {
         topic,
-        partitions: random.mostly(&[1, 2, 3], &[-1, 0]),
-        replicas: random.mostly(&[1, -1], &[0, 9]),
-        on: Vec::new(),
+        partitions: random.choose_mostly(&[1, 2, 3], &[-1, 0]),
+        replicas: random.choose_mostly(&[1, -1], &[0, 9]),
+        assignments: Vec::new(),
         settings,
-        only_check: random.percent(3),
+        validate_only: random.percent(3),
     }
 }
 
-// RENAME ask request
-pub(super) fn ask(random: &mut Random) -> Ask {
+pub(super) fn request(random: &mut Random) -> RequestSpec {
     match random.below(20) {
         0 => {
             let topic = topic(random);
             create_topic(random, topic)
         }
-        1 => Ask::DeleteTopics {
+        1 => RequestSpec::DeleteTopics {
             topics: topics(random),
             by_id: random.percent(50),
         },
-        2 | 3 => Ask::Grow {
+        2 | 3 => RequestSpec::CreatePartitions {
             topic: topic(random),
-            count: random.mostly(&[2, 3, 4], &[0, -1, 1]),
-            on: Vec::new(),
-            only_check: random.percent(10),
+            count: random.choose_mostly(&[2, 3, 4], &[0, -1, 1]),
+            assignments: Vec::new(),
+            validate_only: random.percent(10),
         },
-        4..14 => question(random),
+        4..14 => read_only_request(random),
         14..19 => {
-            let of = (0..resources(random)).map(|_| {
+            let of = (0..resource_count(random)).map(|_| {
                 let (of, settings) = target(random);
                 let changes = (0..=random.below(2)).map(|_| change(random, settings));
                 (of, changes.collect())
             });
-            Ask::Configure {
-                of: of.collect(),
-                only_check: random.percent(10),
+            RequestSpec::IncrementalAlterConfigs {
+                resources: of.collect(),
+                validate_only: random.percent(10),
             }
         }
         _ => {
-            let of = (0..resources(random)).map(|_| {
+            let of = (0..resource_count(random)).map(|_| {
                 let (of, settings) = target(random);
                 let settings = (0..random.below(3)).map(|_| setting(random, settings));
                 (of, settings.collect())
             });
-            Ask::Replace {
-                of: of.collect(),
-                only_check: random.percent(10),
+            RequestSpec::AlterConfigs {
+                resources: of.collect(),
+                validate_only: random.percent(10),
             }
         }
     }
 }
 
 /// Returns a read-only request.
-// RENAME question read_only_request
-pub(super) fn question(random: &mut Random) -> Ask {
+pub(super) fn read_only_request(random: &mut Random) -> RequestSpec {
     match random.below(10) {
-        0..4 => Ask::Metadata {
+        0..4 => RequestSpec::Metadata {
             topics: (!random.percent(20)).then(|| topics(random)),
             by_id: random.percent(40),
             operations: random.percent(30),
         },
-        4 => Ask::DescribePartitions {
+        4 => RequestSpec::DescribePartitions {
             topics: topics(random),
-            limit: random.mostly(&[2000, 1, 2], &[0, -1]),
-            cursor: random.percent(30).then(|| place(random)),
+            limit: random.choose_mostly(&[2000, 1, 2], &[0, -1]),
+            cursor: random.percent(30).then(|| random_partition(random)),
         },
-        5 if random.percent(20) => Ask::Versions,
-        5 => Ask::DescribeCluster {
+        5 if random.percent(20) => RequestSpec::ApiVersions,
+        5 => RequestSpec::DescribeCluster {
             operations: random.percent(50),
         },
         _ => describe_configs(random),
@@ -203,47 +200,52 @@ pub(super) fn question(random: &mut Random) -> Ask {
 }
 
 fn topics(random: &mut Random) -> Vec<u8> {
-    let mut topics: Vec<u8> = places(random).iter().map(|place| place.topic).collect();
+    let mut topics: Vec<u8> = random_partitions(random)
+        .iter()
+        .map(|place| place.topic)
+        .collect();
     topics.dedup();
     topics
 }
 
 /// Picks the number of resources that one request alters.
-// RENAME resources resource_count
-fn resources(random: &mut Random) -> usize {
-    random.one(&[1, 1, 1, 2])
+fn resource_count(random: &mut Random) -> usize {
+    random.choose(&[1, 1, 1, 2])
 }
 
-fn target(random: &mut Random) -> (Target, &'static [Values]) {
+fn target(random: &mut Random) -> (ConfigResource, &'static [ConfigValues]) {
     match random.below(20) {
-        0..13 => (Target::Topic(topic(random)), &OF_TOPICS),
-        13..16 => (Target::Cluster, &OF_BROKERS),
-        16..19 => (Target::Broker(random.mostly(&[0], &[-1])), &OF_BROKERS),
+        0..13 => (ConfigResource::Topic(topic(random)), &TOPIC_CONFIGS),
+        13..16 => (ConfigResource::Cluster, &BROKER_CONFIGS),
+        16..19 => (
+            ConfigResource::Broker(random.choose_mostly(&[0], &[-1])),
+            &BROKER_CONFIGS,
+        ),
         _ => (
-            Target::Other(random.one(&[0, 1, 3, 16, 32, 99])),
-            &OF_BROKERS,
+            ConfigResource::Other(random.choose(&[0, 1, 3, 16, 32, 99])),
+            &BROKER_CONFIGS,
         ),
     }
 }
 
-fn change(random: &mut Random, settings: &[Values]) -> Change {
+fn change(random: &mut Random, settings: &[ConfigValues]) -> ConfigChange {
     let (name, value) = setting(random, settings);
-    let operation = random.mostly(&[0, 0, 0, 1], &[2, 3]);
-    Change {
+    let operation = random.choose_mostly(&[0, 0, 0, 1], &[2, 3]);
+    ConfigChange {
         name,
         operation,
         value: if operation == 1 { None } else { value },
     }
 }
 
-fn describe_configs(random: &mut Random) -> Ask {
+fn describe_configs(random: &mut Random) -> RequestSpec {
     let (of, settings) = target(random);
     let names = random.percent(80).then(|| {
-        let names = (0..=random.below(3)).map(|_| random.one(settings).0);
+        let names = (0..=random.below(3)).map(|_| random.choose(settings).0);
         names.collect()
     });
-    Ask::DescribeConfigs {
-        of,
+    RequestSpec::DescribeConfigs {
+        resource: of,
         names,
         synonyms: random.percent(60),
         documentation: random.percent(10),

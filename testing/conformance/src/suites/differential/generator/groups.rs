@@ -1,7 +1,7 @@
 //! Generates group membership, offset and group admin requests.
 
-use super::{Random, place, places};
-use crate::suites::differential::ask::{GroupAsk, Join, Who};
+use super::{Random, random_partition, random_partitions};
+use crate::suites::differential::spec::{GroupRequest, Join, MemberRef};
 
 /// Lists of assignment protocols that a member may support.
 const PROTOCOLS: [&[&str]; 3] = [
@@ -14,11 +14,10 @@ fn number(random: &mut Random, end: usize) -> u8 {
     u8::try_from(random.below(end)).unwrap_or(0)
 }
 
-// RENAME who random_member
-fn who(random: &mut Random) -> Who {
-    Who {
+fn random_member(random: &mut Random) -> MemberRef {
+    MemberRef {
         group: number(random, 2),
-        member: number(random, 4),
+        index: number(random, 4),
     }
 }
 
@@ -31,9 +30,9 @@ fn groups(random: &mut Random) -> Vec<u8> {
 
 pub(super) fn join(random: &mut Random) -> Join {
     let expires = random.percent(5);
-    let who = who(random);
+    let who = random_member(random);
     Join {
-        who,
+        member: who,
         // Static members need version 5 or later. Without the instance ID, each join would add a
         // member, and the group would wait for the earlier ones.
         version: match who.is_static() {
@@ -41,68 +40,68 @@ pub(super) fn join(random: &mut Random) -> Join {
             false => random.version(0, 9),
         },
         sync_version: random.version(0, 5),
-        protocols: random.mostly(&PROTOCOLS, &[&["sticky"]]).to_vec(),
+        protocols: random.choose_mostly(&PROTOCOLS, &[&["sticky"]]).to_vec(),
         session_timeout_ms: match expires {
             // The minimum that a coordinator accepts. On a loaded machine, joining uses up part of
             // it.
             true => 6000,
-            false => random.mostly(&[600_000], &[10, 1 << 30]),
+            false => random.choose_mostly(&[600_000], &[10, 1 << 30]),
         },
         expires,
     }
 }
 
-// RENAME ask request
-pub(super) fn ask(random: &mut Random) -> GroupAsk {
+pub(super) fn request(random: &mut Random) -> GroupRequest {
     match random.below(16) {
-        0 | 1 => GroupAsk::Heartbeat(who(random), random.mostly(&[0], &[1, -1])),
+        0 | 1 => {
+            GroupRequest::Heartbeat(random_member(random), random.choose_mostly(&[0], &[1, -1]))
+        }
         2 | 3 => {
-            let who = who(random);
-            let other = Who {
-                member: (who.member + 1) % 4,
+            let who = random_member(random);
+            let other = MemberRef {
+                index: (who.index + 1) % 4,
                 ..who
             };
-            GroupAsk::Leave(match random.percent(20) {
+            GroupRequest::Leave(match random.percent(20) {
                 true => vec![who, other],
                 false => vec![who],
             })
         }
-        4..8 => GroupAsk::Commit {
-            by: who(random),
-            generation: random.mostly(&[0], &[1, -1]),
-            of: places(random)
+        4..8 => GroupRequest::Commit {
+            member: random_member(random),
+            generation_delta: random.choose_mostly(&[0], &[1, -1]),
+            offsets: random_partitions(random)
                 .into_iter()
-                .map(|place| (place, random.mostly(&[0, 5, 1 << 40], &[-1, -5])))
+                .map(|place| (place, random.choose_mostly(&[0, 5, 1 << 40], &[-1, -5])))
                 .collect(),
-            metadata: random.mostly(&[None, Some("")], &[Some("some text")]),
+            metadata: random.choose_mostly(&[None, Some("")], &[Some("some text")]),
         },
-        8 => GroupAsk::DeleteOffsets {
+        8 => GroupRequest::DeleteOffsets {
             group: number(random, 3),
-            of: vec![place(random)],
+            partitions: vec![random_partition(random)],
         },
-        9 => GroupAsk::Delete(groups(random)),
-        _ => question(random),
+        9 => GroupRequest::Delete(groups(random)),
+        _ => read_only_request(random),
     }
 }
 
 /// Returns a read-only request.
-// RENAME question read_only_request
-pub(super) fn question(random: &mut Random) -> GroupAsk {
+pub(super) fn read_only_request(random: &mut Random) -> GroupRequest {
     match random.below(6) {
-        0 => GroupAsk::Find(groups(random)),
-        1 => GroupAsk::Describe {
+        0 => GroupRequest::FindCoordinator(groups(random)),
+        1 => GroupRequest::Describe {
             groups: groups(random),
             operations: random.percent(30),
         },
-        2 => GroupAsk::List(random.one(&[
+        2 => GroupRequest::List(random.choose(&[
             vec![],
             vec!["Stable"],
             vec!["Empty", "stable"],
             vec!["Odd"],
         ])),
-        _ => GroupAsk::Offsets {
+        _ => GroupRequest::FetchOffsets {
             group: number(random, 3),
-            of: random.percent(60).then(|| places(random)),
+            partitions: random.percent(60).then(|| random_partitions(random)),
         },
     }
 }

@@ -4,20 +4,22 @@
 mod admin;
 mod brokers;
 mod groups;
+mod multi_broker;
 mod security;
-// RENAME several multi_broker
-mod several;
 mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use kafka_protocol::messages::ApiKey;
 
-use super::Shape;
-use super::ask::{Ask, Damage, Part, Place, Sequence, Session, Step, TransactionAsk, Wanted, When};
-use super::batch::{BatchShape, Codec, Flaw, LIBRARIES, RecordShape};
-use super::known::{INVALID_TOPIC, MISSING_TOPIC, NAMELESS_TOPIC, TOPICS};
+use super::Topology;
+use super::batch::{BatchSpec, Codec, Defect, LIBRARIES, RecordSpec};
+use super::context::{INVALID_TOPIC, MISSING_TOPIC, NAMELESS_TOPIC, TOPICS};
 use super::random::Random;
+use super::spec::{
+    Corruption, FetchSpec, PartitionRef, ProduceSpec, RequestSpec, Sequence, Session, Step,
+    TimestampSpec, TransactionRequest,
+};
 
 /// Minimum number of steps in a sequence.
 const STEPS: usize = 40;
@@ -25,29 +27,27 @@ const CLIENTS: usize = 3;
 
 /// Returns the sequence for `seed`. Multi-broker topologies get explicit replica assignments and
 /// requests about replicas.
-pub(crate) fn sequence(seed: u64, topology: Shape) -> Vec<Step> {
+pub(crate) fn sequence(seed: u64, topology: Topology) -> Vec<Step> {
     let mut random = Random::new(seed);
     let mut steps: Vec<Step> = (0..TOPICS)
         .map(|topic| {
-            // RENAME ask spec
-            let ask = admin::create_topic(&mut random, topic);
-            send(&mut random, topology, ask)
+            let spec = admin::create_topic(&mut random, topic);
+            send(&mut random, topology, spec)
         })
         .collect();
     while steps.len() < STEPS {
         match random.below(100) {
             0..6 => steps.push(Step::Join(groups::join(&mut random))),
-            6..11 => steps.push(damaged(&mut random)),
-            11..14 => steps.extend(at_once(&mut random, topology)),
+            6..11 => steps.push(corrupted(&mut random)),
+            11..14 => steps.extend(pipelined(&mut random, topology)),
             14..17 => steps.extend(transaction(&mut random)),
             17..20 => {
-                let (version, ask) = transactions::ask(&mut random);
-                steps.push(of_transaction(&mut random, version, ask));
+                let (version, ask) = transactions::request(&mut random);
+                steps.push(transaction_step(&mut random, version, ask));
             }
             _ => {
-                // RENAME ask spec
-                let ask = any(&mut random);
-                steps.push(send(&mut random, topology, ask));
+                let spec = any_request(&mut random);
+                steps.push(send(&mut random, topology, spec));
             }
         }
     }
@@ -66,7 +66,7 @@ fn keep_session_versions(steps: &mut [Step]) {
         if let Step::Send {
             client,
             version,
-            ask: Ask::Fetch { session, .. },
+            spec: RequestSpec::Fetch { session, .. },
             ..
         } = step
             && *session != Session::None
@@ -79,103 +79,95 @@ fn keep_session_versions(steps: &mut [Step]) {
 /// Returns the API keys that generated sequences cover.
 pub(crate) fn keys() -> BTreeSet<i16> {
     let steps = (0..2000).flat_map(|seed| sequence(seed, alternating_topology(seed)));
-    let asks = steps.filter_map(|step| step.ask().map(|ask| ask.key() as i16));
+    let asks = steps.filter_map(|step| step.spec().map(|ask| ask.key() as i16));
     let members = [ApiKey::JoinGroup, ApiKey::SyncGroup].map(|key| key as i16);
     asks.chain(members).collect()
 }
 
-fn alternating_topology(seed: u64) -> Shape {
+fn alternating_topology(seed: u64) -> Topology {
     match seed % 2 {
-        0 => Shape::Three,
-        _ => Shape::One,
+        0 => Topology::Three,
+        _ => Topology::One,
     }
 }
 
 /// Returns a step in which a random client sends the request to a random broker.
-// RENAME ask spec
-fn send(random: &mut Random, topology: Shape, ask: Ask) -> Step {
+fn send(random: &mut Random, topology: Topology, spec: RequestSpec) -> Step {
     let client = u8::try_from(random.below(CLIENTS)).unwrap_or(0);
-    // RENAME ask spec
-    let ask = spread(random, topology, ask);
-    let broker = broker(random, std::slice::from_ref(&ask));
-    send_by(random, ask, (client, broker))
+    let spec = adapt_to_topology(random, topology, spec);
+    let broker = broker(random, std::slice::from_ref(&spec));
+    send_step(random, spec, (client, broker))
 }
 
-// RENAME spread adapt_to_topology
-// RENAME ask spec
-fn spread(random: &mut Random, topology: Shape, ask: Ask) -> Ask {
+fn adapt_to_topology(random: &mut Random, topology: Topology, spec: RequestSpec) -> RequestSpec {
     match topology {
-        Shape::One => ask,
-        Shape::Three | Shape::Separate => several::spread(random, ask),
+        Topology::One => spec,
+        Topology::Three | Topology::Separate => multi_broker::adapt(random, spec),
     }
 }
 
 /// Returns the steps of one transaction.
 fn transaction(random: &mut Random) -> Vec<Step> {
     let asks = transactions::transaction(random).into_iter();
-    asks.map(|(version, ask)| of_transaction(random, version, ask))
+    asks.map(|(version, ask)| transaction_step(random, version, ask))
         .collect()
 }
 
-// RENAME of_transaction transaction_step
-// RENAME ask spec
-fn of_transaction(random: &mut Random, version: i16, ask: TransactionAsk) -> Step {
+fn transaction_step(random: &mut Random, version: i16, spec: TransactionRequest) -> Step {
     Step::Send {
         client: 0,
         broker: random.below(6),
-        at_once: false,
+        pipelined: false,
         version,
-        ask: Ask::Transaction(ask),
+        spec: RequestSpec::Transaction(spec),
     }
 }
 
 /// Picks a random broker, or broker 0 if a request alters its configs.
-// RENAME asks specs
-fn broker(random: &mut Random, asks: &[Ask]) -> usize {
-    match asks.iter().any(Ask::is_for_one_broker) {
+fn broker(random: &mut Random, specs: &[RequestSpec]) -> usize {
+    match specs.iter().any(RequestSpec::is_for_one_broker) {
         true => 0,
         false => random.below(6),
     }
 }
 
-// RENAME send_by send_step
-// RENAME ask spec
-fn send_by(random: &mut Random, ask: Ask, (client, broker): (u8, usize)) -> Step {
-    let version = match (&ask, client) {
-        _ if random.percent(5) => version(random, ask.key()),
+fn send_step(random: &mut Random, spec: RequestSpec, (client, broker): (u8, usize)) -> Step {
+    let version = match (&spec, client) {
+        _ if random.percent(5) => version(random, spec.key()),
         // A fetch session uses either topic names or topic IDs, depending on the version that
         // created it.
-        (Ask::Fetch { .. }, 0) => random.version(4, 12),
-        (Ask::Fetch { .. }, _) => random.version(13, 18),
-        _ => version(random, ask.key()),
+        (RequestSpec::Fetch { .. }, 0) => random.version(4, 12),
+        (RequestSpec::Fetch { .. }, _) => random.version(13, 18),
+        _ => version(random, spec.key()),
     };
     Step::Send {
         client,
         broker,
-        at_once: false,
+        pipelined: false,
         version,
-        ask,
+        spec,
     }
 }
 
 /// Returns requests that one client sends before it reads the first response.
-// RENAME at_once pipelined
-fn at_once(random: &mut Random, topology: Shape) -> Vec<Step> {
+fn pipelined(random: &mut Random, topology: Topology) -> Vec<Step> {
     let asks = (0..4).map(|_| {
-        // RENAME ask spec
-        let ask = any(random);
-        spread(random, topology, ask)
+        let spec = any_request(random);
+        adapt_to_topology(random, topology, spec)
     });
-    let mut asks: Vec<Ask> = asks.collect();
+    let mut asks: Vec<RequestSpec> = asks.collect();
     // A metadata change becomes visible some time after its response, so it must be the last
     // request.
-    if let Some(change) = asks.iter().position(Ask::changes_metadata) {
+    if let Some(change) = asks.iter().position(RequestSpec::changes_metadata) {
         asks.truncate(change + 1);
     }
     let connection = (0, broker(random, &asks));
     let steps = asks.into_iter().enumerate().map(|(number, ask)| {
-        let mut step = send_by(random, ask, connection);
-        if let Step::Send { at_once, .. } = &mut step {
+        let mut step = send_step(random, ask, connection);
+        if let Step::Send {
+            pipelined: at_once, ..
+        } = &mut step
+        {
             *at_once = number > 0;
         }
         step
@@ -184,29 +176,27 @@ fn at_once(random: &mut Random, topology: Shape) -> Vec<Step> {
 }
 
 /// Returns a read-only request with a corrupted frame.
-// RENAME damaged corrupted
-fn damaged(random: &mut Random) -> Step {
-    // RENAME ask spec
-    let ask = match random.below(7) {
+fn corrupted(random: &mut Random) -> Step {
+    let spec = match random.below(7) {
         0 => list_offsets(random),
-        1 => epoch_end(random),
-        2 => Ask::DescribeProducers(places(random)),
-        3 => Ask::Group(groups::question(random)),
-        4 => Ask::Transaction(TransactionAsk::Describe(vec![0, 1])),
-        _ => admin::question(random),
+        1 => offset_for_leader_epoch(random),
+        2 => RequestSpec::DescribeProducers(random_partitions(random)),
+        3 => RequestSpec::Group(groups::read_only_request(random)),
+        4 => RequestSpec::Transaction(TransactionRequest::Describe(vec![0, 1])),
+        _ => admin::read_only_request(random),
     };
-    let version = version(random, ask.key());
+    let version = version(random, spec.key());
     let damage = match random.below(8) {
-        0 => Damage::Version(random.one(&[-1, 0, 1, 20, i16::MAX])),
-        1 => Damage::Cut(1 + random.below(9)),
-        2 => Damage::Longer(1 + random.below(9)),
-        _ => Damage::Byte(random.below(1000), random.one(&[0, 1, 2, 3, 8, 0x7f])),
+        0 => Corruption::Version(random.choose(&[-1, 0, 1, 20, i16::MAX])),
+        1 => Corruption::Truncate(1 + random.below(9)),
+        2 => Corruption::Append(1 + random.below(9)),
+        _ => Corruption::Byte(random.below(1000), random.choose(&[0, 1, 2, 3, 8, 0x7f])),
     };
-    Step::Damaged {
+    Step::Corrupted {
         broker: random.below(6),
         version,
-        ask,
-        damage,
+        spec,
+        corruption: damage,
     }
 }
 
@@ -222,91 +212,100 @@ fn version(random: &mut Random, key: ApiKey) -> i16 {
     random.version(versions.min, most)
 }
 
-// RENAME any any_request
-fn any(random: &mut Random) -> Ask {
+fn any_request(random: &mut Random) -> RequestSpec {
     match random.below(20) {
         0..6 => produce(random),
         6..11 => fetch(random),
         11..13 => list_offsets(random),
-        13 => Ask::DeleteRecords(
-            places(random)
+        13 => RequestSpec::DeleteRecords(
+            random_partitions(random)
                 .into_iter()
-                .map(|place| (place, random.mostly(&[-1, 1, 2, 5], &[0, -2, 100_000])))
+                .map(|place| {
+                    (
+                        place,
+                        random.choose_mostly(&[-1, 1, 2, 5], &[0, -2, 100_000]),
+                    )
+                })
                 .collect(),
         ),
-        14 => Ask::InitProducer {
+        14 => RequestSpec::InitProducer {
             producer: u8::try_from(random.below(2)).unwrap_or(0),
-            again: random.percent(50),
+            bump_epoch: random.percent(50),
         },
         15 => match random.below(7) {
-            0 => Ask::DescribeProducers(places(random)),
-            1 => epoch_end(random),
-            2..5 => Ask::Security(security::ask(random)),
-            _ => Ask::Broker(brokers::ask(random)),
+            0 => RequestSpec::DescribeProducers(random_partitions(random)),
+            1 => offset_for_leader_epoch(random),
+            2..5 => RequestSpec::Security(security::request(random)),
+            _ => RequestSpec::Broker(brokers::request(random)),
         },
-        16 | 17 => Ask::Group(groups::ask(random)),
-        _ => admin::ask(random),
+        16 | 17 => RequestSpec::Group(groups::request(random)),
+        _ => admin::request(random),
     }
 }
 
-// RENAME epoch_end offset_for_leader_epoch
-fn epoch_end(random: &mut Random) -> Ask {
-    let of = places(random).into_iter().map(|place| {
-        let current = random.mostly(&[-1, 0], &[1]);
-        (place, current, random.mostly(&[0, 0, 1], &[-1, -2, 5]))
+fn offset_for_leader_epoch(random: &mut Random) -> RequestSpec {
+    let of = random_partitions(random).into_iter().map(|place| {
+        let current = random.choose_mostly(&[-1, 0], &[1]);
+        (
+            place,
+            current,
+            random.choose_mostly(&[0, 0, 1], &[-1, -2, 5]),
+        )
     });
-    Ask::EpochEnd(of.collect())
+    RequestSpec::OffsetForLeaderEpoch(of.collect())
 }
 
 fn topic(random: &mut Random) -> u8 {
-    random.mostly(
+    random.choose_mostly(
         &[0, 0, 1, 2],
         &[MISSING_TOPIC, INVALID_TOPIC, NAMELESS_TOPIC],
     )
 }
 
-// RENAME place random_partition
-fn place(random: &mut Random) -> Place {
-    Place {
+fn random_partition(random: &mut Random) -> PartitionRef {
+    PartitionRef {
         topic: topic(random),
-        partition: random.mostly(&[0, 0, 1], &[2, 99, -1]),
+        index: random.choose_mostly(&[0, 0, 1], &[2, 99, -1]),
     }
 }
 
 /// Picks one to three distinct partitions.
-// RENAME places random_partitions
-fn places(random: &mut Random) -> Vec<Place> {
-    let mut places: Vec<Place> = (0..=random.below(3)).map(|_| place(random)).collect();
+fn random_partitions(random: &mut Random) -> Vec<PartitionRef> {
+    let mut places: Vec<PartitionRef> = (0..=random.below(3))
+        .map(|_| random_partition(random))
+        .collect();
     places.sort();
     places.dedup();
     places
 }
 
-fn produce(random: &mut Random) -> Ask {
-    let parts = places(random).into_iter().map(|place| Part {
-        place,
-        batch: batch(random),
-        producer: random.percent(40).then(|| {
-            let sequence = random.mostly(
-                &[Sequence::Next],
-                &[Sequence::Off(1), Sequence::Off(-1), Sequence::Off(-2)],
-            );
-            (u8::try_from(random.below(2)).unwrap_or(0), sequence)
-        }),
-    });
-    Ask::Produce {
+fn produce(random: &mut Random) -> RequestSpec {
+    let parts = random_partitions(random)
+        .into_iter()
+        .map(|place| ProduceSpec {
+            partition: place,
+            batch: batch(random),
+            producer: random.percent(40).then(|| {
+                let sequence = random.choose_mostly(
+                    &[Sequence::Next],
+                    &[Sequence::Delta(1), Sequence::Delta(-1), Sequence::Delta(-2)],
+                );
+                (u8::try_from(random.below(2)).unwrap_or(0), sequence)
+            }),
+        });
+    RequestSpec::Produce {
         parts: parts.collect(),
-        acks: random.mostly(&[-1, -1, 1, 0], &[2, -2]),
+        acks: random.choose_mostly(&[-1, -1, 1, 0], &[2, -2]),
     }
 }
 
-fn batch(random: &mut Random) -> BatchShape {
+fn batch(random: &mut Random) -> BatchSpec {
     let codec = match random.percent(15) {
         true => Codec::WrittenBy(
-            random.one(&LIBRARIES),
-            random.one(&["none", "gzip", "snappy", "lz4", "zstd"]),
+            random.choose(&LIBRARIES),
+            random.choose(&["none", "gzip", "snappy", "lz4", "zstd"]),
         ),
-        false => random.one(&[
+        false => random.choose(&[
             Codec::None,
             Codec::None,
             Codec::Gzip,
@@ -315,25 +314,30 @@ fn batch(random: &mut Random) -> BatchShape {
             Codec::Zstd,
         ]),
     };
-    let records = (0..=random.below(4)).map(|_| RecordShape {
-        age_ms: random.mostly(
+    let records = (0..=random.below(4)).map(|_| RecordSpec {
+        age_ms: random.choose_mostly(
             &[0, 1000, 60_000, 60_001, 3_600_000],
             &[-60_000, -7_200_000],
         ),
         key: random.percent(50).then_some(7),
-        bytes: random.mostly(&[0, 1, 100, 5000], &[-1, 300_000, 1_100_000]),
+        value_bytes: random.choose_mostly(&[0, 1, 100, 5000], &[-1, 300_000, 1_100_000]),
     });
-    BatchShape {
+    BatchSpec {
         records: records.collect(),
         codec,
-        flaw: random
-            .percent(4)
-            .then(|| random.one(&[Flaw::Checksum, Flaw::CutShort, Flaw::Twice, Flaw::Nothing])),
+        defect: random.percent(4).then(|| {
+            random.choose(&[
+                Defect::WrongChecksum,
+                Defect::Truncated,
+                Defect::Duplicated,
+                Defect::Empty,
+            ])
+        }),
     }
 }
 
-fn fetch(random: &mut Random) -> Ask {
-    let session = random.mostly(
+fn fetch(random: &mut Random) -> RequestSpec {
+    let session = random.choose_mostly(
         &[
             Session::None,
             Session::None,
@@ -350,84 +354,86 @@ fn fetch(random: &mut Random) -> Ask {
         ],
     );
     let is_next = session == Session::Next;
-    let from = places(random).into_iter().map(|place| Wanted {
-        place,
-        offset: random.mostly(&[0, 0, 1, 2, 5, 200], &[-1, -2, 100_000]),
-        bytes_max: random.mostly(&[1 << 20, 1 << 20, 3000, 1], &[0]),
-        epoch: random.mostly(&[-1, -1, 0], &[1]),
-    });
-    let from: Vec<Wanted> = from.collect();
+    let from = random_partitions(random)
+        .into_iter()
+        .map(|place| FetchSpec {
+            partition: place,
+            offset: random.choose_mostly(&[0, 0, 1, 2, 5, 200], &[-1, -2, 100_000]),
+            max_bytes: random.choose_mostly(&[1 << 20, 1 << 20, 3000, 1], &[0]),
+            leader_epoch: random.choose_mostly(&[-1, -1, 0], &[1]),
+        });
+    let from: Vec<FetchSpec> = from.collect();
     let from = match is_next && random.percent(60) {
         true => Vec::new(),
         false => from,
     };
     let mut forget = match is_next && random.percent(20) {
-        true => places(random),
+        true => random_partitions(random),
         false => Vec::new(),
     };
     // Real clients never fetch and forget a partition in one request. Kafka forgets it, whereas
     // Highwater keeps it for compatibility with followers of earlier releases.
-    forget.retain(|place| from.iter().all(|wanted| wanted.place != *place));
-    Ask::Fetch {
-        from,
+    forget.retain(|place| from.iter().all(|wanted| wanted.partition != *place));
+    RequestSpec::Fetch {
+        partitions: from,
         forget,
         session,
-        bytes_max: random.mostly(&[10 << 20, 10 << 20, 3000], &[0, 1]),
-        bytes_min: random.mostly(&[0, 1], &[-1, 1 << 20]),
-        committed: random.percent(50),
+        max_bytes: random.choose_mostly(&[10 << 20, 10 << 20, 3000], &[0, 1]),
+        min_bytes: random.choose_mostly(&[0, 1], &[-1, 1 << 20]),
+        read_committed: random.percent(50),
     }
 }
 
-fn list_offsets(random: &mut Random) -> Ask {
-    let of = places(random).into_iter().map(|place| {
-        let when = random.mostly(
+fn list_offsets(random: &mut Random) -> RequestSpec {
+    let of = random_partitions(random).into_iter().map(|place| {
+        let when = random.choose_mostly(
             &[
-                When::Special(-1),
-                When::Special(-2),
-                When::Special(-3),
-                When::Ago(0),
-                When::Ago(60_000),
-                When::Ago(60_001),
-                When::Ago(3_600_000),
-                When::Ago(1 << 40),
+                TimestampSpec::Special(-1),
+                TimestampSpec::Special(-2),
+                TimestampSpec::Special(-3),
+                TimestampSpec::Ago(0),
+                TimestampSpec::Ago(60_000),
+                TimestampSpec::Ago(60_001),
+                TimestampSpec::Ago(3_600_000),
+                TimestampSpec::Ago(1 << 40),
             ],
             &[
-                When::Special(-4),
-                When::Special(-5),
-                When::Special(-6),
-                When::Special(-7),
-                When::Ago(-3_600_000),
+                TimestampSpec::Special(-4),
+                TimestampSpec::Special(-5),
+                TimestampSpec::Special(-6),
+                TimestampSpec::Special(-7),
+                TimestampSpec::Ago(-3_600_000),
             ],
         );
         (place, when)
     });
-    Ask::ListOffsets {
-        of: of.collect(),
-        committed: random.percent(50),
+    RequestSpec::ListOffsets {
+        partitions: of.collect(),
+        read_committed: random.percent(50),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::suites::differential::known::Known;
+    use crate::suites::differential::context::RunContext;
     use crate::suites::differential::requests::{frame, request};
 
     #[test]
     fn seed_determines_sequence() {
-        assert_eq!(sequence(7, Shape::One), sequence(7, Shape::One));
-        assert_ne!(sequence(7, Shape::One), sequence(8, Shape::One));
+        assert_eq!(sequence(7, Topology::One), sequence(7, Topology::One));
+        assert_ne!(sequence(7, Topology::One), sequence(8, Topology::One));
     }
 
     #[test]
     fn fetch_session_keeps_its_version() {
         for seed in 0..100 {
             let mut versions: BTreeMap<u8, BTreeSet<i16>> = BTreeMap::new();
-            for step in sequence(seed, Shape::One) {
+            for step in sequence(seed, Topology::One) {
                 if let Step::Send {
                     client,
                     version,
-                    ask: Ask::Fetch { session, .. },
+                    spec: RequestSpec::Fetch { session, .. },
                     ..
                 } = step
                     && session != Session::None
@@ -441,20 +447,19 @@ mod tests {
 
     #[test]
     fn every_generated_request_can_be_encoded() {
-        // RENAME known context
-        let known = Known::new("run1.", 0, Vec::new());
+        let context = RunContext::new("run1.", 0, Vec::new());
         for seed in 0..300 {
             for step in sequence(seed, alternating_topology(seed)) {
                 let Step::Send {
                     client,
                     version,
-                    ask,
+                    spec: ask,
                     ..
                 } = step
                 else {
                     continue;
                 };
-                let request = request(&ask, version, client, &known).expect("a request");
+                let request = request(&ask, version, client, &context).expect("a request");
                 frame(ask.key(), version, 1, &request).expect("a frame");
             }
         }

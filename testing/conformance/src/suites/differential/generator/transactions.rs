@@ -1,7 +1,7 @@
 //! Generates transactions in which an occasional request is missing or invalid.
 
-use super::{Random, place, places};
-use crate::suites::differential::ask::{By, TransactionAsk};
+use super::{Random, random_partition, random_partitions};
+use crate::suites::differential::spec::{ProducerRef, TransactionRequest};
 
 /// Number of transactional IDs.
 const IDS: usize = 2;
@@ -12,20 +12,18 @@ fn id(random: &mut Random) -> u8 {
     u8::try_from(random.below(IDS)).unwrap_or(0)
 }
 
-// RENAME by producer
-fn by(random: &mut Random, id: u8) -> By {
-    By {
+fn producer(random: &mut Random, id: u8) -> ProducerRef {
+    ProducerRef {
         id,
-        epoch: random.mostly(&[0], &[-1, 1]),
+        epoch_delta: random.choose_mostly(&[0], &[-1, 1]),
     }
 }
 
 /// A request version and the request.
-// RENAME Sent VersionedRequest
-type Sent = (i16, TransactionAsk);
+type VersionedRequest = (i16, TransactionRequest);
 
 /// Returns the requests of a complete transaction.
-pub(super) fn transaction(random: &mut Random) -> Vec<Sent> {
+pub(super) fn transaction(random: &mut Random) -> Vec<VersionedRequest> {
     let id = id(random);
     // With `transaction.version` 2, clients do not add partitions explicitly, and every EndTxn
     // bumps the epoch.
@@ -35,13 +33,13 @@ pub(super) fn transaction(random: &mut Random) -> Vec<Sent> {
         steps.push(init(random, id));
     }
     for _ in 0..=random.below(3) {
-        let at = place(random);
+        let at = random_partition(random);
         if !is_new && random.percent(85) {
-            let add = TransactionAsk::AddPartitions(by(random, id), vec![at]);
+            let add = TransactionRequest::AddPartitions(producer(random, id), vec![at]);
             steps.push((random.version(0, 3), add));
         }
-        let sequence = random.mostly(&[0], &[1, -1]);
-        let write = TransactionAsk::Write(by(random, id), at, sequence);
+        let sequence = random.choose_mostly(&[0], &[1, -1]);
+        let write = TransactionRequest::Write(producer(random, id), at, sequence);
         let version = match is_new {
             true => 12,
             false => random.version(3, 11),
@@ -51,23 +49,23 @@ pub(super) fn transaction(random: &mut Random) -> Vec<Sent> {
     if random.percent(40) {
         let group = u8::try_from(random.below(2)).unwrap_or(0);
         if !is_new && random.percent(85) {
-            let add = TransactionAsk::AddOffsets(by(random, id), group);
+            let add = TransactionRequest::AddOffsets(producer(random, id), group);
             steps.push((random.version(0, 3), add));
         }
-        let of = places(random).into_iter();
-        let of = of.map(|place| (place, random.mostly(&[0, 5], &[-1])));
+        let of = random_partitions(random).into_iter();
+        let of = of.map(|place| (place, random.choose_mostly(&[0, 5], &[-1])));
         let of = of.collect();
-        let commit = TransactionAsk::CommitOffsets(by(random, id), group, of);
+        let commit = TransactionRequest::CommitOffsets(producer(random, id), group, of);
         let version = match is_new {
             true => 5,
             false => random.version(0, 4),
         };
         steps.push((version, commit));
     }
-    steps.push((0, TransactionAsk::Describe(vec![id])));
-    for _ in 0..random.mostly(&[1], &[0, 2]) {
-        let end = TransactionAsk::End {
-            producer: by(random, id),
+    steps.push((0, TransactionRequest::Describe(vec![id])));
+    for _ in 0..random.choose_mostly(&[1], &[0, 2]) {
+        let end = TransactionRequest::End {
+            producer: producer(random, id),
             commit: random.percent(60),
         };
         let version = match is_new {
@@ -79,58 +77,60 @@ pub(super) fn transaction(random: &mut Random) -> Vec<Sent> {
     steps
 }
 
-fn init(random: &mut Random, id: u8) -> Sent {
-    let init = TransactionAsk::Init {
-        by: by(random, id),
-        again: random.percent(30),
-        timeout_ms: random.mostly(&[600_000], &INVALID_TIMEOUTS),
+fn init(random: &mut Random, id: u8) -> VersionedRequest {
+    let init = TransactionRequest::Init {
+        producer: producer(random, id),
+        bump_epoch: random.percent(30),
+        timeout_ms: random.choose_mostly(&[600_000], &INVALID_TIMEOUTS),
     };
     (random.version(0, 5), init)
 }
 
 /// Returns a single request outside a transaction flow.
-// RENAME ask request
-pub(super) fn ask(random: &mut Random) -> Sent {
+pub(super) fn request(random: &mut Random) -> VersionedRequest {
     let id = id(random);
     match random.below(8) {
         0 => init(random, id),
         1 => {
-            let add = TransactionAsk::AddPartitions(by(random, id), places(random));
+            let add =
+                TransactionRequest::AddPartitions(producer(random, id), random_partitions(random));
             (random.version(0, 5), add)
         }
         2 => {
-            let coordinator_epoch = random.mostly(&[0], &[1, -1]);
-            let mark = TransactionAsk::Mark {
+            let coordinator_epoch = random.choose_mostly(&[0], &[1, -1]);
+            let mark = TransactionRequest::WriteMarkers {
                 coordinator_epoch,
-                partitions: places(random),
+                partitions: random_partitions(random),
                 commit: random.percent(50),
-                producer: by(random, id),
+                producer: producer(random, id),
             };
             (1, mark)
         }
         3 => {
-            let end = TransactionAsk::End {
-                producer: by(random, id),
+            let end = TransactionRequest::End {
+                producer: producer(random, id),
                 commit: random.percent(50),
             };
             (random.version(0, 5), end)
         }
-        _ => question(random),
+        _ => read_only_request(random),
     }
 }
 
 /// Returns a read-only request.
-// RENAME question read_only_request
-pub(super) fn question(random: &mut Random) -> Sent {
+pub(super) fn read_only_request(random: &mut Random) -> VersionedRequest {
     match random.below(3) {
-        0 => (random.version(1, 6), TransactionAsk::Find(id(random))),
+        0 => (
+            random.version(1, 6),
+            TransactionRequest::FindCoordinator(id(random)),
+        ),
         1 => {
-            let ids = random.one(&[vec![0], vec![1], vec![0, 1], vec![7], vec![]]);
-            (0, TransactionAsk::Describe(ids))
+            let ids = random.choose(&[vec![0], vec![1], vec![0, 1], vec![7], vec![]]);
+            (0, TransactionRequest::Describe(ids))
         }
         _ => {
-            let states = random.one(&[vec![], vec!["Ongoing"], vec!["Empty", "Odd"]]);
-            (random.version(0, 2), TransactionAsk::List(states))
+            let states = random.choose(&[vec![], vec!["Ongoing"], vec!["Empty", "Odd"]]);
+            (random.version(0, 2), TransactionRequest::List(states))
         }
     }
 }

@@ -16,30 +16,28 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::by_topic;
-use crate::suites::differential::ask::{BrokerAsk, Place};
-use crate::suites::differential::known::Known;
+use crate::suites::differential::context::RunContext;
+use crate::suites::differential::spec::{BrokerRequest, PartitionRef};
 
-// RENAME known context
-// RENAME ask spec
-pub(super) fn request(ask: &BrokerAsk, version: i16, known: &Known) -> RequestKind {
-    match ask {
-        BrokerAsk::Directories(of) => {
+pub(super) fn request(spec: &BrokerRequest, version: i16, context: &RunContext) -> RequestKind {
+    match spec {
+        BrokerRequest::DescribeLogDirs(of) => {
             let topics = of.as_ref().map(|of| {
                 let topics = by_topic(of, |place| *place).into_iter();
                 let topics = topics.map(|(topic, places)| {
                     DescribableLogDirTopic::default()
-                        .with_topic(TopicName(known.topic(topic)))
+                        .with_topic(TopicName(context.topic(topic)))
                         .with_partitions(partitions(&places))
                 });
                 topics.collect()
             });
             RequestKind::DescribeLogDirs(DescribeLogDirsRequest::default().with_topics(topics))
         }
-        BrokerAsk::Move(places) => {
+        BrokerRequest::AlterLogDirs(places) => {
             let topics = by_topic(places, |place| *place).into_iter();
             let topics = topics.map(|(topic, places)| {
                 AlterReplicaLogDirTopic::default()
-                    .with_name(TopicName(known.topic(topic)))
+                    .with_name(TopicName(context.topic(topic)))
                     .with_partitions(partitions(&places))
             });
             let dir = AlterReplicaLogDir::default()
@@ -49,17 +47,17 @@ pub(super) fn request(ask: &BrokerAsk, version: i16, known: &Known) -> RequestKi
                 AlterReplicaLogDirsRequest::default().with_dirs(vec![dir]),
             )
         }
-        BrokerAsk::Quorum(topic, partition) => {
+        BrokerRequest::DescribeQuorum(topic, partition) => {
             let partition = PartitionData::default().with_partition_index(*partition);
             let topic = TopicData::default()
                 .with_topic_name(TopicName(StrBytes::from_static_str(topic)))
                 .with_partitions(vec![partition]);
             RequestKind::DescribeQuorum(DescribeQuorumRequest::default().with_topics(vec![topic]))
         }
-        BrokerAsk::Unregister(id) => RequestKind::UnregisterBroker(
+        BrokerRequest::Unregister(id) => RequestKind::UnregisterBroker(
             UnregisterBrokerRequest::default().with_broker_id((*id).into()),
         ),
-        BrokerAsk::Feature(feature, level) => {
+        BrokerRequest::UpdateFeature(feature, level) => {
             let update = FeatureUpdateKey::default()
                 .with_feature(StrBytes::from_static_str(feature))
                 .with_max_version_level(*level);
@@ -67,7 +65,7 @@ pub(super) fn request(ask: &BrokerAsk, version: i16, known: &Known) -> RequestKi
                 UpdateFeaturesRequest::default().with_feature_updates(vec![update]),
             )
         }
-        BrokerAsk::Resources(kinds) => {
+        BrokerRequest::ListConfigResources(kinds) => {
             // Version 0 has no resource type field.
             let kinds = if version == 0 {
                 Vec::new()
@@ -78,25 +76,24 @@ pub(super) fn request(ask: &BrokerAsk, version: i16, known: &Known) -> RequestKi
                 ListConfigResourcesRequest::default().with_resource_types(kinds),
             )
         }
-        BrokerAsk::Mechanism(mechanism) => RequestKind::SaslHandshake(
+        BrokerRequest::SaslHandshake(mechanism) => RequestKind::SaslHandshake(
             SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str(mechanism)),
         ),
-        BrokerAsk::Login => RequestKind::SaslAuthenticate(
+        BrokerRequest::SaslAuthenticate => RequestKind::SaslAuthenticate(
             SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from_static(b"\0me\0word")),
         ),
-        BrokerAsk::ConsumerMember | BrokerAsk::ShareMember => member(ask, known),
+        BrokerRequest::ConsumerGroupHeartbeat | BrokerRequest::ShareGroupHeartbeat => {
+            group_heartbeat(spec, context)
+        }
     }
 }
 
 /// Builds a ConsumerGroupHeartbeat or ShareGroupHeartbeat request.
-// RENAME member group_heartbeat
-// RENAME known context
-// RENAME ask spec
-fn member(ask: &BrokerAsk, known: &Known) -> RequestKind {
-    let (group, topic) = (GroupId(known.group(0)), TopicName(known.topic(0)));
+fn group_heartbeat(spec: &BrokerRequest, context: &RunContext) -> RequestKind {
+    let (group, topic) = (GroupId(context.group(0)), TopicName(context.topic(0)));
     let id = StrBytes::from_static_str("AAAAAAAAAAAAAAAAAAAAAQ");
-    match ask {
-        BrokerAsk::ConsumerMember => RequestKind::ConsumerGroupHeartbeat(
+    match spec {
+        BrokerRequest::ConsumerGroupHeartbeat => RequestKind::ConsumerGroupHeartbeat(
             ConsumerGroupHeartbeatRequest::default()
                 .with_group_id(group)
                 .with_member_id(id)
@@ -113,6 +110,6 @@ fn member(ask: &BrokerAsk, known: &Known) -> RequestKind {
     }
 }
 
-fn partitions(places: &[Place]) -> Vec<i32> {
-    places.iter().map(|place| place.partition).collect()
+fn partitions(places: &[PartitionRef]) -> Vec<i32> {
+    places.iter().map(|place| place.index).collect()
 }

@@ -21,65 +21,67 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::by_topic;
-use crate::suites::differential::ask::{GroupAsk, Join, Place, Who};
-use crate::suites::differential::known::{Known, Member};
+use crate::suites::differential::context::{Member, RunContext};
+use crate::suites::differential::spec::{GroupRequest, Join, MemberRef, PartitionRef};
 
 /// Rebalance timeout: how long the coordinator waits for members to rejoin.
-// RENAME REBALANCE_MS REBALANCE_TIMEOUT_MS
-const REBALANCE_MS: i32 = 60_000;
+const REBALANCE_TIMEOUT_MS: i32 = 60_000;
 /// Protocol type of consumer groups.
 const CONSUMER: StrBytes = StrBytes::from_static_str("consumer");
 
-// RENAME known context
-// RENAME ask spec
-pub(super) fn request(ask: &GroupAsk, version: i16, known: &Known) -> RequestKind {
-    let group = |number: &u8| GroupId(known.group(*number));
-    match ask {
-        GroupAsk::Find(groups) => {
-            let mut keys = groups.iter().map(|group| known.group(*group));
+pub(super) fn request(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKind {
+    let group = |number: &u8| GroupId(context.group(*number));
+    match spec {
+        GroupRequest::FindCoordinator(groups) => {
+            let mut keys = groups.iter().map(|group| context.group(*group));
             let request = FindCoordinatorRequest::default();
             RequestKind::FindCoordinator(match version < 4 {
                 true => request.with_key(keys.next().unwrap_or_default()),
                 false => request.with_coordinator_keys(keys.collect()),
             })
         }
-        GroupAsk::Heartbeat(who, generation) => {
-            let member = known.member(*who);
+        GroupRequest::Heartbeat(who, generation) => {
+            let member = context.member(*who);
             RequestKind::Heartbeat(
                 HeartbeatRequest::default()
                     .with_group_id(group(&who.group))
                     .with_generation_id(member.generation + generation)
                     .with_member_id(StrBytes::from_string(member.id))
-                    .with_group_instance_id(instance(*who).filter(|_| version >= 3)),
+                    .with_group_instance_id(instance_id(*who).filter(|_| version >= 3)),
             )
         }
-        GroupAsk::Leave(members) => leave(members, version, known),
-        GroupAsk::Commit { .. } => commit(ask, version, known),
-        GroupAsk::Offsets { group, of } => offsets(*group, of.as_deref(), version, known),
-        GroupAsk::DeleteOffsets { group, of } => {
+        GroupRequest::Leave(members) => leave(members, version, context),
+        GroupRequest::Commit { .. } => commit(spec, version, context),
+        GroupRequest::FetchOffsets {
+            group,
+            partitions: of,
+        } => offsets(*group, of.as_deref(), version, context),
+        GroupRequest::DeleteOffsets {
+            group,
+            partitions: of,
+        } => {
             let topics = by_topic(of, |place| *place)
                 .into_iter()
                 .map(|(topic, places)| {
                     let partitions = places.iter().map(|place| {
-                        OffsetDeleteRequestPartition::default()
-                            .with_partition_index(place.partition)
+                        OffsetDeleteRequestPartition::default().with_partition_index(place.index)
                     });
                     OffsetDeleteRequestTopic::default()
-                        .with_name(TopicName(known.topic(topic)))
+                        .with_name(TopicName(context.topic(topic)))
                         .with_partitions(partitions.collect())
                 });
             RequestKind::OffsetDelete(
                 OffsetDeleteRequest::default()
-                    .with_group_id(GroupId(known.group(*group)))
+                    .with_group_id(GroupId(context.group(*group)))
                     .with_topics(topics.collect()),
             )
         }
-        GroupAsk::Describe { groups, operations } => RequestKind::DescribeGroups(
+        GroupRequest::Describe { groups, operations } => RequestKind::DescribeGroups(
             DescribeGroupsRequest::default()
                 .with_groups(groups.iter().map(group).collect())
                 .with_include_authorized_operations(*operations && version >= 3),
         ),
-        GroupAsk::List(states) => {
+        GroupRequest::List(states) => {
             let states = states.iter().map(|state| StrBytes::from_static_str(state));
             let request = ListGroupsRequest::default();
             RequestKind::ListGroups(match version < 4 {
@@ -87,80 +89,79 @@ pub(super) fn request(ask: &GroupAsk, version: i16, known: &Known) -> RequestKin
                 false => request.with_states_filter(states.collect()),
             })
         }
-        GroupAsk::Delete(groups) => RequestKind::DeleteGroups(
+        GroupRequest::Delete(groups) => RequestKind::DeleteGroups(
             DeleteGroupsRequest::default().with_groups_names(groups.iter().map(group).collect()),
         ),
     }
 }
 
 /// Returns the group instance ID of a static member, or `None` for a dynamic member.
-// RENAME instance instance_id
-// RENAME who member_ref
-fn instance(who: Who) -> Option<StrBytes> {
-    let name = || StrBytes::from_string(format!("instance-{}", who.member));
-    who.is_static().then(name)
+fn instance_id(member_ref: MemberRef) -> Option<StrBytes> {
+    let name = || StrBytes::from_string(format!("instance-{}", member_ref.index));
+    member_ref.is_static().then(name)
 }
 
-// RENAME known context
-fn leave(members: &[Who], version: i16, known: &Known) -> RequestKind {
+fn leave(members: &[MemberRef], version: i16, context: &RunContext) -> RequestKind {
     let group = members.first().map_or(0, |who| who.group);
-    let id = |who: Who| StrBytes::from_string(known.member(who).id);
-    let request = LeaveGroupRequest::default().with_group_id(GroupId(known.group(group)));
+    let id = |who: MemberRef| StrBytes::from_string(context.member(who).id);
+    let request = LeaveGroupRequest::default().with_group_id(GroupId(context.group(group)));
     RequestKind::LeaveGroup(match version < 3 {
         true => request.with_member_id(members.first().map_or(StrBytes::new(), |who| id(*who))),
         false => {
             let identities = members.iter().map(|who| {
                 MemberIdentity::default()
                     .with_member_id(id(*who))
-                    .with_group_instance_id(instance(*who))
+                    .with_group_instance_id(instance_id(*who))
             });
             request.with_members(identities.collect())
         }
     })
 }
 
-// RENAME known context
-// RENAME ask spec
-fn commit(ask: &GroupAsk, version: i16, known: &Known) -> RequestKind {
-    let GroupAsk::Commit {
-        by,
-        generation,
-        of,
+fn commit(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKind {
+    let GroupRequest::Commit {
+        member: by,
+        generation_delta: generation,
+        offsets: of,
         metadata,
-    } = ask
+    } = spec
     else {
         return RequestKind::OffsetCommit(OffsetCommitRequest::default());
     };
-    let member = known.member(*by);
+    let member = context.member(*by);
     let topics = by_topic(of, |(place, _)| *place)
         .into_iter()
         .map(|(topic, of)| {
             let partitions = of.into_iter().map(|(place, offset)| {
                 OffsetCommitRequestPartition::default()
-                    .with_partition_index(place.partition)
+                    .with_partition_index(place.index)
                     .with_committed_offset(offset)
                     .with_committed_metadata(metadata.map(StrBytes::from_static_str))
             });
             OffsetCommitRequestTopic::default()
-                .with_name(TopicName(known.topic(topic)))
+                .with_name(TopicName(context.topic(topic)))
                 .with_partitions(partitions.collect())
         });
     RequestKind::OffsetCommit(
         OffsetCommitRequest::default()
-            .with_group_id(GroupId(known.group(by.group)))
+            .with_group_id(GroupId(context.group(by.group)))
             .with_generation_id_or_member_epoch(member.generation + generation)
             .with_member_id(StrBytes::from_string(member.id))
-            .with_group_instance_id(instance(*by).filter(|_| version >= 7))
+            .with_group_instance_id(instance_id(*by).filter(|_| version >= 7))
             .with_topics(topics.collect()),
     )
 }
 
-// RENAME known context
-fn offsets(group: u8, of: Option<&[Place]>, version: i16, known: &Known) -> RequestKind {
-    let id = GroupId(known.group(group));
+fn offsets(
+    group: u8,
+    of: Option<&[PartitionRef]>,
+    version: i16,
+    context: &RunContext,
+) -> RequestKind {
+    let id = GroupId(context.group(group));
     let topics = of.map(|of| by_topic(of, |place| *place));
-    let name = |topic: u8| TopicName(known.topic(topic));
-    let partitions = |places: Vec<Place>| places.iter().map(|place| place.partition).collect();
+    let name = |topic: u8| TopicName(context.topic(topic));
+    let partitions = |places: Vec<PartitionRef>| places.iter().map(|place| place.index).collect();
     let request = OffsetFetchRequest::default();
     if version >= 8 {
         let topics = topics.map(|topics| {
@@ -194,9 +195,12 @@ fn offsets(group: u8, of: Option<&[Place]>, version: i16, known: &Known) -> Requ
 }
 
 /// Builds a JoinGroup request with the member ID `id`.
-// RENAME known context
-pub(in crate::suites::differential) fn join(join: &Join, id: &str, known: &Known) -> RequestKind {
-    let topics = format!("{}t0", known.prefix);
+pub(in crate::suites::differential) fn join(
+    join: &Join,
+    id: &str,
+    context: &RunContext,
+) -> RequestKind {
+    let topics = format!("{}t0", context.prefix);
     // A version 0 subscription with one topic and no user data.
     let mut subscription = vec![0, 0, 0, 0, 0, 1];
     subscription.extend(u16::try_from(topics.len()).unwrap_or(0).to_be_bytes());
@@ -210,11 +214,11 @@ pub(in crate::suites::differential) fn join(join: &Join, id: &str, known: &Known
     });
     RequestKind::JoinGroup(
         JoinGroupRequest::default()
-            .with_group_id(GroupId(known.group(join.who.group)))
+            .with_group_id(GroupId(context.group(join.member.group)))
             .with_session_timeout_ms(join.session_timeout_ms)
-            .with_rebalance_timeout_ms(REBALANCE_MS)
+            .with_rebalance_timeout_ms(REBALANCE_TIMEOUT_MS)
             .with_member_id(StrBytes::from_string(id.to_owned()))
-            .with_group_instance_id(instance(join.who).filter(|_| join.version >= 5))
+            .with_group_instance_id(instance_id(join.member).filter(|_| join.version >= 5))
             .with_protocol_type(CONSUMER)
             .with_protocols(protocols.collect()),
     )
@@ -222,31 +226,29 @@ pub(in crate::suites::differential) fn join(join: &Join, id: &str, known: &Known
 
 /// Builds a SyncGroup request. The leader's request includes the assignments of all members.
 pub(in crate::suites::differential) fn sync(
-    // RENAME who member_ref
-    who: Who,
+    member_ref: MemberRef,
     version: i16,
     member: &Member,
-    // RENAME known context
-    known: &Known,
+    context: &RunContext,
 ) -> RequestKind {
     // The coordinator lists members in arbitrary order, so derive each assignment from the member
     // number.
     let number = |id: &String| {
-        let mut members = known.members.iter();
+        let mut members = context.members.iter();
         let found = members.find(|(_, member)| member.id == *id);
-        found.map_or(u8::MAX, |(who, _)| who.member)
+        found.map_or(u8::MAX, |(who, _)| who.index)
     };
-    let assignments = member.followers.iter().map(|id| {
+    let assignments = member.member_ids.iter().map(|id| {
         SyncGroupRequestAssignment::default()
             .with_member_id(StrBytes::from_string(id.clone()))
             .with_assignment(Bytes::from(vec![0, 0, number(id)]))
     });
     RequestKind::SyncGroup(
         SyncGroupRequest::default()
-            .with_group_id(GroupId(known.group(who.group)))
+            .with_group_id(GroupId(context.group(member_ref.group)))
             .with_generation_id(member.generation)
             .with_member_id(StrBytes::from_string(member.id.clone()))
-            .with_group_instance_id(instance(who).filter(|_| version >= 3))
+            .with_group_instance_id(instance_id(member_ref).filter(|_| version >= 3))
             .with_protocol_type((version >= 5).then_some(CONSUMER))
             .with_protocol_name(
                 (version >= 5).then(|| StrBytes::from_string(member.protocol.clone())),

@@ -14,8 +14,8 @@ use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest, RequestHeader, RequestKind};
 use kafka_protocol::protocol::{Encodable, StrBytes};
 
-use super::ask::{Ask, Place};
-use super::known::Known;
+use super::context::RunContext;
+use super::spec::{PartitionRef, RequestSpec};
 use crate::Failure;
 
 pub(super) use groups::{join, sync};
@@ -46,64 +46,74 @@ pub(crate) fn frame(
 
 /// Builds the request for `spec` with this cluster's IDs. Fails if its records cannot be encoded.
 pub(crate) fn request(
-    // RENAME ask spec
-    ask: &Ask,
+    spec: &RequestSpec,
     version: i16,
     client: u8,
-    // RENAME known context
-    known: &Known,
+    context: &RunContext,
 ) -> Result<RequestKind, Failure> {
-    Ok(match ask {
-        Ask::Produce { acks, parts } => records::produce(*acks, parts, version, known)?,
-        Ask::Fetch { .. } => records::fetch(ask, version, client, known),
-        Ask::ListOffsets { of, committed } => records::list_offsets(of, *committed, version, known),
-        Ask::DeleteRecords(of) => records::delete_records(of, known),
-        Ask::InitProducer { producer, again } => {
-            records::init_producer(*producer, *again, version, known)
+    Ok(match spec {
+        RequestSpec::Produce { acks, parts } => records::produce(*acks, parts, version, context)?,
+        RequestSpec::Fetch { .. } => records::fetch(spec, version, client, context),
+        RequestSpec::ListOffsets {
+            partitions: of,
+            read_committed: committed,
+        } => records::list_offsets(of, *committed, version, context),
+        RequestSpec::DeleteRecords(of) => records::delete_records(of, context),
+        RequestSpec::InitProducer {
+            producer,
+            bump_epoch: again,
+        } => records::init_producer(*producer, *again, version, context),
+        RequestSpec::OffsetForLeaderEpoch(of) => records::offset_for_leader_epoch(of, context),
+        RequestSpec::DescribeProducers(of) => records::describe_producers(of, context),
+        RequestSpec::CreateTopic { .. } => topics::create(spec, context),
+        RequestSpec::DeleteTopics { topics, by_id } => {
+            topics::delete(topics, *by_id, version, context)
         }
-        Ask::EpochEnd(of) => records::epoch_end(of, known),
-        Ask::DescribeProducers(of) => records::describe_producers(of, known),
-        Ask::CreateTopic { .. } => topics::create(ask, known),
-        Ask::DeleteTopics { topics, by_id } => topics::delete(topics, *by_id, version, known),
-        Ask::Grow { .. } => topics::grow(ask, known),
-        Ask::Reassign(place, brokers) => topics::reassign(*place, brokers.as_deref(), known),
-        Ask::ListMoves(of) => topics::moves(of.as_deref(), known),
-        Ask::Elect { of, unclean } => topics::elect(of.as_deref(), *unclean, version, known),
-        Ask::Metadata {
+        RequestSpec::CreatePartitions { .. } => topics::create_partitions(spec, context),
+        RequestSpec::Reassign(place, brokers) => {
+            topics::reassign(*place, brokers.as_deref(), context)
+        }
+        RequestSpec::ListReassignments(of) => topics::list_reassignments(of.as_deref(), context),
+        RequestSpec::ElectLeaders {
+            partitions: of,
+            unclean,
+        } => topics::elect(of.as_deref(), *unclean, version, context),
+        RequestSpec::Metadata {
             topics,
             by_id,
             operations,
-        } => topics::metadata(topics.as_deref(), *by_id, *operations, version, known),
-        Ask::DescribePartitions {
+        } => topics::metadata(topics.as_deref(), *by_id, *operations, version, context),
+        RequestSpec::DescribePartitions {
             topics,
             limit,
             cursor,
-        } => topics::describe(topics, *limit, *cursor, known),
-        Ask::DescribeCluster { operations } => topics::cluster(*operations),
-        Ask::Versions => RequestKind::ApiVersions(
+        } => topics::describe(topics, *limit, *cursor, context),
+        RequestSpec::DescribeCluster { operations } => topics::cluster(*operations),
+        RequestSpec::ApiVersions => RequestKind::ApiVersions(
             ApiVersionsRequest::default()
                 .with_client_software_name(StrBytes::from_static_str("differential"))
                 .with_client_software_version(StrBytes::from_static_str("1")),
         ),
-        Ask::DescribeConfigs { .. } => settings::describe(ask, version, known),
-        Ask::Configure { of, only_check } => settings::change(of, *only_check, known),
-        Ask::Replace { of, only_check } => settings::replace(of, *only_check, known),
-        // RENAME ask spec
-        Ask::Group(ask) => groups::request(ask, version, known),
-        // RENAME ask spec
-        Ask::Broker(ask) => brokers::request(ask, version, known),
-        // RENAME ask spec
-        Ask::Security(ask) => security::request(ask, known),
-        // RENAME ask spec
-        Ask::Transaction(ask) => transactions::request(ask, version, known),
+        RequestSpec::DescribeConfigs { .. } => settings::describe(spec, version, context),
+        RequestSpec::IncrementalAlterConfigs {
+            resources: of,
+            validate_only: only_check,
+        } => settings::incremental_alter(of, *only_check, context),
+        RequestSpec::AlterConfigs {
+            resources: of,
+            validate_only: only_check,
+        } => settings::alter(of, *only_check, context),
+        RequestSpec::Group(spec) => groups::request(spec, version, context),
+        RequestSpec::Broker(spec) => brokers::request(spec, version, context),
+        RequestSpec::Security(spec) => security::request(spec, context),
+        RequestSpec::Transaction(spec) => transactions::request(spec, version, context),
     })
 }
 
 /// Groups items by topic number.
-// RENAME things items
-fn by_topic<T: Clone>(things: &[T], place: impl Fn(&T) -> Place) -> BTreeMap<u8, Vec<T>> {
+fn by_topic<T: Clone>(items: &[T], place: impl Fn(&T) -> PartitionRef) -> BTreeMap<u8, Vec<T>> {
     let mut topics: BTreeMap<u8, Vec<T>> = BTreeMap::new();
-    for thing in things {
+    for thing in items {
         topics
             .entry(place(thing).topic)
             .or_default()

@@ -17,8 +17,10 @@ use kafka_protocol::messages::{
 
 use super::{TIMEOUT_MS, by_topic};
 use crate::Failure;
-use crate::suites::differential::ask::{Ask, Part, Place, Sequence, Session, Wanted, When};
-use crate::suites::differential::known::{Known, Producer};
+use crate::suites::differential::context::{Producer, RunContext};
+use crate::suites::differential::spec::{
+    FetchSpec, PartitionRef, ProduceSpec, RequestSpec, Sequence, Session, TimestampSpec,
+};
 
 /// First Produce version that identifies topics by ID.
 const PRODUCE_BY_ID: i16 = 13;
@@ -29,26 +31,25 @@ const UNKNOWN_SESSION: i32 = 77;
 
 pub(super) fn produce(
     acks: i16,
-    parts: &[Part],
+    parts: &[ProduceSpec],
     version: i16,
-    // RENAME known context
-    known: &Known,
+    context: &RunContext,
 ) -> Result<RequestKind, Failure> {
     let mut topics = Vec::new();
-    for (topic, parts) in by_topic(parts, |part| part.place) {
+    for (topic, parts) in by_topic(parts, |part| part.partition) {
         let mut partitions = Vec::new();
         for part in parts {
-            let records = part.batch.bytes(known.now, sequence(&part, known))?;
+            let records = part.batch.bytes(context.now, sequence(&part, context))?;
             partitions.push(
                 PartitionProduceData::default()
-                    .with_index(part.place.partition)
+                    .with_index(part.partition.index)
                     .with_records(Some(records)),
             );
         }
         let data = TopicProduceData::default().with_partition_data(partitions);
         topics.push(match version < PRODUCE_BY_ID {
-            true => data.with_name(TopicName(known.topic(topic))),
-            false => data.with_topic_id(known.topic_id(topic).parse().unwrap_or_default()),
+            true => data.with_name(TopicName(context.topic(topic))),
+            false => data.with_topic_id(context.topic_id(topic).parse().unwrap_or_default()),
         });
     }
     Ok(RequestKind::Produce(
@@ -60,36 +61,38 @@ pub(super) fn produce(
 }
 
 /// Returns the producer and base sequence of a batch, or `None` if it has no initialized producer.
-// RENAME known context
-fn sequence(part: &Part, known: &Known) -> Option<(Producer, i32)> {
+fn sequence(part: &ProduceSpec, context: &RunContext) -> Option<(Producer, i32)> {
     let (number, sequence) = part.producer?;
-    let producer = *known.producers.get(&number)?;
-    let key = (number, part.place.topic, part.place.partition);
-    let next = known.sequences.get(&key).copied().unwrap_or(0);
+    let producer = *context.producers.get(&number)?;
+    let key = (number, part.partition.topic, part.partition.index);
+    let next = context.sequences.get(&key).copied().unwrap_or(0);
     Some((
         producer,
         match sequence {
             Sequence::Next => next,
-            Sequence::Off(by) => next + by,
+            Sequence::Delta(by) => next + by,
         },
     ))
 }
 
-// RENAME known context
-// RENAME ask spec
-pub(super) fn fetch(ask: &Ask, version: i16, client: u8, known: &Known) -> RequestKind {
-    let Ask::Fetch {
+pub(super) fn fetch(
+    spec: &RequestSpec,
+    version: i16,
+    client: u8,
+    context: &RunContext,
+) -> RequestKind {
+    let RequestSpec::Fetch {
         session,
-        from,
+        partitions: from,
         forget,
-        bytes_max,
-        bytes_min,
-        committed,
-    } = ask
+        max_bytes: bytes_max,
+        min_bytes: bytes_min,
+        read_committed: committed,
+    } = spec
     else {
         return RequestKind::Fetch(FetchRequest::default());
     };
-    let topics = by_topic(from, |from| from.place)
+    let topics = by_topic(from, |from| from.partition)
         .into_iter()
         .map(|(topic, from)| {
             let data = FetchTopic::default().with_partitions(
@@ -98,8 +101,8 @@ pub(super) fn fetch(ask: &Ask, version: i16, client: u8, known: &Known) -> Reque
                     .collect(),
             );
             match version < FETCH_BY_ID {
-                true => data.with_topic(TopicName(known.topic(topic))),
-                false => data.with_topic_id(known.topic_id(topic).parse().unwrap_or_default()),
+                true => data.with_topic(TopicName(context.topic(topic))),
+                false => data.with_topic_id(context.topic_id(topic).parse().unwrap_or_default()),
             }
         });
     let request = FetchRequest::default()
@@ -115,13 +118,13 @@ pub(super) fn fetch(ask: &Ask, version: i16, client: u8, known: &Known) -> Reque
         .into_iter()
         .map(|(topic, places)| {
             let data = ForgottenTopic::default()
-                .with_partitions(places.iter().map(|place| place.partition).collect());
+                .with_partitions(places.iter().map(|place| place.index).collect());
             match version < FETCH_BY_ID {
-                true => data.with_topic(TopicName(known.topic(topic))),
-                false => data.with_topic_id(known.topic_id(topic).parse().unwrap_or_default()),
+                true => data.with_topic(TopicName(context.topic(topic))),
+                false => data.with_topic_id(context.topic_id(topic).parse().unwrap_or_default()),
             }
         });
-    let (id, epoch) = known.sessions.get(&client).copied().unwrap_or((0, 0));
+    let (id, epoch) = context.sessions.get(&client).copied().unwrap_or((0, 0));
     let (id, epoch) = match session {
         Session::None => (0, -1),
         Session::New => (0, 0),
@@ -138,37 +141,36 @@ pub(super) fn fetch(ask: &Ask, version: i16, client: u8, known: &Known) -> Reque
     )
 }
 
-fn fetch_partition(from: &Wanted, version: i16) -> FetchPartition {
+fn fetch_partition(from: &FetchSpec, version: i16) -> FetchPartition {
     let partition = FetchPartition::default()
-        .with_partition(from.place.partition)
+        .with_partition(from.partition.index)
         .with_fetch_offset(from.offset)
-        .with_partition_max_bytes(from.bytes_max);
+        .with_partition_max_bytes(from.max_bytes);
     match version {
         ..=8 => partition,
-        _ => partition.with_current_leader_epoch(from.epoch),
+        _ => partition.with_current_leader_epoch(from.leader_epoch),
     }
 }
 
 pub(super) fn list_offsets(
-    of: &[(Place, When)],
+    of: &[(PartitionRef, TimestampSpec)],
     committed: bool,
     version: i16,
-    // RENAME known context
-    known: &Known,
+    context: &RunContext,
 ) -> RequestKind {
     let topics = by_topic(of, |(place, _)| *place)
         .into_iter()
         .map(|(topic, of)| {
             let partitions = of.into_iter().map(|(place, when)| {
                 ListOffsetsPartition::default()
-                    .with_partition_index(place.partition)
+                    .with_partition_index(place.index)
                     .with_timestamp(match when {
-                        When::Ago(ms) => known.now - ms,
-                        When::Special(number) => number,
+                        TimestampSpec::Ago(ms) => context.now - ms,
+                        TimestampSpec::Special(number) => number,
                     })
             });
             ListOffsetsTopic::default()
-                .with_name(TopicName(known.topic(topic)))
+                .with_name(TopicName(context.topic(topic)))
                 .with_partitions(partitions.collect())
         });
     let request = ListOffsetsRequest::default()
@@ -180,18 +182,17 @@ pub(super) fn list_offsets(
     })
 }
 
-// RENAME known context
-pub(super) fn delete_records(of: &[(Place, i64)], known: &Known) -> RequestKind {
+pub(super) fn delete_records(of: &[(PartitionRef, i64)], context: &RunContext) -> RequestKind {
     let topics = by_topic(of, |(place, _)| *place)
         .into_iter()
         .map(|(topic, of)| {
             let partitions = of.into_iter().map(|(place, offset)| {
                 DeleteRecordsPartition::default()
-                    .with_partition_index(place.partition)
+                    .with_partition_index(place.index)
                     .with_offset(offset)
             });
             DeleteRecordsTopic::default()
-                .with_name(TopicName(known.topic(topic)))
+                .with_name(TopicName(context.topic(topic)))
                 .with_partitions(partitions.collect())
         });
     RequestKind::DeleteRecords(
@@ -201,10 +202,14 @@ pub(super) fn delete_records(of: &[(Place, i64)], known: &Known) -> RequestKind 
     )
 }
 
-// RENAME known context
-pub(super) fn init_producer(producer: u8, again: bool, version: i16, known: &Known) -> RequestKind {
+pub(super) fn init_producer(
+    producer: u8,
+    again: bool,
+    version: i16,
+    context: &RunContext,
+) -> RequestKind {
     let request = InitProducerIdRequest::default().with_transaction_timeout_ms(TIMEOUT_MS);
-    let before = known
+    let before = context
         .producers
         .get(&producer)
         .filter(|_| again && version >= 3);
@@ -216,20 +221,21 @@ pub(super) fn init_producer(producer: u8, again: bool, version: i16, known: &Kno
     })
 }
 
-// RENAME epoch_end offset_for_leader_epoch
-// RENAME known context
-pub(super) fn epoch_end(of: &[(Place, i32, i32)], known: &Known) -> RequestKind {
+pub(super) fn offset_for_leader_epoch(
+    of: &[(PartitionRef, i32, i32)],
+    context: &RunContext,
+) -> RequestKind {
     let topics = by_topic(of, |(place, ..)| *place)
         .into_iter()
         .map(|(topic, of)| {
             let partitions = of.into_iter().map(|(place, current, epoch)| {
                 OffsetForLeaderPartition::default()
-                    .with_partition(place.partition)
+                    .with_partition(place.index)
                     .with_current_leader_epoch(current)
                     .with_leader_epoch(epoch)
             });
             OffsetForLeaderTopic::default()
-                .with_topic(TopicName(known.topic(topic)))
+                .with_topic(TopicName(context.topic(topic)))
                 .with_partitions(partitions.collect())
         });
     RequestKind::OffsetForLeaderEpoch(
@@ -239,14 +245,13 @@ pub(super) fn epoch_end(of: &[(Place, i32, i32)], known: &Known) -> RequestKind 
     )
 }
 
-// RENAME known context
-pub(super) fn describe_producers(of: &[Place], known: &Known) -> RequestKind {
+pub(super) fn describe_producers(of: &[PartitionRef], context: &RunContext) -> RequestKind {
     let topics = by_topic(of, |place| *place)
         .into_iter()
         .map(|(topic, places)| {
             describe_producers_request::TopicRequest::default()
-                .with_name(TopicName(known.topic(topic)))
-                .with_partition_indexes(places.iter().map(|place| place.partition).collect())
+                .with_name(TopicName(context.topic(topic)))
+                .with_partition_indexes(places.iter().map(|place| place.index).collect())
         });
     RequestKind::DescribeProducers(
         DescribeProducersRequest::default().with_topics(topics.collect()),

@@ -20,24 +20,21 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::suites::differential::ask::{Acl, Credential, Entity, Name, Quota, SecurityAsk};
-use crate::suites::differential::known::Known;
+use crate::suites::differential::context::RunContext;
+use crate::suites::differential::spec::{Acl, Credential, Entity, Name, Quota, SecurityRequest};
 
 /// Principal type of users.
 const USER: StrBytes = StrBytes::from_static_str("User");
 /// A dummy salted password or HMAC with the length of a SHA-512 digest.
-// RENAME HASHED DUMMY_HASH
-const HASHED: [u8; 64] = [7; 64];
+const DUMMY_HASH: [u8; 64] = [7; 64];
 
-// RENAME known context
-// RENAME ask spec
-pub(super) fn request(ask: &SecurityAsk, known: &Known) -> RequestKind {
-    let user = |name: &Name| user(*name, known);
-    match ask {
-        SecurityAsk::Acls(_) | SecurityAsk::AddAcls(_) | SecurityAsk::RemoveAcls(_) => {
-            acls(ask, known)
-        }
-        SecurityAsk::Users(names) => {
+pub(super) fn request(spec: &SecurityRequest, context: &RunContext) -> RequestKind {
+    let user = |name: &Name| user(*name, context);
+    match spec {
+        SecurityRequest::DescribeAcls(_)
+        | SecurityRequest::AddAcls(_)
+        | SecurityRequest::RemoveAcls(_) => acls(spec, context),
+        SecurityRequest::DescribeCredentials(names) => {
             let names = names.as_ref().map(|names| {
                 let names = names
                     .iter()
@@ -47,8 +44,13 @@ pub(super) fn request(ask: &SecurityAsk, known: &Known) -> RequestKind {
             let request = DescribeUserScramCredentialsRequest::default();
             RequestKind::DescribeUserScramCredentials(request.with_users(names))
         }
-        SecurityAsk::ChangeUsers { remove, store } => change_users(remove, store, known),
-        SecurityAsk::Quotas { of, strict } => {
+        SecurityRequest::AlterCredentials { remove, store } => {
+            alter_credentials(remove, store, context)
+        }
+        SecurityRequest::DescribeQuotas {
+            components: of,
+            strict,
+        } => {
             let components = of.iter().map(|(entity, kind, name)| {
                 ComponentData::default()
                     .with_entity_type(StrBytes::from_static_str(entity))
@@ -58,8 +60,11 @@ pub(super) fn request(ask: &SecurityAsk, known: &Known) -> RequestKind {
             let request = DescribeClientQuotasRequest::default().with_strict(*strict);
             RequestKind::DescribeClientQuotas(request.with_components(components.collect()))
         }
-        SecurityAsk::ChangeQuotas { of, only_check } => change_quotas(of, *only_check, known),
-        SecurityAsk::CreateToken(renewers, lifetime_ms) => {
+        SecurityRequest::AlterQuotas {
+            entries: of,
+            validate_only: only_check,
+        } => alter_quotas(of, *only_check, context),
+        SecurityRequest::CreateToken(renewers, lifetime_ms) => {
             let renewers = renewers.iter().map(|name| {
                 let renewer = CreatableRenewers::default().with_principal_type(USER);
                 renewer.with_principal_name(user(name))
@@ -70,13 +75,13 @@ pub(super) fn request(ask: &SecurityAsk, known: &Known) -> RequestKind {
                     .with_max_lifetime_ms(*lifetime_ms),
             )
         }
-        SecurityAsk::RenewToken => RequestKind::RenewDelegationToken(
-            RenewDelegationTokenRequest::default().with_hmac(Bytes::from_static(&HASHED)),
+        SecurityRequest::RenewToken => RequestKind::RenewDelegationToken(
+            RenewDelegationTokenRequest::default().with_hmac(Bytes::from_static(&DUMMY_HASH)),
         ),
-        SecurityAsk::ExpireToken => RequestKind::ExpireDelegationToken(
-            ExpireDelegationTokenRequest::default().with_hmac(Bytes::from_static(&HASHED)),
+        SecurityRequest::ExpireToken => RequestKind::ExpireDelegationToken(
+            ExpireDelegationTokenRequest::default().with_hmac(Bytes::from_static(&DUMMY_HASH)),
         ),
-        SecurityAsk::Tokens(owners) => {
+        SecurityRequest::DescribeTokens(owners) => {
             let owners = owners.as_ref().map(|owners| {
                 let owners = owners.iter().map(|name| {
                     let owner = DescribeDelegationTokenOwner::default().with_principal_type(USER);
@@ -90,46 +95,41 @@ pub(super) fn request(ask: &SecurityAsk, known: &Known) -> RequestKind {
     }
 }
 
-// RENAME known context
-fn user(name: Name, known: &Known) -> StrBytes {
+fn user(name: Name, context: &RunContext) -> StrBytes {
     match name {
-        Name::Own(number) => known.user(number),
-        Name::Text(text) => StrBytes::from_static_str(text),
+        Name::RunScoped(number) => context.user(number),
+        Name::Literal(text) => StrBytes::from_static_str(text),
     }
 }
 
-// RENAME known context
-fn principal(name: Name, known: &Known) -> StrBytes {
+fn principal(name: Name, context: &RunContext) -> StrBytes {
     match name {
-        Name::Own(number) => StrBytes::from_string(format!("User:{}", known.user(number))),
-        Name::Text(text) => StrBytes::from_static_str(text),
+        Name::RunScoped(number) => StrBytes::from_string(format!("User:{}", context.user(number))),
+        Name::Literal(text) => StrBytes::from_static_str(text),
     }
 }
 
-// RENAME known context
-fn resource(name: Name, known: &Known) -> StrBytes {
+fn resource(name: Name, context: &RunContext) -> StrBytes {
     match name {
-        Name::Own(number) => known.topic(number),
-        Name::Text(text) => StrBytes::from_static_str(text),
+        Name::RunScoped(number) => context.topic(number),
+        Name::Literal(text) => StrBytes::from_static_str(text),
     }
 }
 
-// RENAME known context
-// RENAME ask spec
-fn acls(ask: &SecurityAsk, known: &Known) -> RequestKind {
+fn acls(spec: &SecurityRequest, context: &RunContext) -> RequestKind {
     let named = |of: &Acl| {
         (
-            of.resource.map(|name| resource(name, known)),
-            of.principal.map(|name| principal(name, known)),
+            of.resource.map(|name| resource(name, context)),
+            of.principal.map(|name| principal(name, context)),
             of.host.map(StrBytes::from_static_str),
         )
     };
-    match ask {
-        SecurityAsk::AddAcls(acls) => {
+    match spec {
+        SecurityRequest::AddAcls(acls) => {
             let acls = acls.iter().map(|acl| {
                 let (resource, principal, host) = named(acl);
                 AclCreation::default()
-                    .with_resource_type(acl.kind)
+                    .with_resource_type(acl.resource_type)
                     .with_resource_name(resource.unwrap_or_default())
                     .with_resource_pattern_type(acl.pattern)
                     .with_principal(principal.unwrap_or_default())
@@ -139,11 +139,11 @@ fn acls(ask: &SecurityAsk, known: &Known) -> RequestKind {
             });
             RequestKind::CreateAcls(CreateAclsRequest::default().with_creations(acls.collect()))
         }
-        SecurityAsk::RemoveAcls(filters) => {
+        SecurityRequest::RemoveAcls(filters) => {
             let filters = filters.iter().map(|filter| {
                 let (resource, principal, host) = named(filter);
                 DeleteAclsFilter::default()
-                    .with_resource_type_filter(filter.kind)
+                    .with_resource_type_filter(filter.resource_type)
                     .with_resource_name_filter(resource)
                     .with_pattern_type_filter(filter.pattern)
                     .with_principal_filter(principal)
@@ -153,11 +153,11 @@ fn acls(ask: &SecurityAsk, known: &Known) -> RequestKind {
             });
             RequestKind::DeleteAcls(DeleteAclsRequest::default().with_filters(filters.collect()))
         }
-        SecurityAsk::Acls(filter) => {
+        SecurityRequest::DescribeAcls(filter) => {
             let (resource, principal, host) = named(filter);
             RequestKind::DescribeAcls(
                 DescribeAclsRequest::default()
-                    .with_resource_type_filter(filter.kind)
+                    .with_resource_type_filter(filter.resource_type)
                     .with_resource_name_filter(resource)
                     .with_pattern_type_filter(filter.pattern)
                     .with_principal_filter(principal)
@@ -170,20 +170,22 @@ fn acls(ask: &SecurityAsk, known: &Known) -> RequestKind {
     }
 }
 
-// RENAME change_users alter_credentials
-// RENAME known context
-fn change_users(remove: &[(Name, i8)], store: &[Credential], known: &Known) -> RequestKind {
+fn alter_credentials(
+    remove: &[(Name, i8)],
+    store: &[Credential],
+    context: &RunContext,
+) -> RequestKind {
     let deletions = remove.iter().map(|(name, mechanism)| {
-        let deletion = ScramCredentialDeletion::default().with_name(user(*name, known));
+        let deletion = ScramCredentialDeletion::default().with_name(user(*name, context));
         deletion.with_mechanism(*mechanism)
     });
     let upsertions = store.iter().map(|credential| {
         ScramCredentialUpsertion::default()
-            .with_name(user(credential.user, known))
+            .with_name(user(credential.user, context))
             .with_mechanism(credential.mechanism)
             .with_iterations(credential.iterations)
             .with_salt(vec![5; credential.salt_bytes].into())
-            .with_salted_password(Bytes::from_static(&HASHED))
+            .with_salted_password(Bytes::from_static(&DUMMY_HASH))
     });
     RequestKind::AlterUserScramCredentials(
         AlterUserScramCredentialsRequest::default()
@@ -192,15 +194,16 @@ fn change_users(remove: &[(Name, i8)], store: &[Credential], known: &Known) -> R
     )
 }
 
-// RENAME change_quotas alter_quotas
-// RENAME known context
-// RENAME only_check validate_only
-fn change_quotas(of: &[(Entity, Vec<Quota>)], only_check: bool, known: &Known) -> RequestKind {
+fn alter_quotas(
+    of: &[(Entity, Vec<Quota>)],
+    validate_only: bool,
+    context: &RunContext,
+) -> RequestKind {
     let entries = of.iter().map(|(entity, quotas)| {
         let entity = entity.iter().map(|(kind, name)| {
             EntityData::default()
                 .with_entity_type(StrBytes::from_static_str(kind))
-                .with_entity_name(name.map(|name| user(name, known)))
+                .with_entity_name(name.map(|name| user(name, context)))
         });
         let quotas = quotas.iter().map(|(key, value)| {
             let number = value.unwrap_or(0) as f64;
@@ -216,6 +219,6 @@ fn change_quotas(of: &[(Entity, Vec<Quota>)], only_check: bool, known: &Known) -
     RequestKind::AlterClientQuotas(
         AlterClientQuotasRequest::default()
             .with_entries(entries.collect())
-            .with_validate_only(only_check),
+            .with_validate_only(validate_only),
     )
 }

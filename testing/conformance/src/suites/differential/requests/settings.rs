@@ -7,36 +7,33 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::suites::differential::ask::{Ask, Change, Target, Value};
-use crate::suites::differential::known::Known;
+use crate::suites::differential::context::RunContext;
+use crate::suites::differential::spec::{ConfigChange, ConfigEntry, ConfigResource, RequestSpec};
 
 /// Protocol codes of config resource types.
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
 
-// RENAME known context
-fn resource(of: Target, known: &Known) -> (i8, StrBytes) {
+fn resource(of: ConfigResource, context: &RunContext) -> (i8, StrBytes) {
     match of {
-        Target::Topic(topic) => (TOPIC, known.topic(topic)),
-        Target::Broker(id) => (BROKER, StrBytes::from_string(id.to_string())),
-        Target::Cluster => (BROKER, StrBytes::new()),
-        Target::Other(number) => (number, StrBytes::new()),
+        ConfigResource::Topic(topic) => (TOPIC, context.topic(topic)),
+        ConfigResource::Broker(id) => (BROKER, StrBytes::from_string(id.to_string())),
+        ConfigResource::Cluster => (BROKER, StrBytes::new()),
+        ConfigResource::Other(number) => (number, StrBytes::new()),
     }
 }
 
-// RENAME known context
-// RENAME ask spec
-pub(super) fn describe(ask: &Ask, version: i16, known: &Known) -> RequestKind {
-    let Ask::DescribeConfigs {
-        of,
+pub(super) fn describe(spec: &RequestSpec, version: i16, context: &RunContext) -> RequestKind {
+    let RequestSpec::DescribeConfigs {
+        resource: of,
         names,
         synonyms,
         documentation,
-    } = ask
+    } = spec
     else {
         return RequestKind::DescribeConfigs(DescribeConfigsRequest::default());
     };
-    let (number, name) = resource(*of, known);
+    let (number, name) = resource(*of, context);
     let names = names.as_ref().map(|names| {
         let names = names.iter().map(|name| StrBytes::from_static_str(name));
         names.collect()
@@ -53,13 +50,14 @@ pub(super) fn describe(ask: &Ask, version: i16, known: &Known) -> RequestKind {
     )
 }
 
-// RENAME change incremental_alter
-// RENAME known context
-// RENAME only_check validate_only
-pub(super) fn change(of: &[(Target, Vec<Change>)], only_check: bool, known: &Known) -> RequestKind {
+pub(super) fn incremental_alter(
+    of: &[(ConfigResource, Vec<ConfigChange>)],
+    validate_only: bool,
+    context: &RunContext,
+) -> RequestKind {
     use incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
     let resources = of.iter().map(|(of, changes)| {
-        let (number, name) = resource(*of, known);
+        let (number, name) = resource(*of, context);
         let configs = changes.iter().map(|change| {
             AlterableConfig::default()
                 .with_name(StrBytes::from_static_str(change.name))
@@ -74,17 +72,18 @@ pub(super) fn change(of: &[(Target, Vec<Change>)], only_check: bool, known: &Kno
     RequestKind::IncrementalAlterConfigs(
         IncrementalAlterConfigsRequest::default()
             .with_resources(resources.collect())
-            .with_validate_only(only_check),
+            .with_validate_only(validate_only),
     )
 }
 
-// RENAME replace alter
-// RENAME known context
-// RENAME only_check validate_only
-pub(super) fn replace(of: &[(Target, Vec<Value>)], only_check: bool, known: &Known) -> RequestKind {
+pub(super) fn alter(
+    of: &[(ConfigResource, Vec<ConfigEntry>)],
+    validate_only: bool,
+    context: &RunContext,
+) -> RequestKind {
     use alter_configs_request::{AlterConfigsResource, AlterableConfig};
     let resources = of.iter().map(|(of, settings)| {
-        let (number, name) = resource(*of, known);
+        let (number, name) = resource(*of, context);
         let configs = settings.iter().map(|(name, value)| {
             AlterableConfig::default()
                 .with_name(StrBytes::from_static_str(name))
@@ -98,6 +97,6 @@ pub(super) fn replace(of: &[(Target, Vec<Value>)], only_check: bool, known: &Kno
     RequestKind::AlterConfigs(
         AlterConfigsRequest::default()
             .with_resources(resources.collect())
-            .with_validate_only(only_check),
+            .with_validate_only(validate_only),
     )
 }

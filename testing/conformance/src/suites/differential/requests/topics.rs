@@ -23,25 +23,23 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::{TIMEOUT_MS, by_topic};
-use crate::suites::differential::ask::{Ask, Place};
-use crate::suites::differential::known::Known;
+use crate::suites::differential::context::RunContext;
+use crate::suites::differential::spec::{PartitionRef, RequestSpec};
 
 /// First DeleteTopics version that accepts topic IDs.
 const DELETE_BY_ID: i16 = 6;
 /// First Metadata version that accepts topic IDs.
 const DESCRIBE_BY_ID: i16 = 12;
 
-// RENAME known context
-// RENAME ask spec
-pub(super) fn create(ask: &Ask, known: &Known) -> RequestKind {
-    let Ask::CreateTopic {
+pub(super) fn create(spec: &RequestSpec, context: &RunContext) -> RequestKind {
+    let RequestSpec::CreateTopic {
         topic,
         partitions,
         replicas,
-        on,
+        assignments: on,
         settings,
-        only_check,
-    } = ask
+        validate_only: only_check,
+    } = spec
     else {
         return RequestKind::CreateTopics(CreateTopicsRequest::default());
     };
@@ -56,7 +54,7 @@ pub(super) fn create(ask: &Ask, known: &Known) -> RequestKind {
             .with_broker_ids(ids(brokers))
     });
     let topic = CreatableTopic::default()
-        .with_name(TopicName(known.topic(*topic)))
+        .with_name(TopicName(context.topic(*topic)))
         .with_num_partitions(*partitions)
         .with_replication_factor(*replicas)
         .with_assignments(on.collect())
@@ -69,14 +67,18 @@ pub(super) fn create(ask: &Ask, known: &Known) -> RequestKind {
     )
 }
 
-// RENAME known context
-pub(super) fn delete(topics: &[u8], by_id: bool, version: i16, known: &Known) -> RequestKind {
+pub(super) fn delete(
+    topics: &[u8],
+    by_id: bool,
+    version: i16,
+    context: &RunContext,
+) -> RequestKind {
     let request = DeleteTopicsRequest::default().with_timeout_ms(TIMEOUT_MS);
-    let name = |topic: &u8| TopicName(known.topic(*topic));
+    let name = |topic: &u8| TopicName(context.topic(*topic));
     let state = |topic: &u8| match by_id {
         true => DeleteTopicState::default()
             .with_name(None)
-            .with_topic_id(known.topic_id(*topic).parse().unwrap_or_default()),
+            .with_topic_id(context.topic_id(*topic).parse().unwrap_or_default()),
         false => DeleteTopicState::default().with_name(Some(name(topic))),
     };
     RequestKind::DeleteTopics(match version < DELETE_BY_ID {
@@ -89,16 +91,13 @@ fn ids(brokers: &[i32]) -> Vec<BrokerId> {
     brokers.iter().copied().map(BrokerId).collect()
 }
 
-// RENAME grow create_partitions
-// RENAME known context
-// RENAME ask spec
-pub(super) fn grow(ask: &Ask, known: &Known) -> RequestKind {
-    let Ask::Grow {
+pub(super) fn create_partitions(spec: &RequestSpec, context: &RunContext) -> RequestKind {
+    let RequestSpec::CreatePartitions {
         topic,
         count,
-        on,
-        only_check,
-    } = ask
+        assignments: on,
+        validate_only: only_check,
+    } = spec
     else {
         return RequestKind::CreatePartitions(CreatePartitionsRequest::default());
     };
@@ -107,7 +106,7 @@ pub(super) fn grow(ask: &Ask, known: &Known) -> RequestKind {
         .map(|brokers| CreatePartitionsAssignment::default().with_broker_ids(ids(brokers)));
     let on: Vec<CreatePartitionsAssignment> = on.collect();
     let topic = CreatePartitionsTopic::default()
-        .with_name(TopicName(known.topic(*topic)))
+        .with_name(TopicName(context.topic(*topic)))
         .with_count(*count)
         .with_assignments((!on.is_empty()).then_some(on));
     RequestKind::CreatePartitions(
@@ -118,13 +117,16 @@ pub(super) fn grow(ask: &Ask, known: &Known) -> RequestKind {
     )
 }
 
-// RENAME known context
-pub(super) fn reassign(place: Place, brokers: Option<&[i32]>, known: &Known) -> RequestKind {
+pub(super) fn reassign(
+    place: PartitionRef,
+    brokers: Option<&[i32]>,
+    context: &RunContext,
+) -> RequestKind {
     let partition = ReassignablePartition::default()
-        .with_partition_index(place.partition)
+        .with_partition_index(place.index)
         .with_replicas(brokers.map(ids));
     let topic = ReassignableTopic::default()
-        .with_name(TopicName(known.topic(place.topic)))
+        .with_name(TopicName(context.topic(place.topic)))
         .with_partitions(vec![partition]);
     RequestKind::AlterPartitionReassignments(
         AlterPartitionReassignmentsRequest::default()
@@ -133,16 +135,14 @@ pub(super) fn reassign(place: Place, brokers: Option<&[i32]>, known: &Known) -> 
     )
 }
 
-// RENAME moves list_reassignments
-// RENAME known context
-pub(super) fn moves(of: Option<&[Place]>, known: &Known) -> RequestKind {
+pub(super) fn list_reassignments(of: Option<&[PartitionRef]>, context: &RunContext) -> RequestKind {
     let topics = of.map(|of| {
         let topics = by_topic(of, |place| *place)
             .into_iter()
             .map(|(topic, places)| {
                 ListPartitionReassignmentsTopics::default()
-                    .with_name(TopicName(known.topic(topic)))
-                    .with_partition_indexes(places.iter().map(|place| place.partition).collect())
+                    .with_name(TopicName(context.topic(topic)))
+                    .with_partition_indexes(places.iter().map(|place| place.index).collect())
             });
         topics.collect()
     });
@@ -154,19 +154,18 @@ pub(super) fn moves(of: Option<&[Place]>, known: &Known) -> RequestKind {
 }
 
 pub(super) fn elect(
-    of: Option<&[Place]>,
+    of: Option<&[PartitionRef]>,
     unclean: bool,
     version: i16,
-    // RENAME known context
-    known: &Known,
+    context: &RunContext,
 ) -> RequestKind {
     let topics = of.map(|of| {
         let topics = by_topic(of, |place| *place)
             .into_iter()
             .map(|(topic, places)| {
                 TopicPartitions::default()
-                    .with_topic(TopicName(known.topic(topic)))
-                    .with_partitions(places.iter().map(|place| place.partition).collect())
+                    .with_topic(TopicName(context.topic(topic)))
+                    .with_partitions(places.iter().map(|place| place.index).collect())
             });
         topics.collect()
     });
@@ -185,14 +184,13 @@ pub(super) fn metadata(
     by_id: bool,
     operations: bool,
     version: i16,
-    // RENAME known context
-    known: &Known,
+    context: &RunContext,
 ) -> RequestKind {
     let topic = |topic: &u8| match by_id && version >= DESCRIBE_BY_ID {
         true => MetadataRequestTopic::default()
             .with_name(None)
-            .with_topic_id(known.topic_id(*topic).parse().unwrap_or_default()),
-        false => MetadataRequestTopic::default().with_name(Some(TopicName(known.topic(*topic)))),
+            .with_topic_id(context.topic_id(*topic).parse().unwrap_or_default()),
+        false => MetadataRequestTopic::default().with_name(Some(TopicName(context.topic(*topic)))),
     };
     // In version 0, an empty list means all topics.
     let topics = topics.map(|topics| topics.iter().map(topic).collect());
@@ -216,17 +214,16 @@ pub(super) fn metadata(
 pub(super) fn describe(
     topics: &[u8],
     limit: i32,
-    cursor: Option<Place>,
-    // RENAME known context
-    known: &Known,
+    cursor: Option<PartitionRef>,
+    context: &RunContext,
 ) -> RequestKind {
     let topics = topics
         .iter()
-        .map(|topic| TopicRequest::default().with_name(TopicName(known.topic(*topic))));
+        .map(|topic| TopicRequest::default().with_name(TopicName(context.topic(*topic))));
     let cursor = cursor.map(|place| {
         Cursor::default()
-            .with_topic_name(TopicName(known.topic(place.topic)))
-            .with_partition_index(place.partition)
+            .with_topic_name(TopicName(context.topic(place.topic)))
+            .with_partition_index(place.index)
     });
     RequestKind::DescribeTopicPartitions(
         DescribeTopicPartitionsRequest::default()

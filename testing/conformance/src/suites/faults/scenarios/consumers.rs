@@ -113,7 +113,9 @@ fn redelivery(context: &Context<'_>, commit_mode: &str) -> Result<String, Failur
         &bootstrap,
         &["auto.offset.reset=earliest", "session.timeout.ms=6000"],
     )?;
-    let resume = kcat.args(["-G", "g", TOPIC, "-e", "-q"]).limit_seconds(60);
+    let resume = kcat
+        .args(["-G", "g", TOPIC, "-e", "-q"])
+        .timeout_seconds(60);
     let after = output_lines(&resume.output()?.success()?);
     let distinct = before.iter().chain(&after).collect::<BTreeSet<_>>().len();
     let redelivered = after.iter().filter(|line| before.contains(line)).count();
@@ -173,7 +175,7 @@ fn add_backlog_and_consumers(
             .args(["drain", &bootstrap, TOPIC, "g", RECORD_US]);
         consumers.push(Worker::start(
             drain,
-            &cluster.folder().join(format!("consumer-{index}.log")),
+            &cluster.dir().join(format!("consumer-{index}.log")),
         )?);
     }
     let before: Vec<u32> = consumers.iter().map(processed).collect();
@@ -192,7 +194,7 @@ fn backlog(context: &Context<'_>) -> Result<String, Failure> {
     add_backlog_and_consumers(context, &cluster, 10_000, &mut consumers, 1)?;
     let single = measure_rate(&consumers);
     if !context.sabotaged {
-        cluster.admin().grow(TOPIC, 4)?;
+        cluster.admin().create_partitions(TOPIC, 4)?;
     }
     add_backlog_and_consumers(context, &cluster, 40_000, &mut consumers, 4)?;
     let scaled = measure_rate(&consumers);
@@ -201,7 +203,7 @@ fn backlog(context: &Context<'_>) -> Result<String, Failure> {
     admin.reassign(TOPIC, &[(1, &[2, 0]), (3, &[2, 1])])?;
     let moving = measure_rate(&consumers);
     until(TIMEOUT, "the reassignment completes", || {
-        Ok((admin.moving()? == 0).then_some(()))
+        Ok((admin.reassignment_count()? == 0).then_some(()))
     })?;
     admin.elect_preferred(TOPIC, &[1, 3])?;
     until(TIMEOUT, "the new broker leads two partitions", || {

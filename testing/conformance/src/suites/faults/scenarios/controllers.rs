@@ -49,7 +49,7 @@ pub(super) fn cases() -> Vec<Case> {
 
 /// Waits until the other controllers report a new active controller.
 fn wait_for_successor(cluster: &Cluster, before: &QuorumView) -> Result<QuorumView, Failure> {
-    let others = cluster.controllers_but(before.leader);
+    let others = cluster.controllers_except(before.leader);
     until(TIMEOUT, "another controller is active", || {
         let after = others.quorum()?;
         Ok((after.leader != before.leader && after.epoch > before.epoch).then_some(after))
@@ -221,7 +221,7 @@ fn no_majority(context: &Context<'_>) -> Result<String, Failure> {
     for (index, id) in controllers.iter().enumerate().take(failures) {
         match context.store {
             Store::Quorum => cluster.node(*id)?.kill(),
-            Store::Zookeeper => cluster.ensemble()?.kill(index),
+            Store::Zookeeper => cluster.zookeeper()?.kill(index),
         }
     }
     cluster.node(2)?.kill();
@@ -238,7 +238,7 @@ fn no_majority(context: &Context<'_>) -> Result<String, Failure> {
     log.check_no_errors()?;
     match context.store {
         Store::Quorum => start_nodes(&mut cluster, &controllers[1..failures])?,
-        Store::Zookeeper => cluster.ensemble()?.start_killed()?,
+        Store::Zookeeper => cluster.zookeeper()?.start_killed()?,
     }
     let after = wait_for(&cluster, "a new leader", |view| {
         ![-1, before.leader].contains(&view.leader)
@@ -296,7 +296,7 @@ fn atomic_failover(context: &Context<'_>) -> Result<String, Failure> {
         let mut zxids = Vec::new();
         for partition in [0, 1, PARTITIONS / 2, PARTITIONS - 1] {
             let path = format!("/brokers/topics/{TOPIC}/partitions/{partition}/state");
-            let stat = cluster.ensemble()?.shell(&["get", "-s", &path])?;
+            let stat = cluster.zookeeper()?.shell(&["get", "-s", &path])?;
             let zxid = stat.lines().find_map(|line| line.strip_prefix("mZxid = "));
             zxids.push(
                 zxid.ok_or("the ZooKeeper shell printed no mZxid")?

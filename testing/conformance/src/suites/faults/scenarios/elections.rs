@@ -53,7 +53,7 @@ fn cluster_with_stale_replica(
     // Both products trust a replica to be complete after a clean shutdown.
     cluster.node(1)?.stop()?;
     cluster.node(0)?.stop()?;
-    cluster.node(2)?.up()?;
+    cluster.node(2)?.start()?;
     Ok(cluster)
 }
 
@@ -108,16 +108,16 @@ fn power_loss(context: &Context<'_>) -> Result<String, Failure> {
         }
     }
     if !context.sabotaged {
-        cluster.node(0)?.tear(TOPIC, 0)?;
+        cluster.node(0)?.tear_last_batch(TOPIC, 0)?;
     }
-    cluster.node(1)?.up()?;
+    cluster.node(1)?.start()?;
     wait_for(&cluster, "the partition is offline", |view| {
         view.leader == -1
     })?;
     ensure_stays_leaderless(&cluster)?;
     // Highwater would elect broker 1 for its longer log if it were up when broker 0 returns.
     cluster.node(1)?.kill();
-    cluster.node(0)?.up()?;
+    cluster.node(0)?.start()?;
     let leader = wait_for(&cluster, "a leader is elected", |view| view.leader >= 0)?.leader;
     ensure(
         leader == 0,
@@ -166,7 +166,7 @@ fn reported_loss(cluster: &mut Cluster) -> Result<String, Failure> {
     ensure(is_logged, "no broker logged the loss")?;
     let explain =
         Run::new(program).args(["explain", "t-0", "--bootstrap-server", &cluster.bootstrap()]);
-    let output = explain.limit_seconds(30).output()?.success()?.text();
+    let output = explain.timeout_seconds(30).output()?.success()?.text();
     let (_, loss) = output
         .split_once("lost records\n")
         .ok_or_else(|| format!("`explain` does not report the loss: {output}"))?;
@@ -190,7 +190,7 @@ fn preferred_leader(context: &Context<'_>) -> Result<String, Failure> {
         .create(&NewTopic::placed(TOPIC, &[&[0, 1, 2]]))?;
     cluster.node(0)?.kill();
     let interim = wait_for(&cluster, "a new leader", |view| view.leader > 0)?;
-    cluster.node(0)?.up()?;
+    cluster.node(0)?.start()?;
     let last = wait_for(&cluster, "broker 0 leads again", |view| view.leader == 0)?;
     Ok(format!(
         "led by {}, then by 0 at epoch {}",

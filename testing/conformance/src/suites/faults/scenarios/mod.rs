@@ -130,7 +130,7 @@ fn wait_for_replication(cluster: &mut Cluster) -> Result<u64, Failure> {
 }
 
 fn start_nodes(cluster: &mut Cluster, ids: &[i32]) -> Result<(), Failure> {
-    ids.iter().try_for_each(|id| cluster.node(*id)?.up())
+    ids.iter().try_for_each(|id| cluster.node(*id)?.start())
 }
 
 /// Creates the test topic with the replicas 0, 1 and 2 and `min.insync.replicas=2`.
@@ -174,7 +174,7 @@ impl Context<'_> {
             return self.start(layout);
         }
         let mut cluster = self.prepare_cluster(with_short_timeouts(layout))?;
-        cluster.node(id)?.up()?;
+        cluster.node(id)?.start()?;
         until(TIMEOUT, "the first broker is the active controller", || {
             Ok((cluster.active_controller()? == id).then_some(()))
         })?;
@@ -206,7 +206,10 @@ impl Context<'_> {
     /// Returns a command that reads the test topic's first partition to its end.
     fn consumer(&self, bootstrap: &str, settings: &[&str]) -> Result<Run, Failure> {
         let args = ["-C", "-t", TOPIC, "-p", "0", "-o", "beginning", "-e", "-q"];
-        Ok(self.kcat(bootstrap, settings)?.args(args).limit_seconds(30))
+        Ok(self
+            .kcat(bootstrap, settings)?
+            .args(args)
+            .timeout_seconds(30))
     }
 
     fn consume(&self, bootstrap: &str) -> Result<Vec<String>, Failure> {
@@ -251,7 +254,7 @@ impl Context<'_> {
             "produce",
             acks,
         ];
-        let log = cluster.folder().join(format!("producer-{topic}.log"));
+        let log = cluster.dir().join(format!("producer-{topic}.log"));
         PacedProducer::start(require(&self.clients.go)?.run().args(args), &log)
     }
 }

@@ -89,7 +89,7 @@ fn isr_shrinks_and_expands(context: &Context<'_>) -> Result<String, Failure> {
     wait_for_isr(&cluster, &[0, 1])?;
     producer.wait_for_acks(100)?;
     if !context.sabotaged {
-        cluster.node(2)?.up()?;
+        cluster.node(2)?.start()?;
     }
     wait_for_isr(&cluster, &[0, 1, 2])?;
     let log = producer.finish()?;
@@ -142,7 +142,7 @@ fn partitioned_leader(context: &Context<'_>) -> Result<String, Failure> {
         nodes.sort_unstable();
         nodes.dedup();
         for peer in nodes.into_iter().filter(|id| *id != 0) {
-            cluster.cut(0, peer)?;
+            cluster.disconnect(0, peer)?;
         }
     }
     let produce_invisible_records = || {
@@ -192,7 +192,7 @@ fn acks(context: &Context<'_>) -> Result<String, Failure> {
     cluster.node(1)?.resume()?;
     cluster.node(2)?.resume()?;
     let view = wait_for(&cluster, "a new leader", |view| view.leader > 0)?;
-    cluster.node(0)?.up()?;
+    cluster.node(0)?.start()?;
     wait_for_isr(&cluster, &[0, 1, 2])?;
     let mut consumed = context.consume(&cluster.bootstrap())?;
     let count = |prefix| {
@@ -229,7 +229,7 @@ fn endless_retries(context: &Context<'_>) -> Result<String, Failure> {
         cluster.node(leader)?.kill();
         producer.wait_for_acks(200)?;
         sleep(Duration::from_millis(200));
-        cluster.node(leader)?.up()?;
+        cluster.node(leader)?.start()?;
         wait_for_isr(&cluster, &[0, 1, 2])?;
     }
     producer.wait_for_acks(200)?;

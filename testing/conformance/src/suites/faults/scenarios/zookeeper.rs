@@ -39,7 +39,7 @@ pub(super) fn cases() -> Vec<Case> {
 
 /// Returns a znode's data: the last line of the shell's output that is JSON or a number.
 fn read_znode(cluster: &mut Cluster, path: &str) -> Result<String, Failure> {
-    let output = cluster.ensemble()?.shell(&["get", path])?;
+    let output = cluster.zookeeper()?.shell(&["get", path])?;
     let is_data = |line: &&str| line.starts_with('{') || line.parse::<i64>().is_ok();
     let data = output.lines().rev().find(is_data).map(str::to_owned);
     data.ok_or_else(|| format!("cannot read {path}: {output}"))
@@ -70,7 +70,7 @@ fn controller_znode_deleted(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(Layout::combined(3))?;
     let before = read_epoch(&mut cluster)?;
     if !context.sabotaged {
-        cluster.ensemble()?.shell(&["delete", "/controller"])?;
+        cluster.zookeeper()?.shell(&["delete", "/controller"])?;
     }
     let after = until(Duration::from_secs(10), "the epoch changes", || {
         Ok(Some(read_epoch(&mut cluster)?).filter(|epoch| *epoch != before))
@@ -121,7 +121,7 @@ fn state_znode(context: &Context<'_>) -> Result<String, Failure> {
         isr == survivors,
         format!("the ISR is {isr:?} instead of {survivors:?}"),
     )?;
-    cluster.node(replicas[0])?.up()?;
+    cluster.node(replicas[0])?.start()?;
     until(TIMEOUT, "the ISR expands", || {
         read_state(&mut cluster).map(|(_, isr)| (isr.len() == 3).then_some(()))
     })?;

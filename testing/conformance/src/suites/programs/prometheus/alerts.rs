@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::{SEEN_LIMIT, Server, block, cluster};
+use super::{OBSERVATION_TIMEOUT, Server, block, cluster};
 use crate::Failure;
 use crate::harness::brokers::{Kind, free_address};
 use crate::harness::cluster::{Cluster, until};
@@ -21,7 +21,7 @@ const IGNORED: &str = "DiskFullSoon";
 /// Returns the number of rules.
 pub(super) fn run(kind: &Kind, tool: &Prometheus) -> Result<usize, Failure> {
     let (mut cluster, addresses) = cluster(kind)?;
-    let folder = cluster.folder().to_owned();
+    let folder = cluster.dir().to_owned();
     let rules = block("groups:")?;
     write(&folder.join("rules.yml"), &rules)?;
     write(&folder.join("alerts.yml"), RULE_TESTS)?;
@@ -63,7 +63,7 @@ fn cause_faults(cluster: &mut Cluster, server: &Server<'_>) -> Result<(), Failur
     let segments = cluster.node(FAILING_NODE)?.segments(SINGLE, 0)?;
     let middle = segments.get(1).ok_or("the topic has only one segment")?;
     std::fs::remove_file(middle).map_err(|error| error.to_string())?;
-    cluster.node(FAILING_NODE)?.up()?;
+    cluster.node(FAILING_NODE)?.start()?;
     until_firing(server, &["RecordsCorrupt"])?;
 
     for id in cluster.brokers() {
@@ -96,8 +96,8 @@ fn create_topics(cluster: &Cluster) -> Result<(), Failure> {
 fn until_firing(server: &Server<'_>, expected: &[&str]) -> Result<(), Failure> {
     let expected: BTreeSet<&str> = expected.iter().copied().collect();
     let query = format!("ALERTS{{alertstate=\"firing\",alertname!=\"{IGNORED}\"}}");
-    until(SEEN_LIMIT, &format!("{expected:?} fire"), || {
-        let response = server.tool.ask(&server.address, &query, None)?;
+    until(OBSERVATION_TIMEOUT, &format!("{expected:?} fire"), || {
+        let response = server.tool.query(&server.address, &query, None)?;
         let series = response.split("alertname=\"").skip(1);
         let firing: BTreeSet<&str> = series.filter_map(|rest| rest.split('"').next()).collect();
         match firing == expected {

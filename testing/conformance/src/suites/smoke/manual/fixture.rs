@@ -4,18 +4,16 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::alike::narrowed;
+use super::compare::narrowed;
 use crate::harness::brokers::{Kind, free_address};
 use crate::harness::cluster::{Admin, Cluster, Layout, NewTopic, until};
-use crate::harness::process::{Output, Run, Running, signal};
+use crate::harness::process::{BackgroundProcess, Output, Run, signal};
 use crate::tools::{java, kafka_3};
 use crate::{Failure, target};
 
 /// Timeout for a server that the page starts.
-// RENAME START_LIMIT START_TIMEOUT
-const START_LIMIT: Duration = Duration::from_secs(30);
-// RENAME STOP_LIMIT STOP_TIMEOUT
-const STOP_LIMIT: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(30);
+const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A `highwater` wrapper on the `PATH` that connects to the page's cluster unless `-b` is given.
 const HIGHWATER: &str = "#!/bin/sh\n\
@@ -32,20 +30,18 @@ const SCRIPTS: [(&str, &str); 3] = [
 ];
 
 /// The environment of one page.
-// RENAME Stage Fixture
-pub(super) struct Stage {
+pub(super) struct Fixture {
     kind: Kind,
-    // RENAME folder dir
-    folder: PathBuf,
+    dir: PathBuf,
     cluster: Option<Cluster>,
     /// Servers started by the page's own commands, with their node IDs.
-    servers: Vec<(String, Running)>,
+    servers: Vec<(String, BackgroundProcess)>,
     /// Pairs of an address or path in the page and its local equivalent.
     names: Vec<(String, String)>,
     brokers: String,
 }
 
-impl Stage {
+impl Fixture {
     /// Creates the working directory without starting any broker.
     pub(super) fn new(kind: &Kind, name: &str) -> Result<Self, Failure> {
         let folder = target().join(format!("manual/{name}-{}", std::process::id()));
@@ -58,7 +54,7 @@ impl Stage {
         }
         Ok(Self {
             kind: kind.clone(),
-            folder,
+            dir: folder,
             cluster: None,
             servers: Vec::new(),
             names,
@@ -67,8 +63,7 @@ impl Stage {
     }
 
     /// Starts three brokers unless the page already has some.
-    // RENAME be_ready ensure_cluster
-    fn be_ready(&mut self) -> Result<(), Failure> {
+    fn ensure_cluster(&mut self) -> Result<(), Failure> {
         if !self.brokers.is_empty() {
             return Ok(());
         }
@@ -90,8 +85,8 @@ impl Stage {
                 .push((format!("host{id}:9093"), node.controller()));
             let data = node.data().display().to_string();
             self.names.push(("/var/lib/highwater".to_owned(), data));
-            let file = self.folder.join(format!("broker-{id}.properties"));
-            std::fs::copy(node.folder().join("server.properties"), file)
+            let file = self.dir.join(format!("broker-{id}.properties"));
+            std::fs::copy(node.dir().join("server.properties"), file)
                 .map_err(|error| error.to_string())?;
         }
         self.brokers = cluster.bootstrap();
@@ -104,7 +99,7 @@ impl Stage {
         let java = java().map_err(|missing| missing.to_string())?;
         SCRIPTS
             .iter()
-            .try_for_each(|(name, class)| add_tool(&self.folder, name, &java.script(class)))
+            .try_for_each(|(name, class)| add_tool(&self.dir, name, &java.script(class)))
     }
 
     /// Starts the Kafka cluster that a `cluster:` directive names.
@@ -131,7 +126,7 @@ impl Stage {
             ["node", what, id] => self.node(what, id),
             ["place", topic, ..] => self.place(topic, words.get(2..).unwrap_or_default()),
             _ => {
-                self.be_ready()?;
+                self.ensure_cluster()?;
                 self.shell(command).output()
             }
         }
@@ -154,17 +149,16 @@ impl Stage {
         };
         let path = std::env::var("PATH").unwrap_or_default();
         Run::new("sh")
-            .args(["-c", &self.here(command)])
-            .folder(&self.folder)
-            .env("PATH", format!("{}/bin:{path}", self.folder.display()))
-            .env("HOME", &self.folder)
+            .args(["-c", &self.localize(command)])
+            .current_dir(&self.dir)
+            .env("PATH", format!("{}/bin:{path}", self.dir.display()))
+            .env("HOME", &self.dir)
             .env("MANUAL_PROGRAM", program)
             .env("MANUAL_BROKERS", &self.brokers)
     }
 
     /// Replaces the page's addresses and paths with local ones.
-    // RENAME here localize
-    fn here(&self, text: &str) -> String {
+    fn localize(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for (name, here) in &self.names {
             text = text.replace(name, here);
@@ -174,8 +168,7 @@ impl Stage {
     }
 
     /// Replaces local addresses and paths with those of the page, keeping columns aligned.
-    // RENAME as_in_page delocalize
-    pub(super) fn as_in_page(&self, text: &str) -> String {
+    pub(super) fn delocalize(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for (name, here) in &self.names {
             let padding = " ".repeat(here.len().saturating_sub(name.len()));
@@ -189,16 +182,16 @@ impl Stage {
     pub(super) fn write(&self, name: &str, text: &str) -> Result<(), Failure> {
         let id = node_id(text);
         let text = text.replace("://:", &format!("://host{id}:"));
-        let data = self.folder.join(format!("data-{id}"));
+        let data = self.dir.join(format!("data-{id}"));
         let text = text.replace("/var/lib/highwater", &data.display().to_string());
-        std::fs::write(self.folder.join(name), self.here(&text)).map_err(|error| error.to_string())
+        std::fs::write(self.dir.join(name), self.localize(&text)).map_err(|error| error.to_string())
     }
 
     fn start_dev(&mut self, command: &str) -> Result<Output, Failure> {
-        let log = self.folder.join("dev.log");
+        let log = self.dir.join("dev.log");
         let run = self.shell(&format!("exec {command} --port 0"));
         let running = run.start(&log)?;
-        let text = until(START_LIMIT, "`highwater dev` is ready", || {
+        let text = until(START_TIMEOUT, "`highwater dev` is ready", || {
             let text = running.log_text();
             Ok(text.contains("--exit-at-end\n").then_some(text))
         })?;
@@ -210,12 +203,12 @@ impl Stage {
                 .push((format!("127.0.0.1:{port}"), broker.to_owned()));
         }
         self.servers.push(("dev".to_owned(), running));
-        Ok(printed(&text.replace(&format!(" -b {brokers}"), "")))
+        Ok(success_output(&text.replace(&format!(" -b {brokers}"), "")))
     }
 
     fn start_server(&mut self, file: &str, command: &str) -> Result<Output, Failure> {
-        let log = self.folder.join(format!("{file}.log"));
-        let text = std::fs::read_to_string(self.folder.join(file));
+        let log = self.dir.join(format!("{file}.log"));
+        let text = std::fs::read_to_string(self.dir.join(file));
         let text = text.map_err(|error| format!("{file}: {error}"))?;
         let address = text
             .lines()
@@ -223,7 +216,7 @@ impl Stage {
         let address = address.and_then(|address| address.split_once("://"));
         let (_, address) = address.ok_or("the file advertises no listener")?;
         let mut running = self.shell(&format!("exec {command}")).start(&log)?;
-        until(START_LIMIT, "the server responds", || {
+        until(START_TIMEOUT, "the server responds", || {
             let asked = self
                 .shell(&format!("highwater -b {address} topic list"))
                 .output()?;
@@ -236,7 +229,7 @@ impl Stage {
             self.brokers = address.to_owned();
         }
         self.servers.push((node_id(&text).to_owned(), running));
-        Ok(printed(""))
+        Ok(success_output(""))
     }
 
     /// Handles `nodes highwater` and `nodes kafka`, which restart all nodes as that product on the
@@ -257,14 +250,14 @@ impl Stage {
         for id in running {
             cluster.node(id)?.stop()?;
         }
-        cluster.become_kind(&kind);
+        cluster.set_kind(&kind);
         cluster.launch()?;
-        Ok(printed(""))
+        Ok(success_output(""))
     }
 
     /// Handles `place orders 1,2,3 2,3,1`, which creates a topic with this replica assignment.
     fn place(&mut self, topic: &str, partitions: &[&str]) -> Result<Output, Failure> {
-        self.be_ready()?;
+        self.ensure_cluster()?;
         let mut placed = Vec::new();
         for partition in partitions {
             let ids = partition.split(',').map(str::parse);
@@ -277,7 +270,7 @@ impl Stage {
             None => Admin::of(self.brokers.split(',').map(str::to_owned).collect()),
         };
         admin.create(&NewTopic::placed(topic, &placed))?;
-        Ok(printed(""))
+        Ok(success_output(""))
     }
 
     /// Handles commands such as `node stop 3`, which stand for an operator's actions on another
@@ -286,12 +279,12 @@ impl Stage {
         let own = self.servers.iter().position(|(server, _)| server == id);
         if let Some(own) = own.filter(|_| what == "stop") {
             let (_, mut server) = self.servers.remove(own);
-            return match server.terminate(STOP_LIMIT) {
-                true => Ok(printed("")),
+            return match server.terminate(STOP_TIMEOUT) {
+                true => Ok(success_output("")),
                 false => Err(format!("node {id} does not stop")),
             };
         }
-        self.be_ready()?;
+        self.ensure_cluster()?;
         let cluster = self
             .cluster
             .as_mut()
@@ -299,13 +292,13 @@ impl Stage {
         let id = id.parse().map_err(|_| format!("{id} is not a node ID"))?;
         let node = cluster.node(id)?;
         match what {
-            "start" => node.up()?,
+            "start" => node.start()?,
             "stop" => node.stop()?,
             "kill" => node.kill(),
             "become" => {
                 node.stop()?;
-                node.become_kind(self.kind.clone());
-                node.up()?;
+                node.set_kind(self.kind.clone());
+                node.start()?;
             }
             "empty" => {
                 std::fs::remove_dir_all(node.data()).map_err(|error| error.to_string())?;
@@ -316,7 +309,7 @@ impl Stage {
                 ));
             }
         }
-        Ok(printed(""))
+        Ok(success_output(""))
     }
 }
 
@@ -339,8 +332,7 @@ fn add_tool(folder: &Path, name: &str, script: &str) -> Result<(), Failure> {
 }
 
 /// Returns a successful [`Output`] for one of the runner's built-in commands.
-// RENAME printed success_output
-fn printed(text: &str) -> Output {
+fn success_output(text: &str) -> Output {
     Output {
         code: Some(0),
         stdout: text.as_bytes().to_vec(),
@@ -348,12 +340,12 @@ fn printed(text: &str) -> Output {
     }
 }
 
-impl Drop for Stage {
+impl Drop for Fixture {
     fn drop(&mut self) {
         for (_, server) in &mut self.servers {
-            server.terminate(STOP_LIMIT);
+            server.terminate(STOP_TIMEOUT);
         }
         // A leftover directory under the target directory is harmless.
-        drop(std::fs::remove_dir_all(Path::new(&self.folder)));
+        drop(std::fs::remove_dir_all(Path::new(&self.dir)));
     }
 }

@@ -1,7 +1,6 @@
 //! Runs the manual's examples exactly as written. `docs/development.md` describes their syntax.
 
-// RENAME alike compare
-mod alike;
+mod compare;
 mod fixture;
 mod page;
 
@@ -13,19 +12,16 @@ use crate::harness::cluster::until;
 use crate::report::Outcome;
 use crate::suites::procedures;
 use crate::{Failure, root};
-use fixture::Stage;
-use page::{Shown, Step, What};
+use fixture::Fixture;
+use page::{Action, ExpectedOutput, Step};
 
 /// Timeout for the cluster to reach the state that a page shows.
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 /// Shorter timeout for updating the pages, when differences are expected.
-// RENAME UPDATE_LIMIT UPDATE_TIMEOUT
-const UPDATE_LIMIT: Duration = Duration::from_secs(5);
+const UPDATE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Read-only commands, which are retried until their output matches the page.
-// RENAME READING READ_ONLY_COMMANDS
-const READING: [&str; 9] = [
+const READ_ONLY_COMMANDS: [&str; 9] = [
     "cluster describe",
     "cluster health",
     "topic describe",
@@ -39,24 +35,22 @@ const READING: [&str; 9] = [
 
 /// Selects the examples to run.
 #[derive(Clone, Default, Debug)]
-// RENAME Choice Options
-pub struct Choice {
+pub struct Options {
     /// Also runs the examples that need Kafka.
-    // RENAME all with_kafka
-    pub all: bool,
+    pub with_kafka: bool,
     /// Rewrites the pages with the actual output.
     pub update: bool,
     /// Runs only pages whose names contain one of these words, or all pages if empty.
     pub pages: Vec<String>,
 }
 
-impl Choice {
+impl Options {
     /// Reads `MANUAL_WITH_KAFKA` and `UPDATE_GOLDEN`.
     #[must_use]
     pub fn from_environment() -> Self {
         let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
         Self {
-            all: is_set("MANUAL_WITH_KAFKA"),
+            with_kafka: is_set("MANUAL_WITH_KAFKA"),
             update: is_set("UPDATE_GOLDEN"),
             pages: Vec::new(),
         }
@@ -64,7 +58,7 @@ impl Choice {
 }
 
 /// Runs the examples and returns one outcome per page.
-pub fn check(kind: &Kind, choice: &Choice) -> Result<Vec<Outcome>, Failure> {
+pub fn check(kind: &Kind, choice: &Options) -> Result<Vec<Outcome>, Failure> {
     let mut outcomes = vec![Outcome::of(
         "manual: a wrong example is found",
         finds_mistakes(kind),
@@ -77,8 +71,9 @@ pub fn check(kind: &Kind, choice: &Choice) -> Result<Vec<Outcome>, Failure> {
         }
         let text = std::fs::read_to_string(&path).map_err(|error| format!("{name}: {error}"))?;
         let ran = run(kind, &name, &text, choice);
-        let left = ran.as_ref().map_or(0, |ran| ran.left);
-        let result = ran.and_then(|ran| settle(&path, &name, &text, ran.mistakes, choice));
+        let left = ran.as_ref().map_or(0, |ran| ran.skipped);
+        let result =
+            ran.and_then(|ran| update_or_report(&path, &name, &text, ran.mistakes, choice));
         let what = match left {
             0 => format!("manual: {name}"),
             left => format!("manual: {name}, except {left} examples that need Kafka"),
@@ -89,23 +84,22 @@ pub fn check(kind: &Kind, choice: &Choice) -> Result<Vec<Outcome>, Failure> {
 }
 
 /// Writes the actual output into the page if requested, and fails on the remaining mistakes.
-// RENAME settle update_or_report
-fn settle(
+fn update_or_report(
     path: &Path,
     name: &str,
     text: &str,
     mistakes: Vec<Mistake>,
-    choice: &Choice,
+    choice: &Options,
 ) -> Result<(), Failure> {
-    let is_written = |mistake: &Mistake| choice.update && mistake.is.is_some();
+    let is_written = |mistake: &Mistake| choice.update && mistake.mismatch.is_some();
     let (written, left): (Vec<_>, Vec<_>) = mistakes.into_iter().partition(is_written);
     if !written.is_empty() {
-        std::fs::write(path, with_printed(text, &written))
+        std::fs::write(path, with_actual_output(text, &written))
             .map_err(|error| format!("{name}: {error}"))?;
     }
     let lines = left
         .iter()
-        .map(|mistake| format!("{name}:{}: {}", mistake.line, mistake.why));
+        .map(|mistake| format!("{name}:{}: {}", mistake.line, mistake.reason));
     match left[..] {
         [] => Ok(()),
         _ => Err(lines.collect::<Vec<_>>().join("\n")),
@@ -130,73 +124,73 @@ fn pages() -> Result<Vec<PathBuf>, Failure> {
 #[derive(Debug)]
 struct Mistake {
     line: usize,
-    // RENAME why reason
-    why: String,
+    reason: String,
     /// The expected and the actual output, if they differ.
-    // RENAME is mismatch
-    is: Option<(Shown, String)>,
+    mismatch: Option<(ExpectedOutput, String)>,
 }
 
 impl Mistake {
     fn new(line: usize, why: String) -> Self {
         Self {
             line,
-            why,
-            is: None,
+            reason: why,
+            mismatch: None,
         }
     }
 }
 
 /// The result of running a page.
 #[derive(Debug)]
-// RENAME Ran PageResult
-struct Ran {
+struct PageResult {
     mistakes: Vec<Mistake>,
     /// Number of examples that were skipped because they need Java.
-    // RENAME left skipped
-    left: usize,
+    skipped: usize,
 }
 
 /// Runs all examples of a page, continuing after mistakes.
-fn run(kind: &Kind, name: &str, text: &str, choice: &Choice) -> Result<Ran, Failure> {
-    let mut fixture = Stage::new(kind, &name.replace(['/', '.'], "-"))?;
-    if choice.all {
+fn run(kind: &Kind, name: &str, text: &str, choice: &Options) -> Result<PageResult, Failure> {
+    let mut fixture = Fixture::new(kind, &name.replace(['/', '.'], "-"))?;
+    if choice.with_kafka {
         fixture.add_scripts()?;
     }
-    let mut ran = Ran {
+    let mut ran = PageResult {
         mistakes: unknown_metrics(text)?,
-        left: 0,
+        skipped: 0,
     };
     let mut is_without_cluster = false;
-    for Step { line, what } in page::steps(text) {
+    for Step { line, action: what } in page::steps(text) {
         let failed = |why| Mistake::new(line, why);
         let result = match what {
-            What::Cluster(which) if choice.all => fixture.start_kafka(&which).map_err(failed),
-            What::Cluster(_) => {
+            Action::Cluster(which) if choice.with_kafka => {
+                fixture.start_kafka(&which).map_err(failed)
+            }
+            Action::Cluster(_) => {
                 is_without_cluster = true;
                 Ok(())
             }
-            What::Prepare(_) | What::File { .. } if is_without_cluster => Ok(()),
-            What::Run { commands, .. }
+            Action::Prepare(_) | Action::File { .. } if is_without_cluster => Ok(()),
+            Action::Run { commands, .. }
                 if is_without_cluster
-                    || !choice.all && commands.iter().any(|it| page::needs_java(it)) =>
+                    || !choice.with_kafka && commands.iter().any(|it| page::needs_java(it)) =>
             {
-                ran.left += 1;
-                let mut ours = commands.iter().filter_map(|command| page::ours(command));
+                ran.skipped += 1;
+                let mut ours = commands
+                    .iter()
+                    .filter_map(|command| page::highwater_invocation(command));
                 ours.try_for_each(|command| fixture.exists(command).map_err(failed))
             }
-            What::Run {
+            Action::Run {
                 commands,
                 code,
                 shown,
-            } => example(&mut fixture, &commands, code, shown, choice.update),
-            What::Prepare(commands) => commands
+            } => run_example(&mut fixture, &commands, code, shown, choice.update),
+            Action::Prepare(commands) => commands
                 .iter()
-                .try_for_each(|command| ends_with(&mut fixture, command, 0))
+                .try_for_each(|command| expect_exit_code(&mut fixture, command, 0))
                 .map_err(failed),
-            What::Exists(command) => fixture.exists(&command).map_err(failed),
-            What::File { name, text } => fixture.write(&name, &text).map_err(failed),
-            What::Mistake(why) => Err(failed(why)),
+            Action::Exists(command) => fixture.exists(&command).map_err(failed),
+            Action::File { name, text } => fixture.write(&name, &text).map_err(failed),
+            Action::Mistake(why) => Err(failed(why)),
         };
         let mistake = result.err().map(|mistake| Mistake { line, ..mistake });
         ran.mistakes.extend(mistake);
@@ -216,12 +210,11 @@ fn unknown_metrics(page: &str) -> Result<Vec<Mistake>, Failure> {
 }
 
 /// Runs a code block and compares the output of its last command.
-// RENAME example run_example
-fn example(
-    fixture: &mut Stage,
+fn run_example(
+    fixture: &mut Fixture,
     commands: &[String],
     code: i32,
-    shown: Option<Shown>,
+    shown: Option<ExpectedOutput>,
     update: bool,
 ) -> Result<(), Mistake> {
     let failed = |why| Mistake::new(0, why);
@@ -229,69 +222,72 @@ fn example(
         return Ok(());
     };
     for command in before {
-        ends_with(fixture, command, 0).map_err(failed)?;
+        expect_exit_code(fixture, command, 0).map_err(failed)?;
     }
     let Some(shown) = shown else {
-        return ends_with(fixture, last, code).map(drop).map_err(failed);
+        return expect_exit_code(fixture, last, code)
+            .map(drop)
+            .map_err(failed);
     };
     let mut printed = None;
-    let limit = if update { UPDATE_LIMIT } else { LIMIT };
+    let limit = if update { UPDATE_TIMEOUT } else { TIMEOUT };
     let mut look = || {
         printed = None;
         let output = fixture.run(last)?;
         if output.code != Some(code) {
-            return Err(format!("unexpected result: {}", output.complaint()));
+            return Err(format!("unexpected result: {}", output.failure_message()));
         }
-        let text = fixture.as_in_page(&output.all());
-        let difference = alike::difference(&shown.text, &text);
+        let text = fixture.delocalize(&output.all());
+        let difference = compare::difference(&shown.text, &text);
         printed = Some(text);
         match difference {
             Some((shown, printed)) => Err(format!("\n  shown:   {shown}\n  printed: {printed}")),
             None => Ok(Some(())),
         }
     };
-    let alike = match is_reading(last) {
+    let alike = match is_read_only(last) {
         true => until(limit, &format!("`{last}` prints what is shown"), look),
         false => look().map(drop).map_err(|why| format!("`{last}`: {why}")),
     };
     alike.map_err(|why| Mistake {
-        is: printed.map(|printed| (shown, printed)),
+        mismatch: printed.map(|printed| (shown, printed)),
         ..failed(why)
     })
 }
 
-// RENAME is_reading is_read_only
-fn is_reading(command: &str) -> bool {
-    READING.iter().any(|words| command.contains(words))
+fn is_read_only(command: &str) -> bool {
+    READ_ONLY_COMMANDS
+        .iter()
+        .any(|words| command.contains(words))
 }
 
 /// Runs a command that must exit with `code`. Read-only commands are retried.
-// RENAME ends_with expect_exit_code
-fn ends_with(fixture: &mut Stage, command: &str, code: i32) -> Result<(), Failure> {
+fn expect_exit_code(fixture: &mut Fixture, command: &str, code: i32) -> Result<(), Failure> {
     let mut run = || {
         let output = fixture.run(command)?;
         match output.code == Some(code) {
             true => Ok(Some(())),
-            false => Err(output.complaint()),
+            false => Err(output.failure_message()),
         }
     };
-    match is_reading(command) {
-        true => until(LIMIT, &format!("`{command}` exits with {code}"), run),
+    match is_read_only(command) {
+        true => until(TIMEOUT, &format!("`{command}` exits with {code}"), run),
         false => run().map(drop).map_err(|why| format!("`{command}`: {why}")),
     }
 }
 
 /// Returns the page with its expected output replaced by the actual output.
-// RENAME with_printed with_actual_output
-fn with_printed(page: &str, mistakes: &[Mistake]) -> String {
+fn with_actual_output(page: &str, mistakes: &[Mistake]) -> String {
     let mut lines: Vec<String> = page.lines().map(str::to_owned).collect();
     // Replace from the bottom up, so that earlier line numbers stay valid.
-    let mut blocks: Vec<&(Shown, String)> =
-        mistakes.iter().filter_map(|it| it.is.as_ref()).collect();
+    let mut blocks: Vec<&(ExpectedOutput, String)> = mistakes
+        .iter()
+        .filter_map(|it| it.mismatch.as_ref())
+        .collect();
     blocks.sort_by_key(|(shown, _)| std::cmp::Reverse(shown.lines.start));
     for (shown, printed) in blocks {
         let indent = " ".repeat(shown.indent);
-        let printed = alike::shortened(&shown.text, printed);
+        let printed = compare::shortened(&shown.text, printed);
         let printed = printed
             .lines()
             .map(|line| format!("{indent}{line}").trim_end().to_owned());
@@ -313,7 +309,7 @@ const WRONG: &str = "```sh\n\
 
 /// Checks that the runner detects wrong output, an unknown option and a wrong exit code.
 fn finds_mistakes(kind: &Kind) -> Result<(), Failure> {
-    let mistakes = run(kind, "wrong", WRONG, &Choice::default())?.mistakes;
+    let mistakes = run(kind, "wrong", WRONG, &Options::default())?.mistakes;
     let lines: Vec<usize> = mistakes.iter().map(|mistake| mistake.line).collect();
     match lines[..] {
         [2, 13, 9] => Ok(()),
@@ -329,16 +325,16 @@ mod tests {
     fn update_replaces_only_expected_output() {
         let page = "a\n```sh\nhighwater x\n```\n  ```text\n  old\n  ```\nb\n";
         let steps = page::steps(page);
-        let What::Run { shown, .. } = &steps[0].what else {
+        let Action::Run { shown, .. } = &steps[0].action else {
             panic!("{steps:?}");
         };
         let shown = shown.clone().expect("a shown output");
         let mistake = Mistake {
-            is: Some((shown, "NEW  \n\n more\n".to_owned())),
+            mismatch: Some((shown, "NEW  \n\n more\n".to_owned())),
             ..Mistake::new(2, String::new())
         };
         assert_eq!(
-            with_printed(page, &[mistake]),
+            with_actual_output(page, &[mistake]),
             "a\n```sh\nhighwater x\n```\n  ```text\n  NEW\n\n   more\n  ```\nb\n"
         );
     }

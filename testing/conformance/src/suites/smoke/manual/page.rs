@@ -8,18 +8,16 @@ use std::ops::Range;
 pub(super) struct Step {
     /// One-based line number.
     pub line: usize,
-    // RENAME what action
-    pub what: What,
+    pub action: Action,
 }
 
 #[derive(PartialEq, Eq, Debug)]
-// RENAME What Action
-pub(super) enum What {
+pub(super) enum Action {
     /// Commands to run in order. The last must exit with `code`, and the others with 0.
     Run {
         commands: Vec<String>,
         code: i32,
-        shown: Option<Shown>,
+        shown: Option<ExpectedOutput>,
     },
     /// Setup commands from an HTML comment, which readers do not see.
     Prepare(Vec<String>),
@@ -35,8 +33,7 @@ pub(super) enum What {
 
 /// A command's output as shown in the page.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Shown ExpectedOutput
-pub(super) struct Shown {
+pub(super) struct ExpectedOutput {
     /// Zero-based line range.
     pub lines: Range<usize>,
     /// Number of leading spaces on each line.
@@ -55,8 +52,7 @@ struct Block<'a> {
 
 /// Directives from the comments before a block.
 #[derive(Default)]
-// RENAME Wishes Directives
-struct Wishes {
+struct Directives {
     code: i32,
     is_not_run: bool,
 }
@@ -65,7 +61,7 @@ struct Wishes {
 pub(super) fn steps(page: &str) -> Vec<Step> {
     let lines: Vec<&str> = page.lines().collect();
     let mut steps = Vec::new();
-    let mut wishes = Wishes::default();
+    let mut wishes = Directives::default();
     let mut prose = Vec::new();
     let mut at = 0;
     while let Some(line) = lines.get(at) {
@@ -97,24 +93,26 @@ pub(super) fn steps(page: &str) -> Vec<Step> {
             at += 1;
         }
     }
-    steps.extend(within_sentences(&prose));
+    steps.extend(inline_commands(&prose));
     steps
 }
 
-fn add_block(steps: &mut Vec<Step>, block: &Block<'_>, wishes: &Wishes) {
+fn add_block(steps: &mut Vec<Step>, block: &Block<'_>, wishes: &Directives) {
     let line = block.first + 1;
-    let mut add = |what| steps.push(Step { line, what });
+    let mut add = |what| steps.push(Step { line, action: what });
     let commands = commands(&block.lines);
-    let is_ours = commands.iter().any(|command| ours(command).is_some());
+    let is_ours = commands
+        .iter()
+        .any(|command| highwater_invocation(command).is_some());
     let runs = is_ours || commands.iter().any(|command| needs_java(command));
     match block.language {
         "text" => {
             if let Some(Step {
-                what: What::Run { shown, .. },
+                action: Action::Run { shown, .. },
                 ..
             }) = steps.last_mut()
             {
-                *shown = Some(Shown {
+                *shown = Some(ExpectedOutput {
                     lines: block.first..block.first + block.lines.len(),
                     indent: block.indent,
                     text: block.lines.join("\n"),
@@ -122,23 +120,26 @@ fn add_block(steps: &mut Vec<Step>, block: &Block<'_>, wishes: &Wishes) {
             }
         }
         _ if is_ours && (wishes.is_not_run || commands.iter().any(|it| changes_machine(it))) => {
-            for command in commands.iter().filter_map(|command| ours(command)) {
-                add(What::Exists(command.to_owned()));
+            for command in commands
+                .iter()
+                .filter_map(|command| highwater_invocation(command))
+            {
+                add(Action::Exists(command.to_owned()));
             }
         }
-        "" | "sh" if runs => add(What::Run {
+        "" | "sh" if runs => add(Action::Run {
             commands,
             code: wishes.code,
             shown: None,
         }),
-        _ if is_ours => add(What::Mistake(
+        _ if is_ours => add(Action::Mistake(
             "a block with highwater commands begins with ```sh, one with their output with ```text"
                 .to_owned(),
         )),
         _ => {
             let name = block.lines.first().and_then(|line| line.strip_prefix("# "));
             if let Some(name) = name.filter(|name| name.ends_with(".properties")) {
-                add(What::File {
+                add(Action::File {
                     name: name.rsplit('/').next().unwrap_or(name).to_owned(),
                     text: block.lines.join("\n") + "\n",
                 });
@@ -147,20 +148,20 @@ fn add_block(steps: &mut Vec<Step>, block: &Block<'_>, wishes: &Wishes) {
     }
 }
 
-fn add_comment(steps: &mut Vec<Step>, line: usize, comment: &str, wishes: &mut Wishes) {
+fn add_comment(steps: &mut Vec<Step>, line: usize, comment: &str, wishes: &mut Directives) {
     let text = comment.trim().trim_start_matches("<!--");
     let text = text.trim_end_matches("-->").trim();
-    let mut add = |what| steps.push(Step { line, what });
+    let mut add = |what| steps.push(Step { line, action: what });
     let (word, rest) = text.split_once(':').unwrap_or((text, ""));
     match word {
-        "run" => add(What::Prepare(commands(&rest.lines().collect::<Vec<_>>()))),
+        "run" => add(Action::Prepare(commands(&rest.lines().collect::<Vec<_>>()))),
         "exit code" => match rest.trim().parse() {
             Ok(code) => wishes.code = code,
-            Err(_) => add(What::Mistake(format!("{rest} is not an exit code"))),
+            Err(_) => add(Action::Mistake(format!("{rest} is not an exit code"))),
         },
-        "cluster" => add(What::Cluster(rest.trim().to_owned())),
+        "cluster" => add(Action::Cluster(rest.trim().to_owned())),
         "not run" if !rest.trim().is_empty() => wishes.is_not_run = true,
-        _ => add(What::Mistake(format!(
+        _ => add(Action::Mistake(format!(
             "unknown comment `{word}`: there are `run: COMMANDS`, `exit code: N`, `cluster: KIND` and `not run: REASON`"
         ))),
     }
@@ -196,8 +197,7 @@ pub(super) fn needs_java(command: &str) -> bool {
 }
 
 /// Returns the `highwater` invocation in a shell command, without any output redirection.
-// RENAME ours highwater_invocation
-pub(super) fn ours(command: &str) -> Option<&str> {
+pub(super) fn highwater_invocation(command: &str) -> Option<&str> {
     let parts = command.split_inclusive(['|', ';', '&']);
     let mut parts = parts.map(|part| part.trim_matches(['|', ';', '&', ' ']));
     let part = parts.find_map(|part| {
@@ -223,8 +223,7 @@ pub(super) fn metrics(page: &str) -> Vec<(usize, &str)> {
 }
 
 /// Returns the inline commands in backquotes, which may span lines.
-// RENAME within_sentences inline_commands
-fn within_sentences(prose: &[(usize, &str)]) -> Vec<Step> {
+fn inline_commands(prose: &[(usize, &str)]) -> Vec<Step> {
     let mut steps = Vec::new();
     let mut inside: Option<(usize, String)> = None;
     for (line, text) in prose {
@@ -238,8 +237,8 @@ fn within_sentences(prose: &[(usize, &str)]) -> Vec<Step> {
                     None => Some((*line, String::new())),
                     Some((line, code)) => {
                         if code.starts_with("highwater ") {
-                            let what = What::Exists(code);
-                            steps.push(Step { line, what });
+                            let what = Action::Exists(code);
+                            steps.push(Step { line, action: what });
                         }
                         None
                     }
@@ -260,8 +259,8 @@ fn within_sentences(prose: &[(usize, &str)]) -> Vec<Step> {
 mod tests {
     use super::*;
 
-    fn run(commands: &[&str], code: i32, shown: Option<Shown>) -> What {
-        What::Run {
+    fn run(commands: &[&str], code: i32, shown: Option<ExpectedOutput>) -> Action {
+        Action::Run {
             commands: commands.iter().map(|&command| command.into()).collect(),
             code,
             shown,
@@ -276,8 +275,8 @@ mod tests {
                     \x20  ```text\n   1\n     2\n   ```\n\
                     ```\n# a.properties\nnode.id=1\n```\n";
         let steps = steps(page);
-        let what: Vec<&What> = steps.iter().map(|step| &step.what).collect();
-        let shown = Shown {
+        let what: Vec<&Action> = steps.iter().map(|step| &step.action).collect();
+        let shown = ExpectedOutput {
             lines: 17..19,
             indent: 3,
             text: "1\n  2".to_owned(),
@@ -285,18 +284,18 @@ mod tests {
         assert_eq!(
             what,
             [
-                &What::Prepare(vec!["highwater topic create a".to_owned()]),
+                &Action::Prepare(vec!["highwater topic create a".to_owned()]),
                 &run(
                     &["seq 3 | highwater produce a", "highwater consume a -e"],
                     1,
                     Some(shown)
                 ),
-                &What::File {
+                &Action::File {
                     name: "a.properties".to_owned(),
                     text: "# a.properties\nnode.id=1\n".to_owned()
                 },
-                &What::Exists("highwater cluster health".to_owned()),
-                &What::Exists("highwater explain".to_owned()),
+                &Action::Exists("highwater cluster health".to_owned()),
+                &Action::Exists("highwater explain".to_owned()),
             ]
         );
         assert_eq!(steps[1].line, 11);
@@ -305,7 +304,7 @@ mod tests {
     #[test]
     fn unrunnable_blocks_and_bad_directives_are_mistakes() {
         let count = |page: &str| {
-            let is_mistake = |step: &&Step| matches!(step.what, What::Mistake(_));
+            let is_mistake = |step: &&Step| matches!(step.action, Action::Mistake(_));
             steps(page).iter().filter(is_mistake).count()
         };
         assert_eq!(count("```json\nhighwater topic list\n```\n"), 1);
@@ -326,15 +325,18 @@ mod tests {
         let page =
             "<!-- not run: it needs two machines -->\n```sh\nsudo highwater server a # now\n```\n";
         assert_eq!(
-            steps(page)[0].what,
-            What::Exists("highwater server a".into())
+            steps(page)[0].action,
+            Action::Exists("highwater server a".into())
         );
         for command in [
             "sudo highwater topic list",
             "highwater topic list > /etc/topics",
         ] {
             let steps = steps(&format!("```sh\n{command}\n```\n"));
-            assert_eq!(steps[0].what, What::Exists("highwater topic list".into()));
+            assert_eq!(
+                steps[0].action,
+                Action::Exists("highwater topic list".into())
+            );
         }
     }
 }

@@ -7,7 +7,7 @@ use metadata::{Image, Record, replay};
 use serde_json::{Value, json};
 use types::Offset;
 
-use super::super::{Change, Known, read_records, writes};
+use super::super::{ExistingPaths, ImageChange, plan_writes, read_records};
 use super::*;
 
 const EPOCH: ControllerEpoch = ControllerEpoch(3);
@@ -15,8 +15,7 @@ const EPOCH: ControllerEpoch = ControllerEpoch(3);
 const CREDENTIAL: &str = "salt=MWx2NHBmbnBsZ2VnbXpsZGU5NGZ4dWJyaw==,\
     stored_key=dGhlIHN0b3JlZCBrZXk=,server_key=dGhlIHNlcnZlciBrZXk=,iterations=4096";
 
-// RENAME picture cache_of
-fn picture(nodes: &[(&str, &str)]) -> Picture {
+fn cache_of(nodes: &[(&str, &str)]) -> ZnodeCache {
     let stat = Stat {
         version: 4,
         ..Stat::default()
@@ -33,29 +32,28 @@ fn image(records: &[Record]) -> Image {
 }
 
 /// Returns the path and data of each write that `records` cause in the tree `before`.
-// RENAME written planned_writes
-fn written(before: &Picture, records: &[Record]) -> Result<Vec<(String, Value)>, String> {
+fn planned_writes(before: &ZnodeCache, records: &[Record]) -> Result<Vec<(String, Value)>, String> {
     let known = read_records(before, EPOCH).expect("readable");
     let before_image = image(&known);
     let at = before_image.position().offset.next();
     let (after, delta) = replay(&before_image, at, EPOCH, records).expect("consistent");
-    let change = Change {
+    let change = ImageChange {
         before: &before_image,
         after: &after,
         delta: &delta,
         records,
-        later: &[],
-        assigned: None,
+        remaining: &[],
+        incomplete_topic: None,
         epoch: EPOCH,
-        shared: &Shared::of_picture(before),
+        shared: &SharedZnodes::from_cache(before),
     };
-    let planned = writes(&change, &Known::new())?;
+    let planned = plan_writes(&change, &ExistingPaths::new())?;
     let json = |data: &[u8]| match serde_json::from_slice(data) {
         Ok(json) => json,
         Err(_) => Value::from(String::from_utf8_lossy(data).into_owned()),
     };
     let writes = planned.writes.iter().map(|write| match write {
-        Write::Create { path, data, .. } | Write::CreateNumbered { path, data } => {
+        Write::Create { path, data, .. } | Write::CreateSequential { path, data } => {
             (path.clone(), json(data))
         }
         Write::Set {
@@ -86,7 +84,7 @@ fn acl(name: &str, pattern_type: i8, principal: &str) -> AccessControlEntryRecor
 
 #[test]
 fn acls_written_by_kafka_are_read() {
-    let kafkas = picture(&[
+    let kafkas = cache_of(&[
         ("/kafka-acl/TransactionalId", ""),
         (
             "/kafka-acl/Topic/orders",
@@ -135,7 +133,7 @@ fn acls_are_written_in_kafka_format_with_notification() {
         acl("x", 3, "User:a").into(),
     ];
     let records = records.map(|record: Record| vec![record]);
-    let [prefixed, literal] = records.map(|records| written(&Picture::new(), &records));
+    let [prefixed, literal] = records.map(|records| planned_writes(&ZnodeCache::new(), &records));
     let event = json!({"version": 1, "resourceType": "TRANSACTIONAL_ID", "name": "bill", "patternType": "PREFIXED"});
     assert_eq!(
         prefixed.expect("records can be stored"),
@@ -158,7 +156,7 @@ fn acls_are_written_in_kafka_format_with_notification() {
         ]
     );
     for name in ["a/b", "..", "", "a\u{7f}", "🦀"] {
-        let refused = written(&Picture::new(), &[acl(name, 3, "User:a").into()]);
+        let refused = planned_writes(&ZnodeCache::new(), &[acl(name, 3, "User:a").into()]);
         let reason = refused.expect_err("invalid znode name");
         assert!(reason.contains("ZooKeeper cannot store an ACL"), "{reason}");
     }
@@ -167,18 +165,18 @@ fn acls_are_written_in_kafka_format_with_notification() {
 #[test]
 fn malformed_znode_is_not_overwritten() {
     let path = "/kafka-acl/TransactionalId/x";
-    let corrupt = picture(&[(path, r#"{"version":2}"#)]);
+    let corrupt = cache_of(&[(path, r#"{"version":2}"#)]);
     assert!(read_records(&corrupt, EPOCH).is_err());
-    let shared = Shared::of_picture(&corrupt);
+    let shared = SharedZnodes::from_cache(&corrupt);
     let records = [acl("x", 3, "User:a").into()];
-    let reason = refusal(&records, &Image::empty(), &shared).expect("refused");
+    let reason = rejection_reason(&records, &Image::empty(), &shared).expect("refused");
     assert!(
         reason.contains(path) && reason.contains("only 1 to 1"),
         "{reason}"
     );
     let mut plan = SharedPlan::new(&shared);
     let after = image(&records);
-    for subject in subjects(&records, &after).expect("known") {
+    for subject in affected_subjects(&records, &after).expect("known") {
         let put = plan.put(&subject, after.security_and_quotas());
         assert!(put.is_err() && plan.writes.is_empty());
     }
@@ -187,7 +185,7 @@ fn malformed_znode_is_not_overwritten() {
 #[test]
 fn user_znode_holds_credentials_and_quotas_and_keeps_unknown_keys() {
     let data = json!({"version": 1, "config": {"SCRAM-SHA-256": CREDENTIAL, "producer_byte_rate": "1024", "other": "x"}});
-    let kafkas = picture(&[("/config/users/CN%3Da", &data.to_string())]);
+    let kafkas = cache_of(&[("/config/users/CN%3Da", &data.to_string())]);
     let records = read_records(&kafkas, EPOCH).expect("readable");
     let [
         Record::UserScramCredential(credential),
@@ -216,7 +214,7 @@ fn user_znode_holds_credentials_and_quotas_and_keeps_unknown_keys() {
         ..quota.clone()
     };
     let written =
-        written(&kafkas, &[removal.into(), changed.into()]).expect("records can be stored");
+        planned_writes(&kafkas, &[removal.into(), changed.into()]).expect("records can be stored");
     let config = json!({"producer_byte_rate": "1024", "request_percentage": "50.0", "other": "x"});
     assert_eq!(
         written,
@@ -250,7 +248,8 @@ fn user_client_quota_creates_and_deletes_parent_znodes() {
     let paths = |written: Vec<(String, Value)>| -> Vec<String> {
         written.into_iter().map(|(path, _)| path).collect()
     };
-    let made = paths(written(&Picture::new(), &[quota(false)]).expect("records can be stored"));
+    let made =
+        paths(planned_writes(&ZnodeCache::new(), &[quota(false)]).expect("records can be stored"));
     let notification = "/config/changes/config_change_";
     let expected = [
         "/config/users/a",
@@ -259,7 +258,7 @@ fn user_client_quota_creates_and_deletes_parent_znodes() {
         notification,
     ];
     assert_eq!(made, expected);
-    let there = picture(&[
+    let there = cache_of(&[
         ("/config/users/a", ""),
         ("/config/users/a/clients", ""),
         (
@@ -267,7 +266,7 @@ fn user_client_quota_creates_and_deletes_parent_znodes() {
             r#"{"version":1,"config":{"consumer_byte_rate":"5"}}"#,
         ),
     ]);
-    let deleted = paths(written(&there, &[quota(true)]).expect("records can be stored"));
+    let deleted = paths(planned_writes(&there, &[quota(true)]).expect("records can be stored"));
     let expected = [
         "/config/users/a/clients/<default>",
         "/config/users/a/clients",
@@ -291,31 +290,30 @@ fn legacy_user_znodes_are_migrated_to_kafka_paths() {
     let newer = String::from_utf8(newer.to_vec()).expect("text");
     let data = json!({"version": 1, "config": {"SCRAM-SHA-256": CREDENTIAL}}).to_string();
     let old = "/highwater/security/scram:1:alice";
-    let before = picture(&[("/config/users/alice", &data), (old, &newer)]);
+    let before = cache_of(&[("/config/users/alice", &data), (old, &newer)]);
     let records = read_records(&before, EPOCH).expect("readable");
     let image = image(&records);
     let kept = &image.security_and_quotas().scram_credentials;
     let found = kept.get(&("alice".into(), 1)).expect("she is there");
     assert_eq!(&*found.salt, b"newer", "the legacy znode takes precedence");
-    let mut shared = Shared::of_picture(&before);
-    let parts = super::super::move_from_earlier_place(&before, &image, &mut shared);
+    let mut shared = SharedZnodes::from_cache(&before);
+    let parts = super::super::migrate_legacy_security_znodes(&before, &image, &mut shared);
     let written: Vec<_> = parts.iter().flat_map(|part| &part.writes).collect();
     let paths: Vec<_> = written.iter().map(|write| write.path()).collect();
     let expected = ["/config/users/alice", "/config/changes/config_change_", old];
     assert_eq!(paths, expected);
     let moved = shared.get("/config/users/alice").expect("it is there");
-    let again = differences(
+    let again = reconcile_znode(
         "/config/users/alice",
         &moved.data,
         image.security_and_quotas(),
-        &mut AclIds::new(EPOCH),
+        &mut AclIdGenerator::new(EPOCH),
     );
     assert_eq!(again, Ok(Vec::new()));
 }
 
 /// Returns a random quota entity.
-// RENAME some_entity random_entity
-pub(in crate::zookeeper::znodes) fn some_entity(random: &mut Random) -> Vec<EntityData> {
+pub(in crate::zookeeper::znodes) fn random_entity(random: &mut Random) -> Vec<EntityData> {
     let all = [
         &["user", "client-id"][..],
         &["client-id"],

@@ -20,18 +20,16 @@ use protocol::messages::list_partition_reassignments::{
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use protocol::messages::unregister_controller::UnregisterControllerRequest;
 
-use super::{Asker, ELSEWHERE, MISSING, TOPIC, text};
+use super::{MISSING, REMOTE_TOPIC, Recorder, TOPIC, text};
 use crate::Failure;
 
-// RENAME ask run_cases
-// RENAME asker recorder
-pub(super) fn ask(asker: &mut Asker) -> Result<(), Failure> {
-    elect(asker)?;
-    reassign(asker)?;
-    place(asker)?;
-    describe(asker)?;
-    coordinators(asker)?;
-    producer_ids(asker)?;
+pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
+    elect(recorder)?;
+    reassign(recorder)?;
+    alter_log_dirs(recorder)?;
+    describe(recorder)?;
+    coordinators(recorder)?;
+    producer_ids(recorder)?;
     for (what, name, version) in [
         ("an empty name", "", "1"),
         ("a name with a blank", "a b", "1"),
@@ -42,25 +40,23 @@ pub(super) fn ask(asker: &mut Asker) -> Result<(), Failure> {
             client_software_version: text(version),
             ..ApiVersionsRequest::default()
         };
-        asker.ask_for(what, 3, &request, |response| response.api_keys.clear())?;
+        recorder.record_with(what, 3, &request, |response| response.api_keys.clear())?;
     }
-    mistaken(asker)?;
+    misrouted_connections(recorder)?;
     for broker_id in [7, -1] {
         let request = UnregisterBrokerRequest { broker_id };
-        asker.ask(&format!("broker {broker_id}"), 0, &request)?;
+        recorder.record(&format!("broker {broker_id}"), 0, &request)?;
         let controller_id = broker_id;
         let request = UnregisterControllerRequest { controller_id };
-        asker.ask(&format!("controller {controller_id}"), 0, &request)?;
+        recorder.record(&format!("controller {controller_id}"), 0, &request)?;
     }
     Ok(())
 }
 
 /// Sends ApiVersions requests whose expected cluster ID and node ID are correct, wrong or
 /// incomplete.
-// RENAME mistaken misrouted_connections
-// RENAME asker recorder
-fn mistaken(asker: &mut Asker) -> Result<(), Failure> {
-    let own = asker.cluster_id.clone();
+fn misrouted_connections(recorder: &mut Recorder) -> Result<(), Failure> {
+    let own = recorder.cluster_id.clone();
     for (what, cluster_id, node_id) in [
         ("this broker", Some(own.clone()), 0),
         ("another broker", Some(own.clone()), 9),
@@ -74,7 +70,7 @@ fn mistaken(asker: &mut Asker) -> Result<(), Failure> {
             cluster_id,
             node_id,
         };
-        asker.ask_for(what, 5, &request, |response| {
+        recorder.record_with(what, 5, &request, |response| {
             if response.error_code == 0 {
                 *response = ApiVersionsResponse::default();
             }
@@ -83,8 +79,7 @@ fn mistaken(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
-// RENAME asker recorder
-fn elect(asker: &mut Asker) -> Result<(), Failure> {
+fn elect(recorder: &mut Recorder) -> Result<(), Failure> {
     for (what, election_type, topic, partition) in [
         ("an unknown topic", 0, MISSING, 0),
         ("a name that is none", 0, "a b", 0),
@@ -105,15 +100,14 @@ fn elect(asker: &mut Asker) -> Result<(), Failure> {
         };
         for version in [0, 2] {
             if version > 0 || election_type == 0 {
-                asker.ask(what, version, &request)?;
+                recorder.record(what, version, &request)?;
             }
         }
     }
     Ok(())
 }
 
-// RENAME asker recorder
-fn reassign(asker: &mut Asker) -> Result<(), Failure> {
+fn reassign(recorder: &mut Recorder) -> Result<(), Failure> {
     let cases: [(&str, &str, i32, Option<&[i32]>); 9] = [
         ("an unknown topic", MISSING, 0, Some(&[0])),
         ("an unknown partition", TOPIC, 9, Some(&[0])),
@@ -139,7 +133,7 @@ fn reassign(asker: &mut Asker) -> Result<(), Failure> {
             topics: vec![topic],
             ..AlterPartitionReassignmentsRequest::default()
         };
-        asker.ask(what, 0, &request)?;
+        recorder.record(what, 0, &request)?;
     }
     for (what, topic) in [("an unknown topic", MISSING), ("a topic", TOPIC)] {
         let topic = ListPartitionReassignmentsTopics {
@@ -150,18 +144,16 @@ fn reassign(asker: &mut Asker) -> Result<(), Failure> {
             timeout_ms: 5000,
             topics: Some(vec![topic]),
         };
-        asker.ask(what, 0, &request)?;
+        recorder.record(what, 0, &request)?;
     }
     let all = ListPartitionReassignmentsRequest {
         timeout_ms: 5000,
         topics: None,
     };
-    asker.ask("all", 0, &all)
+    recorder.record("all", 0, &all)
 }
 
-// RENAME place alter_log_dirs
-// RENAME asker recorder
-fn place(asker: &mut Asker) -> Result<(), Failure> {
+fn alter_log_dirs(recorder: &mut Recorder) -> Result<(), Failure> {
     for (what, path, topic, partition) in [
         ("an unknown directory", "/nowhere", TOPIC, 0),
         ("a relative directory", "nowhere", TOPIC, 0),
@@ -184,17 +176,17 @@ fn place(asker: &mut Asker) -> Result<(), Failure> {
         let request = AlterReplicaLogDirsRequest {
             dirs: vec![directory],
         };
-        asker.ask(what, 2, &request)?;
+        recorder.record(what, 2, &request)?;
     }
-    let known = asker.directory()?;
+    let known = recorder.directory()?;
     let mut cases = vec![
         ("an unknown topic", MISSING, 0),
         ("an unknown partition", TOPIC, 9),
         ("to where it is", TOPIC, 0),
     ];
-    if asker.is_among_others {
-        asker.make_elsewhere(ELSEWHERE)?;
-        cases.push(("of another broker's replica", ELSEWHERE, 0));
+    if recorder.is_multi_broker {
+        recorder.create_remote_topic(REMOTE_TOPIC)?;
+        cases.push(("of another broker's replica", REMOTE_TOPIC, 0));
     }
     for (what, topic, partition) in cases {
         let topic = AlterReplicaLogDirTopic {
@@ -208,25 +200,24 @@ fn place(asker: &mut Asker) -> Result<(), Failure> {
         let request = AlterReplicaLogDirsRequest {
             dirs: vec![directory],
         };
-        asker.ask(what, 1, &request)?;
+        recorder.record(what, 1, &request)?;
     }
     Ok(())
 }
 
-// RENAME asker recorder
-fn describe(asker: &mut Asker) -> Result<(), Failure> {
+fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
     for endpoint_type in [0, 1, 2, 9] {
         let request = DescribeClusterRequest {
             endpoint_type,
             ..DescribeClusterRequest::default()
         };
-        asker.ask(&format!("endpoints of type {endpoint_type}"), 2, &request)?;
+        recorder.record(&format!("endpoints of type {endpoint_type}"), 2, &request)?;
     }
     let operations = DescribeClusterRequest {
         include_cluster_authorized_operations: true,
         ..DescribeClusterRequest::default()
     };
-    asker.ask("allowed operations", 0, &operations)?;
+    recorder.record("allowed operations", 0, &operations)?;
     for (what, topic, partition) in [
         ("an unknown topic", MISSING, 0),
         ("an unknown partition", TOPIC, 9),
@@ -239,7 +230,7 @@ fn describe(asker: &mut Asker) -> Result<(), Failure> {
         let request = DescribeLogDirsRequest {
             topics: Some(vec![topic]),
         };
-        asker.ask_for(what, 4, &request, |response| {
+        recorder.record_with(what, 4, &request, |response| {
             for directory in &mut response.results {
                 directory.log_dir = text("<directory>");
                 directory.total_bytes = 0;
@@ -262,14 +253,13 @@ fn describe(asker: &mut Asker) -> Result<(), Failure> {
             topics: vec![topic],
         };
         for version in [0, 2] {
-            asker.ask(what, version, &request)?;
+            recorder.record(what, version, &request)?;
         }
     }
     Ok(())
 }
 
-// RENAME asker recorder
-fn coordinators(asker: &mut Asker) -> Result<(), Failure> {
+fn coordinators(recorder: &mut Recorder) -> Result<(), Failure> {
     for (what, key_type, key) in [
         ("of an unknown type", 9, "g"),
         ("of a negative type", -1, "g"),
@@ -292,15 +282,14 @@ fn coordinators(asker: &mut Asker) -> Result<(), Failure> {
                 key_type,
                 coordinator_keys: many,
             };
-            asker.ask(what, version, &request)?;
+            recorder.record(what, version, &request)?;
         }
     }
     let none = FindCoordinatorRequest::default();
-    asker.ask("of nothing", 4, &none)
+    recorder.record("of nothing", 4, &none)
 }
 
-// RENAME asker recorder
-fn producer_ids(asker: &mut Asker) -> Result<(), Failure> {
+fn producer_ids(recorder: &mut Recorder) -> Result<(), Failure> {
     let none = InitProducerIdRequest::default();
     let none = InitProducerIdRequest {
         transactional_id: None,
@@ -346,7 +335,7 @@ fn producer_ids(asker: &mut Asker) -> Result<(), Failure> {
             if version < 3 && request.producer_id + i64::from(request.producer_epoch) > -2 {
                 continue;
             }
-            asker.ask_for(what, version, &request, |response| {
+            recorder.record_with(what, version, &request, |response| {
                 if response.producer_id >= 0 {
                     response.producer_id = 0;
                 }

@@ -10,61 +10,61 @@ use protocol::messages::incremental_alter_configs::{
 };
 use protocol::messages::list_config_resources::ListConfigResourcesRequest;
 
-use super::{Asker, MISSING, TOPIC, text};
+use super::{MISSING, Recorder, TOPIC, text};
 use crate::Failure;
 
-// RENAME TOPICS TOPIC_RESOURCE
-const TOPICS: i8 = 2;
-// RENAME BROKERS BROKER_RESOURCE
-const BROKERS: i8 = 4;
+const TOPIC_RESOURCE: i8 = 2;
+const BROKER_RESOURCE: i8 = 4;
 
-// RENAME ask run_cases
-// RENAME asker recorder
-pub(super) fn ask(asker: &mut Asker) -> Result<(), Failure> {
-    describe(asker)?;
-    incremental(asker)?;
-    incremental_resources(asker)?;
-    whole(asker)?;
+pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
+    describe(recorder)?;
+    incremental(recorder)?;
+    incremental_resources(recorder)?;
+    alter_configs(recorder)?;
     for (what, types) in [
         ("an unknown type", vec![7]),
         ("a negative type", vec![-1]),
         ("type zero", vec![0]),
-        ("brokers and an unknown type", vec![BROKERS, 99]),
-        ("brokers", vec![BROKERS]),
+        ("brokers and an unknown type", vec![BROKER_RESOURCE, 99]),
+        ("brokers", vec![BROKER_RESOURCE]),
     ] {
         let request = ListConfigResourcesRequest {
             resource_types: types,
         };
-        asker.ask(what, 1, &request)?;
+        recorder.record(what, 1, &request)?;
     }
-    asker.ask("an old version", 0, &ListConfigResourcesRequest::default())
+    recorder.record("an old version", 0, &ListConfigResourcesRequest::default())
 }
 
-// RENAME asker recorder
-fn describe(asker: &mut Asker) -> Result<(), Failure> {
+fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
     let cases: [(&str, i8, &str, Option<&[&str]>); 13] = [
-        ("an unknown topic", TOPICS, MISSING, None),
-        ("a name that is none", TOPICS, "a b", None),
-        ("an empty topic", TOPICS, "", None),
-        ("one setting", TOPICS, TOPIC, Some(&["retention.ms"])),
+        ("an unknown topic", TOPIC_RESOURCE, MISSING, None),
+        ("a name that is none", TOPIC_RESOURCE, "a b", None),
+        ("an empty topic", TOPIC_RESOURCE, "", None),
+        (
+            "one setting",
+            TOPIC_RESOURCE,
+            TOPIC,
+            Some(&["retention.ms"]),
+        ),
         (
             "an unknown setting",
-            TOPICS,
+            TOPIC_RESOURCE,
             TOPIC,
             Some(&["no.such.setting"]),
         ),
-        ("no setting", TOPICS, TOPIC, Some(&[])),
-        ("another broker", BROKERS, "7", None),
-        ("a broker that is no number", BROKERS, "seven", None),
+        ("no setting", TOPIC_RESOURCE, TOPIC, Some(&[])),
+        ("another broker", BROKER_RESOURCE, "7", None),
+        ("a broker that is no number", BROKER_RESOURCE, "seven", None),
         (
             "a setting of the broker",
-            BROKERS,
+            BROKER_RESOURCE,
             "0",
             Some(&["log.retention.bytes"]),
         ),
         (
             "a setting of all brokers",
-            BROKERS,
+            BROKER_RESOURCE,
             "",
             Some(&["log.retention.bytes"]),
         ),
@@ -84,7 +84,7 @@ fn describe(asker: &mut Asker) -> Result<(), Failure> {
                 include_synonyms: true,
                 include_documentation: false,
             };
-            asker.ask_for(what, version, &request, |response| {
+            recorder.record_with(what, version, &request, |response| {
                 // If all configs are returned, comparing one of them is enough.
                 for resource in &mut response.results {
                     resource.configs.retain(|config| {
@@ -114,16 +114,14 @@ fn change(resource_type: i8, name: &str, configs: Vec<AlterableConfig>) -> Alter
     }
 }
 
-// RENAME changes incremental_request
-fn changes(resources: Vec<AlterConfigsResource>) -> IncrementalAlterConfigsRequest {
+fn incremental_request(resources: Vec<AlterConfigsResource>) -> IncrementalAlterConfigsRequest {
     IncrementalAlterConfigsRequest {
         resources,
         validate_only: true,
     }
 }
 
-// RENAME asker recorder
-fn incremental(asker: &mut Asker) -> Result<(), Failure> {
+fn incremental(recorder: &mut Recorder) -> Result<(), Failure> {
     let cases = [
         ("a good one", vec![set("retention.ms", 0, Some("1000"))]),
         (
@@ -180,55 +178,78 @@ fn incremental(asker: &mut Asker) -> Result<(), Failure> {
         ("nothing", Vec::new()),
     ];
     for (what, configs) in cases {
-        asker.ask(what, 1, &changes(vec![change(TOPICS, TOPIC, configs)]))?;
+        recorder.record(
+            what,
+            1,
+            &incremental_request(vec![change(TOPIC_RESOURCE, TOPIC, configs)]),
+        )?;
     }
     Ok(())
 }
 
-// RENAME asker recorder
-fn incremental_resources(asker: &mut Asker) -> Result<(), Failure> {
+fn incremental_resources(recorder: &mut Recorder) -> Result<(), Failure> {
     let good = || vec![set("retention.ms", 0, Some("1000"))];
     let broker = || vec![set("log.retention.ms", 0, Some("1000"))];
     let cases = [
-        ("an unknown topic", vec![change(TOPICS, MISSING, good())]),
-        ("a topic that is none", vec![change(TOPICS, "a b", good())]),
-        ("an empty topic", vec![change(TOPICS, "", good())]),
+        (
+            "an unknown topic",
+            vec![change(TOPIC_RESOURCE, MISSING, good())],
+        ),
+        (
+            "a topic that is none",
+            vec![change(TOPIC_RESOURCE, "a b", good())],
+        ),
+        ("an empty topic", vec![change(TOPIC_RESOURCE, "", good())]),
         ("type zero", vec![change(0, "x", good())]),
         ("an unknown type", vec![change(99, "x", good())]),
         (
             "a broker that is no number",
-            vec![change(BROKERS, "seven", broker())],
+            vec![change(BROKER_RESOURCE, "seven", broker())],
         ),
-        ("a negative broker", vec![change(BROKERS, "-1", broker())]),
-        ("the broker", vec![change(BROKERS, "0", broker())]),
-        ("all brokers", vec![change(BROKERS, "", broker())]),
+        (
+            "a negative broker",
+            vec![change(BROKER_RESOURCE, "-1", broker())],
+        ),
+        ("the broker", vec![change(BROKER_RESOURCE, "0", broker())]),
+        ("all brokers", vec![change(BROKER_RESOURCE, "", broker())]),
         (
             "a setting of the broker that cannot change",
-            vec![change(BROKERS, "0", vec![set("log.dirs", 0, Some("x"))])],
+            vec![change(
+                BROKER_RESOURCE,
+                "0",
+                vec![set("log.dirs", 0, Some("x"))],
+            )],
         ),
         (
             "a value of the broker that is none",
             vec![change(
-                BROKERS,
+                BROKER_RESOURCE,
                 "0",
                 vec![set("log.retention.ms", 0, Some("x"))],
             )],
         ),
         (
             "a topic twice",
-            vec![change(TOPICS, TOPIC, good()), change(TOPICS, TOPIC, good())],
+            vec![
+                change(TOPIC_RESOURCE, TOPIC, good()),
+                change(TOPIC_RESOURCE, TOPIC, good()),
+            ],
         ),
         (
             "an unknown operation before a good one",
             vec![
-                change(TOPICS, TOPIC, vec![set("retention.ms", 9, Some("1"))]),
-                change(BROKERS, "", broker()),
+                change(
+                    TOPIC_RESOURCE,
+                    TOPIC,
+                    vec![set("retention.ms", 9, Some("1"))],
+                ),
+                change(BROKER_RESOURCE, "", broker()),
             ],
         ),
         ("no resource", Vec::new()),
     ];
     for (what, resources) in cases {
-        asker.ask_for(what, 1, &changes(resources), |response| {
+        recorder.record_with(what, 1, &incremental_request(resources), |response| {
             response
                 .responses
                 .sort_by_key(|response| format!("{response:?}"));
@@ -237,9 +258,7 @@ fn incremental_resources(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
-// RENAME whole alter_configs
-// RENAME asker recorder
-fn whole(asker: &mut Asker) -> Result<(), Failure> {
+fn alter_configs(recorder: &mut Recorder) -> Result<(), Failure> {
     let set = |name: &str, value: Option<&str>| OldConfig {
         name: text(name),
         value: value.map(Text::from),
@@ -251,17 +270,20 @@ fn whole(asker: &mut Asker) -> Result<(), Failure> {
     };
     let good = || vec![set("retention.ms", Some("-1"))];
     let cases = [
-        ("a good one", vec![resource(TOPICS, TOPIC, good())]),
-        ("an unknown topic", vec![resource(TOPICS, MISSING, good())]),
+        ("a good one", vec![resource(TOPIC_RESOURCE, TOPIC, good())]),
+        (
+            "an unknown topic",
+            vec![resource(TOPIC_RESOURCE, MISSING, good())],
+        ),
         (
             "a topic that is none",
-            vec![resource(TOPICS, "a b", good())],
+            vec![resource(TOPIC_RESOURCE, "a b", good())],
         ),
         ("an unknown type", vec![resource(99, "x", good())]),
         (
             "an unknown setting",
             vec![resource(
-                TOPICS,
+                TOPIC_RESOURCE,
                 TOPIC,
                 vec![set("no.such.setting", Some("1"))],
             )],
@@ -269,18 +291,22 @@ fn whole(asker: &mut Asker) -> Result<(), Failure> {
         (
             "a value that is none",
             vec![resource(
-                TOPICS,
+                TOPIC_RESOURCE,
                 TOPIC,
                 vec![set("retention.ms", Some("soon"))],
             )],
         ),
         (
             "no value",
-            vec![resource(TOPICS, TOPIC, vec![set("retention.ms", None)])],
+            vec![resource(
+                TOPIC_RESOURCE,
+                TOPIC,
+                vec![set("retention.ms", None)],
+            )],
         ),
         (
             "a setting twice",
-            vec![resource(TOPICS, TOPIC, [good(), good()].concat())],
+            vec![resource(TOPIC_RESOURCE, TOPIC, [good(), good()].concat())],
         ),
     ];
     for (what, resources) in cases {
@@ -288,7 +314,7 @@ fn whole(asker: &mut Asker) -> Result<(), Failure> {
             resources,
             validate_only: true,
         };
-        asker.ask_for(what, 2, &request, |response| {
+        recorder.record_with(what, 2, &request, |response| {
             response
                 .responses
                 .sort_by_key(|response| format!("{response:?}"));

@@ -23,7 +23,7 @@ use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicPro
 use records::BatchBuilder;
 use types::{Offset, Timestamp};
 
-use super::{Answers, batches};
+use super::{Responses, batches};
 use crate::Failure;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::Broker;
@@ -32,11 +32,9 @@ use crate::harness::cluster::until;
 /// A topic with two partitions, the first of which holds three records.
 const TOPIC: &str = "bad-requests";
 /// A topic hosted only by another broker. Exists only in multi-broker clusters.
-// RENAME ELSEWHERE REMOTE_TOPIC
-const ELSEWHERE: &str = "bad-requests-elsewhere";
+const REMOTE_TOPIC: &str = "bad-requests-elsewhere";
 /// Timeout for a new topic to appear in metadata.
-// RENAME KNOWN_LIMIT METADATA_TIMEOUT
-const KNOWN_LIMIT: std::time::Duration = std::time::Duration::from_secs(20);
+const METADATA_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20);
 /// A topic that is never created.
 const MISSING: &str = "bad-requests-missing";
 /// Timestamp of the first record. The second is 10 ms later, the third 5 ms later than the first.
@@ -50,45 +48,39 @@ fn text(text: &str) -> Text {
 }
 
 /// Sends every request and returns the normalized responses.
-// RENAME answers run_cases
-pub(super) fn answers(broker: &Broker) -> Result<Answers, Failure> {
-    // RENAME asker recorder
-    let mut asker = Asker::new(broker)?;
-    asker.prepare(broker)?;
-    topics::ask(&mut asker)?;
-    configs::ask(&mut asker)?;
-    reading::ask(&mut asker)?;
-    cluster::ask(&mut asker)?;
-    Ok(asker.answers)
+pub(super) fn run_cases(broker: &Broker) -> Result<Responses, Failure> {
+    let mut recorder = Recorder::new(broker)?;
+    recorder.prepare(broker)?;
+    topics::run_cases(&mut recorder)?;
+    configs::run_cases(&mut recorder)?;
+    reading::run_cases(&mut recorder)?;
+    cluster::run_cases(&mut recorder)?;
+    Ok(recorder.responses)
 }
 
 /// Sends requests one at a time and records the normalized responses.
-// RENAME Asker Recorder
-struct Asker {
+struct Recorder {
     bootstrap: String,
     connection: Connection,
     /// Broker-specific strings and the placeholders that replace them.
-    // RENAME own placeholders
-    own: Vec<(String, &'static str)>,
+    placeholders: Vec<(String, &'static str)>,
     topic_id: protocol::Uuid,
     cluster_id: Text,
-    // RENAME is_among_others is_multi_broker
-    is_among_others: bool,
-    // RENAME answers responses
-    answers: Answers,
+    is_multi_broker: bool,
+    responses: Responses,
 }
 
-impl Asker {
+impl Recorder {
     fn new(broker: &Broker) -> Result<Self, Failure> {
         let bootstrap = broker.bootstrap();
         Ok(Self {
             connection: Connection::open(&bootstrap)?,
             bootstrap,
-            own: Vec::new(),
+            placeholders: Vec::new(),
             topic_id: protocol::Uuid::ZERO,
             cluster_id: Text::default(),
-            is_among_others: broker.is_among_others(),
-            answers: Vec::new(),
+            is_multi_broker: broker.is_in_cluster(),
+            responses: Vec::new(),
         })
     }
 
@@ -132,7 +124,7 @@ impl Asker {
         self.topic_id = topic.topic_id;
         let cluster = reported.cluster_id.ok_or("no cluster id")?;
         self.cluster_id = cluster.clone();
-        self.own = vec![
+        self.placeholders = vec![
             (topic.topic_id.to_string(), "<topic>"),
             (cluster.as_str().to_owned(), "<cluster>"),
             ("throttle_time_ms: 0, ".to_owned(), ""),
@@ -140,19 +132,19 @@ impl Asker {
         ];
         for address in broker.addresses() {
             let port = address.rsplit(':').next().unwrap_or_default();
-            self.own.push((format!("port: {port}"), "port: <port>"));
+            self.placeholders
+                .push((format!("port: {port}"), "port: <port>"));
         }
         // In a multi-broker cluster, any broker may be reported as the controller.
         let others = 1..broker.addresses().len();
         let named = others.map(|id| (format!("controller_id: {id},"), "controller_id: 0,"));
-        self.own.extend(named);
+        self.placeholders.extend(named);
         Ok(())
     }
 
     /// Creates a single-partition topic on another broker and waits until this broker's metadata
     /// has it.
-    // RENAME make_elsewhere create_remote_topic
-    fn make_elsewhere(&mut self, topic: &str) -> Result<(), Failure> {
+    fn create_remote_topic(&mut self, topic: &str) -> Result<(), Failure> {
         let there = CreatableReplicaAssignment {
             partition_index: 0,
             broker_ids: vec![1],
@@ -178,7 +170,7 @@ impl Asker {
             topics: Some(vec![named]),
             ..MetadataRequest::default()
         };
-        until(KNOWN_LIMIT, "the topic is known", || {
+        until(METADATA_TIMEOUT, "the topic is known", || {
             let reported = self.connection.call(12, &metadata)?;
             let mut topics = reported.topics.iter();
             Ok(topics.any(|topic| topic.error_code == 0).then_some(()))
@@ -258,60 +250,53 @@ impl Asker {
         Err("timed out waiting for a coordinator and a producer ID".into())
     }
 
-    // RENAME ask record
-    // RENAME what case
-    fn ask<R: Request>(&mut self, what: &str, version: i16, request: &R) -> Result<(), Failure>
+    fn record<R: Request>(&mut self, case: &str, version: i16, request: &R) -> Result<(), Failure>
     where
         R::Response: Debug,
     {
-        self.ask_for(what, version, request, |_| {})
+        self.record_with(case, version, request, |_| {})
     }
 
     /// Sends a request and records the response after applying `simplify` to it.
-    // RENAME ask_for record_with
-    fn ask_for<R: Request>(
+    fn record_with<R: Request>(
         &mut self,
-        // RENAME what case
-        what: &str,
+        case: &str,
         version: i16,
         request: &R,
-        // RENAME simpler simplify
-        simpler: impl FnOnce(&mut R::Response),
+        simplify: impl FnOnce(&mut R::Response),
     ) -> Result<(), Failure>
     where
         R::Response: Debug,
     {
         let said = match self.connection.call(version, request) {
             Ok(mut response) => {
-                simpler(&mut response);
-                self.without_own(&format!("{response:?}"))
+                simplify(&mut response);
+                self.normalize(&format!("{response:?}"))
             }
             Err(why) => {
                 self.connection = Connection::open(&self.bootstrap)?;
-                batches::closed(&why)
+                batches::describe_io_error(&why)
             }
         };
         let name = R::KEY.name();
-        self.answers
-            .push((format!("{name} v{version}, {what}"), said));
+        self.responses
+            .push((format!("{name} v{version}, {case}"), said));
         Ok(())
     }
 
-    // RENAME without_own normalize
-    fn without_own(&self, said: &str) -> String {
+    fn normalize(&self, said: &str) -> String {
         let said = self
-            .own
+            .placeholders
             .iter()
             .fold(said.to_owned(), |said, (own, stands)| {
                 said.replace(own, stands)
             });
-        without_words(&said)
+        mask_error_messages(&said)
     }
 }
 
 /// Replaces the text of every error message with `said`, unless it is empty or Kafka's `NONE`.
-// RENAME without_words mask_error_messages
-fn without_words(said: &str) -> String {
+fn mask_error_messages(said: &str) -> String {
     const FIELD: &str = "error_message: Some(\"";
     let mut result = String::new();
     let mut rest = said;
@@ -346,6 +331,6 @@ mod tests {
     fn only_error_message_text_is_masked() {
         let said = r#"A { error_message: Some("a \"b\" c"), name: "n", error_message: Some("NONE"), error_message: None }"#;
         let wanted = r#"A { error_message: Some("said"), name: "n", error_message: Some("NONE"), error_message: None }"#;
-        assert_eq!(without_words(said), wanted);
+        assert_eq!(mask_error_messages(said), wanted);
     }
 }

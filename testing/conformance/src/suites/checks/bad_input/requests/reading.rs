@@ -14,18 +14,16 @@ use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 
-use super::{Asker, FIRST_TIME_MS, MISSING, MISSING_ID, TOPIC, text};
+use super::{FIRST_TIME_MS, MISSING, MISSING_ID, Recorder, TOPIC, text};
 use crate::Failure;
 
-// RENAME ask run_cases
-// RENAME asker recorder
-pub(super) fn ask(asker: &mut Asker) -> Result<(), Failure> {
-    fetch(asker)?;
-    fetch_limits(asker)?;
-    fetch_sessions(asker)?;
-    offsets(asker)?;
-    epochs(asker)?;
-    delete_records(asker)?;
+pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
+    fetch(recorder)?;
+    fetch_limits(recorder)?;
+    fetch_sessions(recorder)?;
+    offsets(recorder)?;
+    epochs(recorder)?;
+    delete_records(recorder)?;
     for (what, topic, partition) in [
         ("an unknown topic", MISSING, 0),
         ("a name that is none", "a b", 0),
@@ -40,7 +38,7 @@ pub(super) fn ask(asker: &mut Asker) -> Result<(), Failure> {
         let request = DescribeProducersRequest {
             topics: vec![topic],
         };
-        asker.ask(what, 0, &request)?;
+        recorder.record(what, 0, &request)?;
     }
     Ok(())
 }
@@ -56,8 +54,7 @@ fn partition(partition: i32, fetch_offset: i64) -> FetchPartition {
     }
 }
 
-// RENAME fetching fetch_request
-fn fetching(topic: &str, topic_id: protocol::Uuid, partition: FetchPartition) -> FetchRequest {
+fn fetch_request(topic: &str, topic_id: protocol::Uuid, partition: FetchPartition) -> FetchRequest {
     let topic = FetchTopic {
         topic: text(topic),
         topic_id,
@@ -71,9 +68,8 @@ fn fetching(topic: &str, topic_id: protocol::Uuid, partition: FetchPartition) ->
     }
 }
 
-// RENAME asker recorder
-fn fetch(asker: &mut Asker) -> Result<(), Failure> {
-    let id = asker.topic_id;
+fn fetch(recorder: &mut Recorder) -> Result<(), Failure> {
+    let id = recorder.topic_id;
     let at_epoch = |epoch| FetchPartition {
         current_leader_epoch: epoch,
         ..partition(0, 0)
@@ -115,17 +111,16 @@ fn fetch(asker: &mut Asker) -> Result<(), Failure> {
             if version < 12 && partition.last_fetched_epoch >= 0 {
                 continue;
             }
-            let request = fetching(topic, *id, partition.clone());
-            asker.ask_for(what, version, &request, shorter)?;
+            let request = fetch_request(topic, *id, partition.clone());
+            recorder.record_with(what, version, &request, strip_records)?;
         }
     }
     Ok(())
 }
 
-// RENAME asker recorder
-fn fetch_limits(asker: &mut Asker) -> Result<(), Failure> {
-    let id = asker.topic_id;
-    let good = || fetching(TOPIC, id, partition(0, 0));
+fn fetch_limits(recorder: &mut Recorder) -> Result<(), Failure> {
+    let id = recorder.topic_id;
+    let good = || fetch_request(TOPIC, id, partition(0, 0));
     let cases = [
         (
             "negative bytes in all",
@@ -173,14 +168,13 @@ fn fetch_limits(asker: &mut Asker) -> Result<(), Failure> {
         ),
     ];
     for (what, request) in cases {
-        asker.ask_for(what, 11, &request, shorter)?;
+        recorder.record_with(what, 11, &request, strip_records)?;
     }
     Ok(())
 }
 
 /// Removes the records from a response. Other checks verify them.
-// RENAME shorter strip_records
-fn shorter(response: &mut protocol::messages::fetch::FetchResponse) {
+fn strip_records(response: &mut protocol::messages::fetch::FetchResponse) {
     for partition in response
         .responses
         .iter_mut()
@@ -196,9 +190,8 @@ fn shorter(response: &mut protocol::messages::fetch::FetchResponse) {
     }
 }
 
-// RENAME asker recorder
-fn fetch_sessions(asker: &mut Asker) -> Result<(), Failure> {
-    let id = asker.topic_id;
+fn fetch_sessions(recorder: &mut Recorder) -> Result<(), Failure> {
+    let id = recorder.topic_id;
     let cases = [
         ("an unknown session", 4711, 1),
         ("a negative session", -1, 1),
@@ -211,16 +204,15 @@ fn fetch_sessions(asker: &mut Asker) -> Result<(), Failure> {
             let request = FetchRequest {
                 session_id,
                 session_epoch,
-                ..fetching(TOPIC, id, partition(0, 3))
+                ..fetch_request(TOPIC, id, partition(0, 3))
             };
-            asker.ask(what, version, &request)?;
+            recorder.record(what, version, &request)?;
         }
     }
     Ok(())
 }
 
-// RENAME asker recorder
-fn offsets(asker: &mut Asker) -> Result<(), Failure> {
+fn offsets(recorder: &mut Recorder) -> Result<(), Failure> {
     let listing = |topic: &str, partition_index, current_leader_epoch, timestamp| {
         let partition = ListOffsetsPartition {
             partition_index,
@@ -269,7 +261,7 @@ fn offsets(asker: &mut Asker) -> Result<(), Failure> {
     ];
     for version in [1, 6, 7, 8, 9, 10] {
         for (what, request) in &cases {
-            asker.ask(what, version, request)?;
+            recorder.record(what, version, request)?;
         }
     }
     for replica_id in [-2, 0, 7] {
@@ -277,17 +269,16 @@ fn offsets(asker: &mut Asker) -> Result<(), Failure> {
             replica_id,
             ..listing(TOPIC, 0, -1, -1)
         };
-        asker.ask(&format!("as replica {replica_id}"), 7, &request)?;
+        recorder.record(&format!("as replica {replica_id}"), 7, &request)?;
     }
     let isolated = ListOffsetsRequest {
         isolation_level: 9,
         ..listing(TOPIC, 0, -1, -1)
     };
-    asker.ask("an unknown isolation level", 7, &isolated)
+    recorder.record("an unknown isolation level", 7, &isolated)
 }
 
-// RENAME asker recorder
-fn epochs(asker: &mut Asker) -> Result<(), Failure> {
+fn epochs(recorder: &mut Recorder) -> Result<(), Failure> {
     let cases = [
         ("an unknown topic", MISSING, 0, -1, 0),
         ("a name that is none", "a b", 0, -1, 0),
@@ -314,14 +305,13 @@ fn epochs(asker: &mut Asker) -> Result<(), Failure> {
                 replica_id: -1,
                 topics: vec![topic],
             };
-            asker.ask(what, version, &request)?;
+            recorder.record(what, version, &request)?;
         }
     }
     Ok(())
 }
 
-// RENAME asker recorder
-fn delete_records(asker: &mut Asker) -> Result<(), Failure> {
+fn delete_records(recorder: &mut Recorder) -> Result<(), Failure> {
     for (what, topic, partition_index, offset) in [
         ("an unknown topic", MISSING, 0, 1),
         ("a name that is none", "a b", 0, 1),
@@ -346,13 +336,13 @@ fn delete_records(asker: &mut Asker) -> Result<(), Failure> {
             topics: vec![topic],
             timeout_ms: 5000,
         };
-        asker.ask(what, 2, &request)?;
+        recorder.record(what, 2, &request)?;
     }
-    let id = asker.topic_id;
-    asker.ask_for(
+    let id = recorder.topic_id;
+    recorder.record_with(
         "what was deleted",
         11,
-        &fetching(TOPIC, id, partition(0, 0)),
-        shorter,
+        &fetch_request(TOPIC, id, partition(0, 0)),
+        strip_records,
     )
 }

@@ -11,20 +11,18 @@ use protocol::messages::describe_topic_partitions::request::Cursor;
 use protocol::messages::describe_topic_partitions::{DescribeTopicPartitionsRequest, TopicRequest};
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 
-use super::{Asker, MISSING, MISSING_ID, TOPIC, text};
+use super::{MISSING, MISSING_ID, Recorder, TOPIC, text};
 use crate::Failure;
 
-// RENAME ask run_cases
-// RENAME asker recorder
-pub(super) fn ask(asker: &mut Asker) -> Result<(), Failure> {
-    create(asker)?;
-    create_with_settings(asker)?;
-    create_assigned(asker)?;
-    delete(asker)?;
-    partitions(asker)?;
-    metadata(asker)?;
-    allowed_operations(asker)?;
-    describe(asker)
+pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
+    create(recorder)?;
+    create_with_settings(recorder)?;
+    create_assigned(recorder)?;
+    delete(recorder)?;
+    create_partitions(recorder)?;
+    metadata(recorder)?;
+    authorized_operations(recorder)?;
+    describe(recorder)
 }
 
 fn topic(name: &str, partitions: i32, replicas: i16) -> CreatableTopic {
@@ -36,8 +34,7 @@ fn topic(name: &str, partitions: i32, replicas: i16) -> CreatableTopic {
     }
 }
 
-// RENAME creation create_request
-fn creation(topics: Vec<CreatableTopic>) -> CreateTopicsRequest {
+fn create_request(topics: Vec<CreatableTopic>) -> CreateTopicsRequest {
     CreateTopicsRequest {
         topics,
         timeout_ms: 10_000,
@@ -48,12 +45,11 @@ fn creation(topics: Vec<CreatableTopic>) -> CreateTopicsRequest {
 fn validate_request(topics: Vec<CreatableTopic>) -> CreateTopicsRequest {
     CreateTopicsRequest {
         validate_only: true,
-        ..creation(topics)
+        ..create_request(topics)
     }
 }
 
-// RENAME asker recorder
-fn create(asker: &mut Asker) -> Result<(), Failure> {
+fn create(recorder: &mut Recorder) -> Result<(), Failure> {
     let long = "x".repeat(250);
     for name in [
         "",
@@ -67,7 +63,7 @@ fn create(asker: &mut Asker) -> Result<(), Failure> {
         "__cluster_metadata",
     ] {
         let what = format!("a topic named {:.20}", format!("{name:?}"));
-        asker.ask(&what, 7, &validate_request(vec![topic(name, 1, 1)]))?;
+        recorder.record(&what, 7, &validate_request(vec![topic(name, 1, 1)]))?;
     }
     for (partitions, replicas) in [
         (0, 1),
@@ -79,22 +75,26 @@ fn create(asker: &mut Asker) -> Result<(), Failure> {
         (0, 0),
     ] {
         let what = format!("{partitions} partitions of {replicas} replicas");
-        asker.ask(
+        recorder.record(
             &what,
             7,
             &validate_request(vec![topic("new", partitions, replicas)]),
         )?;
     }
     let twice = vec![topic("twice", 1, 1), topic("twice", 2, 1), topic("", 2, 1)];
-    asker.ask("a name twice", 7, &validate_request(twice))?;
-    asker.ask("no topics", 7, &creation(Vec::new()))?;
-    asker.ask("an old version", 2, &creation(vec![topic(TOPIC, 1, 1)]))?;
-    asker.ask(
+    recorder.record("a name twice", 7, &validate_request(twice))?;
+    recorder.record("no topics", 7, &create_request(Vec::new()))?;
+    recorder.record(
+        "an old version",
+        2,
+        &create_request(vec![topic(TOPIC, 1, 1)]),
+    )?;
+    recorder.record(
         "validated only",
         4,
         &validate_request(vec![topic("new", 3, 1)]),
     )?;
-    asker.ask_for(
+    recorder.record_with(
         "validated only",
         7,
         &validate_request(vec![topic("new", 3, 1)]),
@@ -105,21 +105,20 @@ fn create(asker: &mut Asker) -> Result<(), Failure> {
             }
         },
     )?;
-    asker.ask(
+    recorder.record(
         "a dotted name",
         4,
-        &creation(vec![topic("alike.name", 1, 1)]),
+        &create_request(vec![topic("alike.name", 1, 1)]),
     )?;
-    asker.ask(
+    recorder.record(
         "a name alike",
         4,
-        &creation(vec![topic("alike_name", 1, 1)]),
+        &create_request(vec![topic("alike_name", 1, 1)]),
     )?;
     Ok(())
 }
 
-// RENAME asker recorder
-fn create_with_settings(asker: &mut Asker) -> Result<(), Failure> {
+fn create_with_settings(recorder: &mut Recorder) -> Result<(), Failure> {
     let with = |name: &str, value: Option<&str>| CreatableTopic {
         configs: vec![CreatableTopicConfig {
             name: text(name),
@@ -137,7 +136,7 @@ fn create_with_settings(asker: &mut Asker) -> Result<(), Failure> {
         ("", Some("1")),
     ] {
         let what = format!("{name:?} set to {value:?}");
-        asker.ask(&what, 7, &validate_request(vec![with(name, value)]))?;
+        recorder.record(&what, 7, &validate_request(vec![with(name, value)]))?;
     }
     Ok(())
 }
@@ -145,8 +144,7 @@ fn create_with_settings(asker: &mut Asker) -> Result<(), Failure> {
 /// Case name, partition count, replication factor, and the replicas of each partition.
 type AssignedCase = (&'static str, i32, i16, &'static [(i32, &'static [i32])]);
 
-// RENAME asker recorder
-fn create_assigned(asker: &mut Asker) -> Result<(), Failure> {
+fn create_assigned(recorder: &mut Recorder) -> Result<(), Failure> {
     let assigned = |name: &str, partitions: i32, replicas: i16, lists: &[(i32, &[i32])]| {
         let assignments = lists
             .iter()
@@ -176,13 +174,12 @@ fn create_assigned(asker: &mut Asker) -> Result<(), Failure> {
     ];
     for (what, partitions, replicas, lists) in cases {
         let topic = assigned("new", partitions, replicas, lists);
-        asker.ask(what, 7, &validate_request(vec![topic]))?;
+        recorder.record(what, 7, &validate_request(vec![topic]))?;
     }
     Ok(())
 }
 
-// RENAME asker recorder
-fn delete(asker: &mut Asker) -> Result<(), Failure> {
+fn delete(recorder: &mut Recorder) -> Result<(), Failure> {
     let named = |name: Option<&str>, topic_id| DeleteTopicState {
         name: name.map(text),
         topic_id,
@@ -205,7 +202,7 @@ fn delete(asker: &mut Asker) -> Result<(), Failure> {
         ),
         (
             "a topic by name and by id",
-            vec![named(Some(TOPIC), zero), named(None, asker.topic_id)],
+            vec![named(Some(TOPIC), zero), named(None, recorder.topic_id)],
         ),
         (
             "a topic by name twice",
@@ -219,7 +216,7 @@ fn delete(asker: &mut Asker) -> Result<(), Failure> {
             timeout_ms: 10_000,
             ..DeleteTopicsRequest::default()
         };
-        asker.ask_for(what, 6, &request, |response| {
+        recorder.record_with(what, 6, &request, |response| {
             // The order of the results is unspecified.
             response
                 .responses
@@ -231,13 +228,11 @@ fn delete(asker: &mut Asker) -> Result<(), Failure> {
         timeout_ms: 10_000,
         ..DeleteTopicsRequest::default()
     };
-    asker.ask("an unknown name", 5, &old)?;
-    asker.ask("an unknown name", 1, &old)
+    recorder.record("an unknown name", 5, &old)?;
+    recorder.record("an unknown name", 1, &old)
 }
 
-// RENAME partitions create_partitions
-// RENAME asker recorder
-fn partitions(asker: &mut Asker) -> Result<(), Failure> {
+fn create_partitions(recorder: &mut Recorder) -> Result<(), Failure> {
     let grown = |name: &str, count: i32, lists: Option<&[&[i32]]>| CreatePartitionsTopic {
         name: text(name),
         count,
@@ -279,15 +274,14 @@ fn partitions(asker: &mut Asker) -> Result<(), Failure> {
             timeout_ms: 10_000,
             validate_only: true,
         };
-        asker.ask_for(what, 3, &request, |response| {
+        recorder.record_with(what, 3, &request, |response| {
             response.results.sort_by_key(|result| format!("{result:?}"));
         })?;
     }
     Ok(())
 }
 
-// RENAME asker recorder
-fn metadata(asker: &mut Asker) -> Result<(), Failure> {
+fn metadata(recorder: &mut Recorder) -> Result<(), Failure> {
     let of = |name: Option<&str>, topic_id| MetadataRequestTopic {
         name: name.map(text),
         topic_id,
@@ -311,9 +305,9 @@ fn metadata(asker: &mut Asker) -> Result<(), Failure> {
         (
             12,
             "an id with an unknown name",
-            vec![of(Some(MISSING), asker.topic_id)],
+            vec![of(Some(MISSING), recorder.topic_id)],
         ),
-        (12, "an id", vec![of(None, asker.topic_id)]),
+        (12, "an id", vec![of(None, recorder.topic_id)]),
         (12, "neither name nor id", vec![of(None, zero)]),
         (
             12,
@@ -338,7 +332,7 @@ fn metadata(asker: &mut Asker) -> Result<(), Failure> {
             allow_auto_topic_creation: version < 4,
             ..MetadataRequest::default()
         };
-        asker.ask_for(what, version, &request, |response| {
+        recorder.record_with(what, version, &request, |response| {
             response.topics.sort_by_key(|topic| format!("{topic:?}"));
             for topic in &mut response.topics {
                 topic
@@ -350,9 +344,7 @@ fn metadata(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
-// RENAME allowed_operations authorized_operations
-// RENAME asker recorder
-fn allowed_operations(asker: &mut Asker) -> Result<(), Failure> {
+fn authorized_operations(recorder: &mut Recorder) -> Result<(), Failure> {
     let of = |name: &str| MetadataRequestTopic {
         name: Some(text(name)),
         ..MetadataRequestTopic::default()
@@ -364,7 +356,7 @@ fn allowed_operations(asker: &mut Asker) -> Result<(), Failure> {
             include_cluster_authorized_operations: version <= 10,
             include_topic_authorized_operations: true,
         };
-        asker.ask_for("allowed operations", version, &operations, |response| {
+        recorder.record_with("allowed operations", version, &operations, |response| {
             response.topics.sort_by_key(|topic| format!("{topic:?}"));
             for topic in &mut response.topics {
                 topic.partitions.clear();
@@ -374,8 +366,7 @@ fn allowed_operations(asker: &mut Asker) -> Result<(), Failure> {
     Ok(())
 }
 
-// RENAME asker recorder
-fn describe(asker: &mut Asker) -> Result<(), Failure> {
+fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
     let cursor = |topic: &str, partition_index| {
         let topic_name = text(topic);
         Some(Cursor {
@@ -417,7 +408,7 @@ fn describe(asker: &mut Asker) -> Result<(), Failure> {
             response_partition_limit,
             cursor,
         };
-        asker.ask(what, 0, &request)?;
+        recorder.record(what, 0, &request)?;
     }
     Ok(())
 }

@@ -1,0 +1,611 @@
+//! Runs the coordinators of one internal topic.
+//!
+//! Each partition that this broker leads goes from `Loading` to `Active` to `Resigned`. A new
+//! leader epoch starts again with empty state. Every request gets a ticket and is parked until the
+//! coordinator returns a result for that ticket, which may happen immediately, on a commit or on a
+//! timeout.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use coordinator_core::{Coordinator, Responses, Step, Ticket};
+use environment::{Output, Reply, RequestId};
+use log_state::Verification;
+use metadata::{Delta, Image, RemovalCause};
+use protocol::{ErrorCode, Message};
+use replicas::locked;
+use replicas::partitions::{HostedPartition, PartitionTable};
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::sync::Mutex;
+use types::{LeaderEpoch, Now, Offset, PartitionIndex, TopicName};
+
+use super::loading::{LOAD_STEP_INTERVAL, Progress, ShardLoader};
+use super::log::PartitionWriter;
+use super::{AnyRuntime, Schedule, StoredShard};
+
+/// The reason why this broker cannot currently serve a group or transactional ID.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Unavailable {
+    /// This broker does not lead the key's partition.
+    NotCoordinator,
+    /// The key's partition is still loading.
+    Loading,
+}
+
+impl Unavailable {
+    pub(crate) fn error_code(self) -> ErrorCode {
+        match self {
+            Self::NotCoordinator => ErrorCode::NotCoordinator,
+            Self::Loading => ErrorCode::CoordinatorLoadInProgress,
+        }
+    }
+}
+
+/// Builds the reply from a coordinator's result. Returns [`Reply::Later`] while other parts of the
+/// request are outstanding.
+type Respond<A> = Box<dyn FnOnce(Result<A, Unavailable>) -> Reply + Send>;
+
+/// The coordinators for the partitions of one internal topic that this broker leads.
+pub(crate) struct CoordinatorRuntime<S: StoredShard> {
+    schedule: Arc<Schedule>,
+    /// Creates the state of an empty partition.
+    new_shard: Box<dyn Fn() -> S + Send + Sync>,
+    /// A leaf lock.
+    partitions: Mutex<BTreeMap<PartitionIndex, Arc<LedPartition<S>>>>,
+}
+
+/// The coordinator of one partition for one leader epoch.
+pub(super) struct LedPartition<S: StoredShard> {
+    pub(super) partition: Arc<HostedPartition>,
+    leader_epoch: LeaderEpoch,
+    state: Mutex<State<S>>,
+}
+
+/// A partition and the leader epoch in which this broker leads it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Leadership {
+    pub(crate) partition: PartitionIndex,
+    pub(crate) epoch: LeaderEpoch,
+}
+
+enum State<S: StoredShard> {
+    Loading(ShardLoader<S>),
+    Active(ActiveCoordinator<S>),
+    Resigned,
+}
+
+/// A loaded coordinator and the requests that are waiting for its results.
+struct ActiveCoordinator<S: StoredShard> {
+    coordinator: Coordinator<S>,
+    waiting: ParkedRequests<S::Response>,
+}
+
+struct ParkedRequests<A> {
+    last_ticket: u64,
+    requests: BTreeMap<Ticket, (RequestId, Respond<A>)>,
+}
+
+impl<A> ParkedRequests<A> {
+    fn park(&mut self, request: RequestId, respond: Respond<A>) -> Ticket {
+        self.last_ticket += 1;
+        let ticket = Ticket(self.last_ticket);
+        self.requests.insert(ticket, (request, respond));
+        ticket
+    }
+
+    /// Sends the responses for `answers`, except that the reply for the `current` request is
+    /// returned.
+    fn respond(
+        &mut self,
+        answers: Vec<(Ticket, A)>,
+        current: Option<Ticket>,
+        out: &mut Vec<Output>,
+    ) -> Reply {
+        let mut now = Reply::Later;
+        for (ticket, answer) in answers {
+            let Some((request, respond)) = self.requests.remove(&ticket) else {
+                continue;
+            };
+            let reply = respond(Ok(answer));
+            if Some(ticket) == current {
+                now = reply;
+            } else {
+                send(request, reply, out);
+            }
+        }
+        now
+    }
+}
+
+fn send(request: RequestId, reply: Reply, out: &mut Vec<Output>) {
+    if !matches!(reply, Reply::Later) {
+        out.push(Output::Reply(request, reply));
+    }
+}
+
+/// Returns the partition for a key as Kafka does: the absolute value of Java's `String.hashCode`,
+/// modulo the partition count.
+pub(crate) fn partition_of(key: &str, partitions: usize) -> PartitionIndex {
+    let hash = key.encode_utf16().fold(0_i32, |hash, unit| {
+        hash.wrapping_mul(31).wrapping_add(i32::from(unit))
+    });
+    let positive = hash.checked_abs().unwrap_or(0);
+    let partitions = i32::try_from(partitions.max(1)).unwrap_or(i32::MAX);
+    PartitionIndex(positive % partitions)
+}
+
+impl<S: StoredShard> CoordinatorRuntime<S> {
+    pub(super) fn new(
+        schedule: &Arc<Schedule>,
+        new_shard: impl Fn() -> S + Send + Sync + 'static,
+    ) -> Self {
+        Self {
+            schedule: Arc::clone(schedule),
+            new_shard: Box::new(new_shard),
+            partitions: Mutex::default(),
+        }
+    }
+
+    fn all(&self) -> Vec<Arc<LedPartition<S>>> {
+        locked(&self.partitions).values().cloned().collect()
+    }
+
+    fn coordinator_of(&self, key: &str) -> Option<Arc<LedPartition<S>>> {
+        let image = self.schedule.shared.image.load();
+        let partitions = image.topic(S::TOPIC)?.partition_count();
+        let led = locked(&self.partitions);
+        led.get(&partition_of(key, partitions)).cloned()
+    }
+
+    /// Runs `act` on the coordinator for `key`, and builds the response from its result with
+    /// `respond`.
+    pub(crate) fn submit<M: Message>(
+        &self,
+        cx: &mut Context<'_>,
+        to: ReturnAddress,
+        key: &str,
+        act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
+        respond: impl FnOnce(Result<S::Response, Unavailable>) -> M + Send + 'static,
+    ) -> Reply {
+        self.submit_part(cx, to, key, act, |answer| Some(respond(answer)))
+    }
+
+    /// Like [`Self::submit`], for one part of a request that spans several keys. `respond` returns
+    /// the response for whichever part completes last.
+    pub(crate) fn submit_part<M: Message>(
+        &self,
+        cx: &mut Context<'_>,
+        to: ReturnAddress,
+        key: &str,
+        act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
+        respond: impl FnOnce(Result<S::Response, Unavailable>) -> Option<M> + Send + 'static,
+    ) -> Reply {
+        let led = self.coordinator_of(key);
+        self.submit_to(cx, to, led, Verification::NotRequested, act, respond)
+    }
+
+    /// Like [`Self::submit`], for a transactional write. `verification` is the result of checking
+    /// it with the transaction coordinator.
+    pub(crate) fn submit_transactional<M: Message>(
+        &self,
+        cx: &mut Context<'_>,
+        to: ReturnAddress,
+        key: &str,
+        verification: Verification,
+        act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
+        respond: impl FnOnce(Result<S::Response, Unavailable>) -> M + Send + 'static,
+    ) -> Reply {
+        let led = self.coordinator_of(key);
+        let respond = |answer| Some(respond(answer));
+        self.submit_to(cx, to, led, verification, act, respond)
+    }
+
+    /// Like [`Self::submit_part`], but selects the coordinator by partition.
+    pub(crate) fn submit_to_partition<M: Message>(
+        &self,
+        cx: &mut Context<'_>,
+        to: ReturnAddress,
+        index: PartitionIndex,
+        act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
+        respond: impl FnOnce(Result<S::Response, Unavailable>) -> Option<M> + Send + 'static,
+    ) -> Reply {
+        let led = locked(&self.partitions).get(&index).cloned();
+        self.submit_to(cx, to, led, Verification::NotRequested, act, respond)
+    }
+
+    fn submit_to<M: Message>(
+        &self,
+        cx: &mut Context<'_>,
+        to: ReturnAddress,
+        led: Option<Arc<LedPartition<S>>>,
+        verification: Verification,
+        act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
+        respond: impl FnOnce(Result<S::Response, Unavailable>) -> Option<M> + Send + 'static,
+    ) -> Reply {
+        let respond = move |answer| {
+            let response = respond(answer);
+            response.map_or(Reply::Later, |response| to.reply(&response))
+        };
+        let Some(led) = led else {
+            return respond(Err(Unavailable::NotCoordinator));
+        };
+        match &mut *locked(&led.state) {
+            State::Active(active) => {
+                let ticket = active.waiting.park(to.id, Box::new(respond));
+                let asking = Some((ticket, verification));
+                self.run(cx, &led, active, asking, |coordinator, now, log| {
+                    coordinator.execute(now, log, |shard, step| act(shard, ticket, step))
+                })
+            }
+            State::Loading(_) => respond(Err(Unavailable::Loading)),
+            State::Resigned => respond(Err(Unavailable::NotCoordinator)),
+        }
+    }
+
+    /// Runs a read-only function on the shard for `key`.
+    pub(crate) fn read<T>(&self, key: &str, visit: impl FnOnce(&S) -> T) -> Result<T, Unavailable> {
+        let led = self
+            .coordinator_of(key)
+            .ok_or(Unavailable::NotCoordinator)?;
+        match &*locked(&led.state) {
+            State::Active(active) => Ok(visit(active.coordinator.shard())),
+            State::Loading(_) => Err(Unavailable::Loading),
+            State::Resigned => Err(Unavailable::NotCoordinator),
+        }
+    }
+
+    /// Runs a read-only function on every shard. Stops with an error at the first one that is still
+    /// loading.
+    pub(crate) fn read_all(&self, mut visit: impl FnMut(&S)) -> Result<(), Unavailable> {
+        self.read_all_with_leadership(|_, shard| visit(shard))
+    }
+
+    /// Like [`Self::read_all`], but also passes the partition and leader epoch of each shard.
+    pub(crate) fn read_all_with_leadership(
+        &self,
+        mut visit: impl FnMut(Leadership, &S),
+    ) -> Result<(), Unavailable> {
+        for led in self.all() {
+            match &*locked(&led.state) {
+                State::Active(active) => visit(led.leadership(), active.coordinator.shard()),
+                State::Loading(_) => return Err(Unavailable::Loading),
+                State::Resigned => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs an operation that has no client request on a partition's coordinator, if it is active.
+    pub(crate) fn write_to_partition(
+        &self,
+        cx: &mut Context<'_>,
+        index: PartitionIndex,
+        act: impl FnOnce(&mut S, &mut Step<'_, S>),
+    ) {
+        let led = locked(&self.partitions).get(&index).cloned();
+        if let Some(led) = led
+            && let State::Active(active) = &mut *locked(&led.state)
+        {
+            self.write(cx, &led, active, act);
+        }
+    }
+
+    /// Runs an operation that has no client request.
+    fn write(
+        &self,
+        cx: &mut Context<'_>,
+        led: &LedPartition<S>,
+        active: &mut ActiveCoordinator<S>,
+        act: impl FnOnce(&mut S, &mut Step<'_, S>),
+    ) {
+        self.run(cx, led, active, None, |coordinator, now, log| {
+            coordinator.execute(now, log, act)
+        });
+    }
+
+    /// Calls the coordinator with a writer for its log, sends the resulting responses and schedules
+    /// its next deadline. Returns the reply to the `current` request.
+    fn run(
+        &self,
+        cx: &mut Context<'_>,
+        led: &LedPartition<S>,
+        active: &mut ActiveCoordinator<S>,
+        current: Option<(Ticket, Verification)>,
+        call: impl FnOnce(&mut Coordinator<S>, Now, &mut PartitionWriter<'_>) -> Responses<S>,
+    ) -> Reply {
+        let mut log = PartitionWriter {
+            shared: &self.schedule.shared,
+            partition: &led.partition,
+            now: cx.now,
+            effects: &mut cx.effects,
+            verification: current
+                .map_or(Verification::NotRequested, |(_, verification)| verification),
+        };
+        let asking = current.map(|(ticket, _)| ticket);
+        let answers = call(&mut active.coordinator, cx.now, &mut log);
+        cx.effects.coordinators_have_work |= active.coordinator.shard().has_work();
+        let reply = active.waiting.respond(answers, asking, cx.out);
+        let deadline = active.coordinator.next_deadline();
+        self.schedule.wake_at(deadline, cx.out);
+        reply
+    }
+
+    /// Runs `act` on every active shard that has pending work.
+    pub(crate) fn for_each_with_work(
+        &self,
+        cx: &mut Context<'_>,
+        mut act: impl FnMut(Leadership, &mut S),
+    ) {
+        for led in self.all() {
+            if let State::Active(active) = &mut *locked(&led.state)
+                && active.coordinator.shard().has_work()
+            {
+                let leadership = led.leadership();
+                self.write(cx, &led, active, |shard, _| act(leadership, shard));
+            }
+        }
+    }
+
+    /// Runs `act` on the coordinator for `leadership`, unless that leader epoch has ended.
+    pub(crate) fn write_in_epoch(
+        &self,
+        cx: &mut Context<'_>,
+        leadership: Leadership,
+        act: impl FnOnce(&mut S, &mut Step<'_, S>),
+    ) {
+        let led = locked(&self.partitions).get(&leadership.partition).cloned();
+        if let Some(led) = led.filter(|led| led.leadership() == leadership)
+            && let State::Active(active) = &mut *locked(&led.state)
+        {
+            self.write(cx, &led, active, act);
+        }
+    }
+
+    /// Starts and resigns coordinators so that exactly the `wanted` partitions and leader epochs
+    /// remain.
+    fn update_leaderships(
+        &self,
+        cx: &mut Context<'_>,
+        wanted: BTreeMap<PartitionIndex, (Arc<HostedPartition>, LeaderEpoch)>,
+    ) {
+        let mut ended = Vec::new();
+        let mut begun = Vec::new();
+        {
+            let mut all = locked(&self.partitions);
+            let is_wanted = |index: &PartitionIndex, led: &LedPartition<S>| {
+                wanted.get(index).is_some_and(|(partition, epoch)| {
+                    Arc::ptr_eq(partition, &led.partition) && *epoch == led.leader_epoch
+                })
+            };
+            all.retain(|index, led| {
+                let stays = is_wanted(index, led);
+                if !stays {
+                    ended.push(led.clone());
+                }
+                stays
+            });
+            for (index, (partition, leader_epoch)) in wanted {
+                all.entry(index).or_insert_with(|| {
+                    let shard = (self.new_shard)();
+                    let led = Arc::new(LedPartition {
+                        partition,
+                        leader_epoch,
+                        state: Mutex::new(State::Loading(ShardLoader::new(shard))),
+                    });
+                    begun.push(led.clone());
+                    led
+                });
+            }
+        }
+        for led in ended {
+            led.resign(cx);
+        }
+        for led in begun {
+            self.load(cx, &led);
+        }
+    }
+
+    /// Loads the next chunk of the partition, and activates the coordinator when loading is
+    /// complete.
+    fn load(&self, cx: &mut Context<'_>, led: &LedPartition<S>) {
+        let mut state = locked(&led.state);
+        let State::Loading(loading) = &mut *state else {
+            return;
+        };
+        let shared = &self.schedule.shared;
+        match loading.advance(cx, shared, &led.partition) {
+            Ok(Progress::Loaded) => {
+                let State::Loading(loading) = std::mem::replace(&mut *state, State::Resigned)
+                else {
+                    return;
+                };
+                tracing::debug!(
+                    name: "a coordinator is loaded", partition = %led.partition.name, epoch = %led.leader_epoch,
+                    "loaded the {} of a partition", S::CONTENT
+                );
+                let commit_timeout = S::storage(&shared.config).commit_timeout;
+                let mut active = ActiveCoordinator {
+                    coordinator: Coordinator::new(loading.into_shard(), commit_timeout),
+                    waiting: ParkedRequests {
+                        last_ticket: 0,
+                        requests: BTreeMap::new(),
+                    },
+                };
+                let image = shared.image.load_full();
+                self.write(cx, led, &mut active, |shard, step| {
+                    shard.set_features(&image);
+                    shard.on_loaded(step);
+                });
+                *state = State::Active(active);
+                drop(state);
+                self.log_if_all_loaded();
+            }
+            Ok(Progress::Incomplete) => self
+                .schedule
+                .wake_at(cx.now.instant + LOAD_STEP_INTERVAL, cx.out),
+            Err(why) => {
+                tracing::error!(
+                    partition = %led.partition.name, %why,
+                    "cannot load the {} of a partition: trying again", S::CONTENT
+                );
+                self.schedule
+                    .wake_at(cx.now.instant + LOAD_STEP_INTERVAL * 100, cx.out);
+            }
+        }
+    }
+
+    /// Logs one message once all partitions are loaded. The caller must not hold a coordinator's
+    /// lock.
+    fn log_if_all_loaded(&self) {
+        let all = self.all();
+        let is_loading =
+            |led: &Arc<LedPartition<S>>| matches!(*locked(&led.state), State::Loading(_));
+        if !all.iter().any(is_loading) {
+            tracing::info!(
+                partitions = all.len(),
+                "loaded the {} that this broker coordinates",
+                S::CONTENT
+            );
+        }
+    }
+}
+
+impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
+    fn apply(
+        &self,
+        cx: &mut Context<'_>,
+        image: &Image,
+        delta: &Delta,
+        partitions: &PartitionTable,
+    ) {
+        let topic = image.topic(S::TOPIC);
+        let mut removed = delta.removed_topics.values();
+        let is_removed = removed.any(|removal| removal.last_state.name.as_str() == S::TOPIC);
+        if is_removed || topic.is_some_and(|topic| delta.topics.contains_key(&topic.id)) {
+            let mut led = BTreeMap::new();
+            if let Some(topic) = topic {
+                for (index, partition) in topic.partitions.iter() {
+                    if partition.leader == self.schedule.shared.id
+                        && let Some(hosted) = partitions.get(topic.id, *index)
+                    {
+                        led.insert(*index, (hosted, partition.leader_epoch));
+                    }
+                }
+            }
+            self.update_leaderships(cx, led);
+        }
+        if !delta.features.is_empty() {
+            for led in self.all() {
+                if let State::Active(active) = &mut *locked(&led.state) {
+                    self.write(cx, &led, active, |shard, _| shard.set_features(image));
+                }
+            }
+        }
+        let removed = delta.removed_topics.values();
+        let removed = removed.filter(|removal| removal.cause == RemovalCause::ByRecord);
+        let removed: Vec<TopicName> = removed
+            .map(|removal| removal.last_state.name.clone())
+            .collect();
+        if removed.is_empty() {
+            return;
+        }
+        for led in self.all() {
+            if let State::Active(active) = &mut *locked(&led.state) {
+                self.write(cx, &led, active, |shard, step| {
+                    shard.topics_deleted(&removed, step);
+                });
+            }
+        }
+    }
+
+    fn committed(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>, until: Offset) {
+        let led = locked(&self.partitions)
+            .get(&partition.name.partition)
+            .cloned();
+        if let Some(led) = led.filter(|led| Arc::ptr_eq(&led.partition, partition))
+            && let State::Active(active) = &mut *locked(&led.state)
+        {
+            self.run(cx, &led, active, None, |coordinator, now, log| {
+                coordinator.on_high_watermark(now, until, log)
+            });
+        }
+    }
+
+    fn resign(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>) {
+        let ended = {
+            let mut all = locked(&self.partitions);
+            let index = partition.name.partition;
+            let found = all.get(&index);
+            let is_it = found.is_some_and(|led| Arc::ptr_eq(&led.partition, partition));
+            is_it.then(|| all.remove(&index)).flatten()
+        };
+        if let Some(led) = ended {
+            led.resign(cx);
+        }
+    }
+
+    fn tick(&self, cx: &mut Context<'_>) {
+        for led in self.all() {
+            let mut state = locked(&led.state);
+            match &mut *state {
+                State::Active(active) => {
+                    if active.coordinator.next_deadline() <= cx.now.instant {
+                        self.run(cx, &led, active, None, |coordinator, now, log| {
+                            coordinator.tick(now, log)
+                        });
+                    } else {
+                        self.schedule
+                            .wake_at(active.coordinator.next_deadline(), cx.out);
+                    }
+                }
+                State::Loading(_) => {
+                    drop(state);
+                    self.load(cx, &led);
+                }
+                State::Resigned => {}
+            }
+        }
+    }
+}
+
+impl<S: StoredShard> LedPartition<S> {
+    fn leadership(&self) -> Leadership {
+        Leadership {
+            partition: self.partition.name.partition,
+            epoch: self.leader_epoch,
+        }
+    }
+
+    /// Ends the leadership and fails the parked requests, so that their clients look for the new
+    /// coordinator.
+    fn resign(&self, cx: &mut Context<'_>) {
+        let state = std::mem::replace(&mut *locked(&self.state), State::Resigned);
+        let State::Active(ActiveCoordinator {
+            coordinator,
+            mut waiting,
+        }) = state
+        else {
+            return;
+        };
+        waiting.respond(coordinator.resign(cx.now), None, cx.out);
+        for (request, respond) in waiting.requests.into_values() {
+            send(request, respond(Err(Unavailable::NotCoordinator)), cx.out);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn key_partitioning_matches_kafka() {
+        // Java's String.hashCode is 3242 for "g1", 0 for "" and Integer.MIN_VALUE for
+        // "polygenelubricants".
+        assert_eq!(partition_of("g1", 50), PartitionIndex(3242 % 50));
+        assert_eq!(partition_of("", 50), PartitionIndex(0));
+        assert_eq!(partition_of("polygenelubricants", 50), PartitionIndex(0));
+        assert_eq!(partition_of("console-consumer-12345", 1), PartitionIndex(0));
+    }
+}

@@ -1,0 +1,183 @@
+//! The partition count, replication factor and configs of automatically created topics.
+
+use codec::Text;
+use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
+use settings::{BrokerConfig, StateTopicConfig};
+
+/// The specification of a coordinator's internal topic.
+struct InternalTopicSpec {
+    partitions: i32,
+    replication_factor: i16,
+    factor_key: &'static str,
+    configs: Vec<(&'static str, String)>,
+}
+
+/// Returns the topic to request from the controller in a cluster of `registered` brokers.
+pub(super) fn creatable_topic(
+    config: &BrokerConfig,
+    name: &str,
+    registered: usize,
+) -> CreatableTopic {
+    let topic = CreatableTopic {
+        name: Text::from(name),
+        ..CreatableTopic::default()
+    };
+    let most = i16::try_from(registered.max(1)).unwrap_or(i16::MAX);
+    let Some(internal) = internal_topic_spec(config, name, most) else {
+        // A value of -1 selects the controller's default if this broker's properties file has no
+        // value.
+        let is_set = |key| config.static_value(key).is_some();
+        let replica = &config.replica;
+        return CreatableTopic {
+            num_partitions: match is_set("num.partitions") {
+                true => replica.partitions,
+                false => -1,
+            },
+            replication_factor: match is_set("default.replication.factor") {
+                true => replica.default_replication_factor,
+                false => -1,
+            },
+            ..topic
+        };
+    };
+    let replication_factor = internal.replication_factor.min(most);
+    if replication_factor < internal.replication_factor {
+        tracing::warn!(
+            "creating topic {name} with a replication factor of {replication_factor} instead of {}={}, because no more brokers are \
+             registered: add replicas with `highwater topic reassign` when more have joined",
+            internal.factor_key,
+            internal.replication_factor
+        );
+    }
+    let configs = internal.configs.into_iter();
+    let configs = configs.map(|(name, value)| CreatableTopicConfig {
+        name: Text::from(name),
+        value: Some(Text::from(value)),
+    });
+    CreatableTopic {
+        num_partitions: internal.partitions,
+        replication_factor,
+        configs: configs.collect(),
+        ..topic
+    }
+}
+
+/// Returns the specification of an internal topic, or `None` for any other name.
+fn internal_topic_spec(
+    config: &BrokerConfig,
+    name: &str,
+    replicas_max: i16,
+) -> Option<InternalTopicSpec> {
+    match name {
+        CONSUMER_OFFSETS => {
+            let offsets = &config.offsets;
+            Some(InternalTopicSpec {
+                partitions: offsets.topic_partitions,
+                replication_factor: offsets.topic_replication_factor,
+                factor_key: "offsets.topic.replication.factor",
+                configs: vec![
+                    ("cleanup.policy", "compact".to_owned()),
+                    ("compression.type", "producer".to_owned()),
+                    ("segment.bytes", offsets.topic_segment_bytes.to_string()),
+                ],
+            })
+        }
+        TRANSACTION_STATE => Some(state_topic_spec(
+            &config.transaction_topic(),
+            replicas_max,
+            "transaction.state.log.replication.factor",
+            &[
+                ("cleanup.policy", "compact"),
+                ("compression.type", "uncompressed"),
+                ("unclean.leader.election.enable", "false"),
+            ],
+        )),
+        "__share_group_state" => Some(state_topic_spec(
+            &config.share_topic(),
+            replicas_max,
+            "share.coordinator.state.topic.replication.factor",
+            &[
+                ("cleanup.policy", "delete"),
+                ("compression.type", "producer"),
+                ("retention.ms", "-1"),
+            ],
+        )),
+        _ => None,
+    }
+}
+
+fn state_topic_spec(
+    topic: &StateTopicConfig,
+    replicas_max: i16,
+    factor_key: &'static str,
+    configs: &[(&'static str, &str)],
+) -> InternalTopicSpec {
+    let configs = configs.iter().map(|&(key, value)| (key, value.to_owned()));
+    let min_in_sync = topic.min_insync_replicas.min(replicas_max);
+    let of_file = [
+        ("segment.bytes", topic.segment_bytes.to_string()),
+        ("min.insync.replicas", min_in_sync.to_string()),
+    ];
+    InternalTopicSpec {
+        partitions: topic.partitions,
+        replication_factor: topic.replication_factor,
+        factor_key,
+        configs: configs.chain(of_file).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn config(text: &str) -> BrokerConfig {
+        let properties = settings::Properties::parse(text).expect("well formed");
+        let config = BrokerConfig::from_properties(&properties, "localhost");
+        config.expect("accepted").0
+    }
+
+    #[test]
+    fn auto_created_topic_uses_defaults_from_properties_file() {
+        for (text, expected) in [
+            ("", (-1, -1)),
+            ("num.partitions=3", (3, -1)),
+            ("default.replication.factor=2", (-1, 2)),
+            ("num.partitions=1\ndefault.replication.factor=1", (1, 1)),
+        ] {
+            let topic = creatable_topic(&config(text), "new", 1);
+            assert_eq!(
+                (topic.num_partitions, topic.replication_factor),
+                expected,
+                "{text}"
+            );
+            assert!(topic.configs.is_empty());
+        }
+    }
+
+    #[test]
+    fn internal_topic_uses_coordinator_settings() {
+        let config = config(
+            "offsets.topic.num.partitions=5\ntransaction.state.log.num.partitions=6\n\
+             share.coordinator.state.topic.num.partitions=7\nnum.partitions=3",
+        );
+        for (name, partitions, policy) in [
+            ("__consumer_offsets", 5, "compact"),
+            ("__transaction_state", 6, "compact"),
+            ("__share_group_state", 7, "delete"),
+        ] {
+            let topic = creatable_topic(&config, name, 2);
+            assert_eq!(
+                (topic.num_partitions, topic.replication_factor),
+                (partitions, 2),
+                "{name}"
+            );
+            let value = |key: &str| {
+                let found = topic.configs.iter().find(|config| &*config.name == key);
+                found.and_then(|config| config.value.as_deref())
+            };
+            assert_eq!(value("cleanup.policy"), Some(policy), "{name}");
+            assert_eq!(value("segment.bytes"), Some("104857600"), "{name}");
+        }
+    }
+}

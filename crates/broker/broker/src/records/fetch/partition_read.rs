@@ -1,0 +1,123 @@
+//! The result of reading one partition for a Fetch request.
+
+use std::sync::Arc;
+
+use codec::Records;
+use protocol::ErrorCode;
+use protocol::messages::fetch::{AbortedTransaction, EpochEndOffset, PartitionData};
+use replica_core::Isolation;
+use replicas::monitoring::counters::TopicCounters;
+use replicas::partitions::ReadOutcome;
+use replicas::waiting::{SessionKey, SessionPartition};
+use types::{BrokerId, Offset};
+
+/// A partition's response data and the state needed to update its session.
+pub(super) struct PartitionRead {
+    pub(super) key: SessionKey,
+    pub(super) data: PartitionData,
+    /// High watermark and log start offset that this response reports.
+    pub(super) last_sent: Option<(Offset, Offset)>,
+    /// Whether the response has news other than records: an error, or changed offsets.
+    pub(super) has_update: bool,
+    /// Whether the size limits left records unread.
+    pub(super) has_more: bool,
+    /// Whether replication throttling suppressed the read. A later fetch returns any records.
+    pub(super) is_throttled: bool,
+    /// The topic's metrics, or `None` if the partition is not hosted on this broker.
+    pub(super) counters: Option<Arc<TopicCounters>>,
+}
+
+/// Returns whether `error` means that the partition does not exist. As in Kafka, only these errors
+/// have an empty rather than null list of aborted transactions.
+fn is_missing(error: ErrorCode) -> bool {
+    matches!(
+        error,
+        ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId
+    )
+}
+
+impl PartitionRead {
+    pub(super) fn failed(key: SessionKey, error: ErrorCode) -> Self {
+        let data = PartitionData {
+            partition_index: key.partition.0,
+            error_code: error.code(),
+            high_watermark: -1,
+            last_stable_offset: -1,
+            log_start_offset: -1,
+            aborted_transactions: is_missing(error).then(Vec::new),
+            records: Some(Records::default()),
+            ..PartitionData::default()
+        };
+        Self {
+            key,
+            data,
+            last_sent: None,
+            has_update: true,
+            has_more: false,
+            is_throttled: false,
+            counters: None,
+        }
+    }
+
+    /// Returns whether the reader must react to an error, a diverging epoch or a preferred read
+    /// replica.
+    pub(super) fn requires_action(&self) -> bool {
+        let data = &self.data;
+        data.error_code != 0 || data.diverging_epoch.epoch >= 0 || data.preferred_read_replica >= 0
+    }
+
+    pub(super) fn returns_records(&self) -> bool {
+        self.data
+            .records
+            .as_ref()
+            .is_some_and(|records| !records.is_empty())
+    }
+
+    /// Returns whether there may be records for this response or a later one.
+    pub(super) fn has_records(&self) -> bool {
+        self.has_more || self.is_throttled || self.returns_records()
+    }
+
+    pub(super) fn read(
+        key: SessionKey,
+        requested: &SessionPartition,
+        outcome: ReadOutcome,
+        isolation: Isolation,
+    ) -> Self {
+        let last_sent = Some((outcome.high_watermark, outcome.log_start));
+        let mut data = PartitionData {
+            partition_index: key.partition.0,
+            high_watermark: outcome.high_watermark.0,
+            last_stable_offset: outcome.last_stable.0,
+            log_start_offset: outcome.log_start.0,
+            preferred_read_replica: outcome.preferred_read_replica.unwrap_or(BrokerId::NONE).0,
+            // Null unless the isolation level is `read_committed`.
+            aborted_transactions: None,
+            records: Some(outcome.records),
+            ..PartitionData::default()
+        };
+        if let Some(diverging) = outcome.diverging {
+            data.diverging_epoch = EpochEndOffset {
+                epoch: diverging.epoch.0,
+                end_offset: diverging.end_offset.0,
+            };
+        }
+        if isolation == Isolation::ReadCommitted {
+            let aborted = outcome.aborted.iter().map(|aborted| AbortedTransaction {
+                producer_id: aborted.producer_id.0,
+                first_offset: aborted.first_offset.0,
+            });
+            data.aborted_transactions = Some(aborted.collect());
+        }
+        Self {
+            key,
+            data,
+            last_sent,
+            // If records are left, the new high watermark is sent with them.
+            has_update: requested.last_sent != last_sent && !outcome.reached_limit,
+            has_more: outcome.reached_limit,
+            is_throttled: false,
+            counters: None,
+        }
+    }
+}

@@ -1,0 +1,353 @@
+//! Applies fetch responses to the logs. An error in one partition does not affect the others.
+
+use codec::{Piece, Records};
+use environment::CallError;
+use metadata::Image;
+use protocol::ErrorCode;
+use protocol::messages::fetch::{FetchResponse, PartitionData};
+use records::{Batch, BatchError};
+use replica_core::{DivergingEpoch, FetchRejection};
+use types::{LeaderEpoch, Offset, PartitionIndex};
+
+use super::{Key, RequestedPosition, SentFetch, Session, SessionId};
+use crate::Replicas;
+use crate::fetcher::throttles::is_in_sync;
+use crate::partitions::{FetchOutcome, FetchedData, HostedPartition, RejectedFetch};
+use crate::runtime::calls::describe;
+use crate::runtime::context::Context;
+use crate::runtime::shared::ImageView;
+
+impl Replicas {
+    /// Handles a fetch response on the calling thread, or offloads it if handling may flush. The
+    /// fetch counts as in flight until it is handled, as if the response had arrived late.
+    pub(super) fn route_fetch_response(
+        &self,
+        cx: &mut Context<'_>,
+        fetch: SentFetch,
+        result: Result<FetchResponse, CallError>,
+    ) {
+        let may_flush = result.as_ref().is_ok_and(|response| {
+            let check = |session: &mut Session| may_flush(session, fetch.serial, response);
+            self.fetcher.with_session(fetch.session, check) == Some(true)
+        });
+        if may_flush {
+            self.offload(cx, move |replicas, cx| {
+                replicas.on_fetched(cx, fetch, result)
+            });
+        } else {
+            self.on_fetched(cx, fetch, result);
+        }
+    }
+
+    /// Handles the response to a fetch, or its failure, and sends the next fetch.
+    fn on_fetched(
+        &self,
+        cx: &mut Context<'_>,
+        fetch: SentFetch,
+        result: Result<FetchResponse, CallError>,
+    ) {
+        let (id, serial) = (fetch.session, fetch.serial);
+        let Some(changed_sessions) = self.fetcher.complete_fetch(fetch) else {
+            return;
+        };
+        for changed in changed_sessions.into_iter().filter(|other| *other != id) {
+            self.send_fetch(cx, changed);
+        }
+        match result {
+            Err(error) => {
+                if error == CallError::TimedOut {
+                    let range = self.fetch_timeouts();
+                    self.fetcher
+                        .with_session(id, |session| session.limits.on_timeout(range));
+                }
+                self.note_unreachable(cx, id.leader, &error);
+                self.on_fetch_failed(cx, id, serial, describe(&error));
+            }
+            Ok(response) => match ErrorCode::from_code(response.error_code) {
+                Some(ErrorCode::None) => {
+                    self.note_reachable(cx, id.leader);
+                    let elapsed = cx.now.instant.since(fetch.sent_at);
+                    let bytes = record_bytes(&response);
+                    self.fetcher.with_session(id, |session| {
+                        session.on_response(serial, response.session_id);
+                        session.limits.on_response(elapsed, bytes);
+                    });
+                    self.apply_fetch_response(cx, id, serial, response);
+                }
+                Some(ErrorCode::FetchSessionIdNotFound | ErrorCode::InvalidFetchSessionEpoch) => {
+                    self.fetcher
+                        .with_session(id, |session| session.restart(serial));
+                }
+                error => {
+                    let why = error.map_or("an unknown error", ErrorCode::name);
+                    self.on_fetch_failed(cx, id, serial, why);
+                }
+            },
+        }
+        self.send_fetch(cx, id);
+    }
+
+    /// Resets the session and backs off after a failed fetch, because the leader's session state is
+    /// now unknown.
+    fn on_fetch_failed(&self, cx: &mut Context<'_>, id: SessionId, serial: u64, why: &str) {
+        let pause_max = self.shared.config.replica.fetch_backoff;
+        let failed = self.fetcher.with_session(id, |session| {
+            let first = session.restart(serial);
+            first.then(|| session.back_off(cx.now.instant, pause_max))
+        });
+        let Some((until, failures)) = failed.flatten() else {
+            return;
+        };
+        if failures == 1 {
+            tracing::info!(
+                "cannot replicate from broker {}: {why}. Trying again",
+                id.leader
+            );
+        }
+        self.schedule_fetch(until, id, cx.out);
+    }
+
+    fn apply_fetch_response(
+        &self,
+        cx: &mut Context<'_>,
+        id: SessionId,
+        serial: u64,
+        response: FetchResponse,
+    ) {
+        let image = self.shared.image.load();
+        let mut outside = Vec::new();
+        for topic in response.responses {
+            let mut is_named = false;
+            let mut partitions = topic.partitions.into_iter();
+            while let Some(data) = partitions.next() {
+                if cx.effects.has_new_log && !std::mem::replace(&mut is_named, true) {
+                    let next = partitions.as_slice().iter().chain([&data]);
+                    let next = next.map(|it| (topic.topic_id, PartitionIndex(it.partition_index)));
+                    self.register_new_logs(next);
+                }
+                let key = (topic.topic_id, PartitionIndex(data.partition_index));
+                let asked = self
+                    .fetcher
+                    .with_session(id, |session| session.requested_position(serial, key));
+                let Some(asked) = asked.flatten() else {
+                    continue;
+                };
+                if ErrorCode::from_code(data.error_code) == Some(ErrorCode::OffsetOutOfRange) {
+                    outside.push((key, asked));
+                    continue;
+                }
+                let bytes = data.records.as_ref().map_or(0, Records::len);
+                self.apply_partition_data(cx, &image, (id, key), &asked, data);
+                self.throttle_partition(cx, &image, (id, key), bytes);
+            }
+        }
+        if !outside.is_empty() {
+            self.query_log_ranges(cx, id, outside);
+        }
+    }
+
+    /// Records fetched bytes against the quota, and pauses the partition while it is throttled.
+    fn throttle_partition(
+        &self,
+        cx: &mut Context<'_>,
+        image: &Image,
+        (id, key): (SessionId, Key),
+        bytes: u64,
+    ) {
+        let throttle = &self.throttles.followers;
+        let until = throttle.record(key.0, key.1, bytes, cx.now.instant);
+        let until = until.filter(|_| !is_in_sync(image, key.0, key.1, self.shared.id));
+        let Some(until) = until else { return };
+        let held_back = |session: &mut Session| session.pause_until(key, until);
+        if self.fetcher.with_session(id, held_back) == Some(true) {
+            self.schedule_fetch(until, id, cx.out);
+        }
+    }
+
+    fn apply_partition_data(
+        &self,
+        cx: &mut Context<'_>,
+        image: &Image,
+        (id, key): (SessionId, Key),
+        requested: &RequestedPosition,
+        data: PartitionData,
+    ) {
+        let Some(hosted) = self.partitions.get(key.0, key.1) else {
+            return self.fetcher.forget(key);
+        };
+        let generations = &self.fetcher.generations;
+        let unclean = self.losses.last_unclean_election(key.0, key.1);
+        let refusal = match ErrorCode::from_code(data.error_code) {
+            Some(ErrorCode::None) => None,
+            Some(ErrorCode::FencedLeaderEpoch) => Some(FetchRejection::FencedLeaderEpoch),
+            error => {
+                let why = error.map_or("an unknown error", ErrorCode::name);
+                self.log_partition_error(&hosted, id, key, why);
+                Some(FetchRejection::Transient)
+            }
+        };
+        let outcome = match refusal {
+            Some(refusal) => hosted.apply_fetch_rejection(
+                cx.now,
+                rejected_fetch(requested, refusal),
+                unclean,
+                generations,
+                &mut cx.effects,
+            ),
+            None => match validate_partition_data(requested, data) {
+                Ok(fetched) => {
+                    let bytes = fetched
+                        .batches
+                        .iter()
+                        .map(|batch| batch.bytes().len() as u64);
+                    let bytes = bytes.sum();
+                    self.shared.counters.replication_bytes_in.add(bytes);
+                    hosted.counters().replication_bytes_in.add(bytes);
+                    hosted.apply_fetched_data(
+                        cx.now,
+                        &fetched,
+                        unclean,
+                        generations,
+                        &ImageView(image),
+                        &mut cx.effects,
+                    )
+                }
+                Err(error) => {
+                    self.log_partition_error(&hosted, id, key, &error.to_string());
+                    FetchOutcome::Retry
+                }
+            },
+        };
+        self.apply_fetch_outcome(cx, &hosted, (id, key), requested, outcome);
+    }
+
+    /// Updates the session with the outcome of one partition's response.
+    pub(super) fn apply_fetch_outcome(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &HostedPartition,
+        (id, key): (SessionId, Key),
+        requested: &RequestedPosition,
+        outcome: FetchOutcome,
+    ) {
+        match outcome {
+            FetchOutcome::Next(next_fetch) => {
+                let session_id = self.fetcher.update_position(key, next_fetch);
+                if let Some(session_id) = session_id.filter(|session_id| *session_id != id) {
+                    self.send_fetch(cx, session_id);
+                }
+            }
+            FetchOutcome::Failed(error) => {
+                if cx.effects.note_disk_failure(hosted, &error) {
+                    return;
+                }
+                self.log_partition_error(hosted, id, key, &error.to_string());
+                self.pause_following(cx, (id, key), requested);
+            }
+            FetchOutcome::Retry => self.pause_following(cx, (id, key), requested),
+        }
+    }
+
+    /// Removes a partition from its session for a backoff period.
+    pub(super) fn pause_following(
+        &self,
+        cx: &mut Context<'_>,
+        (id, key): (SessionId, Key),
+        requested: &RequestedPosition,
+    ) {
+        let pause_max = self.shared.config.replica.fetch_backoff;
+        let until = self.fetcher.with_session(id, |session| {
+            session.pause(cx.now.instant, key, requested.generation, pause_max)
+        });
+        if let Some(until) = until.flatten() {
+            self.schedule_fetch(until, id, cx.out);
+        }
+    }
+
+    /// Logs a partition's fetch error. Only repeated errors cause a warning, since a new leader
+    /// rejects fetches until it has applied the metadata.
+    fn log_partition_error(&self, hosted: &HostedPartition, id: SessionId, key: Key, why: &str) {
+        const FAILURES_BEFORE_WARNING: u32 = 6;
+        let failures = self
+            .fetcher
+            .with_session(id, |session| session.failures_of(key));
+        let partition = &hosted.name;
+        if failures == Some(FAILURES_BEFORE_WARNING) {
+            tracing::warn!(
+                "cannot replicate {partition} from its leader, broker {}: {why}. Trying again",
+                id.leader
+            );
+        } else {
+            tracing::debug!(
+                "cannot replicate {partition} from its leader, broker {}, yet: {why}",
+                id.leader
+            );
+        }
+    }
+}
+
+/// Returns whether a response may truncate, empty or create a log, or begins with a compaction gap.
+fn may_flush(session: &Session, serial: u64, response: &FetchResponse) -> bool {
+    response.responses.iter().any(|topic| {
+        topic.partitions.iter().any(|data| {
+            let key = (topic.topic_id, PartitionIndex(data.partition_index));
+            session
+                .requested_position(serial, key)
+                .is_some_and(|asked| {
+                    data.diverging_epoch.epoch >= 0
+                        || asked.offset <= Offset(data.log_start_offset)
+                        || first_offset(data).is_some_and(|first| first != asked.offset)
+                })
+        })
+    })
+}
+
+/// Returns the base offset of the first batch, which is not validated yet.
+fn first_offset(data: &PartitionData) -> Option<Offset> {
+    match data.records.as_ref()?.pieces.first()? {
+        Piece::Bytes(bytes) => Some(Offset(i64::from_be_bytes(*bytes.first_chunk()?))),
+        Piece::File(_) => None,
+    }
+}
+
+fn record_bytes(response: &FetchResponse) -> u64 {
+    let partitions = response.responses.iter().flat_map(|it| &it.partitions);
+    let records = partitions.filter_map(|it| it.records.as_ref());
+    records.map(Records::len).sum()
+}
+
+pub(super) fn rejected_fetch(
+    requested: &RequestedPosition,
+    rejection: FetchRejection,
+) -> RejectedFetch {
+    RejectedFetch {
+        fetch_epoch: requested.leader_epoch,
+        fetch_offset: requested.offset,
+        rejection,
+    }
+}
+
+/// Splits a partition's records into batches and verifies their checksums.
+fn validate_partition_data(
+    requested: &RequestedPosition,
+    data: PartitionData,
+) -> Result<FetchedData, BatchError> {
+    let diverging = (data.diverging_epoch.epoch >= 0).then_some(DivergingEpoch {
+        epoch: LeaderEpoch(data.diverging_epoch.epoch),
+        end_offset: Offset(data.diverging_epoch.end_offset),
+    });
+    let bytes = data.records.map(Records::into_bytes);
+    let bytes = bytes.and_then(Result::ok).unwrap_or_default();
+    let batches: Vec<Batch> = Batch::split_stored(bytes).collect::<Result<_, _>>()?;
+    for batch in &batches {
+        batch.verify_crc()?;
+    }
+    Ok(FetchedData {
+        fetch_epoch: requested.leader_epoch,
+        fetch_offset: requested.offset,
+        diverging,
+        batches,
+        high_watermark: Offset(data.high_watermark),
+        log_start: Offset(data.log_start_offset),
+    })
+}

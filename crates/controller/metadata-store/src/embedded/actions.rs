@@ -1,0 +1,332 @@
+//! Executes the quorum's actions: persists state, appends, flushes, sends requests and notifies the
+//! controller.
+
+use std::collections::VecDeque;
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::{Call, CallError, CallId, JobId, Lane, Output, Response};
+use metadata::{METADATA_VERSION, MetadataVersion, Record};
+use partition_log::LogError;
+use quorum_core::{Action, Failure, LogPosition, Request, RequestTag};
+use types::{BrokerId, ControllerEpoch, Now, Offset};
+
+use super::{Embedded, EmbeddedError, PendingRequest, snapshot_event, wire};
+use crate::{Effects, StoreEvent};
+
+impl Embedded {
+    /// Executes `actions` in order, notifies the quorum of the resulting log changes, and repeats
+    /// with any new actions.
+    pub(crate) fn execute_actions(
+        &mut self,
+        now: Now,
+        actions: Vec<Action>,
+        effects: &mut Effects,
+    ) {
+        let mut queue: VecDeque<Action> = actions.into();
+        loop {
+            let (mut appended, mut truncated) = (false, false);
+            while let Some(action) = queue.pop_front() {
+                if self.failed {
+                    return;
+                }
+                match self.execute_action(now, action, effects) {
+                    Ok(LogChange::Nothing) => {}
+                    Ok(LogChange::Appended) => appended = true,
+                    Ok(LogChange::Truncated) => truncated = true,
+                    Err(error) => return self.fail(&error, effects),
+                }
+            }
+            let mut more = Vec::new();
+            if truncated {
+                self.quorum.on_truncated(now.instant, &self.log, &mut more);
+            }
+            if appended {
+                self.quorum.on_appended(now.instant, &self.log, &mut more);
+            }
+            if more.is_empty() {
+                break;
+            }
+            queue.extend(more);
+        }
+        if !self.failed {
+            self.maybe_store(now, effects);
+        }
+        if let Err(error) = self.maybe_flush(now, effects) {
+            self.fail(&error, effects);
+        }
+    }
+
+    fn execute_action(
+        &mut self,
+        now: Now,
+        action: Action,
+        effects: &mut Effects,
+    ) -> Result<LogChange, EmbeddedError> {
+        match action {
+            Action::PersistElection(election) => {
+                if election.voted == Some(self.settings.node) && election.leader.is_none() {
+                    tracing::info!(name: "a voter becomes a candidate", "this controller stands for election at epoch {}", election.epoch);
+                }
+                self.state_writer.unsaved.election = Some(election);
+            }
+            Action::PersistMembership(membership) => {
+                if let (true, Some(cluster_id)) =
+                    (membership.is_cluster_id_committed, &membership.cluster_id)
+                {
+                    self.log.set_cluster_id(cluster_id)?;
+                }
+                self.state_writer.unsaved.membership = Some(membership);
+            }
+            Action::Send { tag, to, request } => {
+                self.send_when_stored(now, tag, to, request, effects);
+            }
+            Action::AppendLeaderChange {
+                epoch,
+                voters,
+                granting,
+            } => {
+                // The vote was made durable before votes were requested. Only a sole voter, or the
+                // first leader of a cluster (which chooses the cluster ID), has unsaved changes
+                // here.
+                self.store_blocking()?;
+                let leader = self.settings.node;
+                self.log
+                    .append_leader_change(epoch, leader, &voters, &granting, now)?;
+                return Ok(LogChange::Appended);
+            }
+            // A fetch is sent only after the epoch and cluster ID that it depends on are durable.
+            Action::AppendFetched => return self.append_fetched(now),
+            Action::Truncate(to) => {
+                self.log.truncate(to, now)?;
+                self.limit_flush(to);
+                return Ok(LogChange::Truncated);
+            }
+            Action::WriteSnapshotChunk {
+                snapshot,
+                position,
+                last,
+            } => return self.write_snapshot_chunk(now, snapshot, position, last, effects),
+            Action::HighWatermark(high_watermark) => self.report_committed(high_watermark, effects),
+            Action::LeaderChanged { epoch, leader } => {
+                let epoch = ControllerEpoch(epoch.0);
+                effects
+                    .events
+                    .push(StoreEvent::LeaderChanged { epoch, leader });
+            }
+            Action::LeadershipEstablished(epoch) => {
+                let epoch = ControllerEpoch(epoch.0);
+                self.elected_epoch = Some(epoch);
+                effects.events.push(StoreEvent::Elected { epoch });
+            }
+            Action::LeadershipLost(_) => self.report_leadership_lost(effects),
+            Action::Fail(reason) => return Err(EmbeddedError::Corrupt(reason)),
+        }
+        Ok(LogChange::Nothing)
+    }
+
+    fn append_fetched(&mut self, now: Now) -> Result<LogChange, EmbeddedError> {
+        let payload = self.payload.take().unwrap_or_default();
+        match self.log.append_fetched(payload, now) {
+            Ok(()) => Ok(LogChange::Appended),
+            // Nothing was appended, so the next fetch requests the same records. While this disk is
+            // full, the other voters commit without it.
+            Err(
+                error @ (EmbeddedError::InvalidRecords(_)
+                | EmbeddedError::Log(
+                    LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. },
+                )),
+            ) => {
+                tracing::warn!(
+                    "cannot replicate the metadata log from the active controller: {error}. Trying again"
+                );
+                self.quorum.on_append_rejected(now.instant);
+                Ok(LogChange::Nothing)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn write_snapshot_chunk(
+        &mut self,
+        now: Now,
+        snapshot: LogPosition,
+        position: u64,
+        last: bool,
+        effects: &mut Effects,
+    ) -> Result<LogChange, EmbeddedError> {
+        let payload = self.payload.take().unwrap_or_default();
+        let disk = Arc::clone(&self.log.disk);
+        self.log
+            .checkpoints
+            .write_part(&*disk, snapshot, position, &payload)?;
+        if !last {
+            return Ok(LogChange::Nothing);
+        }
+        tracing::info!(
+            name: "a voter loads a snapshot", epoch = %snapshot.epoch, offset = %snapshot.offset,
+            "the active controller no longer has the next records of the metadata log: loaded its snapshot"
+        );
+        let records = self.log.install_snapshot(snapshot, now)?;
+        self.update_metadata_version(&records);
+        self.limit_flush(Offset::ZERO);
+        effects.events.push(snapshot_event(snapshot, records));
+        Ok(LogChange::Truncated)
+    }
+
+    /// Lowers the end offset of the in-flight flush after a truncation, because the flush does not
+    /// cover records that replace the truncated ones.
+    fn limit_flush(&mut self, to: Offset) {
+        if let Some((_, up_to)) = &mut self.flush {
+            *up_to = to.min(*up_to);
+        }
+    }
+
+    pub(crate) fn next_job_id(&mut self) -> JobId {
+        let job = JobId(self.next_job);
+        self.next_job += 1;
+        job
+    }
+
+    fn maybe_flush(&mut self, now: Now, effects: &mut Effects) -> Result<(), EmbeddedError> {
+        if self.flush.is_some() || self.failed {
+            return Ok(());
+        }
+        if let Some(flush) = self.log.begin_flush()? {
+            let job = self.next_job_id();
+            self.flush = Some((job, flush.up_to));
+            self.flush_began_at = now.instant;
+            effects.outputs.push(Output::Flush(job, flush.files));
+        }
+        Ok(())
+    }
+
+    fn report_committed(&mut self, high_watermark: Offset, effects: &mut Effects) {
+        for batch in self.log.take_committed(high_watermark) {
+            let last_offset = batch.last_offset;
+            self.update_metadata_version(&batch.records);
+            effects.events.push(StoreEvent::Batch(batch));
+            while let Some((ticket, last)) = self.pending.front().copied() {
+                if last > last_offset {
+                    break;
+                }
+                self.pending.pop_front();
+                effects.events.push(StoreEvent::Committed {
+                    ticket,
+                    last_offset: last,
+                });
+            }
+        }
+    }
+
+    /// Updates the tracked `metadata.version` from committed records.
+    pub(super) fn update_metadata_version(&mut self, records: &[Record]) {
+        let levels = records.iter().filter_map(|record| match record {
+            Record::FeatureLevel(feature) if feature.name.as_str() == METADATA_VERSION => {
+                Some(MetadataVersion(feature.feature_level))
+            }
+            _ => None,
+        });
+        self.level = levels.last().or(self.level);
+    }
+
+    fn report_leadership_lost(&mut self, effects: &mut Effects) {
+        for (ticket, _) in self.pending.drain(..) {
+            effects.events.push(StoreEvent::OutcomeUnknown { ticket });
+        }
+        if let Some(epoch) = self.elected_epoch.take() {
+            effects.events.push(StoreEvent::LeadershipLost { epoch });
+        }
+    }
+
+    /// Stops the member after a fatal error and asks the process to exit. Pending commits are
+    /// reported with an unknown outcome.
+    pub(crate) fn fail(&mut self, error: &dyn Display, effects: &mut Effects) {
+        if !self.failed {
+            self.failed = true;
+            self.report_leadership_lost(effects);
+            effects.outputs.push(Output::Exit(error.to_string()));
+        }
+    }
+
+    pub(super) fn send(
+        &mut self,
+        now: Now,
+        tag: RequestTag,
+        to: BrokerId,
+        request: &Request,
+        effects: &mut Effects,
+    ) {
+        let Some(endpoint) = self.settings.voters.get(&to).cloned() else {
+            return;
+        };
+        let id = CallId(self.next_call);
+        self.next_call += 1;
+        let what = wire::Api::of(request);
+        let lane = match what {
+            wire::Api::Fetch | wire::Api::FetchSnapshot => Lane::Metadata,
+            wire::Api::Vote | wire::Api::BeginQuorumEpoch | wire::Api::EndQuorumEpoch => {
+                Lane::Control
+            }
+        };
+        // Limited as in Kafka: health checks treat a voter that has not fetched for seconds as missing.
+        let wait = (self.settings.fetch_timeout / 2).min(Duration::from_millis(500));
+        let question = wire::build_request(request, to, wait, &self.settings, self.level);
+        self.calls.insert(id, PendingRequest { tag, api: what });
+        let deadline = now.instant + self.quorum.request_timeout(now.instant, request);
+        effects.outputs.push(Output::Call(Call {
+            id,
+            peer: to,
+            endpoint,
+            role: environment::Role::Controller,
+            lane,
+            request: question,
+            deadline,
+        }));
+    }
+
+    pub(crate) fn handle_response(
+        &mut self,
+        now: Now,
+        pending: PendingRequest,
+        result: &Result<Response, CallError>,
+        effects: &mut Effects,
+    ) {
+        if self.failed {
+            return;
+        }
+        let answer = match result {
+            Ok(answer) => wire::decode_response(pending.api, answer.clone()).map_err(|error| {
+                tracing::warn!(
+                    "cannot decode the response of another controller: {error}. Check that all controllers run a supported release"
+                );
+                Failure::Rejected
+            }),
+            Err(CallError::Refused) => Err(Failure::Refused),
+            Err(CallError::Disconnected) => Err(Failure::Disconnected),
+            Err(CallError::TimedOut) => Err(Failure::TimedOut),
+            Err(CallError::Unsupported) => Err(Failure::Unsupported),
+        };
+        let mut actions = Vec::new();
+        match answer {
+            Ok((response, payload)) => {
+                self.payload = payload;
+                let quorum = &mut self.quorum;
+                quorum.on_response(now.instant, pending.tag, &response, &self.log, &mut actions);
+            }
+            Err(failure) => {
+                self.quorum
+                    .on_failure(now.instant, pending.tag, failure, &self.log, &mut actions);
+            }
+        }
+        self.execute_actions(now, actions, effects);
+        self.payload = None;
+    }
+}
+
+enum LogChange {
+    Nothing,
+    Appended,
+    Truncated,
+}

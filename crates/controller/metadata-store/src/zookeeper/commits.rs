@@ -1,0 +1,171 @@
+//! Pipelines commits to ZooKeeper and reports their results.
+//!
+//! Each write expects the version of `/highwater/commit` that the previous write produces, so one
+//! failure also fails all later writes. After a disconnect, that znode shows which writes
+//! succeeded.
+
+use bytes::Bytes;
+use environment::{Operation, OperationResponse, Write, ZookeeperError};
+use types::{Now, Offset};
+
+use super::leader_state::{InFlightWrite, Origin};
+use super::operations::Purpose;
+use super::{Role, Zookeeper};
+use crate::{CommittedBatch, Effects, StoreEvent};
+
+/// Maximum number of in-flight writes.
+const IN_FLIGHT_MAX: usize = 8;
+
+impl Zookeeper {
+    /// Sends queued writes until the in-flight limit is reached.
+    pub(super) fn send_queued_writes(&mut self, now: Now, effects: &mut Effects) {
+        loop {
+            let Role::Active(lead) = &mut self.role else {
+                return;
+            };
+            if !self.connected
+                || lead.is_stepping_down
+                || lead.is_in_doubt
+                || lead.in_flight.len() >= IN_FLIGHT_MAX
+            {
+                break;
+            }
+            let planned = lead.plan_next_write(now);
+            effects.events.append(&mut lead.failed_commit_events);
+            let Some(sent) = planned else { break };
+            self.send(sent, effects);
+        }
+        self.maybe_step_down(now, effects);
+    }
+
+    fn send(&mut self, sent: InFlightWrite, effects: &mut Effects) {
+        for path in sent.parents {
+            let create = Write::Create {
+                path: path.clone(),
+                data: Bytes::new(),
+                ephemeral: false,
+            };
+            self.submit(
+                Purpose::CreateParent(path),
+                Operation::Write(vec![create]),
+                effects,
+            );
+        }
+        let purpose = Purpose::Commit(sent.sequence);
+        self.submit(purpose, Operation::Write(sent.writes), effects);
+    }
+
+    pub(super) fn on_committed(
+        &mut self,
+        now: Now,
+        sequence: u64,
+        result: Result<OperationResponse, ZookeeperError>,
+        effects: &mut Effects,
+    ) {
+        let Role::Active(lead) = &mut self.role else {
+            return;
+        };
+        match result {
+            Ok(_) => self.confirm_writes(sequence, effects),
+            Err(error) => {
+                if !lead.is_stepping_down {
+                    match lead.conflicting_shared_path(sequence, &error) {
+                        Some(path) => tracing::warn!(
+                            "another program changed the znode {path} at the same time as this controller: reloading the metadata"
+                        ),
+                        None => tracing::warn!(
+                            "ZooKeeper rejected a write, because another controller is active: {error}. This node stops being the \
+                             active controller"
+                        ),
+                    }
+                }
+                // All later writes depend on this one, so they fail too.
+                lead.is_stepping_down = true;
+                lead.discard_in_flight();
+            }
+        }
+        self.send_queued_writes(now, effects);
+    }
+
+    /// Reports all in-flight writes up to and including `sequence` as committed.
+    fn confirm_writes(&mut self, sequence: u64, effects: &mut Effects) {
+        let Role::Active(lead) = &mut self.role else {
+            return;
+        };
+        while lead
+            .in_flight
+            .front()
+            .is_some_and(|sent| sent.sequence <= sequence)
+        {
+            let Some(sent) = lead.in_flight.pop_front() else {
+                return;
+            };
+            if sent.records.is_empty() {
+                continue;
+            }
+            let count = sent.records.len();
+            let last_offset = sent.base_offset + (i64::try_from(count).unwrap_or(i64::MAX) - 1);
+            let batch = CommittedBatch {
+                base_offset: sent.base_offset,
+                last_offset,
+                epoch: lead.term.epoch,
+                written_at: sent.written_at,
+                records: sent.records,
+            };
+            lead.log.append(&batch);
+            effects.events.push(StoreEvent::Batch(batch));
+            if sent.origin == Origin::External {
+                continue;
+            }
+            let is_unfinished = sent.incomplete_topic.is_some();
+            effects
+                .events
+                .extend(lead.advance_commit(count, last_offset, is_unfinished));
+        }
+    }
+
+    /// Resolves the writes that were in flight when the connection was lost. `last` is the last
+    /// commit that ZooKeeper has. Later writes were not applied and can no longer arrive over the
+    /// old connection, so it is safe to resend them.
+    pub(super) fn resolve_in_doubt_writes(
+        &mut self,
+        now: Now,
+        last: Option<(types::ControllerEpoch, u64)>,
+        effects: &mut Effects,
+    ) {
+        let Role::Active(lead) = &mut self.role else {
+            return;
+        };
+        if !std::mem::take(&mut lead.is_in_doubt) {
+            return;
+        }
+        match last {
+            Some((epoch, sequence)) if epoch == lead.term.epoch => {
+                self.confirm_writes(sequence, effects)
+            }
+            // A newer controller has overwritten this node's last commit.
+            _ => return self.step_down(now, effects),
+        }
+        let Role::Active(lead) = &mut self.role else {
+            return;
+        };
+        if lead.is_stepping_down {
+            lead.discard_in_flight();
+        } else {
+            let again: Vec<_> = lead.in_flight.iter().cloned().collect();
+            for sent in again {
+                self.send(sent, effects);
+            }
+            self.refresh_all_shared(effects);
+        }
+        self.send_queued_writes(now, effects);
+    }
+
+    /// Returns the end offset of the served metadata log, or `None` if this node is not active.
+    pub(super) fn log_end(&self) -> Option<Offset> {
+        match &self.role {
+            Role::Active(lead) => Some(lead.log.end()),
+            _ => None,
+        }
+    }
+}

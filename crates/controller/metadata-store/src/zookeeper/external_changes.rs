@@ -1,0 +1,102 @@
+//! Picks up changes made by external tools.
+//!
+//! Kafka's tools can write ACLs, users and quotas directly to ZooKeeper. The active controller
+//! watches these znodes and converts each change into metadata records for the brokers.
+
+use environment::{Operation, OperationResponse, ZookeeperError};
+use types::Now;
+
+use super::operations::{Purpose, describe_failure};
+use super::znodes::shared::SharedZnode;
+use super::znodes::{ReadScope, paths, read_scope};
+use super::{Role, Zookeeper};
+use crate::Effects;
+
+type Result = std::result::Result<OperationResponse, ZookeeperError>;
+
+impl Zookeeper {
+    /// Watches the shared znodes for the lifetime of the connection.
+    pub(super) fn watch_shared(&mut self, effects: &mut Effects) {
+        for path in paths::SHARED {
+            self.watch_subtree(path, effects);
+        }
+    }
+
+    /// Re-reads all shared znodes to find changes made while the node was disconnected.
+    pub(super) fn refresh_all_shared(&mut self, effects: &mut Effects) {
+        for root in paths::SHARED {
+            self.list_shared(root, effects);
+        }
+    }
+
+    pub(super) fn refresh_shared(&mut self, path: &str, effects: &mut Effects) {
+        self.get(Purpose::Shared(path.to_owned()), path, effects);
+    }
+
+    fn list_shared(&mut self, path: &str, effects: &mut Effects) {
+        let children = Operation::Children(path.to_owned());
+        self.submit(Purpose::SharedChildren(path.to_owned()), children, effects);
+    }
+
+    pub(super) fn on_shared(
+        &mut self,
+        now: Now,
+        path: String,
+        result: Result,
+        effects: &mut Effects,
+    ) {
+        let found = match result {
+            Ok(OperationResponse::Node(data, stat)) => Some(SharedZnode {
+                data,
+                version: stat.version,
+            }),
+            Err(ZookeeperError::NoNode) => None,
+            other => {
+                let reason = describe_failure(&other);
+                tracing::error!(
+                    "the znode {path} cannot be read: {reason}. Its previous content stays in effect"
+                );
+                return;
+            }
+        };
+        if let Role::Active(lead) = &mut self.role {
+            lead.observe_shared_znode(path, found);
+            self.send_queued_writes(now, effects);
+        }
+    }
+
+    pub(super) fn on_shared_children(&mut self, path: &str, result: Result, effects: &mut Effects) {
+        let names = match result {
+            Ok(OperationResponse::Children(names)) => names,
+            Err(ZookeeperError::NoNode) => Vec::new(),
+            other => {
+                let reason = describe_failure(&other);
+                tracing::error!("the children of the znode {path} cannot be listed: {reason}");
+                return;
+            }
+        };
+        let Role::Active(lead) = &self.role else {
+            return;
+        };
+        let is_gone = |known: &&str| {
+            let below = known.get(path.len() + 1..).unwrap_or_default();
+            let name = below.split('/').next().unwrap_or_default();
+            !names.iter().any(|there| there == name)
+        };
+        let gone = lead.shared.descendants(path).filter(is_gone);
+        let gone: Vec<_> = gone.map(str::to_owned).collect();
+        for name in &names {
+            let child = format!("{path}/{name}");
+            let needed = read_scope(&child);
+            if matches!(needed, ReadScope::Data | ReadScope::All) {
+                self.refresh_shared(&child, effects);
+            }
+            if matches!(needed, ReadScope::Children | ReadScope::All) {
+                self.list_shared(&child, effects);
+            }
+        }
+        for path in gone {
+            self.refresh_shared(&path, effects);
+        }
+    }
+}

@@ -1,0 +1,249 @@
+//! Resolves conflicts in which another session owns this node's broker ID.
+//!
+//! The existing `/brokers/ids/N` belongs either to a running process or to one that has exited. It
+//! is replaced only if it was created from this node's log directories since the last boot, and its
+//! endpoints refuse connections. This process holds the locks on those directories, which proves
+//! that the previous process has exited. A copy of the directories, on this machine or another,
+//! proves nothing.
+//!
+//! Without that proof, the node waits for the other session to expire. It exits if a broker
+//! responds at one of the endpoints.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::{
+    Call, CallError, CallId, Disk, Endpoint, Lane, OpenMode, Operation, Output, Response, Stat,
+    Write,
+};
+use protocol::encode_request;
+use protocol::messages::api_versions::ApiVersionsRequest;
+use serde_json::{Value, json};
+use types::{Instant, Now};
+
+use super::Zookeeper;
+use super::operations::Purpose;
+use super::znodes::paths;
+use super::znodes::registrations::read_broker_address;
+use crate::Effects;
+
+/// File in each log directory that records the last session in which this node registered.
+const SESSION_FILE: &str = ".highwater-session";
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+/// A session that survives this many session timeouts belongs to a running process.
+const SESSION_TIMEOUTS_TO_WAIT: u32 = 2;
+/// First call ID for probes. It is above the IDs that the controller uses.
+const FIRST_CALL_ID: u64 = 3 << 61;
+
+/// Another session that owns this node's broker ID.
+#[derive(Debug)]
+pub(super) struct IdOwner {
+    session: i64,
+    /// Version of the broker znode.
+    version: i32,
+    /// Endpoints from the znode that have not been probed yet, excluding this node's own.
+    unprobed: Vec<Endpoint>,
+    call: Option<(CallId, Endpoint)>,
+    /// Whether all probed endpoints refused the connection.
+    all_refused: bool,
+}
+
+/// Records this node's ZooKeeper session ID in its log directories.
+#[derive(Debug)]
+pub(super) struct SessionFiles {
+    disk: Arc<dyn Disk>,
+    directories: Vec<PathBuf>,
+    /// Sessions of previous processes, which are known to have exited.
+    previous_sessions: Vec<i64>,
+    /// The session ID that was written last.
+    last_written: Option<i64>,
+}
+
+impl SessionFiles {
+    fn open(disk: Arc<dyn Disk>, directories: Vec<PathBuf>) -> Self {
+        let ended = |path: &PathBuf| {
+            let written = disk.read(&path.join(SESSION_FILE)).ok()?;
+            let written: Value = serde_json::from_slice(&written).ok()?;
+            let is_here = written.get("run")? == &boot_identity(&*disk, path)?;
+            written.get("session")?.as_i64().filter(|_| is_here)
+        };
+        let ended = directories.iter().filter_map(ended).collect();
+        Self {
+            disk,
+            directories,
+            previous_sessions: ended,
+            last_written: None,
+        }
+    }
+
+    fn write(&mut self, session: i64) {
+        if self.last_written.replace(session) == Some(session) {
+            return;
+        }
+        for path in &self.directories {
+            let Some(run) = boot_identity(&*self.disk, path) else {
+                continue;
+            };
+            let content = json!({ "version": 1, "run": run, "session": session }).to_string();
+            // The file is valid only until the next reboot, so it needs no flush.
+            let file = self.disk.open(&path.join(SESSION_FILE), OpenMode::Truncate);
+            let written = file.and_then(|file| file.write_all_at(&[content.as_bytes()], 0));
+            if let Err(error) = written {
+                tracing::warn!(
+                    "cannot save the ZooKeeper session in {}: {error}. After a crash, this node waits until the session ends before it \
+                     starts",
+                    path.display()
+                );
+            }
+        }
+    }
+}
+
+/// Identifies the current boot and the directory. The mount ID is omitted because it changes
+/// whenever a container restarts.
+fn boot_identity(disk: &dyn Disk, directory: &Path) -> Option<Value> {
+    let id = disk.boot_and_mount_id(directory).ok()?;
+    let boot = id.split(' ').next()?;
+    Some(format!("{boot} {}", directory.display()).into())
+}
+
+impl Zookeeper {
+    /// Enables session files in `directories`, so that a restarted process can reclaim its broker
+    /// ID immediately. The caller must hold the locks on the directories.
+    pub fn enable_session_files(&mut self, disk: Arc<dyn Disk>, directories: Vec<PathBuf>) {
+        self.session_files = Some(SessionFiles::open(disk, directories));
+    }
+
+    /// Saves the session ID. Must be called before the node registers in that session.
+    pub(super) fn save_session_id(&mut self) {
+        if let (Some((session, _)), Some(files)) = (self.session, &mut self.session_files) {
+            files.write(session);
+        }
+    }
+
+    /// Handles a broker ID that another session owns, by probing the endpoints in its znode for a
+    /// running process.
+    pub(super) fn on_id_taken(&mut self, now: Now, data: &[u8], stat: Stat, effects: &mut Effects) {
+        if self.id_conflict_deadline == Instant::NEVER {
+            let timeout = self.session.map_or(Duration::ZERO, |(_, timeout)| timeout);
+            self.id_conflict_deadline = now.instant + timeout * SESSION_TIMEOUTS_TO_WAIT;
+        }
+        let own = &self.settings.address.endpoints;
+        let known =
+            read_broker_address(data).map_or_else(|_| Vec::new(), |address| address.endpoints);
+        let is_own = |it: &metadata::Endpoint| {
+            let mut own = own.iter();
+            own.any(|own| (&own.host, own.port) == (&it.host, it.port))
+        };
+        let others = known.iter().filter(|it| !is_own(it));
+        self.id_owner = Some(IdOwner {
+            session: stat.owner,
+            version: stat.version,
+            unprobed: others
+                .map(|it| Endpoint {
+                    host: it.host.to_string(),
+                    port: it.port,
+                })
+                .collect(),
+            call: None,
+            all_refused: true,
+        });
+        self.probe_id_owner(now, effects);
+    }
+
+    /// Probes the next endpoint. After the last one, either replaces the znode or waits for its
+    /// session to expire.
+    fn probe_id_owner(&mut self, now: Now, effects: &mut Effects) {
+        let Some(owner) = &mut self.id_owner else {
+            return;
+        };
+        if let Some(endpoint) = owner.unprobed.pop() {
+            self.probe_count += 1;
+            let request = ApiVersionsRequest::default();
+            let correlation = i32::try_from(self.probe_count & 0x7fff_ffff).unwrap_or(0);
+            if let Ok(frame) = encode_request(0, correlation, Some("controller"), &request) {
+                let id = CallId(FIRST_CALL_ID + self.probe_count);
+                owner.call = Some((id, endpoint.clone()));
+                effects.outputs.push(Output::Call(Call {
+                    id,
+                    peer: self.settings.node,
+                    endpoint,
+                    role: environment::Role::Broker,
+                    lane: Lane::Probe,
+                    request: Arc::new(frame),
+                    deadline: now.instant + PROBE_TIMEOUT,
+                }));
+            }
+            return;
+        }
+        let (session, version) = (owner.session, owner.version);
+        let files = self.session_files.as_ref();
+        let has_ended = files.is_some_and(|files| files.previous_sessions.contains(&session));
+        if owner.all_refused && has_ended {
+            return self.replace_old_znode(now, version, effects);
+        }
+        tracing::warn!(
+            "another process is registered as broker {} and does not respond: waiting until its ZooKeeper session {session:#x} \
+             ends",
+            self.settings.node
+        );
+    }
+
+    /// Handles the completion of a call, and returns whether it was a probe from this store.
+    pub(super) fn on_probe_completed(
+        &mut self,
+        now: Now,
+        call: CallId,
+        result: &Result<Response, CallError>,
+        effects: &mut Effects,
+    ) -> bool {
+        if call < CallId(FIRST_CALL_ID) {
+            return false;
+        }
+        let Some(owner) = &mut self.id_owner else {
+            return true;
+        };
+        let Some((_, endpoint)) = owner.call.take_if(|(id, _)| *id == call) else {
+            return true;
+        };
+        if result.is_ok() {
+            let at = format!("at {endpoint}");
+            self.fail_duplicate_id(&at, effects);
+        } else {
+            owner.all_refused &= *result == Err(CallError::Refused);
+            self.probe_id_owner(now, effects);
+        }
+        true
+    }
+
+    /// Exits because a running process owns the broker ID.
+    pub(super) fn fail_duplicate_id(&mut self, running: &str, effects: &mut Effects) {
+        let node = self.settings.node;
+        let reason = format!(
+            "another process has registered as broker {node} and is running {running}: give each its own broker.id (or node.id) and \
+             log.dirs"
+        );
+        self.fail(reason, effects);
+    }
+
+    /// Exits if the other session has lasted longer than that of a dead process could.
+    pub(super) fn check_id_conflict_deadline(&mut self, now: Now, effects: &mut Effects) {
+        if self.id_conflict_deadline <= now.instant {
+            self.id_conflict_deadline = Instant::NEVER;
+            let session = self.id_owner.as_ref().map_or(0, |owner| owner.session);
+            let running = format!("(its ZooKeeper session {session:#x} does not end)");
+            self.fail_duplicate_id(&running, effects);
+        }
+    }
+
+    /// Replaces the znode of a previous process that has exited.
+    fn replace_old_znode(&mut self, now: Now, version: i32, effects: &mut Effects) {
+        let delete = Write::Delete {
+            path: paths::broker_id(self.settings.node),
+            version: Some(version),
+        };
+        let writes = vec![delete, self.broker_znode_write(now)];
+        self.submit(Purpose::Registration, Operation::Write(writes), effects);
+    }
+}

@@ -1,0 +1,574 @@
+//! State of the ZooKeeper store on the active controller.
+//!
+//! Commits are queued and then split into writes that fit ZooKeeper's size limit. Each write is
+//! planned against an image that includes all writes sent before it, so several can be in flight at
+//! once.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use environment::{Write, ZookeeperError};
+use metadata::{Image, Record, Topic, replay};
+use types::{ControllerEpoch, Now, Offset, Timestamp, TopicId};
+
+use super::notifications::OldNotifications;
+use super::served_log::ServedLog;
+use super::znodes::shared::{
+    AclIdGenerator, SharedZnode, SharedZnodes, is_shared, reconcile_znode, rejection_reason,
+};
+use super::znodes::{
+    ExistingPaths, ImageChange, ReadScope, WritePlan, ZnodeCache, content,
+    migrate_legacy_security_znodes, missing_partitions, paths, plan_writes, read_scope,
+    topic_cleanup,
+};
+use crate::{Effects, StoreEvent, Ticket};
+
+/// Maximum size of a write: half of ZooKeeper's default limit (`jute.maxbuffer`).
+const WRITE_BYTES_MAX: usize = 512 << 10;
+/// Maximum size of a write that cannot be split further. Larger changes cannot be stored.
+const RECORD_BYTES_MAX: usize = 1_000_000;
+/// Maximum size of a topic's assignment znode. The limit leaves room for the rest of a write that
+/// changes one partition.
+pub const TOPIC_BYTES_MAX: usize = 990_000;
+const _: () = assert!(TOPIC_BYTES_MAX + 4_096 < RECORD_BYTES_MAX);
+/// Estimated size of one znode operation, excluding its path and data.
+const OPERATION_OVERHEAD_BYTES: usize = 48;
+/// Maximum number of records per write.
+const RECORDS_MAX: usize = 2_000;
+/// Maximum number of deletions per write when a deleted topic is cleaned up.
+const CLEANUP_DELETIONS_MAX: usize = 1_000;
+
+/// Returns the offset at which the log of the given epoch starts.
+pub(super) fn log_start(epoch: ControllerEpoch) -> Offset {
+    Offset(i64::from(epoch.0) << 32)
+}
+
+/// One controller epoch, with the znode versions that fence its writes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Term {
+    pub(super) epoch: ControllerEpoch,
+    /// Version of `/controller_epoch` that every write checks.
+    pub(super) epoch_version: i32,
+    /// Version of `/highwater/commit` that the next write expects.
+    pub(super) commit_version: i32,
+}
+
+/// A commit that has not completed yet.
+#[derive(Debug)]
+struct PendingCommit {
+    ticket: Ticket,
+    /// Records that have not been sent yet.
+    records: VecDeque<Record>,
+    /// Number of records that are committed and reported.
+    reported: usize,
+    /// Number of records in flight.
+    sent: usize,
+    /// Whether some records were dropped because they cannot be written.
+    has_dropped_records: bool,
+    /// Whether the committed part assigns partitions that this controller or the next has yet to
+    /// create.
+    is_unfinished: bool,
+}
+
+/// The source of the change that a write records.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Origin {
+    Controller,
+    /// An external tool made the change, so the records belong to no commit.
+    External,
+}
+
+/// An atomic ZooKeeper write that has been sent but not acknowledged.
+#[derive(Clone, Debug)]
+pub(super) struct InFlightWrite {
+    pub(super) sequence: u64,
+    pub(super) base_offset: Offset,
+    pub(super) written_at: Timestamp,
+    /// Empty for a cleanup write.
+    pub(super) records: Vec<Record>,
+    pub(super) origin: Origin,
+    /// Parent znodes to create first, if they do not exist.
+    pub(super) parents: Vec<String>,
+    pub(super) writes: Vec<Write>,
+    /// See [`WritePlan::incomplete_topic`].
+    pub(super) incomplete_topic: Option<TopicId>,
+}
+
+#[derive(Debug)]
+pub(super) struct LeaderState {
+    pub(super) term: Term,
+    pub(super) log: ServedLog,
+    /// The metadata image after all writes sent so far.
+    pub(super) image: Image,
+    existing_paths: ExistingPaths,
+    /// The ACL, user and quota znodes after all writes sent so far.
+    pub(super) shared: SharedZnodes,
+    acl_ids: AclIdGenerator,
+    /// Shared znodes changed by an external tool. `None` marks a deleted znode.
+    external_changes: BTreeMap<String, Option<SharedZnode>>,
+    pub(super) old_notifications: OldNotifications,
+    commits: VecDeque<PendingCommit>,
+    /// Outcomes of commits that could not be written, waiting to be reported.
+    pub(super) failed_commit_events: Vec<StoreEvent>,
+    /// Writes without records, which are sent first. They remove the remains of deleted topics and
+    /// create partitions that a previous controller only assigned.
+    cleanups: VecDeque<WritePlan>,
+    /// See [`WritePlan::incomplete_topic`].
+    incomplete_topic: Option<TopicId>,
+    pub(super) in_flight: VecDeque<InFlightWrite>,
+    next_sequence: u64,
+    /// Offset of the first unsent record.
+    next_send_offset: Offset,
+    /// Offset that the first record of the next commit gets.
+    pub(super) next_offset: Offset,
+    /// Whether sending has stopped. The node steps down once no write is in flight.
+    pub(super) is_stepping_down: bool,
+    /// Whether to delete `/controller` when stepping down.
+    pub(super) is_resigning: bool,
+    /// Whether the connection was lost, leaving the outcome of the in-flight writes unknown.
+    pub(super) is_in_doubt: bool,
+}
+
+impl LeaderState {
+    pub(super) fn new(
+        term: Term,
+        image: Image,
+        picture: &ZnodeCache,
+        now: Now,
+        records: &[Record],
+    ) -> Self {
+        let start = log_start(term.epoch);
+        let below_topics = format!("{}/", paths::TOPICS);
+        let found = picture
+            .keys()
+            .filter(|path| !path.starts_with(&below_topics));
+        let mut known: ExistingPaths = found.cloned().collect();
+        // The other initial znodes are in the cache, unless they have been deleted.
+        let unread = paths::INITIAL_ZNODES
+            .into_iter()
+            .filter(|path| read_scope(path) == ReadScope::Nothing);
+        known.extend(unread.map(str::to_owned));
+        let all: BTreeSet<String> = picture.keys().cloned().collect();
+        let below_deletions = format!("{}/", paths::DELETIONS);
+        let marked = picture
+            .keys()
+            .filter_map(|path| path.strip_prefix(&below_deletions));
+        let mut cleanups: VecDeque<WritePlan> = VecDeque::new();
+        for topic in marked {
+            cleanups.extend(split_cleanup(topic_cleanup(topic, &all)));
+        }
+        let missing = missing_partitions(&image, picture, term.epoch);
+        cleanups.extend(missing.into_iter().map(WritePlan::from));
+        let mut shared = SharedZnodes::from_cache(picture);
+        cleanups.extend(migrate_legacy_security_znodes(picture, &image, &mut shared));
+        Self {
+            shared,
+            acl_ids: AclIdGenerator::after(term.epoch, &image),
+            external_changes: BTreeMap::new(),
+            old_notifications: OldNotifications::new(now.instant),
+            log: ServedLog::new(start, term.epoch, now.wall, records),
+            term,
+            image,
+            existing_paths: known,
+            commits: VecDeque::new(),
+            failed_commit_events: Vec::new(),
+            cleanups,
+            incomplete_topic: None,
+            in_flight: VecDeque::new(),
+            next_sequence: 1,
+            next_send_offset: start,
+            next_offset: start,
+            is_stepping_down: false,
+            is_resigning: false,
+            is_in_doubt: false,
+        }
+    }
+
+    pub(super) fn queue_commit(
+        &mut self,
+        ticket: Ticket,
+        records: Vec<Record>,
+        effects: &mut Effects,
+    ) {
+        if records.is_empty() {
+            let last_offset = Offset(self.next_offset.0 - 1);
+            effects.events.push(StoreEvent::Committed {
+                ticket,
+                last_offset,
+            });
+            return;
+        }
+        self.next_offset = self.next_offset + i64::try_from(records.len()).unwrap_or(i64::MAX);
+        self.commits.push_back(PendingCommit {
+            ticket,
+            records: records.into(),
+            reported: 0,
+            sent: 0,
+            has_dropped_records: false,
+            is_unfinished: false,
+        });
+    }
+
+    /// Plans the next write, if any. It contains as many queued records as fit, in order.
+    pub(super) fn plan_next_write(&mut self, now: Now) -> Option<InFlightWrite> {
+        if let Some(planned) = self.cleanups.pop_front() {
+            return Some(self.begin_write(now, Vec::new(), planned, Origin::Controller));
+        }
+        let mut commits = self.commits.iter();
+        let Some(index) = commits.position(|commit| !commit.records.is_empty()) else {
+            return self.plan_external_changes(now);
+        };
+        let commit = self.commits.get_mut(index)?;
+        let waiting = commit.records.make_contiguous();
+        let least = split_index(waiting, 1);
+        let mut count = split_index(waiting, waiting.len().min(RECORDS_MAX));
+        loop {
+            let (records, later) = waiting.split_at_checked(count)?;
+            let part = Chunk {
+                records,
+                remaining: later,
+                incomplete_topic: self.incomplete_topic,
+                is_minimal: count == least,
+            };
+            let base = PlanningState {
+                image: &self.image,
+                existing_paths: &self.existing_paths,
+                shared: &self.shared,
+                offset: self.next_send_offset,
+                epoch: self.term.epoch,
+            };
+            match base.plan_chunk(&part) {
+                Ok((image, planned)) => {
+                    let records: Vec<Record> = commit.records.drain(..count).collect();
+                    commit.sent += count;
+                    self.apply_plan(image, &planned);
+                    return Some(self.begin_write(now, records, planned, Origin::Controller));
+                }
+                Err(_) if count > least => count = split_index(waiting, count / 2),
+                Err(reason) => {
+                    tracing::error!(
+                        "cannot write a change of the cluster's metadata to ZooKeeper: {reason}"
+                    );
+                    self.drop_unsent_records(index);
+                    return self.plan_next_write(now);
+                }
+            }
+        }
+    }
+
+    /// Returns the reason why `records` cannot be stored, if any.
+    pub(super) fn rejection_reason(&self, records: &[Record]) -> Option<String> {
+        rejection_reason(records, &self.image, &self.shared)
+    }
+
+    /// Records the current content of a shared znode. `None` means that it does not exist.
+    pub(super) fn observe_shared_znode(&mut self, path: String, found: Option<SharedZnode>) {
+        let is_it = |write: &Write| write.path() == path;
+        let mut flight = self.in_flight.iter();
+        // If an in-flight write touches the znode, it is read again after that write.
+        if !flight.any(|sent| sent.writes.iter().any(is_it)) {
+            self.external_changes.insert(path, found);
+        }
+    }
+
+    /// Returns the path of the shared znode that caused a write to be rejected, if any.
+    pub(super) fn conflicting_shared_path(
+        &self,
+        sequence: u64,
+        error: &ZookeeperError,
+    ) -> Option<&str> {
+        let ZookeeperError::WriteFailed { index, .. } = error else {
+            return None;
+        };
+        let mut flight = self.in_flight.iter();
+        let refused = flight.find(|sent| sent.sequence == sequence)?;
+        let path = refused.writes.get(*index)?.path();
+        is_shared(path).then_some(path)
+    }
+
+    /// Converts external changes into records. They go after all queued commits, because the
+    /// controller relies on the offsets that it expects for those.
+    fn plan_external_changes(&mut self, now: Now) -> Option<InFlightWrite> {
+        let mut records = Vec::new();
+        for (path, found) in std::mem::take(&mut self.external_changes) {
+            if self.shared.get(&path) == found.as_ref() {
+                continue;
+            }
+            let data = found.as_ref().map(|node| &*node.data).unwrap_or_default();
+            let kept = self.image.security_and_quotas();
+            match reconcile_znode(&path, data, kept, &mut self.acl_ids) {
+                Ok(more) => records.extend(more),
+                Err(error) => tracing::error!(
+                    "{error}. Another program has changed it; until it is repaired, its previous content stays in effect and cannot be changed"
+                ),
+            }
+            self.shared.set(path, found);
+        }
+        if records.is_empty() {
+            return None;
+        }
+        match replay(
+            &self.image,
+            self.next_send_offset,
+            self.term.epoch,
+            &records,
+        ) {
+            Ok((image, _)) => self.image = image,
+            Err(error) => {
+                tracing::error!("cannot apply an external ZooKeeper change: {error}");
+                return None;
+            }
+        }
+        self.next_offset = self.next_offset + i64::try_from(records.len()).unwrap_or(i64::MAX);
+        Some(self.begin_write(now, records, WritePlan::default(), Origin::External))
+    }
+
+    /// Drops the records of a commit that cannot be written. The controller must not retry the
+    /// operation, so the outcome is reported as unknown.
+    fn drop_unsent_records(&mut self, index: usize) {
+        let Some(commit) = self.commits.get_mut(index) else {
+            return;
+        };
+        let dropped = std::mem::take(&mut commit.records).len();
+        self.next_offset = Offset(self.next_offset.0 - i64::try_from(dropped).unwrap_or(0));
+        commit.has_dropped_records = true;
+        if commit.sent == 0 {
+            let ticket = commit.ticket;
+            self.commits.remove(index);
+            self.failed_commit_events
+                .push(StoreEvent::OutcomeUnknown { ticket });
+        }
+    }
+
+    fn apply_plan(&mut self, image: Image, planned: &WritePlan) {
+        for topic in &planned.marked_for_deletion {
+            if let Some(last) = self.image.topic(topic) {
+                let parts = topic_paths(last, &self.existing_paths);
+                self.cleanups
+                    .extend(split_cleanup(topic_cleanup(topic, &parts)));
+            }
+        }
+        let gone = |path: &String| {
+            planned.removed.contains(path) || belongs_to_topics(path, &planned.marked_for_deletion)
+        };
+        if !planned.removed.is_empty() || !planned.marked_for_deletion.is_empty() {
+            self.existing_paths.retain(|path| !gone(path));
+        }
+        let marks: BTreeSet<_> = planned
+            .marked_for_deletion
+            .iter()
+            .map(|topic| paths::deletion(topic))
+            .collect();
+        self.existing_paths
+            .extend(planned.created.difference(&marks).cloned());
+        self.existing_paths.extend(planned.parents.iter().cloned());
+        self.shared.apply(&planned.shared);
+        self.image = image;
+        self.incomplete_topic = planned.incomplete_topic;
+    }
+
+    fn begin_write(
+        &mut self,
+        now: Now,
+        records: Vec<Record>,
+        mut planned: WritePlan,
+        origin: Origin,
+    ) -> InFlightWrite {
+        let sequence = self.next_sequence;
+        self.next_sequence += 1;
+        let mut writes = vec![
+            Write::Check {
+                path: paths::CONTROLLER_EPOCH.to_owned(),
+                version: self.term.epoch_version,
+            },
+            Write::Set {
+                path: paths::COMMIT.to_owned(),
+                data: content::commit(self.term.epoch, sequence),
+                version: Some(self.term.commit_version),
+            },
+        ];
+        self.term.commit_version += 1;
+        writes.append(&mut planned.writes);
+        let base_offset = self.next_send_offset;
+        self.next_send_offset =
+            self.next_send_offset + i64::try_from(records.len()).unwrap_or(i64::MAX);
+        let sent = InFlightWrite {
+            sequence,
+            base_offset,
+            written_at: now.wall,
+            records,
+            origin,
+            parents: planned.parents,
+            writes,
+            incomplete_topic: planned.incomplete_topic,
+        };
+        self.in_flight.push_back(sent.clone());
+        sent
+    }
+
+    /// Records that `count` more records of the oldest commit are committed, ending at
+    /// `last_offset`. Returns the commit's outcome if it is now complete.
+    pub(super) fn advance_commit(
+        &mut self,
+        count: usize,
+        last_offset: Offset,
+        is_unfinished: bool,
+    ) -> Option<StoreEvent> {
+        let commit = self.commits.front_mut()?;
+        commit.is_unfinished = is_unfinished;
+        commit.reported += count;
+        commit.sent -= count;
+        if commit.sent == 0 && commit.records.is_empty() {
+            let PendingCommit {
+                ticket,
+                has_dropped_records: is_broken,
+                ..
+            } = self.commits.pop_front()?;
+            return Some(match is_broken {
+                true => StoreEvent::OutcomeUnknown { ticket },
+                false => StoreEvent::Committed {
+                    ticket,
+                    last_offset,
+                },
+            });
+        }
+        None
+    }
+
+    /// Reports the outcome of every pending commit. It is unknown if records are in flight, or if
+    /// the next controller will finish the commit.
+    pub(super) fn abort_commits(self, effects: &mut Effects) {
+        for commit in self.commits {
+            let ticket = commit.ticket;
+            effects.events.push(match commit.sent {
+                0 if !commit.is_unfinished => StoreEvent::PartiallyCommitted {
+                    ticket,
+                    records: commit.reported,
+                },
+                _ => StoreEvent::OutcomeUnknown { ticket },
+            });
+        }
+    }
+
+    /// Forgets the in-flight writes, which are known to have failed.
+    pub(super) fn discard_in_flight(&mut self) {
+        self.in_flight.clear();
+        for commit in &mut self.commits {
+            commit.sent = 0;
+        }
+    }
+}
+
+fn belongs_to_topics(path: &str, topics: &[String]) -> bool {
+    let roots = [paths::TOPIC_EXTRAS, paths::TOPIC_CONFIGS];
+    topics.iter().any(|topic| {
+        roots.iter().any(|root| {
+            let rest = path
+                .strip_prefix(root)
+                .and_then(|rest| rest.strip_prefix('/'));
+            let rest = rest.and_then(|rest| rest.strip_prefix(topic.as_str()));
+            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        })
+    })
+}
+
+/// Returns the paths of a topic's existing znodes.
+fn topic_paths(topic: &Topic, known: &ExistingPaths) -> BTreeSet<String> {
+    let name = topic.name.as_str();
+    let mut parts: BTreeSet<_> = known
+        .iter()
+        .filter(|path| belongs_to_topics(path, &[name.to_owned()]))
+        .cloned()
+        .collect();
+    parts.insert(paths::topic(name));
+    parts.insert(paths::partitions(name));
+    for &index in topic.partitions.keys() {
+        parts.insert(paths::partition(name, index));
+        parts.insert(paths::state(name, index));
+    }
+    parts
+}
+
+fn split_cleanup(writes: Vec<Write>) -> Vec<WritePlan> {
+    let parts = writes.chunks(CLEANUP_DELETIONS_MAX);
+    parts.map(|part| part.to_vec().into()).collect()
+}
+
+/// Records of a commit that go into one write.
+struct Chunk<'a> {
+    records: &'a [Record],
+    remaining: &'a [Record],
+    incomplete_topic: Option<TopicId>,
+    /// Whether the chunk cannot be split further.
+    is_minimal: bool,
+}
+
+/// Returns the index near `most` at which to split `records`. A topic is never separated from its
+/// configuration.
+fn split_index(records: &[Record], most: usize) -> usize {
+    let is_config = |record: &&Record| matches!(record, Record::Config(_));
+    let is_topic = |index: usize| matches!(records.get(index), Some(Record::Topic(_)));
+    let configs = records.iter().skip(1).take_while(is_config).count();
+    let least = if is_topic(0) { 1 + configs } else { 1 };
+    let before = records.get(..most).unwrap_or(records);
+    let back = before.iter().rev().take_while(is_config).count();
+    let splits = records.get(most).as_ref().is_some_and(is_config);
+    match before.len().checked_sub(back + 1) {
+        Some(topic) if splits && is_topic(topic) => topic.max(least),
+        _ => before.len().max(least),
+    }
+}
+
+/// The state against which a write is planned.
+struct PlanningState<'a> {
+    image: &'a Image,
+    existing_paths: &'a ExistingPaths,
+    shared: &'a SharedZnodes,
+    offset: Offset,
+    epoch: ControllerEpoch,
+}
+
+impl PlanningState<'_> {
+    /// Returns the resulting image and the plan for a chunk. Fails if the chunk does not fit into
+    /// one write.
+    fn plan_chunk(&self, part: &Chunk<'_>) -> Result<(Image, WritePlan), String> {
+        let (records, epoch) = (part.records, self.epoch);
+        let replayed = replay(self.image, self.offset, epoch, records);
+        let (after, delta) = replayed.map_err(|error| error.to_string())?;
+        let change = ImageChange {
+            before: self.image,
+            after: &after,
+            delta: &delta,
+            records,
+            remaining: part.remaining,
+            incomplete_topic: part.incomplete_topic,
+            epoch,
+            shared: self.shared,
+        };
+        let planned = plan_writes(&change, self.existing_paths)?;
+        if !planned.marked_for_deletion.is_empty() && records.len() > 1 {
+            return Err("a large topic needs a separate write to be deleted".to_owned());
+        }
+        let bytes: usize = planned.writes.iter().map(estimated_size).sum();
+        let limit = if part.is_minimal {
+            RECORD_BYTES_MAX
+        } else {
+            WRITE_BYTES_MAX
+        };
+        if bytes > limit {
+            return Err(format!(
+                "{bytes} bytes exceed ZooKeeper's limit of {limit} bytes for one write (jute.maxbuffer)"
+            ));
+        }
+        Ok((after, planned))
+    }
+}
+
+fn estimated_size(write: &Write) -> usize {
+    let data = match write {
+        Write::Create { data, .. }
+        | Write::CreateSequential { data, .. }
+        | Write::Set { data, .. } => data.len(),
+        Write::Delete { .. } | Write::Check { .. } => 0,
+    };
+    OPERATION_OVERHEAD_BYTES + write.path().len() + data
+}

@@ -1,0 +1,226 @@
+//! The metadata log that the active controller serves to brokers: a snapshot, followed by the
+//! batches committed since.
+
+use std::collections::VecDeque;
+
+use bytes::{Bytes, BytesMut};
+use codec::{Piece, Records};
+use metadata::Record;
+use quorum_core::{FetchPlan, LogPosition, QuorumError, SnapshotRequest};
+use types::{ControllerEpoch, LeaderEpoch, Offset, Timestamp};
+
+use super::{Role, Zookeeper};
+use crate::embedded::{SnapshotPart, snapshot_batches};
+use crate::{CommittedBatch, FetchedLog, LogFetch, encode_batch};
+
+#[derive(Clone, Debug)]
+struct EncodedBatch {
+    last_offset: Offset,
+    bytes: Bytes,
+}
+
+/// An in-memory log. All of its content is durable in ZooKeeper.
+#[derive(Debug)]
+pub(super) struct ServedLog {
+    epoch: ControllerEpoch,
+    /// End offset of the snapshot, which is also the log start offset.
+    start: Offset,
+    snapshot: Bytes,
+    batches: VecDeque<EncodedBatch>,
+    end: Offset,
+    bytes: u64,
+}
+
+fn encode_snapshot(
+    epoch: ControllerEpoch,
+    written_at: Timestamp,
+    records: &mut dyn Iterator<Item = Record>,
+) -> Bytes {
+    let mut snapshot = BytesMut::new();
+    let epoch = LeaderEpoch(epoch.0);
+    let batches = snapshot_batches(epoch, written_at, &[], records, &mut |batch| {
+        snapshot.extend_from_slice(batch);
+        Ok(())
+    });
+    if let Err(error) = batches {
+        // Writing to memory cannot fail, so this is a bug in the encoder.
+        panic!("a snapshot of the metadata cannot be encoded: {error}");
+    }
+    snapshot.freeze()
+}
+
+impl ServedLog {
+    pub(super) fn new(
+        start: Offset,
+        epoch: ControllerEpoch,
+        written_at: Timestamp,
+        records: &[Record],
+    ) -> Self {
+        Self {
+            epoch,
+            start,
+            snapshot: encode_snapshot(epoch, written_at, &mut records.iter().cloned()),
+            batches: VecDeque::new(),
+            end: start,
+            bytes: 0,
+        }
+    }
+
+    pub(super) fn end(&self) -> Offset {
+        self.end
+    }
+
+    pub(super) fn bytes_since_snapshot(&self) -> u64 {
+        self.bytes
+    }
+
+    pub(super) fn append(&mut self, batch: &CommittedBatch) {
+        let bytes = encode_batch(
+            batch.base_offset,
+            batch.epoch,
+            batch.written_at,
+            &batch.records,
+        );
+        self.bytes += bytes.len() as u64;
+        self.end = batch.last_offset.next();
+        let last_offset = batch.last_offset;
+        self.batches.push_back(EncodedBatch { last_offset, bytes });
+    }
+
+    pub(super) fn save_snapshot(
+        &mut self,
+        end: Offset,
+        written_at: Timestamp,
+        records: &mut dyn Iterator<Item = Record>,
+    ) {
+        if end <= self.start || end > self.end {
+            return;
+        }
+        self.snapshot = encode_snapshot(self.epoch, written_at, records);
+        self.start = end;
+        while self
+            .batches
+            .front()
+            .is_some_and(|batch| batch.last_offset < end)
+        {
+            self.batches.pop_front();
+        }
+        self.bytes = self
+            .batches
+            .iter()
+            .map(|batch| batch.bytes.len() as u64)
+            .sum();
+    }
+
+    fn position(&self, offset: Offset) -> LogPosition {
+        LogPosition {
+            epoch: LeaderEpoch(self.epoch.0),
+            offset,
+        }
+    }
+
+    fn fetch_outcome(&self, requested: LogPosition) -> FetchPlan {
+        let own = requested.epoch.0 == self.epoch.0;
+        if requested.offset < self.start || requested.offset == self.start && !own {
+            // Another controller's log is not a prefix of this one, so the fetcher must load the
+            // snapshot.
+            FetchPlan::Snapshot(self.position(self.start))
+        } else if requested.offset > self.end || !own {
+            FetchPlan::Diverging(self.position(self.end))
+        } else {
+            FetchPlan::Read { until: self.end }
+        }
+    }
+
+    fn read(&self, from: Offset, bytes_max: u64) -> Records {
+        let mut records = Records::default();
+        let first = self
+            .batches
+            .partition_point(|batch| batch.last_offset < from);
+        for batch in self.batches.iter().skip(first) {
+            if !records.is_empty() && records.len() + batch.bytes.len() as u64 > bytes_max {
+                break;
+            }
+            records.pieces.push(Piece::Bytes(batch.bytes.clone()));
+        }
+        records
+    }
+}
+
+impl Zookeeper {
+    fn check_request(
+        &self,
+        cluster_id: Option<&str>,
+        requested: LeaderEpoch,
+    ) -> Option<QuorumError> {
+        let (epoch, _) = self.leader();
+        if cluster_id.is_some() && self.cluster_id().is_some() && cluster_id != self.cluster_id() {
+            Some(QuorumError::ClusterId)
+        } else if requested.0 < epoch.0 {
+            Some(QuorumError::Fenced)
+        } else if requested.0 > epoch.0 {
+            Some(QuorumError::Unknown)
+        } else {
+            None
+        }
+    }
+
+    pub(super) fn handle_fetch(&self, fetch: &LogFetch) -> FetchedLog {
+        let request = &fetch.request;
+        let refusal = self.check_request(request.cluster_id.as_deref(), request.leader_epoch);
+        let (epoch, leader) = self.leader();
+        let mut fetched = FetchedLog {
+            outcome: FetchPlan::Rejected(refusal.unwrap_or(QuorumError::NotLeader)),
+            epoch,
+            leader,
+            high_watermark: self.log_end(),
+            log_start_offset: Offset::ZERO,
+            records: Records::default(),
+        };
+        if let Role::Active(lead) = &self.role {
+            fetched.log_start_offset = lead.log.start;
+            if refusal.is_none() {
+                fetched.outcome = lead.log.fetch_outcome(request.log_end);
+            }
+            if matches!(fetched.outcome, FetchPlan::Read { .. }) {
+                fetched.records = lead.log.read(request.log_end.offset, fetch.bytes_max);
+            }
+        }
+        fetched
+    }
+
+    /// Reads one chunk of the snapshot, or returns the error for the response.
+    pub fn read_snapshot_chunk(
+        &self,
+        request: &SnapshotRequest,
+        bytes_max: u64,
+    ) -> Result<SnapshotPart, QuorumError> {
+        if let Some(refusal) =
+            self.check_request(request.cluster_id.as_deref(), request.leader_epoch)
+        {
+            return Err(refusal);
+        }
+        let Role::Active(lead) = &self.role else {
+            return Err(QuorumError::NotLeader);
+        };
+        let log = &lead.log;
+        if request.snapshot != log.position(log.start) {
+            return Err(QuorumError::NoSnapshot);
+        }
+        let size = log.snapshot.len();
+        let from = usize::try_from(request.position).unwrap_or(usize::MAX);
+        if from >= size {
+            return Err(QuorumError::Position);
+        }
+        let most = usize::try_from(bytes_max.max(1)).unwrap_or(usize::MAX);
+        let bytes = log
+            .snapshot
+            .slice(from..size.min(from.saturating_add(most)));
+        Ok(SnapshotPart {
+            size: size as u64,
+            bytes: Records {
+                pieces: vec![Piece::Bytes(bytes)],
+            },
+        })
+    }
+}

@@ -1,0 +1,151 @@
+//! Maintains a standby's znode cache: reads the tree once, then follows changes through watches.
+
+use bytes::Bytes;
+use environment::{Change, Operation, OperationResponse, Stat, ZookeeperError};
+use types::Now;
+
+use super::operations::{Purpose, describe_failure};
+use super::znodes::{ReadScope, paths, read_scope};
+use super::{Role, Zookeeper};
+use crate::Effects;
+
+/// Paths at which the recursive read of the tree starts.
+const ROOT_PATHS: [&str; 11] = [
+    paths::TOPICS,
+    paths::TOPIC_CONFIGS,
+    paths::BROKER_CONFIGS,
+    paths::DELETIONS,
+    paths::PRODUCER_IDS,
+    paths::BROKERS,
+    paths::CONTROLLERS,
+    paths::FEATURES,
+    paths::NEXT_PRODUCER_ID,
+    paths::TOPIC_EXTRAS,
+    paths::SECURITY,
+];
+
+impl Zookeeper {
+    /// Sets the watches and then reads the tree, without waiting in between.
+    pub(super) fn start_caching(&mut self, effects: &mut Effects) {
+        for path in paths::WATCHED {
+            self.watch_subtree(path, effects);
+        }
+        self.watch_shared(effects);
+        let read = ROOT_PATHS.into_iter().chain(paths::SHARED);
+        for path in read.chain(paths::config_parents()) {
+            self.load_into_cache(path, effects);
+        }
+    }
+
+    /// Removes the watches on znodes that only the controller changes.
+    pub(super) fn stop_caching(&mut self, effects: &mut Effects) {
+        for path in paths::WATCHED {
+            let path = path.to_owned();
+            let recursive = true;
+            self.submit(
+                Purpose::Watch,
+                Operation::Unwatch { path, recursive },
+                effects,
+            );
+        }
+    }
+
+    fn load_into_cache(&mut self, path: &str, effects: &mut Effects) {
+        let needed = read_scope(path);
+        if needed == ReadScope::Presence {
+            self.cache.entry(path.to_owned()).or_default();
+        }
+        if matches!(needed, ReadScope::Data | ReadScope::All) {
+            self.pending_reads += 1;
+            self.get(Purpose::Data(path.to_owned()), path, effects);
+        }
+        if matches!(needed, ReadScope::Children | ReadScope::All) {
+            self.pending_reads += 1;
+            let children = Operation::Children(path.to_owned());
+            self.submit(Purpose::Children(path.to_owned()), children, effects);
+        }
+    }
+
+    pub(super) fn on_data(
+        &mut self,
+        now: Now,
+        path: String,
+        result: Result<OperationResponse, ZookeeperError>,
+        effects: &mut Effects,
+    ) {
+        self.pending_reads = self.pending_reads.saturating_sub(1);
+        match result {
+            Ok(OperationResponse::Node(data, stat)) => {
+                self.cache.insert(path, (data, stat));
+            }
+            Err(ZookeeperError::NoNode) => {
+                self.cache.remove(&path);
+            }
+            other => {
+                let reason = describe_failure(&other);
+                self.read_error = Some(format!("the znode {path} cannot be read: {reason}"));
+            }
+        }
+        self.maybe_become_active(now, effects);
+    }
+
+    pub(super) fn on_children(
+        &mut self,
+        now: Now,
+        path: String,
+        result: Result<OperationResponse, ZookeeperError>,
+        effects: &mut Effects,
+    ) {
+        self.pending_reads = self.pending_reads.saturating_sub(1);
+        match result {
+            Ok(OperationResponse::Children(names)) => {
+                if read_scope(&path) == ReadScope::Children {
+                    self.cache
+                        .insert(path.clone(), (Bytes::new(), Stat::default()));
+                }
+                for name in names {
+                    let child = format!("{path}/{name}");
+                    self.load_into_cache(&child, effects);
+                    if read_scope(&child) == ReadScope::Presence {
+                        // A partition's only child is its `state` znode.
+                        self.load_into_cache(&format!("{child}/state"), effects);
+                    }
+                }
+            }
+            Err(ZookeeperError::NoNode) => {}
+            other => {
+                let reason = describe_failure(&other);
+                self.read_error = Some(format!(
+                    "the children of the znode {path} cannot be listed: {reason}"
+                ));
+            }
+        }
+        self.maybe_become_active(now, effects);
+    }
+
+    pub(super) fn on_cached_znode_changed(
+        &mut self,
+        path: &str,
+        change: Change,
+        effects: &mut Effects,
+    ) {
+        match change {
+            Change::Created => self.load_into_cache(path, effects),
+            Change::Data => {
+                if matches!(read_scope(path), ReadScope::Data | ReadScope::All) {
+                    self.pending_reads += 1;
+                    self.get(Purpose::Data(path.to_owned()), path, effects);
+                }
+            }
+            Change::Deleted => {
+                self.cache.remove(path);
+            }
+            Change::Children => {}
+        }
+    }
+
+    /// Returns whether the cache contains everything committed before the last election.
+    pub(super) fn is_cache_complete(&self) -> bool {
+        self.synced && self.pending_reads == 0 && matches!(self.role, Role::Loading(_))
+    }
+}

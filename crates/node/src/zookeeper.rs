@@ -1,0 +1,45 @@
+//! Derives the ZooKeeper client settings from a node's configuration.
+
+use std::time::Duration;
+
+use environment::{
+    AclPolicy, Endpoint, ZookeeperClientSettings, ZookeeperClientTls, ZookeeperCredentials,
+};
+use metadata_store::secure_access;
+use settings::ZookeeperConfig;
+
+/// Minimum timeout of the first connection. It is long enough for ZooKeeper servers that start
+/// together with the node, but expires before the broker's own timeout, whose error would not
+/// mention ZooKeeper.
+const FIRST_CONNECTION_MIN: Duration = Duration::from_secs(50);
+
+/// Returns the client settings for the servers in `zookeeper.connect`. Used by nodes and by
+/// commands that read ZooKeeper.
+#[must_use]
+pub fn zookeeper_client_settings(config: &ZookeeperConfig) -> ZookeeperClientSettings {
+    let servers = config.servers.iter();
+    let servers = servers.map(|(host, port)| Endpoint {
+        host: host.clone(),
+        port: *port,
+    });
+    ZookeeperClientSettings {
+        servers: servers.collect(),
+        session_timeout: config.session_timeout,
+        connection_timeout: config.connection_timeout.max(FIRST_CONNECTION_MIN),
+        access: match config.set_acl {
+            true => secure_access(&config.chroot),
+            false => AclPolicy::Open,
+        },
+        login: config.login.as_ref().map(|login| ZookeeperCredentials {
+            user: login.user.clone(),
+            password: login.password.clone(),
+        }),
+        tls: config.tls.as_ref().map(|tls| ZookeeperClientTls {
+            trust: tls.trust.clone(),
+            identity: tls.identity.clone(),
+            verifies_host: tls.verifies_host,
+            allows_1_2: tls.allows_1_2,
+            allows_1_3: tls.allows_1_3,
+        }),
+    }
+}

@@ -1,0 +1,109 @@
+//! Decides which requests of a connection may be in flight at the same time.
+//!
+//! A request must observe the effects of earlier requests on its connection. Kafka guarantees this
+//! by handling one request at a time. Highwater overlaps requests where that cannot be observed, so
+//! that a pipelining producer does not wait.
+
+use protocol::{ApiKey, Listener};
+
+/// The other requests with which a request may overlap.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Concurrency {
+    /// Starts only when no earlier request is in flight.
+    Exclusive,
+    /// May overlap with requests of the same API. Produce appends in arrival order, and a Fetch
+    /// completes an earlier one in its session.
+    SameApi(ApiKey),
+    /// Never waits for or blocks another request. Used for controller APIs, which the controller
+    /// processes in arrival order.
+    Unrestricted,
+}
+
+impl Concurrency {
+    /// Classifies a request by the API key at the start of its header.
+    pub(crate) fn of(request: &[u8]) -> Self {
+        let key = request.first_chunk().map(|key| i16::from_be_bytes(*key));
+        match key.and_then(ApiKey::from_code) {
+            Some(api @ (ApiKey::Produce | ApiKey::Fetch)) => Self::SameApi(api),
+            Some(api) if !api.listeners().contains(&Listener::Broker) => Self::Unrestricted,
+            _ => Self::Exclusive,
+        }
+    }
+}
+
+/// The in-flight requests of a connection, excluding [`Concurrency::Unrestricted`] ones.
+#[derive(Debug, Default)]
+pub(crate) struct Pipeline {
+    in_flight: usize,
+    /// The class that all in-flight requests share.
+    concurrency: Option<Concurrency>,
+}
+
+impl Pipeline {
+    /// Starts a request and returns `true`, unless it must wait.
+    pub(crate) fn try_start(&mut self, turn: Concurrency) -> bool {
+        if turn == Concurrency::Unrestricted {
+            return true;
+        }
+        let joins = turn != Concurrency::Exclusive && self.concurrency == Some(turn);
+        if self.in_flight > 0 && !joins {
+            return false;
+        }
+        self.concurrency = Some(turn);
+        self.in_flight += 1;
+        true
+    }
+
+    /// Records that a started request has completed.
+    pub(crate) fn finish(&mut self, turn: Concurrency) {
+        if turn != Concurrency::Unrestricted {
+            self.in_flight -= 1;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn turn(api: ApiKey) -> Concurrency {
+        Concurrency::of(&api.code().to_be_bytes())
+    }
+
+    #[test]
+    fn only_independent_requests_overlap() {
+        for (first, second, overlap) in [
+            (ApiKey::Produce, ApiKey::Produce, true),
+            (ApiKey::Fetch, ApiKey::Fetch, true),
+            (ApiKey::AlterPartition, ApiKey::BrokerHeartbeat, true),
+            (ApiKey::Envelope, ApiKey::CreateTopics, true),
+            (ApiKey::Produce, ApiKey::ListOffsets, false),
+            (ApiKey::Produce, ApiKey::Fetch, false),
+            (ApiKey::Fetch, ApiKey::Produce, false),
+            (ApiKey::OffsetCommit, ApiKey::OffsetFetch, false),
+            (ApiKey::CreateTopics, ApiKey::Metadata, false),
+            (ApiKey::JoinGroup, ApiKey::JoinGroup, false),
+        ] {
+            let mut turns = Pipeline::default();
+            assert!(turns.try_start(turn(first)));
+            assert_eq!(
+                turns.try_start(turn(second)),
+                overlap,
+                "{second} behind {first}"
+            );
+            if !overlap {
+                turns.finish(turn(first));
+                assert!(turns.try_start(turn(second)), "{second} after {first}");
+            }
+        }
+    }
+
+    #[test]
+    fn request_with_unknown_api_key_is_exclusive() {
+        assert_eq!(Concurrency::of(&[0]), Concurrency::Exclusive);
+        assert_eq!(
+            Concurrency::of(&i16::MAX.to_be_bytes()),
+            Concurrency::Exclusive
+        );
+    }
+}

@@ -1,0 +1,113 @@
+//! Tracks corrupt ranges of a log. They are recorded in the `damaged-ranges` file and left in place
+//! for repair instead of being truncated.
+
+use std::ops::Range;
+
+use types::Offset;
+
+use crate::directory::read_if_present;
+use crate::error::{IoContext, LogError};
+use crate::log::PartitionLog;
+use crate::names::CORRUPT_RANGES;
+
+/// A range of offsets that cannot be read, and its location on disk.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct CorruptRange {
+    pub(crate) offsets: Range<Offset>,
+    /// Base offset of the containing segment.
+    pub(crate) segment: Offset,
+    /// Byte range in the segment file. Empty if the data is missing.
+    pub(crate) bytes: Range<u64>,
+}
+
+impl CorruptRange {
+    pub(crate) fn error(&self) -> LogError {
+        LogError::Corrupt {
+            offsets: self.offsets.clone(),
+            reason: "they were written correctly once, so another replica may still have them"
+                .into(),
+        }
+    }
+}
+
+impl PartitionLog {
+    /// Returns the first corrupt range in `segment` at or after `position`.
+    pub(crate) fn next_corrupt_range(
+        &self,
+        segment: Offset,
+        position: u64,
+    ) -> Option<&CorruptRange> {
+        self.corrupt_ranges.iter().find(|damage| {
+            damage.segment == segment && damage.bytes.end.max(damage.bytes.start + 1) > position
+        })
+    }
+
+    /// Returns the corrupt range that contains `offset`.
+    pub(crate) fn corrupt_range_at(&self, offset: Offset) -> Option<&CorruptRange> {
+        self.corrupt_ranges
+            .iter()
+            .find(|damage| damage.offsets.contains(&offset))
+    }
+
+    /// Drops corrupt ranges that were truncated or are below the log start offset.
+    pub(crate) fn trim_corrupt_ranges(&mut self) -> Result<(), LogError> {
+        let (start, end) = (self.log_start, self.log_end);
+        let before = self.corrupt_ranges.clone();
+        self.open_transaction_cache.clear();
+        self.corrupt_ranges
+            .retain(|damage| damage.offsets.end > start && damage.offsets.start < end);
+        for damage in &mut self.corrupt_ranges {
+            damage.offsets.end = damage.offsets.end.min(end);
+        }
+        if self.corrupt_ranges == before {
+            Ok(())
+        } else {
+            self.save_corrupt_ranges()
+        }
+    }
+
+    /// Writes one line per range: start offset, end offset, segment, start position and end
+    /// position.
+    pub(crate) fn save_corrupt_ranges(&self) -> Result<(), LogError> {
+        if self.corrupt_ranges.is_empty() {
+            return self.files.remove(CORRUPT_RANGES);
+        }
+        let mut text = String::from("0\n");
+        for CorruptRange {
+            offsets,
+            segment,
+            bytes,
+        } in &self.corrupt_ranges
+        {
+            let line = format!(
+                "{} {} {segment} {} {}\n",
+                offsets.start, offsets.end, bytes.start, bytes.end
+            );
+            text.push_str(&line);
+        }
+        let path = self.files.path(CORRUPT_RANGES);
+        let written = self.files.disk().write_atomically(&path, text.as_bytes());
+        written.context(|| format!("writing {}", path.display()))
+    }
+
+    pub(crate) fn load_corrupt_ranges(&mut self) -> Result<(), LogError> {
+        let content = read_if_present(self.files.disk(), &self.files.path(CORRUPT_RANGES))?
+            .unwrap_or_default();
+        let content = String::from_utf8_lossy(&content);
+        self.corrupt_ranges = content.lines().skip(1).filter_map(parse).collect();
+        Ok(())
+    }
+}
+
+fn parse(line: &str) -> Option<CorruptRange> {
+    let mut words = line.split_whitespace();
+    let mut offset = || words.next()?.parse().ok();
+    let offsets = Offset(offset()?)..Offset(offset()?);
+    let segment = Offset(offset()?);
+    let mut byte = || words.next()?.parse().ok();
+    Some(CorruptRange {
+        offsets,
+        segment,
+        bytes: byte()?..byte()?,
+    })
+}

@@ -1,0 +1,42 @@
+//! Stores the highest controller epoch seen, so that the broker ignores stale controllers after a
+//! restart.
+
+use std::path::PathBuf;
+
+use types::ControllerEpoch;
+
+use super::{LogDirectory, read_if_present};
+use crate::error::{IoContext, LogError};
+use crate::text_files::{property, write_properties};
+
+const CONTROLLER: &str = ".highwater-controller";
+
+impl LogDirectory {
+    fn controller_path(&self) -> PathBuf {
+        self.path().join(CONTROLLER)
+    }
+
+    /// Returns the stored epoch, or [`ControllerEpoch::NONE`] if the file is missing or unreadable.
+    #[must_use]
+    pub fn controller_epoch(&self) -> ControllerEpoch {
+        let content = read_if_present(self.disk(), &self.controller_path());
+        let text = content.ok().flatten().unwrap_or_default();
+        let text = String::from_utf8_lossy(&text);
+        let epoch = property(&text, "controller.epoch").and_then(|epoch| epoch.parse().ok());
+        epoch.map_or(ControllerEpoch::NONE, ControllerEpoch)
+    }
+
+    /// Durably stores `epoch` (blocking) if it is higher than the stored one; messages from two
+    /// controllers may be handled in either order. Must not be called concurrently.
+    pub fn set_controller_epoch(&self, epoch: ControllerEpoch) -> Result<(), LogError> {
+        if epoch <= self.controller_epoch() {
+            return Ok(());
+        }
+        let path = self.controller_path();
+        let content =
+            write_properties(&[("version", "1"), ("controller.epoch", &epoch.to_string())]);
+        self.disk()
+            .write_atomically(&path, &content)
+            .context(|| format!("writing {}", path.display()))
+    }
+}

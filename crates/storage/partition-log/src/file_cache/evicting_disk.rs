@@ -1,0 +1,81 @@
+//! A disk that closes cached files when the process has no file descriptor left.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use environment::{Disk, DiskUsage, Entry, File, OpenMode, is_out_of_descriptors};
+
+use super::SharedEntries;
+
+/// Wraps a disk. An operation that runs out of file descriptors is retried after closing half of
+/// the cached files, until the cache is empty.
+#[derive(Debug)]
+pub(super) struct EvictingDisk {
+    pub(super) disk: Arc<dyn Disk>,
+    pub(super) cached: Arc<SharedEntries>,
+}
+
+impl EvictingDisk {
+    fn retry_with_eviction<T>(
+        &self,
+        operation: impl Fn(&dyn Disk) -> io::Result<T>,
+    ) -> io::Result<T> {
+        loop {
+            match operation(&*self.disk) {
+                Err(error) if is_out_of_descriptors(&error) && self.cached.close_half() => {}
+                result => return result,
+            }
+        }
+    }
+}
+
+impl Disk for EvictingDisk {
+    fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
+        self.retry_with_eviction(|disk| disk.open(path, mode))
+    }
+
+    fn list(&self, path: &Path) -> io::Result<Vec<Entry>> {
+        self.retry_with_eviction(|disk| disk.list(path))
+    }
+
+    fn create_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.disk.create_dir_all(path)
+    }
+
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        self.disk.rename(from, to)
+    }
+
+    fn remove_file(&self, path: &Path) -> io::Result<()> {
+        self.disk.remove_file(path)
+    }
+
+    fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.retry_with_eviction(|disk| disk.remove_dir_all(path))
+    }
+
+    fn exists(&self, path: &Path) -> bool {
+        self.disk.exists(path)
+    }
+
+    fn sync_dir(&self, path: &Path) -> io::Result<()> {
+        self.retry_with_eviction(|disk| disk.sync_dir(path))
+    }
+
+    fn sync_volume(&self, path: &Path) -> io::Result<()> {
+        self.retry_with_eviction(|disk| disk.sync_volume(path))
+    }
+
+    fn usage(&self, path: &Path) -> io::Result<DiskUsage> {
+        self.disk.usage(path)
+    }
+
+    fn boot_and_mount_id(&self, path: &Path) -> io::Result<String> {
+        self.retry_with_eviction(|disk| disk.boot_and_mount_id(path))
+    }
+
+    fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>> {
+        self.retry_with_eviction(|disk| disk.lock(path))
+    }
+}

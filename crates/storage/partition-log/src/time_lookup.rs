@@ -1,0 +1,322 @@
+//! Looks up records by timestamp.
+//!
+//! The time index has no checksum, yet it determines `ListOffsets` responses and retention. An
+//! entry is therefore trusted only if the batch that it points to confirms it.
+
+use std::cmp::Reverse;
+use std::ops::ControlFlow;
+
+use records::{Batch, BatchError, BatchHeader, TimestampType};
+use types::{Offset, Timestamp};
+
+use crate::error::LogError;
+use crate::log::{PartitionLog, TimestampAndOffset};
+use crate::names::FileKind;
+use crate::read::BatchLocation;
+use crate::scan::HeaderScan;
+use crate::segment::MaxTimestamp;
+
+/// Maximum decompressed size of a batch during a lookup.
+const INFLATED_BYTES_MAX: u64 = 256 << 20;
+
+impl PartitionLog {
+    /// Returns the first record, in offset order, whose timestamp is at least `timestamp`.
+    pub fn offset_for_timestamp(
+        &mut self,
+        timestamp: Timestamp,
+    ) -> Result<Option<TimestampAndOffset>, LogError> {
+        let first = self.segment_of(self.log_start).unwrap_or(0);
+        for index in first..self.segments.len() {
+            if index + 1 == self.segments.len() {
+                self.ensure_writer()?;
+            }
+            if self.max_timestamp_in(index)?.timestamp < timestamp {
+                continue;
+            }
+            let from = self.floor_offset_for_timestamp(index, timestamp)?;
+            if let Some(found) = self.search_from(from.max(self.log_start), timestamp)? {
+                return Ok(Some(found));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns a segment's largest timestamp. Rebuilds the time index if its last entry is wrong,
+    /// because a crash may have zeroed or truncated it.
+    pub(crate) fn max_timestamp_in(&mut self, index: usize) -> Result<MaxTimestamp, LogError> {
+        for is_retry in [false, true] {
+            self.ensure_index(index)?;
+            let Some(segment) = self.segments.get_mut(index) else {
+                break;
+            };
+            let is_known = segment.largest.is_some();
+            let largest = segment.largest(&self.files)?;
+            if is_known || is_retry || self.verify_max_timestamp(index, largest)? {
+                return Ok(largest);
+            }
+            self.invalidate_index(index);
+        }
+        Ok(MaxTimestamp {
+            timestamp: Timestamp::NONE,
+            offset: self.log_end,
+        })
+    }
+
+    /// Returns whether the batch at `latest.offset` has that timestamp, and no later batch in the
+    /// segment has a larger one.
+    fn verify_max_timestamp(
+        &mut self,
+        index: usize,
+        latest: MaxTimestamp,
+    ) -> Result<bool, LogError> {
+        let Some(located) = self.batch_with_time(index, latest)? else {
+            return Ok(false);
+        };
+        let Some(segment) = self.segments.get(index) else {
+            return Ok(true);
+        };
+        let (base, size) = (segment.base, segment.size);
+        let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
+        let (mut position, mut expected) = (located.position, base);
+        while position < size {
+            if let Some(damage) = self.next_corrupt_range(base, position)
+                && damage.bytes.contains(&position)
+            {
+                (position, expected) = (damage.bytes.end, damage.offsets.end);
+                continue;
+            }
+            // Rebuilding the index would stop at this unknown corruption too.
+            let Ok(header) = scan.read_at(position, base, expected)? else {
+                break;
+            };
+            if header.max_timestamp > latest.timestamp {
+                return Ok(false);
+            }
+            position += header.size_in_bytes() as u64;
+            expected = header.next_offset();
+        }
+        Ok(true)
+    }
+
+    /// Returns an offset in the segment below which all timestamps are less than `timestamp`.
+    fn floor_offset_for_timestamp(
+        &mut self,
+        index: usize,
+        timestamp: Timestamp,
+    ) -> Result<Offset, LogError> {
+        for is_retry in [false, true] {
+            self.ensure_index(index)?;
+            let Some(segment) = self.segments.get(index) else {
+                break;
+            };
+            let base = segment.base;
+            let file = || self.files.open(base, FileKind::TimeIndex);
+            let (_, entry) = segment
+                .times
+                .partition_point(|entry| entry.timestamp < timestamp.0, file)?;
+            let Some(entry) = entry else {
+                return Ok(base);
+            };
+            let named = MaxTimestamp {
+                timestamp: Timestamp(entry.timestamp),
+                offset: base + i64::from(entry.relative),
+            };
+            if is_retry || self.batch_with_time(index, named)?.is_some() {
+                return Ok(named.offset);
+            }
+            self.invalidate_index(index);
+        }
+        Ok(self.log_start)
+    }
+
+    /// Returns the batch that a time index entry points to, or `None` if it is missing, corrupt or
+    /// has another timestamp.
+    fn batch_with_time(
+        &mut self,
+        index: usize,
+        named: MaxTimestamp,
+    ) -> Result<Option<BatchLocation>, LogError> {
+        let located = match self.locate_in(index, named.offset) {
+            Err(LogError::Corrupt { .. }) => None,
+            other => other?,
+        };
+        Ok(located.filter(|located| {
+            located.header.is_some_and(|header| {
+                header.base_offset <= named.offset && header.max_timestamp == named.timestamp
+            })
+        }))
+    }
+
+    fn invalidate_index(&mut self, index: usize) {
+        if let Some(segment) = self.segments.get_mut(index) {
+            segment.index_lost = segment.size > 0;
+            segment.largest = segment.largest.filter(|_| !segment.index_lost);
+        }
+    }
+
+    fn search_from(
+        &mut self,
+        from: Offset,
+        timestamp: Timestamp,
+    ) -> Result<Option<TimestampAndOffset>, LogError> {
+        let (start, end) = (self.log_start, self.log_end);
+        let mut found = None;
+        self.for_each_header(from, end, |whole, header| {
+            if header.max_timestamp >= timestamp {
+                let hit = |at: Timestamp, offset: Offset| at >= timestamp && offset >= start;
+                found = find_record(&whole()?, header, hit)?;
+            }
+            Ok(if found.is_some() {
+                ControlFlow::Break(())
+            } else {
+                ControlFlow::Continue(())
+            })
+        })?;
+        Ok(found)
+    }
+
+    /// Returns the first record with the largest timestamp at or above the log start offset, or
+    /// `None` if no record has a timestamp.
+    pub fn offset_of_max_timestamp(&mut self) -> Result<Option<TimestampAndOffset>, LogError> {
+        let mut segments = Vec::new();
+        for index in self.segment_of(self.log_start).unwrap_or(0)..self.segments.len() {
+            if index + 1 == self.segments.len() {
+                self.ensure_writer()?;
+            }
+            segments.push((index, self.max_timestamp_in(index)?));
+        }
+        // The sort is stable, so the earlier segment wins a tie.
+        segments.sort_by_key(|(_, largest)| Reverse(largest.timestamp));
+        let mut latest: Option<TimestampAndOffset> = None;
+        for (index, largest) in segments {
+            let is_known = latest.is_some_and(|latest| latest.timestamp >= largest.timestamp);
+            if is_known || largest.timestamp.0 < 0 {
+                break;
+            }
+            let found = self.max_timestamp_record_in(index, largest)?;
+            let is_later = |found: &TimestampAndOffset| {
+                latest.is_none_or(|latest| found.timestamp > latest.timestamp)
+            };
+            latest = found.filter(is_later).or(latest);
+        }
+        Ok(latest)
+    }
+
+    /// Returns the record with the largest timestamp in a segment. Falls back to reading all
+    /// headers if the indexed record is below the log start offset, or if compaction emptied its
+    /// batch, which keeps its timestamp.
+    fn max_timestamp_record_in(
+        &mut self,
+        index: usize,
+        largest: MaxTimestamp,
+    ) -> Result<Option<TimestampAndOffset>, LogError> {
+        let start = self.log_start;
+        if largest.offset >= start {
+            let found = self.find_record_with_timestamp(largest)?;
+            if found.is_some() {
+                return Ok(found);
+            }
+        }
+        let base = self
+            .segments
+            .get(index)
+            .map_or(start, |segment| segment.base);
+        let mut latest: Option<MaxTimestamp> = None;
+        self.for_each_header(base.max(start), self.segment_end(index), |whole, header| {
+            let timestamp = match header.base_offset < start {
+                true => max_timestamp_from(&whole()?, header, start)?,
+                false if header.record_count == 0 => Timestamp::NONE,
+                false => header.max_timestamp,
+            };
+            if timestamp.0 >= 0 && latest.is_none_or(|latest| timestamp > latest.timestamp) {
+                let offset = header.last_offset();
+                latest = Some(MaxTimestamp { timestamp, offset });
+            }
+            Ok(ControlFlow::Continue(()))
+        })?;
+        latest.map_or(Ok(None), |latest| self.find_record_with_timestamp(latest))
+    }
+
+    /// Returns the first record with the given timestamp in the batch at the given offset, unless
+    /// it was deleted.
+    fn find_record_with_timestamp(
+        &mut self,
+        latest: MaxTimestamp,
+    ) -> Result<Option<TimestampAndOffset>, LogError> {
+        let Some(located) = self.locate(latest.offset)? else {
+            return Ok(None);
+        };
+        let header = self.header_of(&located)?;
+        if header.record_count == 0 {
+            return Ok(None);
+        }
+        let batch = self.batch_of(&located, &header)?;
+        let start = self.log_start;
+        find_record(&batch, &header, |at, offset| {
+            at >= latest.timestamp && offset >= start
+        })
+    }
+
+    fn batch_of(
+        &self,
+        located: &crate::read::BatchLocation,
+        header: &BatchHeader,
+    ) -> Result<Batch, LogError> {
+        let base = self
+            .segments
+            .get(located.segment)
+            .map_or(Offset::ZERO, |segment| segment.base);
+        let file = self.files.open(base, FileKind::Log)?;
+        crate::state::read_batch(&*file, located.position, header.size_in_bytes())
+    }
+}
+
+/// Returns the first record in a batch that satisfies `hit`.
+fn find_record(
+    batch: &Batch,
+    header: &BatchHeader,
+    hit: impl Fn(Timestamp, Offset) -> bool,
+) -> Result<Option<TimestampAndOffset>, LogError> {
+    let found = |timestamp, offset| TimestampAndOffset {
+        timestamp,
+        offset,
+        leader_epoch: header.leader_epoch,
+    };
+    if header.timestamp_type() == TimestampType::LogAppendTime
+        && hit(header.max_timestamp, header.base_offset)
+    {
+        return Ok(Some(found(header.max_timestamp, header.base_offset)));
+    }
+    let damaged = |error: BatchError| corrupt_batch_error(header, &error);
+    for record in batch.records(INFLATED_BYTES_MAX).map_err(damaged)? {
+        let record = record.map_err(damaged)?;
+        if hit(record.timestamp, record.offset) {
+            return Ok(Some(found(record.timestamp, record.offset)));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the largest timestamp of a batch's records at or above offset `start`.
+fn max_timestamp_from(
+    batch: &Batch,
+    header: &BatchHeader,
+    start: Offset,
+) -> Result<Timestamp, LogError> {
+    let damaged = |error: BatchError| corrupt_batch_error(header, &error);
+    let mut latest = Timestamp::NONE;
+    for record in batch.records(INFLATED_BYTES_MAX).map_err(damaged)? {
+        let record = record.map_err(damaged)?;
+        if record.offset >= start {
+            latest = latest.max(record.timestamp);
+        }
+    }
+    Ok(latest)
+}
+
+fn corrupt_batch_error(header: &BatchHeader, error: &BatchError) -> LogError {
+    LogError::Corrupt {
+        offsets: header.base_offset..header.next_offset(),
+        reason: error.to_string(),
+    }
+}

@@ -1,0 +1,278 @@
+//! Tests misdirected writes, which leave batches with valid CRCs at the wrong position.
+
+use partition_log::{LogError, ReadRequest};
+use types::Offset;
+
+use crate::support::scrubbing::*;
+use crate::support::*;
+
+/// Returns the start position of each batch, followed by the end of the last one.
+fn batch_positions(content: &[u8]) -> Vec<usize> {
+    let mut places = vec![0];
+    while let Some(&last) = places.last()
+        && last < content.len()
+    {
+        let len = content[last + 8..last + 12].try_into().unwrap();
+        places.push(last + 12 + usize::try_from(u32::from_be_bytes(len)).unwrap());
+    }
+    places
+}
+
+#[test]
+fn scrub_detects_misplaced_batch() {
+    // Overwrite one batch with a valid batch from the same log.
+    let mut fixture = filled(40);
+    let path = segment_path(segment_bases(&fixture)[1], "log");
+    let mut content = fixture.disk.content(&path);
+    let batch = content[..145].to_vec();
+    content[290..435].copy_from_slice(&batch);
+    fixture.disk.set_content(&path, content);
+    let (found, _) = scrub(&mut fixture, 1 << 20);
+    assert_eq!(found.len(), 1);
+    assert_eq!(found[0].end - found[0].start, 2);
+}
+
+#[test]
+fn misdirected_write_of_several_batches_is_repaired() {
+    let mut intact = filled(40);
+    let values = intact.values();
+    let path = segment_path(0, "log");
+    let content = intact.disk.content(&path);
+    assert!(content.len() > 1500);
+    for from in (0..content.len() - 700).step_by(61) {
+        for to in (0..content.len() - 700).step_by(53) {
+            let len: usize = 300 + (from + to) % 400;
+            if from.abs_diff(to) < len {
+                continue;
+            }
+            let mut damaged = content.clone();
+            damaged[from..from + len].fill(0);
+            damaged[to..to + len].copy_from_slice(&content[from..from + len]);
+            let mut fixture = filled(40);
+            fixture.disk.set_content(&path, damaged);
+            scrub(&mut fixture, 700);
+            if to % 2 == 0 {
+                fixture.restart_clean();
+            }
+            repair_with_widening(&mut fixture, &mut intact, (from, to, len));
+            assert!(
+                fixture.disk.content(&path) == content,
+                "{len} bytes from {from} at {to}"
+            );
+            assert_eq!(fixture.values(), values);
+        }
+    }
+}
+
+/// The write is aligned with batch boundaries, so only the offsets reveal it.
+#[test]
+fn recovery_detects_misplaced_batches_by_their_offsets() {
+    let mut intact = filled(40);
+    let values = intact.values();
+    let path = segment_path(0, "log");
+    let content = intact.disk.content(&path);
+    let places = batch_positions(&content);
+    for from in 0..places.len() - 3 {
+        for to in 0..places.len() - 3 {
+            let range = places[from]..places[from + 3];
+            if from.abs_diff(to) < 4 || places[to] + range.len() > content.len() {
+                continue;
+            }
+            let mut damaged = content.clone();
+            damaged[range.clone()].fill(0);
+            damaged[places[to]..][..range.len()].copy_from_slice(&content[range.clone()]);
+            let mut fixture = filled(40);
+            fixture.disk.set_content(&path, damaged);
+            fixture.crash_process();
+            fixture.open();
+            scrub(&mut fixture, 700);
+            repair_with_widening(&mut fixture, &mut intact, (from, to, range.len()));
+            assert!(fixture.disk.content(&path) == content, "{from} at {to}");
+            assert_eq!(fixture.values(), values);
+        }
+    }
+}
+
+/// The last flushed batches land earlier in the file, so the log appears to end there during
+/// recovery.
+#[test]
+fn misdirected_tail_does_not_truncate_flushed_records() {
+    let mut intact = filled(38);
+    let values = intact.values();
+    let path = segment_path(segment_bases(&intact).last().copied().unwrap(), "log");
+    let content = intact.disk.content(&path);
+    assert!(content.len() > 700, "{}", content.len());
+    let mut rng = Rng::new(7);
+    // The CRC does not cover the first 16 bytes of a batch, so never split them.
+    let is_whole = |from: &usize| !(1..16).contains(&(from % 145));
+    let starts = (content.len() / 2..content.len() - 145).step_by(11);
+    for from in starts.filter(is_whole) {
+        let len = content.len() - from;
+        for to in (0..from - len).step_by(37) {
+            // Skip cases that are indistinguishable from a write that never happened.
+            if content[to + len..from].iter().all(|byte| *byte == 0) {
+                continue;
+            }
+            for (unflushed, is_warm) in [(0, true), (0, false), (1, false), (9, false)] {
+                let mut fixture = filled(38);
+                fixture.directory().write_checkpoints().unwrap();
+                let mut damaged = content.clone();
+                damaged[from..].fill(0);
+                damaged[to..to + len].copy_from_slice(&content[from..]);
+                fixture.disk.set_content(&path, damaged);
+                for _ in 0..unflushed {
+                    fixture.append(3, &["not flushed"]);
+                }
+                if is_warm {
+                    fixture.crash_process();
+                } else {
+                    fixture.crash_machine(&mut rng);
+                }
+                fixture.open();
+                assert!(
+                    fixture.disk.content(&path).len() >= content.len(),
+                    "{from} at {to}, {unflushed} {is_warm} {:?}",
+                    fixture.log().corrupt_ranges()
+                );
+                scrub(&mut fixture, 700);
+                repair_with_widening(&mut fixture, &mut intact, (from, to, len));
+                assert_eq!(fixture.values()[..values.len()], values);
+                assert!(fixture.disk.content(&path).starts_with(&content));
+                fixture.append(3, &["after"]);
+                fixture.restart_clean();
+                assert_eq!(scrub(&mut fixture, 700).0, Vec::new());
+            }
+        }
+    }
+}
+
+/// The misplaced batches may look like the end of the flushed data, although more was appended
+/// after their intended position.
+#[test]
+fn records_after_misdirected_write_survive_process_crash() {
+    let mut intact = filled(38);
+    let path = segment_path(segment_bases(&intact).last().copied().unwrap(), "log");
+    let content = intact.disk.content(&path);
+    let flushed = intact.values().len();
+    let is_whole = |from: &usize| !(1..16).contains(&(from % 145));
+    for from in (0..content.len() - 145).step_by(29).filter(is_whole) {
+        for to in (0..content.len()).step_by(37) {
+            let len = (content.len() - from).min(content.len() - to);
+            // Skip moves that omit only a batch's final zero byte, because the next batch's first
+            // byte would complete it.
+            if from.abs_diff(to) < len || (from + len) % 145 == 144 {
+                continue;
+            }
+            for unflushed in [1, 2, 9] {
+                let mut damaged = content.clone();
+                damaged[from..from + len].fill(0);
+                damaged[to..to + len].copy_from_slice(&content[from..from + len]);
+                let (mut fixture, mut intact) = (filled(38), filled(38));
+                fixture.directory().write_checkpoints().unwrap();
+                fixture.disk.set_content(&path, damaged);
+                for fixture in [&mut fixture, &mut intact] {
+                    for number in 0..unflushed {
+                        fixture.append(3, &[&format!("not flushed {number}")]);
+                    }
+                }
+                let values = intact.values();
+                let end = fixture.log().log_end_offset();
+                fixture.crash_process();
+                fixture.open();
+                let case = format!("{len} bytes from {from} at {to}, {unflushed}");
+                assert_eq!(fixture.log().log_end_offset(), end, "{case}");
+                let behind = fixture.values_in(values[flushed].0, end.0);
+                assert_eq!(behind, values[flushed..], "{case}");
+                scrub(&mut fixture, 700);
+                repair_with_widening(&mut fixture, &mut intact, (from, to, len));
+                assert_eq!(fixture.values(), values, "{case}");
+            }
+        }
+    }
+}
+
+/// The CRC does not cover the base offset, which may survive while the rest is overwritten by
+/// another batch with the same record count.
+#[test]
+fn misplaced_batch_body_behind_intact_base_offset_is_repaired() {
+    let filled = || {
+        let mut fixture = Fixture::new(small_config());
+        for number in 0..24 {
+            let value = "x".repeat(40 + number * 7 % 60);
+            fixture.append(3, &[&format!("{number}-{value}"), "second"]);
+        }
+        fixture.flush();
+        fixture
+    };
+    let mut intact = filled();
+    let values = intact.values();
+    let path = segment_path(0, "log");
+    let content = intact.disk.content(&path);
+    let places = batch_positions(&content);
+    let size = |at: usize| places[at + 1] - places[at];
+    let mut reported = 0;
+    for (from, to) in (0..8).flat_map(|from| (0..8).map(move |to| (from, to))) {
+        // Batches of equal size cannot be told apart.
+        if size(from) == size(to) {
+            continue;
+        }
+        for (kept, len) in [(8, size(from) - 8), (10, 300), (10, 700)] {
+            let (source, place) = (places[from] + kept, places[to] + kept);
+            let mut damaged = content.clone();
+            damaged[place..place + len].copy_from_slice(&content[source..source + len]);
+            let mut fixture = filled();
+            fixture.disk.set_content(&path, damaged);
+            scrub(&mut fixture, 700);
+            repair_with_widening(&mut fixture, &mut intact, (source, place, len));
+            assert!(
+                fixture.disk.content(&path) == content,
+                "{len} bytes from {source} at {place}"
+            );
+            assert_eq!(fixture.values(), values);
+            reported += 1;
+        }
+    }
+    assert!(reported > 150, "{reported}");
+}
+
+#[test]
+fn corrupt_base_offset_of_last_batch_in_segment_is_repaired() {
+    let mut intact = filled(40);
+    let ends = segment_bases(&intact).into_iter().skip(1).chain([80]);
+    for (base, end) in segment_bases(&intact).into_iter().zip(ends) {
+        for raised_by in [1, 2, 16, 1000] {
+            let mut fixture = filled(40);
+            let path = segment_path(base, "log");
+            let mut content = fixture.disk.content(&path);
+            let places = batch_positions(&content);
+            let last = places[places.len() - 2];
+            content[last..last + 8].copy_from_slice(&(end - 2 + raised_by).to_be_bytes());
+            fixture.disk.set_content(&path, content);
+            let request = ReadRequest {
+                from: Offset(end - 2),
+                up_to: Offset::MAX,
+                bytes_max: 1,
+                at_least_one: true,
+            };
+            let read = fixture.log().read(&request);
+            assert!(
+                matches!(read, Err(LogError::Corrupt { .. })),
+                "{end}: {read:?}"
+            );
+            let (found, _) = scrub(&mut fixture, 1 << 20);
+            assert_eq!(found, [Offset(end - 2)..Offset(end)], "{raised_by}");
+            repair_all(&mut fixture, &mut intact, 1);
+            assert_eq!(fixture.values(), intact.values());
+        }
+    }
+}
+
+#[test]
+fn truncation_into_gap_within_segment_ends_before_gap() {
+    let mut fixture = filled(2);
+    let now = fixture.now;
+    let later = batches_of(&mut filled(40), Offset(40), Offset(42));
+    fixture.log().append_as_follower(&later, now).unwrap();
+    fixture.log().truncate_to(Offset(10), now).unwrap();
+    assert_eq!(fixture.log().log_end_offset(), Offset(4));
+}

@@ -1,0 +1,362 @@
+//! Tests truncation, and that a crash does not restore truncated data.
+
+use crate::support::scrubbing::*;
+use crate::support::*;
+use environment::Disk as _;
+use types::{LeaderEpoch, Offset};
+
+/// Returns the log start offset and the log end offset.
+fn log_range(fixture: &mut Fixture) -> (Offset, Offset) {
+    let log = fixture.log();
+    (log.log_start_offset(), log.log_end_offset())
+}
+
+/// A crash may restore old files. Neither their records nor their leader epochs may reappear,
+/// because stale epochs would mislead the comparison with the leader's log.
+#[test]
+fn full_truncation_survives_crash() {
+    for seed in 0..40 {
+        let mut fixture = Fixture::new(small_config());
+        fill_with_pairs(&mut fixture, 30);
+        fixture.flush();
+        fixture.directory().write_checkpoints().unwrap();
+        let now = fixture.now;
+        let restarted = fixture.log().truncate_fully_and_start_at(Offset(50), now);
+        restarted.unwrap();
+        if seed % 2 == 0 {
+            fixture.append(3, &["new"]);
+        }
+        if seed % 3 > 0 {
+            fixture.directory().write_checkpoints().unwrap();
+        }
+        if seed % 4 < 2 {
+            fixture.crash_machine(&mut Rng::new(seed));
+        } else {
+            fixture.crash_process();
+        }
+        fixture.open();
+        assert_eq!(fixture.log().log_start_offset(), Offset(50), "{seed}");
+        let left = fixture.values();
+        assert!(left.iter().all(|(_, value)| value == "new"), "{left:?}");
+        let epochs = fixture.log().epochs().unwrap().entries();
+        let known: Vec<_> = epochs.iter().map(|entry| entry.epoch.0).collect();
+        assert_eq!(known, vec![3; left.len()], "{seed}");
+    }
+}
+
+/// A follower whose leader has deleted all records is empty, but must keep the leader's offset.
+#[test]
+fn empty_log_keeps_nonzero_start_offset_after_restart() {
+    let mut fixture = Fixture::new(small_config());
+    let now = fixture.now;
+    let restarted = fixture.log().truncate_fully_and_start_at(Offset(50), now);
+    restarted.unwrap();
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(log_range(&mut fixture), (Offset(50), Offset(50)));
+}
+
+/// This happens to a fully truncated follower whose next leader has a shorter log.
+#[test]
+fn truncation_below_log_start_survives_crash() {
+    for is_checkpointed in [false, true] {
+        let mut fixture = Fixture::new(small_config());
+        let now = fixture.now;
+        let began = fixture.log().truncate_fully_and_start_at(Offset(50), now);
+        began.unwrap();
+        fixture.append(1, &["gone"]);
+        fixture.flush();
+        if is_checkpointed {
+            fixture.directory().write_checkpoints().unwrap();
+        }
+        fixture.log().truncate_to(Offset(40), now).unwrap();
+        let mut crashed = fixture.disk.copy();
+        fixture.append(2, &["stays"]);
+        fixture.crash_process();
+        fixture.open();
+        assert_eq!(fixture.log().log_start_offset(), Offset(40));
+        assert_eq!(fixture.values_in(40, 41), [(40, "stays".to_owned())]);
+
+        std::mem::swap(&mut fixture.disk, &mut crashed);
+        fixture.crash_machine(&mut Rng::new(3));
+        drop(fixture.disk.remove_file(&segment_path(40, "log")));
+        fixture.open();
+        assert_eq!(log_range(&mut fixture), (Offset(40), Offset(40)));
+    }
+}
+
+/// A crash may lose the directory entries of the new segment and of all old ones.
+#[test]
+fn lost_empty_segment_is_recreated_at_log_start() {
+    let mut fixture = Fixture::new(small_config());
+    fill_with_pairs(&mut fixture, 3);
+    fixture.flush();
+    let now = fixture.now;
+    let restarted = fixture.log().truncate_fully_and_start_at(Offset(50), now);
+    restarted.unwrap();
+    fixture.crash_machine(&mut Rng::new(3));
+    let marks_the_place = segment_path(50, "log");
+    fixture.disk.remove_file(&marks_the_place).unwrap();
+    fixture.open();
+    assert!(fixture.disk.exists(&marks_the_place));
+    assert_eq!(log_range(&mut fixture), (Offset(50), Offset(50)));
+}
+
+/// Records appended after a truncation must not count as committed after a crash.
+#[test]
+fn checkpointed_high_watermark_never_exceeds_truncation_offset() {
+    for crashes in [false, true] {
+        let mut fixture = Fixture::new(small_config());
+        fill_with_pairs(&mut fixture, 10);
+        let partition = partition();
+        fixture.log().record_high_watermark(Offset(20));
+        fixture.directory().write_high_watermarks().unwrap();
+        let expected = if crashes {
+            fixture.crash_machine(&mut Rng::new(7));
+            Offset::ZERO
+        } else {
+            let now = fixture.now;
+            fixture.log().truncate_to(Offset(6), now).unwrap();
+            fixture.crash_process();
+            Offset(6)
+        };
+        // The second start is a warm restart, which trusts the checkpoint left by the first.
+        for _ in 0..2 {
+            fixture.open();
+            let known = fixture.directory().checkpointed_high_watermark(&partition);
+            assert_eq!(known, Some(expected), "crashes {crashes}");
+            fill_with_pairs(&mut fixture, 10);
+            fixture.crash_process();
+        }
+    }
+}
+
+#[test]
+fn truncation_below_recovery_point_is_not_reported_as_corruption() {
+    let mut fixture = Fixture::new(small_config());
+    fill_with_pairs(&mut fixture, 20);
+    fixture.flush();
+    fixture.directory().write_checkpoints().unwrap();
+    let now = fixture.now;
+    fixture.log().truncate_to(Offset(12), now).unwrap();
+    fixture.append(2, &["other"]);
+    fixture.crash_process();
+    fixture.open();
+    assert!(fixture.recovery.corrupt_ranges.is_empty());
+    assert_eq!(fixture.log().log_end_offset(), Offset(13));
+}
+
+/// The same batches may be appended again with another epoch, and a torn page would mix both
+/// versions.
+#[test]
+fn truncation_of_recovered_records_above_recovery_point_is_durable() {
+    for seed in 0..40 {
+        let mut fixture = Fixture::new(small_config());
+        fill_with_pairs(&mut fixture, 6);
+        fixture.directory().write_checkpoints().unwrap();
+        fixture.flush();
+        fixture.crash_machine(&mut Rng::new(seed));
+        fixture.open();
+        let (_, found) = log_range(&mut fixture);
+        let now = fixture.now;
+        fixture.log().truncate_to(Offset(4), now).unwrap();
+        assert!(found > Offset(4), "{seed}");
+        fixture.crash_machine(&mut Rng::new(seed));
+        fixture.open();
+        assert_eq!(log_range(&mut fixture).1, Offset(4), "{seed}");
+    }
+}
+
+/// This includes a segment that was truncated to zero bytes, and so has no records to flush.
+#[test]
+fn truncation_by_recovery_is_durable_after_flush() {
+    for seed in 0..200 {
+        let mut fixture = Fixture::new(small_config());
+        fill_with_pairs(&mut fixture, 5 + usize::try_from(seed % 7).unwrap());
+        fixture.flush();
+        fixture.directory().write_checkpoints().unwrap();
+        fill_with_pairs(&mut fixture, 2 + usize::try_from(seed % 5).unwrap());
+        fixture.crash_machine(&mut Rng::new(seed));
+        fixture.open();
+        let left = log_range(&mut fixture);
+        fixture.flush();
+        fixture.close_clean();
+        fixture.crash_machine(&mut Rng::new(seed + 1000));
+        fixture.open();
+        assert_eq!(log_range(&mut fixture), left, "{seed}");
+    }
+}
+
+/// The truncation detects corruption below the recovery point as it reads, and leaves a log that
+/// can be repaired.
+#[test]
+fn truncation_across_unknown_corruption_leaves_repairable_log() {
+    let mut intact = filled(38);
+    let base = segment_bases(&intact).last().copied().unwrap();
+    let path = segment_path(base, "log");
+    let content = intact.disk.content(&path);
+    for (damaged_at, cut) in (0..9).flat_map(|at| (1..10).map(move |cut| (at, cut))) {
+        for is_closed in [false, true] {
+            let mut fixture = filled(38);
+            if is_closed {
+                fixture.restart_clean();
+            }
+            let mut damaged = content.clone();
+            damaged[145 * damaged_at..][..145].fill(0);
+            fixture.disk.set_content(&path, damaged);
+            let case = format!("{damaged_at} {cut} {is_closed}");
+            let end = Offset(base + 2 * cut);
+            let now = fixture.now;
+            fixture.log().truncate_to(end, now).expect(&case);
+            assert_eq!(fixture.log().log_end_offset(), end, "{case}");
+            fixture.log().assign_epoch(LeaderEpoch(7)).unwrap();
+            fixture.append(7, &["after", "second"]);
+            fixture.flush();
+            scrub(&mut fixture, 700);
+            repair_with_widening(&mut fixture, &mut intact, (damaged_at, 0, 0));
+            let kept = usize::try_from(end.0).unwrap();
+            assert_eq!(fixture.values()[..kept], intact.values()[..kept], "{case}");
+            assert_eq!(fixture.values().len(), kept + 2, "{case}");
+        }
+    }
+}
+
+/// Otherwise the next batch could have a lower epoch than the deleted ones before it, and recovery
+/// would discard it as stale.
+#[test]
+fn truncation_to_log_start_also_removes_deleted_records() {
+    for (start, cut) in [(8, 8), (12, 12), (7, 8), (8, 9)] {
+        for is_crash in [false, true] {
+            let mut fixture = Fixture::new(small_config());
+            for _ in 0..6 {
+                fixture.append(3, &["first", "second"]);
+            }
+            fixture.flush();
+            fixture.directory().write_checkpoints().unwrap();
+            let now = fixture.now;
+            fixture.log().advance_log_start(Offset(start), now).unwrap();
+            fixture.log().truncate_to(Offset(cut), now).unwrap();
+            let (from, end) = log_range(&mut fixture);
+            assert_eq!(from, Offset(start), "{start} {cut}");
+            let later = if from == end { 1 } else { 3 };
+            fixture.append(later, &["other", "second"]);
+            fixture.append(later, &["other"]);
+            fixture.flush();
+            fixture.directory().write_checkpoints().unwrap();
+            let before = (
+                log_range(&mut fixture),
+                fixture.log().epochs().unwrap().clone(),
+            );
+            if is_crash {
+                fixture.crash_machine(&mut Rng::new(3));
+            } else {
+                fixture.crash_process();
+            }
+            fixture.open();
+            let after = (
+                log_range(&mut fixture),
+                fixture.log().epochs().unwrap().clone(),
+            );
+            assert_eq!(after, before, "{start} {cut} {is_crash}");
+        }
+    }
+}
+
+/// Returns a log with ten flushed two-record batches in each of the epochs 4 and 6, and all
+/// checkpoints at the log end offset.
+fn checkpointed() -> Fixture {
+    let mut fixture = Fixture::new(small_config());
+    for epoch in [4, 6] {
+        for _ in 0..10 {
+            fixture.append(epoch, &["first", "second"]);
+        }
+    }
+    fixture.flush();
+    fixture.directory().write_checkpoints().unwrap();
+    fixture.log().record_high_watermark(Offset(40));
+    fixture.directory().write_high_watermarks().unwrap();
+    fixture
+}
+
+/// A follower that fetched with an epoch below that of its last batch would not detect its
+/// divergence from the leader. The disk fills up at each byte of the checkpoints in turn.
+#[test]
+fn truncation_on_full_disk_changes_nothing_and_can_be_retried() {
+    let mut failures = 0;
+    for (offset, space) in [20, 19]
+        .into_iter()
+        .flat_map(|at| (0..80).map(move |space| (at, space)))
+    {
+        let mut fixture = checkpointed();
+        let (now, end) = (fixture.now, Offset(offset / 2 * 2));
+        let case = format!("offset {offset}, {space} bytes of space");
+        fixture.disk.limit_space(Some(space));
+        if let Err(error) = fixture.log().truncate_to(Offset(offset), now) {
+            failures += 1;
+            assert!(!error.is_disk_failure(), "{case}: {error}");
+            let latest = fixture.log().epochs().unwrap().latest().unwrap();
+            assert_eq!(latest.epoch, LeaderEpoch(6), "{case}");
+            assert_eq!(fixture.values().len(), 40, "{case}");
+            fixture.disk.limit_space(None);
+            fixture.log().truncate_to(Offset(offset), now).unwrap();
+        }
+        fixture.disk.limit_space(None);
+        let latest = fixture.log().epochs().unwrap().latest().unwrap();
+        assert_eq!(latest.epoch, LeaderEpoch(4), "{case}");
+        fixture.crash_process();
+        fixture.open();
+        assert_eq!(log_range(&mut fixture), (Offset::ZERO, end), "{case}");
+        let high_watermark = fixture
+            .directory()
+            .checkpointed_high_watermark(&partition());
+        assert_eq!(high_watermark, Some(end), "{case}");
+    }
+    assert!(failures > 40, "{failures}");
+}
+
+#[test]
+fn log_recreated_on_full_disk_inherits_no_checkpoint() {
+    for space in 0..20 {
+        let mut fixture = checkpointed();
+        let now = fixture.now;
+        fixture.log().delete(now.instant).unwrap();
+        fixture.disk.limit_space(Some(space));
+        assert!(fixture.try_append(0, &["refused"]).is_err());
+        fixture.disk.limit_space(None);
+        fixture.append(0, &["new"]);
+        fixture.crash_process();
+        fixture.open();
+        assert_eq!(
+            log_range(&mut fixture),
+            (Offset(0), Offset(1)),
+            "{space} bytes"
+        );
+        let high_watermark = fixture
+            .directory()
+            .checkpointed_high_watermark(&partition());
+        assert_eq!(high_watermark, None, "{space} bytes");
+    }
+}
+
+#[test]
+fn truncation_removes_whole_batches_and_their_epochs() {
+    for offset in 0..=60 {
+        let mut fixture = Fixture::new(small_config());
+        fill(&mut fixture, 30);
+        let now = fixture.now;
+        fixture.log().assign_epoch(LeaderEpoch(4)).unwrap();
+        fixture.log().truncate_to(Offset(offset), now).unwrap();
+        let end = fixture.log().log_end_offset().0;
+        assert_eq!(end, offset - offset % 2, "{offset}");
+        assert_eq!(fixture.values().len() as i64, end);
+        let latest = fixture.log().epochs().unwrap().latest();
+        assert_eq!(
+            latest.map(|latest| latest.epoch),
+            (end > 0).then_some(LeaderEpoch(0))
+        );
+        fixture.append(5, &["after"]);
+        assert_eq!(fixture.values().len() as i64, end + 1);
+        fixture.restart_clean();
+        assert_eq!(fixture.values().len() as i64, end + 1);
+    }
+}

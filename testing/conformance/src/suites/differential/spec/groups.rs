@@ -1,0 +1,85 @@
+//! Group membership, offset and group admin requests.
+
+use kafka_protocol::messages::ApiKey;
+
+use super::PartitionRef;
+
+/// A group member, identified by group number and member number.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct MemberRef {
+    pub(crate) group: u8,
+    /// Members with odd numbers are static.
+    pub(crate) index: u8,
+}
+
+impl MemberRef {
+    /// Returns whether the member has a group instance ID.
+    #[must_use]
+    pub(crate) fn is_static(self) -> bool {
+        self.index % 2 == 1
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum GroupRequest {
+    FindCoordinator(Vec<u8>),
+    /// Sends a heartbeat, with this delta added to the member's generation.
+    Heartbeat(MemberRef, i32),
+    Leave(Vec<MemberRef>),
+    Commit {
+        /// A member that never joined commits without a member ID.
+        member: MemberRef,
+        /// Delta added to the member's generation.
+        generation_delta: i32,
+        offsets: Vec<(PartitionRef, i64)>,
+        metadata: Option<&'static str>,
+    },
+    FetchOffsets {
+        group: u8,
+        /// `None` means all partitions.
+        partitions: Option<Vec<PartitionRef>>,
+    },
+    DeleteOffsets {
+        group: u8,
+        partitions: Vec<PartitionRef>,
+    },
+    Describe {
+        groups: Vec<u8>,
+        /// Whether to include authorized operations.
+        operations: bool,
+    },
+    /// Lists the groups in these states, or all if empty.
+    List(Vec<&'static str>),
+    Delete(Vec<u8>),
+}
+
+impl GroupRequest {
+    #[must_use]
+    pub(crate) fn key(&self) -> ApiKey {
+        match self {
+            Self::FindCoordinator(_) => ApiKey::FindCoordinator,
+            Self::Heartbeat(..) => ApiKey::Heartbeat,
+            Self::Leave(_) => ApiKey::LeaveGroup,
+            Self::Commit { .. } => ApiKey::OffsetCommit,
+            Self::FetchOffsets { .. } => ApiKey::OffsetFetch,
+            Self::DeleteOffsets { .. } => ApiKey::OffsetDelete,
+            Self::Describe { .. } => ApiKey::DescribeGroups,
+            Self::List(_) => ApiKey::ListGroups,
+            Self::Delete(_) => ApiKey::DeleteGroups,
+        }
+    }
+}
+
+/// A rebalance: one member joins, the others rejoin, and the leader sends the assignments.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Join {
+    pub(crate) member: MemberRef,
+    /// JoinGroup version.
+    pub(crate) version: i16,
+    /// SyncGroup version.
+    pub(crate) sync_version: i16,
+    pub(crate) protocols: Vec<&'static str>,
+    pub(crate) session_timeout_ms: i32,
+    /// Whether the member then stays silent until its session expires.
+    pub(crate) expires: bool,
+}

@@ -1,0 +1,119 @@
+//! Every member of the ISR and the ELR has all committed records.
+
+use metadata::{Image, PartitionRegistration, Position};
+use types::{BrokerId, TopicId, TopicPartition};
+
+use super::committed_never_changes::{CommittedLog, CommittedNeverChanges};
+use super::{BatchSummary, ClusterView, NodeView, is_being_copied};
+
+/// Checks the disks of the ISR and ELR members in the newest metadata image.
+#[derive(Debug, Default)]
+pub(super) struct IsrHasCommittedRecords {
+    /// The newest metadata position observed. A restarted controller's image may be older.
+    newest: Option<Position>,
+}
+
+/// Describes the committed records at or after `start` that are missing from a node's disk.
+fn find_missing_records(
+    node: &NodeView<'_>,
+    name: &TopicPartition,
+    log: &CommittedLog,
+    start: i64,
+) -> Option<String> {
+    let batches = node.batches(name);
+    let end = node.log_end_offset(name, &batches);
+    if end < log.end {
+        return Some(format!(
+            "ends at {end}, but the committed records end at {}",
+            log.end
+        ));
+    }
+    // Batches below the log start offset cannot be read and may differ: a leader that has deleted
+    // them can no longer find the point of divergence.
+    let live = |batch: &&BatchSummary| batch.end > start && batch.base < log.end;
+    let differs = log.find_difference(batches.iter().filter(live));
+    // A compacted log has gaps.
+    let topic = name.topic.as_str();
+    let is_dense = !topic.starts_with("__") && !super::is_compacted(topic);
+    differs.or_else(|| is_dense.then(|| log.find_gap(&batches, start)).flatten())
+}
+
+/// Returns whether a replica was emptied for a new copy, and the controller cannot elect it. It may
+/// be in the ISR until the controller receives its next report, because the leader adds a replica
+/// again for as long as its old log is caught up.
+fn is_blocked_copy(
+    node: &NodeView<'_>,
+    name: &TopicPartition,
+    image: &Image,
+    partition: &PartitionRegistration,
+) -> bool {
+    let directory = image.broker(node.id).zip(partition.directory(node.id));
+    directory.is_some_and(|(broker, directory)| !broker.has_online_directory(directory))
+        && is_being_copied(node.disk, &name.to_string())
+}
+
+/// Returns the offset from which a replica must be complete: its log start offset. If the broker is
+/// down, this is the highest requested deletion offset, or the first batch that retention has left.
+fn required_start_offset(
+    node: &NodeView<'_>,
+    topic: TopicId,
+    name: &TopicPartition,
+    view: &ClusterView<'_>,
+) -> i64 {
+    let unknown = || match view.has_retention(name.topic.as_str()) {
+        true => {
+            let batches = node.batches(name);
+            let all_gone = || node.log_end_offset(name, &batches);
+            batches.first().map_or_else(all_gone, |first| first.base)
+        }
+        false => view
+            .deletions
+            .highest_requested(name.topic.as_str(), name.partition.0),
+    };
+    node.replica(topic, name)
+        .map_or_else(unknown, |view| view.log_start.0)
+}
+
+impl IsrHasCommittedRecords {
+    pub(super) fn check(
+        &mut self,
+        view: &ClusterView<'_>,
+        committed: &CommittedNeverChanges,
+        violations: &mut Vec<String>,
+    ) {
+        let Some(image) = view.active_image() else {
+            return;
+        };
+        if self.newest > Some(image.position()) {
+            return;
+        }
+        self.newest = Some(image.position());
+        let node = |id: BrokerId| view.nodes.iter().find(|node| node.id == id);
+        for topic in image.topics().iter() {
+            for (partition, known) in topic.partitions.iter() {
+                let Some(log) = committed.log(topic.id, *partition) else {
+                    continue;
+                };
+                let name = TopicPartition {
+                    topic: topic.name.clone(),
+                    partition: *partition,
+                };
+                let holders = known.in_sync.iter().chain(&known.eligible_leaders);
+                for holder in holders
+                    .filter_map(|id| node(*id))
+                    // The controller learns of a data loss only when the broker registers again.
+                    .filter(|node| !node.has_lost_data)
+                    .filter(|node| !is_blocked_copy(node, &name, image, known))
+                {
+                    let start = required_start_offset(holder, topic.id, &name, view);
+                    if let Some(what) = find_missing_records(holder, &name, log, start) {
+                        violations.push(format!(
+                            "ISR and ELR have all committed records: {name} on broker {}: {what} (ISR {:?}, ELR {:?})",
+                            holder.id.0, known.in_sync, known.eligible_leaders
+                        ));
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,24 @@
+//! A broker that is fenced or shutting down is not in the ISR, unless it is the last member
+//! (KIP-841).
+
+use super::ClusterView;
+
+/// Checks the metadata image of every controller.
+pub(super) fn isr_members_are_active(view: &ClusterView<'_>, violations: &mut Vec<String>) {
+    for image in view.nodes.iter().filter_map(|node| node.image.as_ref()) {
+        for topic in image.topics().iter() {
+            for (partition, known) in topic.partitions.iter() {
+                // The ISR cannot shrink if the partition has no leader or only one member is left.
+                if !known.has_leader() || known.in_sync.len() < 2 {
+                    continue;
+                }
+                for member in known.in_sync.iter().filter(|id| !image.is_active(**id)) {
+                    violations.push(format!(
+                        "ISR members are active: {}-{}: broker {} is fenced or stopping, and in the ISR {:?}",
+                        topic.name, partition.0, member.0, known.in_sync
+                    ));
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! The cluster recovers completely once the faults have ended.
+
+use types::TopicPartition;
+
+use super::{BatchSummary, ClusterView};
+
+/// Returns the reasons why the cluster is not healthy yet, if any.
+#[must_use]
+pub fn health_problems(view: &ClusterView<'_>) -> Vec<String> {
+    let mut violations = Vec::new();
+    let Some(image) = view.newest_image() else {
+        return vec!["no controller is running".into()];
+    };
+    for node in &view.nodes {
+        if !image.is_active(node.id) {
+            violations.push(format!("broker {} is not active", node.id.0));
+        }
+    }
+    for topic in image.topics().iter() {
+        for (partition, known) in topic.partitions.iter() {
+            let name = format!("{}-{}", topic.name, partition.0);
+            if !known.has_leader() {
+                violations.push(format!("{name} has no leader"));
+            }
+            if known.in_sync.len() < known.replicas.len() {
+                violations.push(format!(
+                    "{name}: the ISR is {:?}, but the replicas are {:?}",
+                    known.in_sync, known.replicas
+                ));
+            }
+            if known.is_reassigning() {
+                violations.push(format!("{name} is being reassigned"));
+            }
+        }
+    }
+    for node in &view.nodes {
+        for replica in &node.replicas {
+            let partition = image.partition(replica.topic_id, replica.name.partition);
+            if !partition.is_some_and(|partition| partition.replicas.contains(&node.id)) {
+                let name = &replica.name;
+                violations.push(format!(
+                    "broker {} hosts {name}, which is not assigned to it",
+                    node.id.0
+                ));
+            }
+        }
+    }
+    violations
+}
+
+/// Returns the differences between replicas. Call this after the producers have stopped.
+#[must_use]
+pub fn replica_differences(view: &ClusterView<'_>) -> Vec<String> {
+    let mut violations = Vec::new();
+    let Some(image) = view.newest_image() else {
+        return violations;
+    };
+    let topics = image.topics().iter();
+    // Group members keep writing to internal topics, and replicas of a compacted topic are cleaned
+    // independently.
+    let is_same = |name: &str| !name.starts_with("__") && !super::is_compacted(name);
+    for topic in topics.filter(|topic| is_same(topic.name.as_str())) {
+        for (partition, known) in topic.partitions.iter() {
+            let name = TopicPartition {
+                topic: topic.name.clone(),
+                partition: *partition,
+            };
+            let replicas = view
+                .nodes
+                .iter()
+                .filter(|node| known.replicas.contains(&node.id));
+            // A restarted leader may have a lower log start offset than its followers.
+            let starts = replicas
+                .clone()
+                .filter_map(|node| node.replica(topic.id, &name));
+            let start = starts.map(|view| view.log_start.0).max().unwrap_or(0);
+            let mut first: Option<(i32, Vec<BatchSummary>)> = None;
+            for node in replicas {
+                let mut batches = node.batches(&name).to_vec();
+                batches.retain(|batch| batch.base >= start);
+                match &first {
+                    None => first = Some((node.id.0, batches)),
+                    Some((other, there)) if *there != batches => {
+                        let (here, end) = (batches.last(), there.last());
+                        violations.push(format!(
+                            "replicas are equal: {name}: broker {other} ends with {end:?}, broker {} with {here:?}",
+                            node.id.0
+                        ));
+                    }
+                    Some(_) => {}
+                }
+            }
+        }
+    }
+    violations
+}

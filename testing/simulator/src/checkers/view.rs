@@ -1,0 +1,276 @@
+//! A snapshot of the cluster's internal state, for the checkers.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use broker::ReplicaView;
+use environment::Disk;
+use environment_sim::SimDisk;
+use metadata::Image;
+use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use records::{BatchHeader, HEADER_LEN};
+use types::{
+    BrokerId, ControllerEpoch, IncarnationId, Instant, Timestamp, TopicId, TopicPartition,
+};
+
+use super::COMPACTED;
+use crate::clients::Deletions;
+use crate::histories::{RETAINED, Retention};
+
+/// The header fields that identify a batch.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct BatchSummary {
+    pub base: i64,
+    /// The offset after the last record.
+    pub end: i64,
+    pub epoch: i32,
+    /// The batch's CRC.
+    pub crc: u32,
+    /// The size in bytes.
+    pub bytes: usize,
+    /// The maximum record timestamp.
+    pub max_timestamp: Timestamp,
+}
+
+/// The state of one node.
+#[derive(Debug)]
+pub struct NodeView<'a> {
+    pub id: BrokerId,
+    pub is_running: bool,
+    /// The hosted replicas; empty if the broker is down.
+    pub replicas: Vec<ReplicaView>,
+    pub disk: &'a SimDisk,
+    /// Parsed batch headers, cached across views.
+    pub segment_cache: &'a SegmentCache,
+    /// The results of [`Self::batches`], cached for this view.
+    pub batch_cache: RefCell<Vec<(TopicPartition, Rc<[BatchSummary]>)>>,
+    /// The controller's metadata image, or `None` if no controller is running on this node.
+    pub image: Option<Image>,
+    /// Whether the node's controller considers itself active.
+    pub is_active: bool,
+    /// The newest controller epoch known to the node's controller, and the leader of that epoch.
+    pub quorum_leader: Option<(ControllerEpoch, Option<BrokerId>)>,
+    /// The broker's incarnation ID, or `None` if it is down.
+    pub incarnation: Option<IncarnationId>,
+    /// Whether the disk has lost data since the broker last registered.
+    pub has_lost_data: bool,
+    /// Whether the offsets topic is being compacted in this history.
+    pub compacts_groups: bool,
+}
+
+/// The state of the cluster at one instant.
+#[derive(Debug)]
+pub struct ClusterView<'a> {
+    /// All nodes, including stopped ones.
+    pub nodes: Vec<NodeView<'a>>,
+    pub now: Instant,
+    /// The true wall-clock time.
+    pub wall: Timestamp,
+    /// The maximum amount by which any node's wall clock has been ahead.
+    pub clocks_ahead: Duration,
+    /// The record deletions that clients have requested.
+    pub deletions: Deletions,
+    /// The retention limits, if the history has a topic with retention.
+    pub retention: Option<Retention>,
+}
+
+const DATA: &str = "/data";
+const GROUPS: &str = CONSUMER_OFFSETS;
+const TRANSACTIONS: &str = TRANSACTION_STATE;
+
+/// A cache of the batch headers on one node's disk, so that each check parses only the bytes that
+/// changed.
+#[derive(Debug, Default)]
+pub struct SegmentCache {
+    segments: Mutex<BTreeMap<PathBuf, Vec<(usize, BatchSummary)>>>,
+}
+
+impl NodeView<'_> {
+    /// Returns all batches of a replica's log on disk.
+    #[must_use]
+    pub fn batches(&self, name: &TopicPartition) -> Rc<[BatchSummary]> {
+        let seen = |(known, _): &&(TopicPartition, Rc<[BatchSummary]>)| known == name;
+        if let Some((_, batches)) = self.batch_cache.borrow().iter().find(seen) {
+            return Rc::clone(batches);
+        }
+        let batches: Rc<[BatchSummary]> = self.read_batches(name).into();
+        let looked_at = (name.clone(), Rc::clone(&batches));
+        self.batch_cache.borrow_mut().push(looked_at);
+        batches
+    }
+
+    fn read_batches(&self, name: &TopicPartition) -> Vec<BatchSummary> {
+        let directory = Path::new(DATA).join(name.to_string());
+        let mut segments = self
+            .segment_cache
+            .segments
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let mut found = Vec::new();
+        let mut next = i64::MAX;
+        let damaged = self.corrupt_ranges(name);
+        for entry in self.disk.list(&directory).unwrap_or_default().iter().rev() {
+            let Some(Ok(base)) = entry.name.strip_suffix(".log").map(str::parse) else {
+                continue;
+            };
+            let path = directory.join(&entry.name);
+            let known = segments.entry(path.clone()).or_default();
+            self.disk.inspect_changes(&path, |from, bytes| {
+                parse_changed_batches(known, from, bytes)
+            });
+            // Truncation inside a corrupt range keeps the whole range, and the log continues in the
+            // next segment.
+            let is_cut = |(at, mark): &(usize, BatchSummary)| {
+                mark.base >= next
+                    && damaged
+                        .iter()
+                        .any(|(segment, bytes)| *segment == base && bytes.contains(at))
+            };
+            found.extend(
+                known
+                    .iter()
+                    .rev()
+                    .filter(|mark| !is_cut(mark))
+                    .map(|(_, mark)| *mark),
+            );
+            next = base;
+        }
+        found.reverse();
+        let topic = name.topic.as_str();
+        let is_compacted = super::is_compacted(topic) || topic == TRANSACTIONS;
+        if is_compacted || (self.compacts_groups && topic == GROUPS) {
+            // Compaction may remove records from a batch, but preserves its offsets.
+            for mark in &mut found {
+                (mark.crc, mark.bytes, mark.max_timestamp) = (0, 0, Timestamp::NONE);
+            }
+        }
+        found
+    }
+
+    /// Returns the known corrupt byte ranges, each with the base offset of its segment.
+    fn corrupt_ranges(&self, name: &TopicPartition) -> Vec<(i64, Range<usize>)> {
+        let path = Path::new(DATA)
+            .join(name.to_string())
+            .join("damaged-ranges");
+        let range = |line: &str| {
+            let numbers: Vec<usize> = line.split(' ').filter_map(|it| it.parse().ok()).collect();
+            let [_, _, segment, from, to] = numbers[..] else {
+                return None;
+            };
+            Some((i64::try_from(segment).ok()?, from..to))
+        };
+        let ranges = |bytes: &[u8]| {
+            let text = std::str::from_utf8(bytes).unwrap_or_default();
+            text.lines().filter_map(range).collect()
+        };
+        self.disk.inspect(&path, ranges).unwrap_or_default()
+    }
+
+    /// Returns the log end offset on disk. If all records were deleted, this is the base offset of
+    /// the empty last segment. If a crash lost that segment or restored older ones, it is the
+    /// checkpointed log start offset.
+    #[must_use]
+    pub fn log_end_offset(&self, name: &TopicPartition, batches: &[BatchSummary]) -> i64 {
+        let directory = Path::new(DATA).join(name.to_string());
+        let entries = self.disk.list(&directory).unwrap_or_default();
+        let base = |name: &str| name.strip_suffix(".log")?.parse().ok();
+        let bases = entries.iter().filter_map(|entry| base(&entry.name));
+        let last = batches.last().map_or(0, |batch| batch.end);
+        let end = bases.max().unwrap_or(0).max(last);
+        end.max(self.checkpointed_start(name).unwrap_or(0))
+    }
+
+    fn checkpointed_start(&self, name: &TopicPartition) -> Option<i64> {
+        let path = Path::new(DATA).join("log-start-offset-checkpoint");
+        let before = format!("{} {} ", name.topic, name.partition.0);
+        let start_in = |bytes: &[u8]| {
+            let text = std::str::from_utf8(bytes).ok()?;
+            let mut lines = text.lines();
+            lines.find_map(|line| line.strip_prefix(&*before)?.parse().ok())
+        };
+        self.disk.inspect(&path, start_in)?
+    }
+
+    /// Returns the replica of a partition, if the node hosts it.
+    #[must_use]
+    pub fn replica(&self, topic: TopicId, name: &TopicPartition) -> Option<&ReplicaView> {
+        let is_it = |it: &&ReplicaView| it.topic_id == topic && it.name == *name;
+        self.replicas.iter().find(is_it)
+    }
+}
+
+/// Returns whether the log of a partition was emptied and has not been copied completely yet.
+pub(crate) fn is_being_copied(disk: &SimDisk, partition: &str) -> bool {
+    disk.exists(&Path::new(DATA).join(partition).join("incomplete-copy"))
+}
+
+/// Updates the cached batches of a segment that changed from byte `from`, up to the first invalid
+/// batch.
+fn parse_changed_batches(known: &mut Vec<(usize, BatchSummary)>, from: usize, bytes: &[u8]) {
+    // Only start positions are compared, so the last batch before the change is parsed again.
+    let keep = known.partition_point(|(position, _)| *position < from);
+    known.truncate(keep.saturating_sub(1));
+    let mut position = match known.pop() {
+        Some((position, _)) => position,
+        None => 0,
+    };
+    while let Some(rest) = bytes
+        .get(position..)
+        .filter(|rest| rest.len() >= HEADER_LEN)
+    {
+        let Ok(header) = BatchHeader::parse(rest) else {
+            return;
+        };
+        let (size, end) = (header.size_in_bytes(), header.next_offset().0);
+        let base = header.base_offset.0;
+        let follows = known.last().is_none_or(|(_, last)| last.end <= base);
+        if size > rest.len() || size < HEADER_LEN || !follows {
+            return;
+        }
+        let mark = BatchSummary {
+            base,
+            end,
+            epoch: header.leader_epoch.0,
+            crc: header.crc,
+            bytes: size,
+            max_timestamp: header.max_timestamp,
+        };
+        known.push((position, mark));
+        position += size;
+    }
+}
+
+impl ClusterView<'_> {
+    /// Returns whether time-based or size-based retention applies to a topic.
+    #[must_use]
+    pub fn has_retention(&self, topic: &str) -> bool {
+        let retention = self.retention.as_ref();
+        retention
+            .is_some_and(|it| topic == RETAINED || (it.applies_to_compacted && topic == COMPACTED))
+    }
+
+    /// Returns the active controller's image, which contains all committed metadata. Returns `None`
+    /// if another controller has a newer image, which means that the apparently active one was
+    /// deposed.
+    #[must_use]
+    pub fn active_image(&self) -> Option<&Image> {
+        let active = self.nodes.iter().filter(|node| node.is_active);
+        let images = active.filter_map(|node| node.image.as_ref());
+        let newest = self.newest_image().map(Image::position);
+        images
+            .max_by_key(|image| image.position())
+            .filter(|image| Some(image.position()) >= newest)
+    }
+
+    /// Returns the newest metadata image of any controller.
+    #[must_use]
+    pub fn newest_image(&self) -> Option<&Image> {
+        let images = self.nodes.iter().filter_map(|node| node.image.as_ref());
+        images.max_by_key(|image| image.position())
+    }
+}

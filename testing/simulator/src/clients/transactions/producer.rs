@@ -1,0 +1,482 @@
+//! A transactional producer that commits, aborts or abandons its transactions, as a real
+//! application does.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use environment::CallError;
+use history::Value;
+use protocol::ErrorCode;
+use types::{BrokerId, Instant};
+
+use super::script::{PlannedBatch, Script};
+use super::table::{KeyedRecord, TransactionStatus};
+use super::wire::{self, ProducerIdAndEpoch, TransactionVersion};
+use super::{FinishedTransaction, TransactionOutcome, group_of};
+use crate::clients::{ClientRequest, Context, Failure, Task, TaskAction};
+
+#[derive(Clone, Debug)]
+pub struct TransactionalProducerSettings {
+    /// The producer number, which is part of every record value.
+    pub number: u32,
+    /// Producers that share a transactional ID fence each other whenever they initialize.
+    pub transactional_id: Arc<str>,
+    /// Whether the producer uses `transaction.version` 1, and so adds partitions explicitly.
+    pub uses_transaction_v1: bool,
+    /// The transaction timeout.
+    pub timeout: Duration,
+    /// Maximum time between two transactions.
+    pub pause_max: Duration,
+    /// The transactions to run.
+    pub script: Script,
+}
+
+/// A batch that has not been acknowledged yet.
+struct Batch {
+    partition: i32,
+    records: Vec<Option<KeyedRecord>>,
+    bytes: Option<Bytes>,
+}
+
+/// The transaction in progress.
+struct OpenTransaction {
+    summary: FinishedTransaction,
+    batches: VecDeque<Batch>,
+    /// Partitions added with `AddPartitionsToTxn`, in transaction version 1.
+    added: BTreeSet<i32>,
+    has_added_offsets: bool,
+    /// Whether the offset still has to be committed.
+    needs_offset_commit: bool,
+    commits: bool,
+    /// Whether any request of this transaction has been sent.
+    has_begun: bool,
+    /// Whether a commit was requested and its result is unknown.
+    may_be_committed: bool,
+    /// The earliest time at which the transaction may end. Retry timeouts count from this time.
+    since: Instant,
+}
+
+impl OpenTransaction {
+    /// Discards the remaining writes before an abort. Returns whether a batch may be in flight.
+    fn discard_writes(&mut self) -> bool {
+        let is_under_way = |batch: &Batch| batch.bytes.is_some();
+        let is_unsure = self.batches.front().is_some_and(is_under_way);
+        self.batches.clear();
+        self.needs_offset_commit = false;
+        is_unsure
+    }
+}
+
+/// The type of the producer's request.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum RequestKind {
+    FindCoordinator,
+    FindGroupCoordinator,
+    InitProducerId,
+    AddPartition(i32),
+    Produce,
+    AddOffsets,
+    CommitOffset,
+    EndTxn,
+}
+
+/// A transactional producer with at most one request in flight.
+pub(crate) struct TransactionalProducer {
+    settings: TransactionalProducerSettings,
+    group: Arc<str>,
+    coordinator: Option<BrokerId>,
+    group_coordinator: Option<BrokerId>,
+    identity: Option<ProducerIdAndEpoch>,
+    /// The next sequence number of each partition.
+    sequences: BTreeMap<i32, i32>,
+    next: u64,
+    open: Option<OpenTransaction>,
+    /// Whether a batch has an unknown result. In transaction version 1, the producer then needs a
+    /// new epoch to reset its sequence numbers.
+    needs_new_epoch: bool,
+    request_kind: RequestKind,
+}
+
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
+/// A transaction is aborted after retrying for this long, and abandoned after twice as long.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(20);
+
+impl TransactionalProducer {
+    pub(in crate::clients) fn new(settings: TransactionalProducerSettings) -> Self {
+        Self {
+            group: group_of(settings.number),
+            settings,
+            coordinator: None,
+            group_coordinator: None,
+            identity: None,
+            sequences: BTreeMap::new(),
+            next: 1,
+            open: None,
+            needs_new_epoch: false,
+            request_kind: RequestKind::FindCoordinator,
+        }
+    }
+
+    fn version(&self) -> TransactionVersion {
+        if self.settings.uses_transaction_v1 {
+            TransactionVersion::V1
+        } else {
+            TransactionVersion::V2
+        }
+    }
+
+    fn begin(&mut self, context: &mut Context<'_>) {
+        let value = Value(self.settings.number, self.next);
+        self.next += 1;
+        let planned = self.settings.script.transaction(value.1, context.random);
+        let mut batches = VecDeque::new();
+        let mut counts = BTreeMap::new();
+        for PlannedBatch { partition, records } in planned.batches {
+            *counts.entry(partition).or_default() += records.len();
+            batches.push_back(Batch {
+                partition,
+                records,
+                bytes: None,
+            });
+        }
+        let has_offset = planned.has_offset;
+        self.needs_new_epoch |= planned.restarts;
+        context.shared.unfinished += 1;
+        self.open = Some(OpenTransaction {
+            summary: FinishedTransaction {
+                value,
+                counts,
+                offset: has_offset.then(|| i64::try_from(value.1).unwrap_or(0)),
+                outcome: TransactionOutcome::Unknown,
+            },
+            batches,
+            added: BTreeSet::new(),
+            has_added_offsets: false,
+            needs_offset_commit: has_offset,
+            commits: planned.commits,
+            has_begun: false,
+            may_be_committed: false,
+            since: context.now.instant.max(planned.open_until),
+        });
+    }
+
+    fn finish(&mut self, context: &mut Context<'_>, ending: TransactionOutcome) {
+        let Some(open) = self.open.take() else {
+            return;
+        };
+        context.shared.unfinished -= 1;
+        if self.settings.script == Script::Ledger {
+            context
+                .shared
+                .ledger
+                .transactions
+                .push(FinishedTransaction {
+                    outcome: ending,
+                    ..open.summary
+                });
+            return;
+        }
+        let status = match ending {
+            TransactionOutcome::Committed => TransactionStatus::Committed,
+            TransactionOutcome::Aborted => TransactionStatus::Aborted,
+            TransactionOutcome::Unknown => TransactionStatus::CommitRequested,
+        };
+        let statuses = &mut context.shared.table.statuses;
+        statuses.insert(open.summary.value, status);
+    }
+
+    /// Abandons the transaction without learning whether its last request took effect.
+    fn give_up(&mut self, context: &mut Context<'_>) {
+        let may_be_committed = self.open.as_ref().is_some_and(|it| it.may_be_committed);
+        let ending = match may_be_committed {
+            true => TransactionOutcome::Unknown,
+            false => TransactionOutcome::Aborted,
+        };
+        self.finish(context, ending);
+        self.identity = None;
+    }
+
+    /// Returns the next request type, or `None` if the producer has finished.
+    fn choose_request(&mut self, context: &mut Context<'_>) -> Option<RequestKind> {
+        let has_more = self.settings.script.has_transaction(self.next);
+        if self.open.is_none() && (context.shared.is_stopping || !has_more) {
+            return None;
+        }
+        if self.coordinator.is_none() {
+            return Some(RequestKind::FindCoordinator);
+        }
+        if self.identity.is_none() {
+            return Some(RequestKind::InitProducerId);
+        }
+        if self.open.is_none() {
+            self.begin(context);
+        }
+        let open = self.open.as_mut()?;
+        if context.now.instant.since(open.since) > RETRY_TIMEOUT && !open.may_be_committed {
+            open.commits = false;
+        }
+        let may_end = context.now.instant >= open.since;
+        if may_end && !open.commits && !open.may_be_committed && context.random.below(3) == 0 {
+            self.needs_new_epoch |= open.discard_writes();
+        }
+        Some(match open.batches.front() {
+            Some(batch)
+                if self.settings.uses_transaction_v1 && !open.added.contains(&batch.partition) =>
+            {
+                RequestKind::AddPartition(batch.partition)
+            }
+            Some(_) => RequestKind::Produce,
+            None if !open.needs_offset_commit => RequestKind::EndTxn,
+            None if self.group_coordinator.is_none() => RequestKind::FindGroupCoordinator,
+            None if self.settings.uses_transaction_v1 && !open.has_added_offsets => {
+                RequestKind::AddOffsets
+            }
+            None => RequestKind::CommitOffset,
+        })
+    }
+
+    fn request(&mut self, context: &mut Context<'_>) -> Option<ClientRequest> {
+        let id = &*self.settings.transactional_id;
+        let version = self.version();
+        let (identity, topic) = (self.identity, self.settings.script.topic());
+        let (to, frame) = match self.request_kind {
+            RequestKind::FindCoordinator => {
+                let to = context.shared.any_broker(context.random);
+                (to, wire::find_coordinator(id, wire::TRANSACTION_KEY_TYPE))
+            }
+            RequestKind::FindGroupCoordinator => {
+                let to = context.shared.any_broker(context.random);
+                (
+                    to,
+                    wire::find_coordinator(&self.group, wire::GROUP_KEY_TYPE),
+                )
+            }
+            RequestKind::InitProducerId => {
+                let timeout = i32::try_from(self.settings.timeout.as_millis());
+                (
+                    self.coordinator?,
+                    wire::init_producer_id(id, timeout.unwrap_or(i32::MAX)),
+                )
+            }
+            RequestKind::AddPartition(partition) => (
+                self.coordinator?,
+                wire::add_partition(id, identity?, (topic, partition)),
+            ),
+            RequestKind::Produce => {
+                let open = self.open.as_mut()?;
+                let batch = open.batches.front_mut()?;
+                let place = (Arc::from(topic), batch.partition);
+                let leader = context.shared.leader(&place)?;
+                let sequence = *self.sequences.entry(batch.partition).or_default();
+                let (value, records) = (open.summary.value, &batch.records);
+                let (now, identity) = (context.now, identity?);
+                let bytes = batch
+                    .bytes
+                    .get_or_insert_with(|| wire::batch(now, value, records, identity, sequence));
+                let frame = wire::produce(version, id, (topic, batch.partition), bytes.clone());
+                (leader.broker, frame)
+            }
+            RequestKind::AddOffsets => (
+                self.coordinator?,
+                wire::add_offsets(id, identity?, &self.group),
+            ),
+            RequestKind::CommitOffset => {
+                let offset = self.open.as_ref()?.summary.offset?;
+                let frame = wire::commit_offset(version, id, identity?, &self.group, offset);
+                (self.group_coordinator?, frame)
+            }
+            RequestKind::EndTxn => {
+                let open = self.open.as_ref()?;
+                if open.commits && self.settings.script != Script::Ledger {
+                    let statuses = &mut context.shared.table.statuses;
+                    statuses.insert(open.summary.value, TransactionStatus::CommitRequested);
+                }
+                (
+                    self.coordinator?,
+                    wire::end_txn(version, id, identity?, open.commits),
+                )
+            }
+        };
+        Some(ClientRequest {
+            to,
+            frame,
+            timeout: REQUEST_TIMEOUT,
+        })
+    }
+
+    fn handle_response(
+        &mut self,
+        context: &mut Context<'_>,
+        response: Bytes,
+    ) -> Result<(), Failure> {
+        let version = self.version();
+        match self.request_kind {
+            RequestKind::FindCoordinator => {
+                self.coordinator = Some(wire::decode_find_coordinator(response)?)
+            }
+            RequestKind::FindGroupCoordinator => {
+                self.group_coordinator = Some(wire::decode_find_coordinator(response)?)
+            }
+            RequestKind::InitProducerId => {
+                self.identity = Some(wire::decode_init_producer_id(response)?);
+                self.sequences.clear();
+            }
+            RequestKind::AddPartition(partition) => {
+                wire::decode_add_partition(response)?;
+                if let Some(open) = &mut self.open {
+                    open.added.insert(partition);
+                }
+            }
+            RequestKind::Produce => self.on_sent(context, wire::decode_produce(version, response)?),
+            RequestKind::AddOffsets => {
+                wire::decode_add_offsets(response)?;
+                if let Some(open) = &mut self.open {
+                    open.has_added_offsets = true;
+                }
+            }
+            RequestKind::CommitOffset => {
+                wire::decode_commit_offset(version, response)?;
+                if let Some(open) = &mut self.open {
+                    open.needs_offset_commit = false;
+                }
+            }
+            RequestKind::EndTxn => {
+                if let Some(next) = wire::decode_end_txn(version, response)? {
+                    self.identity = Some(next);
+                    self.sequences.clear();
+                }
+                let commits = self.open.as_ref().is_some_and(|open| open.commits);
+                let ending = match commits {
+                    true => TransactionOutcome::Committed,
+                    false => TransactionOutcome::Aborted,
+                };
+                self.finish(context, ending);
+                if std::mem::take(&mut self.needs_new_epoch) && version == TransactionVersion::V1 {
+                    self.identity = None;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn on_sent(&mut self, context: &mut Context<'_>, base_offset: i64) {
+        let Some(open) = &mut self.open else {
+            return;
+        };
+        let Some(batch) = open.batches.pop_front() else {
+            return;
+        };
+        let sequence = self.sequences.entry(batch.partition).or_default();
+        *sequence += i32::try_from(batch.records.len()).unwrap_or(0);
+        let writes = &mut context.shared.table.writes;
+        for (offset, record) in (base_offset..).zip(batch.records.into_iter().flatten()) {
+            writes.insert((batch.partition, offset), (record, open.summary.value));
+        }
+    }
+
+    fn on_failure(&mut self, context: &mut Context<'_>, failure: &Failure) -> Duration {
+        context.shared.record_failure("transactor", failure);
+        let asked_for_end = self.request_kind == RequestKind::EndTxn;
+        // With transaction version 1, a delayed request could end the next transaction. That is a
+        // documented limit, which a new epoch avoids.
+        self.needs_new_epoch |= asked_for_end && self.settings.script == Script::Table;
+        if !matches!(failure, Failure::Unexpected(_)) && wire::is_retriable(failure) {
+            match self.request_kind {
+                RequestKind::FindCoordinator
+                | RequestKind::FindGroupCoordinator
+                | RequestKind::Produce => {}
+                RequestKind::CommitOffset => self.group_coordinator = None,
+                _ => self.coordinator = None,
+            }
+            let now = context.now.instant;
+            let Some(open) = &mut self.open else {
+                return RETRY_BACKOFF;
+            };
+            if asked_for_end {
+                open.may_be_committed |= open.commits;
+            }
+            if now.since(open.since) > 2 * RETRY_TIMEOUT {
+                self.give_up(context);
+            }
+            return RETRY_BACKOFF;
+        }
+        match failure {
+            // Another producer has taken over the transactional ID, or the transaction has timed
+            // out.
+            Failure::Code(
+                ErrorCode::InvalidProducerEpoch
+                | ErrorCode::ProducerFenced
+                | ErrorCode::InvalidProducerIdMapping,
+            ) => {
+                self.give_up(context);
+                let (least, most) = (Duration::from_millis(200), Duration::from_secs(8));
+                context.random.between(least, most)
+            }
+            _ if asked_for_end || self.request_kind == RequestKind::InitProducerId => {
+                self.give_up(context);
+                RETRY_BACKOFF
+            }
+            _ => {
+                if let Some(open) = &mut self.open {
+                    open.commits = false;
+                    self.needs_new_epoch |= open.discard_writes();
+                }
+                RETRY_BACKOFF
+            }
+        }
+    }
+}
+
+impl Task for TransactionalProducer {
+    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
+        let Some(asked) = self.choose_request(context) else {
+            return TaskAction::Done;
+        };
+        self.request_kind = asked;
+        let has_begun = self.open.as_ref().is_some_and(|open| open.has_begun);
+        if asked == RequestKind::EndTxn && !has_begun {
+            // No broker knows about the transaction.
+            self.finish(context, TransactionOutcome::Aborted);
+            return TaskAction::Wait(RETRY_BACKOFF);
+        }
+        let now = context.now.instant;
+        if let Some(open) = &self.open
+            && asked == RequestKind::EndTxn
+            && open.since > now
+        {
+            return TaskAction::Wait(open.since.since(now));
+        }
+        let Some(ask) = self.request(context) else {
+            context.shared.needs_metadata = true;
+            let since = self.open.as_ref().map(|open| open.since);
+            if since.is_some_and(|since| context.now.instant.since(since) > 2 * RETRY_TIMEOUT) {
+                self.give_up(context);
+            }
+            return TaskAction::Wait(RETRY_BACKOFF);
+        };
+        if let Some(open) = &mut self.open {
+            open.has_begun |= !matches!(asked, RequestKind::FindGroupCoordinator);
+        }
+        TaskAction::Send(ask)
+    }
+
+    fn on_response(
+        &mut self,
+        context: &mut Context<'_>,
+        outcome: Result<Bytes, CallError>,
+    ) -> Duration {
+        let outcome = outcome.map_err(Failure::Call);
+        let heard = outcome.and_then(|answer| self.handle_response(context, answer));
+        match heard {
+            Ok(()) if self.open.is_none() && self.request_kind == RequestKind::EndTxn => {
+                let least = Duration::from_micros(100);
+                context.random.between(least, self.settings.pause_max)
+            }
+            Ok(()) => Duration::ZERO,
+            Err(failure) => self.on_failure(context, &failure),
+        }
+    }
+}

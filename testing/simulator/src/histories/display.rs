@@ -1,0 +1,66 @@
+//! Formats a plan for humans.
+
+use std::fmt;
+
+use super::plan::Plan;
+
+impl fmt::Display for Plan {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(
+            f,
+            "seed {}: {} nodes, {} of them vote, {:?}, unclean elections {}, faults for {:?}",
+            self.seed,
+            self.nodes,
+            self.controllers,
+            self.durability,
+            if self.unclean { "allowed" } else { "forbidden" },
+            self.fault_duration
+        )?;
+        if let Some(ensemble) = &self.zookeeper {
+            writeln!(f, "  in ZooKeeper: {ensemble:?}")?;
+        }
+        if let Some(memory) = &self.memory {
+            writeln!(f, "  in memory: {memory:?}")?;
+        }
+        writeln!(f, "  {}", self.properties.join(" "))?;
+        for topic in &self.topics {
+            writeln!(
+                f,
+                "  topic {} of {} partitions, replication factor {}, {:?}",
+                topic.name, topic.partitions, topic.replication_factor, topic.configs
+            )?;
+        }
+        for producer in &self.producers {
+            writeln!(f, "  {producer:?}")?;
+        }
+        if let Some(again) = self.recreated_topic {
+            writeln!(f, "  {again:?}")?;
+        }
+        writeln!(f, "  {:?}", self.network)?;
+        if let Some(configs) = &self.compacted {
+            writeln!(f, "  a compacted topic: {configs:?}")?;
+        }
+        if let Some(retained) = &self.retained {
+            writeln!(f, "  a topic with retention: {retained:?}")?;
+        }
+        for transactor in &self.transactional_producers {
+            writeln!(f, "  {transactor:?}")?;
+        }
+        if let Some(table) = &self.table {
+            writeln!(f, "  {table:?}")?;
+        }
+        if self.revokes_with_deny_acl {
+            writeln!(f, "  the permission is revoked with a deny ACL")?;
+        }
+        if let Some(availability) = &self.availability {
+            writeln!(f, "  request memory: {:?}", availability.request_memory)?;
+            for episode in &availability.episodes {
+                writeln!(f, "  {episode:?}")?;
+            }
+        }
+        for (at, fault) in &self.faults {
+            writeln!(f, "  after {at:?}: {fault:?}")?;
+        }
+        Ok(())
+    }
+}

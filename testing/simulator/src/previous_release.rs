@@ -1,0 +1,103 @@
+//! Emulates a node of the previous release by limiting its API versions.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use bytes::Bytes;
+use codec::Frame;
+use environment::{ConnectionInfo, Event, Node, Output, Reply, RequestId};
+use protocol::messages::api_versions::ApiVersionsRequest;
+use protocol::{ApiKey, decode_request_header, decode_response, encode_response};
+use types::Now;
+
+/// Kafka 4.0's highest versions of the APIs for which this release supports higher ones.
+const MAX_VERSIONS: [(ApiKey, i16); 5] = [
+    (ApiKey::Fetch, 17),
+    (ApiKey::ListOffsets, 10),
+    (ApiKey::Vote, 1),
+    (ApiKey::DescribeCluster, 1),
+    (ApiKey::BrokerHeartbeat, 1),
+];
+
+/// A node wrapper that advertises older API versions and closes the connection on a newer request.
+pub(crate) struct PreviousReleaseNode {
+    node: Arc<dyn Node>,
+    /// The pending `ApiVersions` requests and their versions.
+    pending: Mutex<BTreeSet<(RequestId, i16)>>,
+}
+
+impl PreviousReleaseNode {
+    pub(crate) fn new(node: Arc<dyn Node>) -> Self {
+        Self {
+            node,
+            pending: Mutex::default(),
+        }
+    }
+
+    /// Lowers the advertised versions in any `ApiVersions` responses among the outputs.
+    fn rewrite_responses(&self, out: &mut [Output]) {
+        for output in out {
+            if let Output::Reply(id, Reply::Now(frame)) = output {
+                self.rewrite_response(*id, frame);
+            }
+        }
+    }
+
+    fn rewrite_response(&self, id: RequestId, frame: &mut Frame) {
+        let mut asked = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+        let found = asked.range((id, i16::MIN)..=(id, i16::MAX)).next().copied();
+        let Some((id, version)) = found else { return };
+        asked.remove(&(id, version));
+        let bytes = frame.clone().into_bytes().expect("in memory");
+        let (correlation_id, mut response) = decode_response::<ApiVersionsRequest>(version, bytes)
+            .expect("the node's response is valid");
+        for api in &mut response.api_keys {
+            let limit = MAX_VERSIONS
+                .iter()
+                .find(|(key, _)| key.code() == api.api_key);
+            api.max_version = limit.map_or(api.max_version, |(_, highest)| *highest);
+        }
+        *frame = encode_response(ApiKey::ApiVersions, version, correlation_id, &response)
+            .expect("a decoded response can be encoded");
+    }
+}
+
+impl Node for PreviousReleaseNode {
+    fn handle(
+        &self,
+        now: Now,
+        from: &ConnectionInfo,
+        id: RequestId,
+        request: Bytes,
+        out: &mut Vec<Output>,
+    ) -> Reply {
+        if let Ok((header, _)) = decode_request_header(request.clone()) {
+            let version = header.api_version;
+            let is_newer =
+                |(key, highest): &(ApiKey, i16)| key.code() == header.api_key && version > *highest;
+            if MAX_VERSIONS.iter().any(is_newer) {
+                return Reply::Close(format!("API {} has no version {version}", header.api_key));
+            }
+            if header.api_key == ApiKey::ApiVersions.code() {
+                let mut asked = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+                asked.insert((id, version));
+            }
+        }
+        let mut reply = self.node.handle(now, from, id, request, out);
+        if let Reply::Now(frame) = &mut reply {
+            self.rewrite_response(id, frame);
+        }
+        self.rewrite_responses(out);
+        reply
+    }
+
+    fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
+        self.node.on(now, event, out);
+        self.rewrite_responses(out);
+    }
+
+    fn tick(&self, now: Now, out: &mut Vec<Output>) {
+        self.node.tick(now, out);
+        self.rewrite_responses(out);
+    }
+}

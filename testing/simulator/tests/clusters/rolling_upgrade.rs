@@ -1,0 +1,77 @@
+//! Rolling upgrades and downgrades between two releases while a client produces.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment_sim::SimulationSettings;
+use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings, checkers};
+
+const NODES: usize = 3;
+const LIMIT: Duration = Duration::from_secs(30);
+
+/// Runs until 20 more records are acknowledged.
+fn assert_progress(cluster: &mut Cluster, workload: &Arc<Workload>, what: &str) {
+    let until = workload.acknowledged() + 20;
+    let has_progressed = cluster
+        .simulation
+        .run_until(LIMIT, |_| workload.acknowledged() >= until);
+    assert!(
+        has_progressed,
+        "{what}: nothing is acknowledged in {LIMIT:?}"
+    );
+}
+
+fn upgrade_and_downgrade(seed: u64) {
+    let simulation = SimulationSettings {
+        seed,
+        ..SimulationSettings::default()
+    };
+    let mut cluster = Cluster::new(&ClusterSettings {
+        nodes: NODES,
+        properties: String::new(),
+        simulation,
+    });
+    for member in 0..NODES {
+        cluster.change_release(member, true);
+        cluster.start(member).expect("the node starts");
+    }
+    let workload = cluster.start_workload(WorkloadSettings {
+        topic: "t".into(),
+        replication_factor: 3,
+        ..WorkloadSettings::default()
+    });
+    assert_progress(&mut cluster, &workload, "earlier release");
+    for is_older in [false, true] {
+        for member in 0..NODES {
+            assert!(
+                cluster.stop(member, LIMIT),
+                "node {member} shuts down cleanly"
+            );
+            cluster.change_release(member, is_older);
+            cluster.start(member).expect("the node restarts");
+            assert_progress(
+                &mut cluster,
+                &workload,
+                &format!("node {member}, older: {is_older}"),
+            );
+            cluster.simulation.run_for(Duration::from_secs(2));
+        }
+    }
+    workload.read_back();
+    let read = cluster
+        .simulation
+        .run_until(LIMIT * 2, |_| workload.has_read_all());
+    assert!(
+        read,
+        "the consumer did not reach the log end, {:?}",
+        workload.observed().errors
+    );
+    assert_eq!(checkers::check_workload(&workload.observed()), [""; 0]);
+}
+
+#[test]
+fn rolling_upgrade_and_downgrade_lose_no_records() {
+    for seed in 1..4 {
+        upgrade_and_downgrade(seed);
+    }
+}

@@ -1,0 +1,114 @@
+//! Applying and validating dynamic configuration changes.
+
+use protocol::ErrorCode;
+use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
+use protocol::messages::incremental_alter_configs::request::{
+    AlterConfigsResource, AlterableConfig,
+};
+
+use crate::fixture::{BROKER_RESOURCE, ConfigSource, Fixture, Layout};
+
+#[test]
+fn connection_limits_reach_driver_from_every_level() {
+    for (key, value, limited) in [
+        ("max.connections", "70", (70, 2_147_483_647, 0)),
+        ("max.connections.per.ip", "70", (2_147_483_647, 70, 0)),
+        (
+            "max.connections.per.ip.overrides",
+            "127.0.0.1:70",
+            (2_147_483_647, 2_147_483_647, 70),
+        ),
+    ] {
+        for layout in [Layout::Combined(1), Layout::Separate(1)] {
+            for source in ConfigSource::for_broker_setting(key, value) {
+                let fixture = Fixture::with_replicas(layout, 1, "", &source);
+                let limits = |member, node| {
+                    let limits = fixture.recorded.connection_limits(member, node);
+                    limits.map(|(total, per_ip, overrides)| {
+                        let of_host = overrides.get("127.0.0.1");
+                        (total, per_ip, of_host.copied().unwrap_or_default())
+                    })
+                };
+                assert_eq!(
+                    limits(fixture.first_broker, "broker"),
+                    Some(limited),
+                    "{source:?}"
+                );
+                // The controller's driver gets its static limits at startup, so only dynamic
+                // changes are observed.
+                let changed = matches!(source, ConfigSource::AllBrokers(..));
+                let is_node =
+                    matches!(source, ConfigSource::OneBroker(..)) && fixture.first_broker == 0;
+                let expected = (changed || is_node).then_some(limited);
+                assert_eq!(limits(0, "controller"), expected, "{layout:?}, {source:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn thread_count_can_at_most_double_or_halve() {
+    let mut fixture = Fixture::running(Layout::Separate(1), "num.io.threads=10\n");
+    let rejected = ErrorCode::InvalidRequest.code();
+    let mut change =
+        |broker, value| fixture.try_alter((BROKER_RESOURCE, broker), "num.io.threads", value);
+    for broker in ["", "2"] {
+        let (error, message) = change(broker, "21");
+        assert_eq!(error, rejected);
+        assert!(
+            message.contains("from 10 to 5 at least and 20 at most"),
+            "{message}"
+        );
+    }
+    // Each limit is relative to the previous value.
+    for (value, error) in [("20", 0), ("40", 0), ("10", rejected)] {
+        assert_eq!(change("2", value).0, error, "{value}");
+    }
+}
+
+#[test]
+fn excessive_thread_count_change_fails_only_its_own_resource() {
+    let mut fixture = Fixture::running(Layout::Separate(1), "num.io.threads=10\n");
+    let resource = |name: &str, key: &str, value: &str| AlterConfigsResource {
+        resource_type: BROKER_RESOURCE,
+        resource_name: name.into(),
+        configs: vec![AlterableConfig {
+            name: key.into(),
+            value: Some(value.into()),
+            ..AlterableConfig::default()
+        }],
+    };
+    let request = IncrementalAlterConfigsRequest {
+        resources: vec![
+            resource("2", "num.io.threads", "21"),
+            resource("", "message.max.bytes", "7000"),
+        ],
+        ..IncrementalAlterConfigsRequest::default()
+    };
+    let responses = fixture.send(1, &request).responses.into_iter();
+    let responses =
+        responses.map(|response| (response.resource_name.to_string(), response.error_code));
+    let rejected = ErrorCode::InvalidRequest.code();
+    let expected = [("2".to_owned(), rejected), (String::new(), 0)];
+    assert_eq!(responses.collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn describe_configs_rejects_empty_group_name() {
+    const GROUPS: i8 = 32;
+    let mut fixture = Fixture::running(Layout::Combined(1), "");
+    let mut describe = |name: &str| {
+        let request = DescribeConfigsRequest {
+            resources: vec![DescribeConfigsResource {
+                resource_type: GROUPS,
+                resource_name: name.into(),
+                configuration_keys: None,
+            }],
+            ..DescribeConfigsRequest::default()
+        };
+        fixture.send(4, &request).results.remove(0).error_code
+    };
+    assert_eq!(describe(""), ErrorCode::InvalidRequest.code());
+    assert_eq!(describe("g"), 0);
+}

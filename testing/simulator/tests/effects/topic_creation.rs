@@ -1,0 +1,173 @@
+//! Defaults for new topics, automatic topic creation and internal topics.
+
+use std::time::Duration;
+
+use codec::Text;
+use protocol::ErrorCode;
+use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponseTopic};
+
+use crate::fixture::{ConfigSource, Fixture, Layout, TOPIC};
+use crate::test_client::delete_topic_request;
+
+/// Returns the metadata of a topic from the first broker. Creates the topic if it is missing.
+fn topic(fixture: &mut Fixture, name: &str) -> MetadataResponseTopic {
+    let request = MetadataRequest {
+        topics: Some(vec![MetadataRequestTopic {
+            name: Some(name.into()),
+            ..MetadataRequestTopic::default()
+        }]),
+        allow_auto_topic_creation: true,
+        ..MetadataRequest::default()
+    };
+    fixture.send(12, &request).topics.remove(0)
+}
+
+/// Returns the partition count and replication factor of a topic, or zeros if it is not created in
+/// time.
+fn topic_dimensions(fixture: &mut Fixture, name: &str) -> (usize, usize) {
+    for _ in 0..20 {
+        let found = topic(fixture, name);
+        if let (0, Some(first)) = (found.error_code, found.partitions.first()) {
+            return (found.partitions.len(), first.replica_nodes.len());
+        }
+        fixture.run(100);
+    }
+    (0, 0)
+}
+
+fn create_with_defaults(fixture: &mut Fixture, name: &str) -> (usize, usize) {
+    let request = CreateTopicsRequest {
+        topics: vec![CreatableTopic {
+            name: name.into(),
+            num_partitions: -1,
+            replication_factor: -1,
+            ..CreatableTopic::default()
+        }],
+        timeout_ms: 2000,
+        ..CreateTopicsRequest::default()
+    };
+    let response = fixture.send(7, &request);
+    assert_eq!(response.topics[0].error_code, 0, "{response:?}");
+    topic_dimensions(fixture, name)
+}
+
+#[test]
+fn new_topic_uses_default_partition_count_and_replication_factor() {
+    for layout in [Layout::Combined(2), Layout::Separate(2)] {
+        for (line, expected) in [
+            ("", (1, 1)),
+            ("num.partitions=3\n", (3, 1)),
+            ("default.replication.factor=2\n", (1, 2)),
+        ] {
+            let mut fixture = Fixture::running(layout, line);
+            assert_eq!(
+                create_with_defaults(&mut fixture, "asked"),
+                expected,
+                "{layout:?}, {line}"
+            );
+            assert_eq!(
+                topic_dimensions(&mut fixture, "used"),
+                expected,
+                "{layout:?}, {line}"
+            );
+        }
+    }
+}
+
+#[test]
+fn unknown_topic_is_auto_created_unless_disabled() {
+    for (line, expected) in [("", 1), ("auto.create.topics.enable=false\n", 0)] {
+        let mut fixture = Fixture::running(Layout::Separate(1), line);
+        assert_eq!(topic_dimensions(&mut fixture, "used").0, expected, "{line}");
+    }
+}
+
+#[test]
+fn topic_can_be_deleted_unless_disabled() {
+    let disabled = ErrorCode::TopicDeletionDisabled.code();
+    for layout in [Layout::Combined(1), Layout::Separate(1)] {
+        for (line, error) in [("", 0), ("delete.topic.enable=false\n", disabled)] {
+            let mut fixture = Fixture::with_replicas(layout, 1, line, &ConfigSource::Unset);
+            let response = fixture.send(6, &delete_topic_request(TOPIC));
+            assert_eq!(
+                response.responses[0].error_code, error,
+                "{layout:?}, {line}"
+            );
+        }
+    }
+}
+
+fn topic_config_value(fixture: &mut Fixture, topic: &str, key: &str) -> Option<Text> {
+    let request = DescribeConfigsRequest {
+        resources: vec![DescribeConfigsResource {
+            resource_type: 2,
+            resource_name: topic.into(),
+            configuration_keys: Some(vec![key.into()]),
+        }],
+        ..DescribeConfigsRequest::default()
+    };
+    let mut response = fixture.send(4, &request);
+    response.results.remove(0).configs.remove(0).value
+}
+
+#[test]
+fn internal_topics_use_configured_settings() {
+    let lines = "offsets.topic.num.partitions=2\noffsets.topic.replication.factor=1\n\
+                 offsets.topic.segment.bytes=2000000\n\
+                 transaction.state.log.num.partitions=3\ntransaction.state.log.replication.factor=1\n\
+                 transaction.state.log.segment.bytes=3000000\ntransaction.state.log.min.isr=1\n\
+                 share.coordinator.state.topic.num.partitions=4\n\
+                 share.coordinator.state.topic.replication.factor=1\n\
+                 share.coordinator.state.topic.segment.bytes=4000000\n\
+                 share.coordinator.state.topic.min.isr=1\n";
+    let of_file = [
+        ("__consumer_offsets", (2, 1), "2000000"),
+        ("__transaction_state", (3, 1), "3000000"),
+        ("__share_group_state", (4, 1), "4000000"),
+    ];
+    let defaults = of_file.map(|(name, ..)| (name, (50, 3), "104857600"));
+    for (lines, expected) in [("", defaults), (lines, of_file)] {
+        let mut fixture = Fixture::running(Layout::Separate(3), lines);
+        for (name, numbers, segment_bytes) in expected {
+            assert_eq!(topic_dimensions(&mut fixture, name), numbers, "{name}");
+            let value = |fixture: &mut Fixture, key| topic_config_value(fixture, name, key);
+            assert_eq!(
+                value(&mut fixture, "segment.bytes").as_deref(),
+                Some(segment_bytes)
+            );
+            if name != "__consumer_offsets" {
+                let minimum = if lines.is_empty() { "2" } else { "1" };
+                let found = value(&mut fixture, "min.insync.replicas");
+                assert_eq!(found.as_deref(), Some(minimum), "{name}");
+            }
+        }
+    }
+}
+
+#[test]
+fn internal_topics_get_all_replicas_despite_broker_outage() {
+    let mut fixture = Fixture::running(Layout::Separate(3), "");
+    let names = ["__consumer_offsets", "__transaction_state"];
+    assert!(fixture.cluster.stop(3, Duration::from_secs(30)));
+    fixture.run(1000);
+    for name in names {
+        topic_dimensions(&mut fixture, name);
+    }
+    fixture.cluster.start(3).expect("it restarts");
+    fixture.run(5000);
+    for name in names {
+        assert_eq!(topic_dimensions(&mut fixture, name), (50, 3), "{name}");
+    }
+}
+
+#[test]
+fn internal_topics_are_created_in_single_broker_cluster() {
+    let mut fixture = Fixture::running(Layout::Combined(1), "");
+    for name in ["__consumer_offsets", "__transaction_state"] {
+        assert_eq!(topic_dimensions(&mut fixture, name), (50, 1), "{name}");
+    }
+    let minimum = topic_config_value(&mut fixture, "__transaction_state", "min.insync.replicas");
+    assert_eq!(minimum.as_deref(), Some("1"));
+}
