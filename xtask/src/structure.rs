@@ -12,7 +12,7 @@ const BROKER_SOURCES: &str = "crates/broker/broker/src/";
 /// handler. All other files must use `access::Topics`, so a new handler is checked by default.
 const DIRECT_TOPIC_LOOKUPS: [&str; 6] = [
     "api/access.rs",
-    "coordinator/kind.rs",
+    "coordinator/runtime.rs",
     "discovery/leader_queries/mod.rs",
     "discovery/topic_creation/mod.rs",
     "transactions/hanging/mod.rs",

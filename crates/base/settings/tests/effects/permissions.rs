@@ -4,8 +4,8 @@ use super::proof::{Proof, in_file};
 
 pub(super) const PROOFS: &[Proof] = &[in_file(
     &[
-        "crates/highwater/tests/permissions.rs::a_client_does_what_its_permissions_allow",
-        "crates/highwater/tests/permissions.rs::without_acls_everybody_may_do_everything_if_the_file_says_so",
+        "crates/highwater/tests/permissions.rs::acls_allow_and_deny_client_operations",
+        "crates/highwater/tests/permissions.rs::allow_everyone_applies_only_to_resources_without_acls",
     ],
     &[
         "authorizer.class.name",

@@ -2,12 +2,12 @@
 
 use super::proof::{Proof, in_file, live, of_topics};
 
-const CLIENTS: &str = "testing/simulator/tests/effects/quotas.rs::producers_and_consumers_are_throttled_by_the_windows_of_the_file";
-const PARTITIONS: &str = "testing/simulator/tests/effects/quotas.rs::partitions_are_created_as_fast_as_the_windows_of_the_file_allow";
-const CONNECTIONS: &str = "testing/simulator/tests/effects/quotas.rs::rates_of_connections_are_given_to_the_driver_from_every_level";
-const REFUSED: &str = "crates/security/quota-core/tests/usage.rs::connections_wait_at_their_listener_and_an_address_that_opens_too_many_is_refused";
-const REPLICAS: &str = "testing/simulator/tests/effects/quotas.rs::new_replicas_catch_up_as_fast_as_the_throttles_allow_from_every_level";
-const REPLICATION: &str = "testing/simulator/tests/effects/quotas.rs::throttled_replication_is_measured_over_the_windows_of_the_file";
+const CLIENTS: &str = "testing/simulator/tests/effects/quotas.rs::byte_rate_quotas_use_configured_windows";
+const PARTITIONS: &str = "testing/simulator/tests/effects/quotas.rs::controller_mutation_quota_uses_configured_windows";
+const CONNECTIONS: &str = "testing/simulator/tests/effects/quotas.rs::connection_rates_reach_driver_from_every_level";
+const REFUSED: &str = "crates/security/quota-core/tests/usage.rs::listener_quota_delays_connections_and_ip_quota_closes_them";
+const REPLICAS: &str = "testing/simulator/tests/effects/quotas.rs::replication_throttles_apply_from_every_level";
+const REPLICATION: &str = "testing/simulator/tests/effects/quotas.rs::replication_throttle_uses_configured_windows";
 
 pub(super) const PROOFS: &[Proof] = &[
     in_file(

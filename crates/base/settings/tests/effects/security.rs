@@ -6,10 +6,10 @@ use super::proof::{Proof, in_file};
 pub(super) const PROOFS: &[Proof] = &[
     Proof {
         tests: &[
-            "crates/base/settings/src/tls.rs::settings_of_tls_are_taken_from_the_file_and_change_while_a_broker_runs",
-            "crates/highwater/tests/tls.rs::a_client_comes_in_if_it_trusts_the_listener_and_both_say_why_if_not",
+            "crates/base/settings/src/tls.rs::tls_settings_apply_from_file_and_dynamically",
+            "crates/highwater/tests/tls.rs::client_must_trust_listener_certificate_which_can_be_replaced",
             "crates/highwater/tests/tls.rs::nodes_connect_to_each_other_over_tls",
-            "crates/highwater/tests/tls.rs::clients_need_a_trusted_certificate_if_the_listener_requires_one",
+            "crates/highwater/tests/tls.rs::required_client_auth_accepts_only_trusted_certificates",
             "crates/highwater/tests/tls.rs::changed_revocation_list_applies_without_a_restart",
         ],
         levels: &[File, OneBroker],
@@ -40,11 +40,11 @@ pub(super) const PROOFS: &[Proof] = &[
     },
     Proof {
         tests: &[
-            "crates/base/settings/src/sasl/tests.rs::mechanisms_users_and_limits_are_taken_from_the_file_and_change_while_a_broker_runs",
-            "crates/base/settings/src/sasl/tests.rs::a_node_logs_in_at_others_with_what_its_listener_has",
-            "crates/base/settings/src/sasl/tests.rs::settings_that_are_missing_empty_or_contradictory_stop_the_start",
-            "crates/highwater/tests/sasl.rs::who_has_a_user_and_its_password_comes_in_and_nobody_else",
-            "crates/highwater/tests/sasl.rs::nodes_log_in_at_each_other",
+            "crates/base/settings/src/sasl/tests.rs::sasl_settings_apply_from_file_and_dynamically",
+            "crates/base/settings/src/sasl/tests.rs::inter_broker_credentials_come_from_listener_login_module",
+            "crates/base/settings/src/sasl/tests.rs::missing_empty_or_conflicting_sasl_settings_are_rejected",
+            "crates/highwater/tests/sasl.rs::plain_accepts_only_valid_credentials",
+            "crates/highwater/tests/sasl.rs::nodes_authenticate_to_each_other_with_scram",
         ],
         levels: &[File, OneBroker],
         keys: &[
@@ -55,8 +55,8 @@ pub(super) const PROOFS: &[Proof] = &[
     },
     in_file(
         &[
-            "testing/simulator/tests/clusters/dynamic_security.rs::passwords_in_zookeeper_are_encrypted_with_the_secret_of_their_broker",
-            "testing/simulator/tests/clusters/dynamic_security.rs::old_secret_is_needed_for_one_restart",
+            "testing/simulator/tests/clusters/dynamic_security.rs::zookeeper_passwords_are_encrypted_with_per_broker_secret",
+            "testing/simulator/tests/clusters/dynamic_security.rs::old_encoder_secret_is_needed_for_one_restart_only",
         ],
         &[
             "password.encoder.cipher.algorithm",
@@ -69,10 +69,10 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "crates/highwater/tests/sasl.rs::who_has_a_user_and_its_password_comes_in_and_nobody_else",
-            "crates/highwater/tests/sasl.rs::nodes_log_in_at_each_other",
-            "crates/security/logins/src/tests.rs::a_login_ends_unless_the_same_user_renews_it",
-            "crates/runtime/server/src/connection/tests.rs::who_has_not_logged_in_may_send_little_and_not_for_long",
+            "crates/highwater/tests/sasl.rs::plain_accepts_only_valid_credentials",
+            "crates/highwater/tests/sasl.rs::nodes_authenticate_to_each_other_with_scram",
+            "crates/security/logins/src/tests.rs::session_expires_unless_same_user_reauthenticates",
+            "crates/runtime/server/src/connection/tests.rs::unauthenticated_client_has_size_and_time_limits",
         ],
         &[
             "connection.failed.authentication.delay.ms",
@@ -83,9 +83,9 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "crates/base/settings/src/sasl/tests.rs::tokens_need_keys_an_audience_and_an_issuer",
-            "crates/security/logins/src/tests.rs::a_token_says_who_a_client_is_for_as_long_as_it_is_valid",
-            "crates/security/authentication/src/oauth/tests.rs::a_token_is_accepted_if_a_known_key_signed_it_and_it_says_what_it_has_to",
+            "crates/base/settings/src/sasl/tests.rs::oauthbearer_requires_keys_audience_and_issuer",
+            "crates/security/logins/src/tests.rs::oauth_session_lasts_until_token_expires",
+            "crates/security/authentication/src/oauth/tests.rs::token_needs_known_key_and_valid_claims",
         ],
         &[
             "sasl.oauthbearer.allow.unverified.audience",
@@ -99,11 +99,11 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "crates/base/settings/src/sasl/tests.rs::tokens_need_keys_an_audience_and_an_issuer",
-            "crates/highwater/src/authorization/tests.rs::keys_come_from_the_url_and_errors_are_explained",
-            "crates/highwater/src/authorization/tests.rs::a_node_gets_its_token_for_its_id_and_secret",
-            "crates/highwater/src/authorization/tests.rs::who_does_not_answer_is_asked_again_after_pauses_that_grow",
-            "crates/highwater/src/authorization/tests.rs::a_node_gives_up_a_server_that_takes_no_connection",
+            "crates/base/settings/src/sasl/tests.rs::oauthbearer_requires_keys_audience_and_issuer",
+            "crates/highwater/src/server/oauth/tests.rs::keys_are_fetched_from_url_and_errors_are_reported",
+            "crates/highwater/src/server/oauth/tests.rs::token_is_fetched_with_client_credentials",
+            "crates/highwater/src/server/oauth/tests.rs::unresponsive_server_is_retried_with_exponential_backoff",
+            "crates/highwater/src/server/oauth/tests.rs::token_request_fails_after_connect_timeout",
         ],
         &[
             "org.apache.kafka.sasl.oauthbearer.allowed.urls",
@@ -124,7 +124,7 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "crates/controller/controller/src/tests/delegation_tokens.rs::a_token_is_valid_until_nobody_renews_it_and_is_removed_then",
+            "crates/controller/controller/src/tests/delegation_tokens.rs::token_is_renewable_up_to_max_lifetime_and_then_removed",
         ],
         &[
             "delegation.token.expiry.check.interval.ms",
@@ -135,15 +135,15 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "crates/highwater/tests/sasl.rs::names_in_certificates_and_values_elsewhere_are_followed",
+            "crates/highwater/tests/sasl.rs::principal_mapping_rules_and_config_providers_are_applied",
         ],
         &["config.providers", "ssl.principal.mapping.rules"],
     ),
     in_file(
         &[
-            "crates/base/settings/src/jvm/tests.rs::default_trust_store_applies_where_no_other_is_set",
+            "crates/base/settings/src/jvm/tests.rs::default_trust_store_applies_if_no_other_is_set",
             "crates/base/settings/src/jvm/tests.rs::login_module_lists_restrict_mechanisms",
-            "crates/base/settings/src/jvm/tests.rs::provider_allowlist_applies_to_clients_but_not_to_the_server_file",
+            "crates/base/settings/src/jvm/tests.rs::provider_allowlist_applies_to_clients_but_not_server_file",
         ],
         &[
             "javax.net.ssl.trustStore",

@@ -6,14 +6,14 @@
 
 use super::proof::{Proof, in_file, live, of_topics};
 
-const TOPICS: &str = "testing/simulator/tests/effects/topics.rs::settings_of_topics_have_their_effect_from_every_level";
-const COMPACTED: &str = "testing/simulator/tests/effects/compaction.rs::settings_of_compacted_topics_have_their_effect_from_every_level";
-const CLEANER: &str = "testing/simulator/tests/effects/compaction.rs::settings_of_the_cleaner_have_their_effect_from_every_level";
-const MINIMUM: &str = "testing/simulator/tests/effects/replication.rs::writes_need_the_minimum_of_replicas_from_every_level";
-const UNCLEAN: &str = "testing/simulator/tests/effects/replication.rs::unclean_elections_are_allowed_from_every_level";
-const LIMITS: &str = "testing/simulator/tests/effects/changes.rs::limits_of_connections_are_given_to_the_driver_from_every_level";
+const TOPICS: &str = "testing/simulator/tests/effects/topics.rs::topic_settings_apply_from_every_level";
+const COMPACTED: &str = "testing/simulator/tests/effects/compaction.rs::topic_compaction_settings_apply_from_every_level";
+const CLEANER: &str = "testing/simulator/tests/effects/compaction.rs::log_cleaner_settings_apply_from_every_level";
+const MINIMUM: &str = "testing/simulator/tests/effects/replication.rs::min_isr_applies_from_every_level";
+const UNCLEAN: &str = "testing/simulator/tests/effects/replication.rs::unclean_election_setting_applies_from_every_level";
+const LIMITS: &str = "testing/simulator/tests/effects/dynamic_configs.rs::connection_limits_reach_driver_from_every_level";
 
-const DRIVER: &str = "crates/highwater/src/wiring.rs::the_driver_gets_the_settings_of_the_file";
+const DRIVER: &str = "crates/highwater/src/server/wiring.rs::network_settings_are_passed_to_driver";
 
 pub(super) const PROOFS: &[Proof] = &[
     of_topics(
@@ -112,7 +112,7 @@ pub(super) const PROOFS: &[Proof] = &[
     live(&[UNCLEAN], &["unclean.leader.election.enable"]),
     in_file(
         &[
-            "testing/simulator/tests/effects/groups.rs::members_are_refused_beyond_the_limits_of_a_group",
+            "testing/simulator/tests/effects/groups.rs::join_is_rejected_outside_session_timeout_and_size_limits",
         ],
         &[
             "group.min.session.timeout.ms",
@@ -121,20 +121,20 @@ pub(super) const PROOFS: &[Proof] = &[
         ],
     ),
     in_file(
-        &["testing/simulator/tests/effects/groups.rs::a_new_group_waits_for_more_members"],
+        &["testing/simulator/tests/effects/groups.rs::new_group_waits_for_initial_rebalance_delay"],
         &["group.initial.rebalance.delay.ms"],
     ),
     in_file(
-        &["testing/simulator/tests/effects/groups.rs::the_metadata_of_a_commit_has_a_limit"],
+        &["testing/simulator/tests/effects/groups.rs::oversized_offset_metadata_is_rejected"],
         &["offset.metadata.max.bytes"],
     ),
     in_file(
-        &["testing/simulator/tests/effects/groups.rs::offsets_are_stored_in_the_codec_of_the_file"],
+        &["testing/simulator/tests/effects/groups.rs::offsets_topic_uses_configured_compression_codec"],
         &["offsets.topic.compression.codec"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/groups.rs::offsets_of_a_group_without_members_expire_when_they_are_looked_for",
+            "testing/simulator/tests/effects/groups.rs::offsets_of_empty_group_expire_at_retention_check",
         ],
         &[
             "offsets.retention.minutes",
@@ -143,19 +143,19 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/groups.rs::a_coordinator_loads_its_offsets_in_steps_of_the_buffer",
+            "testing/simulator/tests/effects/groups.rs::coordinator_loads_offsets_in_chunks_of_load_buffer_size",
         ],
         &["offsets.load.buffer.size"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/groups.rs::a_commit_waits_for_its_replicas_and_not_for_ever",
+            "testing/simulator/tests/effects/groups.rs::offset_commit_times_out_waiting_for_replicas",
         ],
         &["offsets.commit.timeout.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/creating.rs::topics_of_coordinators_are_created_as_the_file_says",
+            "testing/simulator/tests/effects/topic_creation.rs::internal_topics_use_configured_settings",
         ],
         &[
             "offsets.topic.num.partitions",
@@ -173,48 +173,48 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/creating.rs::a_topic_without_numbers_of_its_own_gets_those_of_the_file",
+            "testing/simulator/tests/effects/topic_creation.rs::new_topic_uses_default_partition_count_and_replication_factor",
         ],
         &["num.partitions", "default.replication.factor"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/creating.rs::unknown_topics_are_created_unless_the_file_forbids_it",
+            "testing/simulator/tests/effects/topic_creation.rs::unknown_topic_is_auto_created_unless_disabled",
         ],
         &["auto.create.topics.enable"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/creating.rs::topics_are_deleted_unless_the_file_forbids_it",
+            "testing/simulator/tests/effects/topic_creation.rs::topic_can_be_deleted_unless_disabled",
         ],
         &["delete.topic.enable"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/limits.rs::a_fetch_returns_no_more_than_the_broker_allows",
+            "testing/simulator/tests/effects/limits.rs::fetch_response_is_limited_by_fetch_max_bytes",
         ],
         &["fetch.max.bytes"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/limits.rs::a_broker_keeps_as_many_fetch_sessions_as_its_file_says",
+            "testing/simulator/tests/effects/limits.rs::fetch_session_is_not_created_without_cache_slots",
         ],
         &["max.incremental.fetch.session.cache.slots"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/limits.rs::a_description_of_topics_has_no_more_partitions_than_the_file_says",
+            "testing/simulator/tests/effects/limits.rs::describe_topic_partitions_is_limited_by_partition_size_limit",
         ],
         &["max.request.partition.size.limit"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/limits.rs::a_broker_waits_for_a_controller_as_long_as_its_file_says",
+            "testing/simulator/tests/effects/limits.rs::forwarded_request_fails_after_request_timeout",
         ],
         &["request.timeout.ms"],
     ),
     in_file(
-        &["testing/simulator/tests/effects/replication.rs::a_follower_asks_for_what_its_file_says"],
+        &["testing/simulator/tests/effects/replication.rs::follower_fetches_use_configured_limits"],
         &[
             "replica.fetch.max.bytes",
             "replica.fetch.min.bytes",
@@ -224,29 +224,29 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/replication.rs::a_follower_pauses_between_attempts_to_reach_a_dead_leader",
+            "testing/simulator/tests/effects/replication.rs::follower_backs_off_between_connections_to_dead_leader",
         ],
         &["replica.fetch.backoff.ms"],
     ),
     in_file(
-        &["testing/simulator/tests/effects/replication.rs::a_follower_gives_a_silent_leader_up"],
+        &["testing/simulator/tests/effects/replication.rs::follower_fetch_times_out_on_unresponsive_leader"],
         &["replica.socket.timeout.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/replication.rs::a_follower_that_lags_leaves_the_in_sync_set",
+            "testing/simulator/tests/effects/replication.rs::lagging_follower_leaves_isr_after_max_lag_time",
         ],
         &["replica.lag.time.max.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/replication.rs::high_watermarks_are_written_as_often_as_the_file_says",
+            "testing/simulator/tests/effects/replication.rs::high_watermark_is_checkpointed_at_configured_interval",
         ],
         &["replica.high.watermark.checkpoint.interval.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/replication.rs::leadership_returns_to_the_first_replica_when_the_file_says",
+            "testing/simulator/tests/effects/replication.rs::auto_rebalance_restores_preferred_leader_if_enabled",
         ],
         &[
             "auto.leader.rebalance.enable",
@@ -255,49 +255,49 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "testing/simulator/tests/clusters/unclean.rs::a_topic_that_comes_to_allow_it_has_its_election_with_the_next_look",
+            "testing/simulator/tests/clusters/unclean_election.rs::enabling_unclean_election_takes_effect_at_next_check",
         ],
         &["unclean.leader.election.interval.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/clusters/follower_reads.rs::what_a_near_replica_returns_is_committed_and_does_not_change",
+            "testing/simulator/tests/clusters/follower_reads.rs::follower_serves_only_committed_records",
         ],
         &["replica.selector.class"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/controllers.rs::a_silent_active_controller_is_replaced_after_the_fetch_timeout",
+            "testing/simulator/tests/effects/controllers.rs::unresponsive_active_controller_is_replaced_after_fetch_timeout",
         ],
         &["controller.quorum.fetch.timeout.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/metadata_fetches.rs::brokers_and_controllers_fetch_metadata_in_the_configured_size",
+            "testing/simulator/tests/effects/metadata_fetches.rs::metadata_fetches_use_configured_max_bytes",
         ],
         &["controller.quorum.fetch.max.bytes"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/metadata_fetches.rs::brokers_and_controllers_fetch_snapshots_in_the_configured_size",
+            "testing/simulator/tests/effects/metadata_fetches.rs::snapshot_fetches_use_configured_max_bytes",
         ],
         &["controller.quorum.fetch.snapshot.max.bytes"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/controllers.rs::a_candidate_that_nobody_answers_asks_again_after_the_election_timeout",
+            "testing/simulator/tests/effects/controllers.rs::candidate_without_responses_retries_after_election_timeout",
         ],
         &["controller.quorum.election.timeout.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/controllers.rs::a_controller_pauses_before_it_tries_another_again",
+            "testing/simulator/tests/effects/controllers.rs::controller_backs_off_before_reconnecting_to_voter",
         ],
         &["controller.quorum.retry.backoff.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/controllers.rs::a_snapshot_of_the_metadata_is_written_by_size_and_by_time",
+            "testing/simulator/tests/effects/controllers.rs::metadata_snapshot_is_triggered_by_size_or_time",
         ],
         &[
             "metadata.log.max.record.bytes.between.snapshots",
@@ -306,47 +306,47 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/controllers.rs::a_segment_of_the_metadata_log_ends_by_time_and_by_size",
+            "testing/simulator/tests/effects/controllers.rs::metadata_segment_rolls_by_time_or_size",
         ],
         &["metadata.log.segment.ms", "metadata.log.segment.bytes"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/controllers.rs::a_silent_broker_is_fenced_after_its_session_and_a_dead_one_at_once",
+            "testing/simulator/tests/effects/controllers.rs::paused_broker_is_fenced_after_session_and_killed_broker_at_once",
         ],
         &["broker.session.timeout.ms", "highwater.fence.on.refused"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/controllers.rs::a_broker_sends_heartbeats_as_often_as_its_file_says",
+            "testing/simulator/tests/effects/controllers.rs::broker_sends_heartbeats_at_configured_interval",
         ],
         &["broker.heartbeat.interval.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/clusters/forming.rs::a_broker_that_no_controller_takes_ends_with_the_reason",
+            "testing/simulator/tests/clusters/bootstrap.rs::unregistered_broker_exits_after_registration_timeout",
         ],
         &["initial.broker.registration.timeout.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/clusters/forming.rs::a_broker_that_need_not_transfer_leadership_stops_at_once",
+            "testing/simulator/tests/clusters/bootstrap.rs::broker_without_controlled_shutdown_stops_immediately",
         ],
         &["controlled.shutdown.enable"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/identity.rs::a_broker_has_the_id_and_the_rack_of_its_file",
+            "testing/simulator/tests/effects/identity.rs::broker_uses_configured_id_and_rack",
         ],
         &["node.id", "broker.id", "broker.rack"],
     ),
     in_file(
-        &["testing/simulator/tests/effects/identity.rs::a_node_has_the_roles_of_its_file"],
+        &["testing/simulator/tests/effects/identity.rs::node_runs_configured_roles"],
         &["process.roles"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/identity.rs::clients_are_sent_to_the_advertised_listener_of_their_own",
+            "testing/simulator/tests/effects/identity.rs::metadata_advertises_address_of_request_listener",
         ],
         &[
             "listeners",
@@ -356,7 +356,7 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/identity.rs::brokers_use_the_listener_that_the_file_names",
+            "testing/simulator/tests/effects/identity.rs::replication_uses_configured_inter_broker_listener",
         ],
         &[
             "inter.broker.listener.name",
@@ -365,7 +365,7 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/identity.rs::a_quorum_is_formed_by_the_voters_of_the_file",
+            "testing/simulator/tests/effects/identity.rs::quorum_consists_of_configured_voters",
         ],
         &[
             "controller.listener.names",
@@ -374,11 +374,11 @@ pub(super) const PROOFS: &[Proof] = &[
         ],
     ),
     in_file(
-        &["testing/simulator/tests/effects/identity.rs::logs_and_metadata_lie_where_the_file_says"],
+        &["testing/simulator/tests/effects/identity.rs::logs_and_metadata_are_stored_in_configured_directories"],
         &["log.dir", "log.dirs", "metadata.log.dir"],
     ),
     in_file(
-        &["testing/simulator/tests/clusters/keeping.rs::retention_goes_on_with_a_short_interval"],
+        &["testing/simulator/tests/clusters/disk_space.rs::retention_keeps_running_with_short_check_interval"],
         &[
             "log.retention.check.interval.ms",
             "log.initial.task.delay.ms",
@@ -386,19 +386,19 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "testing/simulator/tests/clusters/directories.rs::a_failure_that_no_controller_can_be_informed_of_ends_the_process_in_time",
+            "testing/simulator/tests/clusters/log_directories.rs::broker_exits_if_directory_failure_cannot_be_reported_in_time",
         ],
         &["log.dir.failure.timeout.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/clusters/storage_faults.rs::a_full_disk_keeps_its_reserve_for_what_must_go_on",
+            "testing/simulator/tests/clusters/storage_faults.rs::full_disk_keeps_reserve_for_metadata_and_deletion",
         ],
         &["highwater.disk.reserve.bytes"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/disks.rs::damage_is_looked_for_as_often_and_as_fast_as_the_file_says",
+            "testing/simulator/tests/effects/disks.rs::scrubber_uses_configured_interval_and_rate",
         ],
         &[
             "highwater.scrub.interval.ms",
@@ -407,22 +407,22 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/disks.rs::logs_of_replicas_that_went_elsewhere_are_kept_as_long_as_the_file_says",
+            "testing/simulator/tests/effects/disks.rs::stray_log_is_kept_for_configured_retention",
         ],
         &["highwater.stray.retention.ms"],
     ),
     in_file(
-        &["testing/simulator/tests/effects/zookeeper.rs::a_cluster_is_kept_where_the_file_says"],
+        &["testing/simulator/tests/effects/zookeeper.rs::metadata_is_stored_under_configured_chroot"],
         &["zookeeper.connect"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/zookeeper.rs::a_silent_controller_is_replaced_after_the_session_of_its_file",
+            "testing/simulator/tests/effects/zookeeper.rs::unresponsive_controller_is_replaced_after_session_timeout",
         ],
         &["zookeeper.session.timeout.ms"],
     ),
     in_file(
-        &["crates/highwater/tests/running.rs::metrics_are_those_that_dashboards_for_kafka_ask_for"],
+        &["crates/highwater/tests/running.rs::metrics_use_names_of_kafka_dashboards"],
         &["highwater.metrics.listener"],
     ),
     in_file(
@@ -444,53 +444,53 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     live(
         &[
-            "testing/simulator/tests/effects/disks.rs::producers_are_forgotten_after_their_time_from_every_level",
+            "testing/simulator/tests/effects/disks.rs::producer_id_expiration_applies_from_every_level",
         ],
         &["producer.id.expiration.ms"],
     ),
     live(
         &[
             LIMITS,
-            "crates/runtime/environment-os/src/driver/tests.rs::one_connection_too_many_waits_until_another_one_ends",
+            "crates/runtime/environment-os/src/driver/tests.rs::connection_above_total_limit_waits_for_free_slot",
         ],
         &["max.connections"],
     ),
     live(
         &[
             LIMITS,
-            "crates/runtime/environment-os/src/driver/tests.rs::one_connection_too_many_from_an_address_is_closed_at_once",
+            "crates/runtime/environment-os/src/driver/tests.rs::connection_above_per_ip_limit_is_closed",
         ],
         &["max.connections.per.ip"],
     ),
     live(
         &[
             LIMITS,
-            "crates/runtime/environment-os/src/driver/quotas.rs::an_address_has_its_own_limit_and_the_brokers_listener_its_own_count",
+            "crates/runtime/environment-os/src/driver/quotas.rs::per_ip_limit_honors_overrides_and_counts_brokers_separately",
         ],
         &["max.connections.per.ip.overrides"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/controllers.rs::a_quorum_gets_its_longest_pause_from_the_file",
-            "crates/controller/quorum-core/tests/quorum.rs::a_candidate_that_loses_again_and_again_waits_longer_and_never_longer_than_the_limit",
+            "testing/simulator/tests/effects/controllers.rs::election_backoff_max_is_read_from_config",
+            "crates/controller/quorum-core/tests/quorum.rs::election_backoff_grows_up_to_its_limit",
         ],
         &["controller.quorum.election.backoff.max.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/disks.rs::no_more_files_of_logs_are_open_than_the_file_says",
+            "testing/simulator/tests/effects/disks.rs::open_log_files_stay_below_configured_limit",
         ],
         &["highwater.open.files.max"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/zookeeper.rs::a_session_is_opened_as_the_file_says",
-            "crates/runtime/environment-os/src/driver/ensemble/tests.rs::a_process_whose_first_connection_takes_too_long_says_why",
+            "testing/simulator/tests/effects/zookeeper.rs::connection_timeout_and_tls_protocols_reach_driver",
+            "crates/runtime/environment-os/src/driver/zookeeper/tests.rs::first_connection_timeout_fails_session_with_reason",
         ],
         &["zookeeper.connection.timeout.ms"],
     ),
     in_file(
-        &["crates/base/settings/src/tests.rs::a_file_of_certificates_is_what_its_type_says"],
+        &["crates/base/settings/src/tests.rs::zookeeper_store_without_pem_extension_needs_pem_type"],
         &[
             "zookeeper.ssl.truststore.type",
             "zookeeper.ssl.keystore.type",
@@ -498,56 +498,56 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "crates/highwater/tests/effects.rs::the_versions_of_tls_that_the_file_allows_are_offered_to_an_ensemble",
+            "crates/highwater/tests/effects.rs::zookeeper_client_offers_only_enabled_tls_versions",
         ],
         &["zookeeper.ssl.enabled.protocols"],
     ),
     in_file(
-        &["crates/highwater/tests/effects.rs::an_ensemble_generates_ids_above_the_reserved_ones"],
+        &["crates/highwater/tests/effects.rs::generated_broker_id_is_above_reserved_range"],
         &["broker.id.generation.enable", "reserved.broker.max.id"],
     ),
     in_file(
-        &["crates/highwater/tests/effects.rs::a_request_above_the_limit_of_the_file_is_refused"],
+        &["crates/highwater/tests/effects.rs::request_above_max_bytes_is_rejected"],
         &["socket.request.max.bytes"],
     ),
     in_file(
         &[
-            "crates/highwater/tests/effects.rs::an_idle_connection_is_closed_after_the_time_of_the_file",
+            "crates/highwater/tests/effects.rs::idle_connection_is_closed_after_max_idle_time",
         ],
         &["connections.max.idle.ms"],
     ),
     in_file(
         &[
             DRIVER,
-            "crates/runtime/environment-os/src/driver/listen.rs::accepted_connections_have_the_buffers_of_the_settings",
+            "crates/runtime/environment-os/src/driver/listen.rs::accepted_connections_inherit_configured_buffer_sizes",
         ],
         &["socket.send.buffer.bytes", "socket.receive.buffer.bytes"],
     ),
     in_file(
         &[
             DRIVER,
-            "crates/runtime/environment-os/src/driver/listen.rs::no_more_connections_wait_than_the_backlog_has_space_for",
+            "crates/runtime/environment-os/src/driver/listen.rs::backlog_limits_pending_connections",
         ],
         &["socket.listen.backlog.size"],
     ),
     in_file(
         &[
             DRIVER,
-            "crates/runtime/peers/src/peer/tests.rs::a_dial_that_takes_too_long_is_given_up",
+            "crates/runtime/peers/src/peer/tests.rs::dial_is_abandoned_after_timeout",
         ],
         &["socket.connection.setup.timeout.ms"],
     ),
     in_file(
         &[
             DRIVER,
-            "crates/runtime/environment-os/src/driver/tests.rs::requests_above_the_memory_in_flight_wait_and_are_answered",
+            "crates/runtime/environment-os/src/driver/tests.rs::requests_above_memory_limit_wait_and_then_complete",
         ],
         &["queued.max.request.bytes"],
     ),
     in_file(
         &[
             DRIVER,
-            "crates/runtime/environment-os/src/driver/pool.rs::no_more_jobs_run_at_once_than_the_parallelism",
+            "crates/runtime/environment-os/src/driver/pool.rs::concurrent_jobs_are_limited_to_parallelism",
         ],
         &["highwater.flush.parallelism"],
     ),

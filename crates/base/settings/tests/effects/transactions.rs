@@ -5,19 +5,19 @@ use super::proof::{Proof, in_file, live};
 pub(super) const PROOFS: &[Proof] = &[
     in_file(
         &[
-            "testing/simulator/tests/effects/transactions.rs::a_producer_may_not_ask_for_a_longer_time_than_the_file_allows",
+            "testing/simulator/tests/effects/transactions.rs::transaction_timeout_above_maximum_is_rejected",
         ],
         &["transaction.max.timeout.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/transactions.rs::a_transaction_that_takes_too_long_is_aborted_when_it_is_looked_for",
+            "testing/simulator/tests/effects/transactions.rs::timed_out_transaction_is_aborted_at_cleanup_interval",
         ],
         &["transaction.abort.timed.out.transaction.cleanup.interval.ms"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/transactions.rs::an_unused_transactional_id_expires_when_it_is_looked_for",
+            "testing/simulator/tests/effects/transactions.rs::unused_transactional_id_expires_at_cleanup_interval",
         ],
         &[
             "transactional.id.expiration.ms",
@@ -26,13 +26,13 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/transactions.rs::a_coordinator_loads_its_transactions_in_steps_of_the_buffer",
+            "testing/simulator/tests/effects/transactions.rs::coordinator_loads_transactions_in_chunks_of_load_buffer_size",
         ],
         &["transaction.state.log.load.buffer.size"],
     ),
     in_file(
         &[
-            "testing/simulator/tests/effects/transactions.rs::a_leader_asks_the_coordinator_again_as_often_and_as_long_as_the_file_says",
+            "testing/simulator/tests/effects/transactions.rs::leader_retries_add_partitions_with_configured_backoff",
         ],
         &[
             "add.partitions.to.txn.retry.backoff.ms",
@@ -41,7 +41,7 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     live(
         &[
-            "testing/simulator/tests/effects/transactions.rs::leaders_verify_partitions_of_transactions_unless_that_is_off_on_any_level",
+            "testing/simulator/tests/effects/transactions.rs::partition_verification_can_be_disabled_at_every_level",
         ],
         &["transaction.partition.verification.enable"],
     ),
