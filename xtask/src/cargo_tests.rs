@@ -13,9 +13,9 @@ use devtools::{Failure, build};
 use crate::CONFORMANCE;
 
 /// The `highwater` package contributes only its dependency features, since it has no library.
-const TOOL_TARGETS: &str = "-p highwater -p highwater-benches -p highwater-conformance \
-                            -p highwater-devtools -p highwater-fuzz -p xtask \
-                            --lib --bin highwater-benches --bin fuzz --bin xtask";
+const TOOL_TARGETS: &str = "-p highwater -p highwater-benches -p highwater-conformance -p \
+                            highwater-devtools -p highwater-fuzz -p xtask --lib --bin \
+                            highwater-benches --bin fuzz --bin xtask";
 const JAVA_TARGETS: &str = "--workspace --test logs --test zookeeper_store -- --ignored";
 const MOUNT_TARGETS: &str = "--workspace --test mounts --test refused_starts -- --ignored";
 
@@ -96,9 +96,8 @@ mod tests {
     #[test]
     fn results_of_all_test_binaries_are_summed() {
         let tally = count_tests(
-            "running 4 tests\n\
-             test result: ok. 3 passed; 0 failed; 1 ignored; 0 measured\n\
-             test result: FAILED. 10 passed; 2 failed; 0 ignored; 0 measured\n",
+            "running 4 tests\ntest result: ok. 3 passed; 0 failed; 1 ignored; 0 measured\ntest \
+             result: FAILED. 10 passed; 2 failed; 0 ignored; 0 measured\n",
         );
         assert_eq!((tally.passed, tally.failed, tally.skipped), (13, 2, 0));
     }

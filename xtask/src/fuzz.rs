@@ -47,8 +47,9 @@ fn write_fuzz_report(arguments: &[String], lines: &[String]) -> Result<(), Strin
     let mut command = vec!["cargo xtask fuzz".to_owned()];
     command.extend_from_slice(arguments);
     let mut text = format!(
-        "# Fuzzing\n\nWritten by `{}` on {}. Nothing panicked, took longer than a minute or allocated more than its bound. An \
-         input is *accepted* if the parser reports no error.\n\n| target | inputs | |\n|---|---|---|\n",
+        "# Fuzzing\n\nWritten by `{}` on {}. Nothing panicked, took longer than a minute or \
+         allocated more than its bound. An input is *accepted* if the parser reports no \
+         error.\n\n| target | inputs | |\n|---|---|---|\n",
         command.join(" "),
         today()
     );

@@ -84,8 +84,8 @@ impl Connection {
             // A TLS listener closes a plaintext connection without sending an error.
             ClientError::Disconnected { address, reason } if options.encryption.is_none() => {
                 let reason = format!(
-                    "{reason}. If the listener has TLS, set security.protocol to SSL, or to SASL_SSL where it asks for a login, in the \
-                     file of --command-config"
+                    "{reason}. If the listener has TLS, set security.protocol to SSL, or to \
+                     SASL_SSL where it asks for a login, in the file of --command-config"
                 );
                 ClientError::Disconnected { address, reason }
             }

@@ -112,7 +112,8 @@ impl ClientError {
             }
             Self::Unsupported { .. } => {
                 return Some(
-                    "This command requires a newer broker. ApiVersions lists the versions that this broker supports.",
+                    "This command requires a newer broker. ApiVersions lists the versions that \
+                     this broker supports.",
                 );
             }
             Self::Protocol { .. } => {
@@ -153,7 +154,8 @@ impl ClientError {
                 "`highwater cluster describe` shows the brokers."
             }
             ErrorCode::OffsetOutOfRange => {
-                "The records have been deleted or do not exist yet; use --offset earliest or latest."
+                "The records have been deleted or do not exist yet; use --offset earliest or \
+                 latest."
             }
             ErrorCode::InvalidConfig => "`highwater config describe` shows settings and values.",
             ErrorCode::PolicyViolation => "A broker policy does not allow this request.",

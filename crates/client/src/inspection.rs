@@ -77,7 +77,10 @@ impl Cluster {
         // Sent last, because a broker without a controller holds it and blocks the connection.
         let quorum = self.retry_while(
             || connection.describe_quorum(),
-            |result| matches!(result, Err(ClientError::Rejected { code, .. }) if code.is_retriable()),
+            |result| {
+                matches!(result,
+                Err(ClientError::Rejected { code, .. }) if code.is_retriable())
+            },
         );
         Ok(BrokerReport {
             problems,
@@ -101,7 +104,10 @@ impl Cluster {
     ) -> Result<Option<Vec<ReplicaProblem>>, ClientError> {
         self.retry_while(
             || connection.replica_problems(topics),
-            |result| matches!(result, Ok(Some(all)) if all.iter().any(ReplicaProblem::may_be_transient)),
+            |result| {
+                matches!(result,
+                Ok(Some(all)) if all.iter().any(ReplicaProblem::may_be_transient))
+            },
         )
     }
 

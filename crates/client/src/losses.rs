@@ -62,9 +62,10 @@ mod tests {
     use super::*;
 
     /// A line in the broker's format.
-    const LINE: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAAAAAAAQ leader=2 leader.epoch=7 \
-         first.offset=50 last.offset=99 committed.below=90 records=50 bytes=3400 first.timestamp=0 last.timestamp=999 \
-         unclean.election=true";
+    const LINE: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAAAAAAAQ leader=2 \
+                        leader.epoch=7 first.offset=50 last.offset=99 committed.below=90 \
+                        records=50 bytes=3400 first.timestamp=0 last.timestamp=999 \
+                        unclean.election=true";
 
     #[test]
     fn broker_line_is_parsed() {

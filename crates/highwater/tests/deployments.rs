@@ -1,4 +1,5 @@
-//! Starts nodes and runs commands with the files and environment variables of real Kafka deployments.
+//! Starts nodes and runs commands with the files and environment variables of real Kafka
+//! deployments.
 
 mod nodes;
 
@@ -17,7 +18,8 @@ struct Deployment {
 }
 
 impl Deployment {
-    /// Adapts only the hosts, ports and paths of `properties`. All key stores are PEM, which is detected from their content.
+    /// Adapts only the hosts, ports and paths of `properties`. All key stores are PEM, which is
+    /// detected from their content.
     fn new(properties: &str) -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let root = dir.path().display().to_string();
@@ -72,7 +74,8 @@ impl Deployment {
     fn jvm_options(&self) -> String {
         let root = &self.root;
         format!(
-            "-Xmx1G -Djava.security.auth.login.config={root}/jaas.conf -Djavax.net.ssl.trustStore={root}/ca.crt"
+            "-Xmx1G -Djava.security.auth.login.config={root}/jaas.conf \
+             -Djavax.net.ssl.trustStore={root}/ca.crt"
         )
     }
 }
@@ -130,8 +133,9 @@ fn node_and_commands_use_the_jaas_file_and_the_jvm_trust_store() {
         )
     };
     let provider = format!(
-        "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
-         sasl.jaas.config={PLAIN} username=\"alice\" password=\"${{env:PASSWORD}}\";"
+        "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.\
+         EnvVarConfigProvider\nsasl.jaas.config={PLAIN} username=\"alice\" \
+         password=\"${{env:PASSWORD}}\";"
     );
     for accepted in ["", &provider] {
         let (succeeded, error) = list_topics(accepted);

@@ -166,7 +166,10 @@ const CASES: &[Case] = &[
         "two listeners on one port",
         2,
         |fixture| {
-            fixture.configure("listeners=PLAINTEXT://:9092,CONTROLLER://:9092\ncontroller.listener.names=CONTROLLER")
+            fixture.configure(
+                "listeners=PLAINTEXT://:9092,CONTROLLER://:9092\ncontroller.listener.\
+                 names=CONTROLLER",
+            )
         },
         &["CONTROLLER://:9092", "different port"],
     ),
@@ -343,8 +346,9 @@ fn failed_start_reports_cause_and_changes_nothing() {
 
 /// A script that mounts and fills a small tmpfs, and lists its content before and after starting
 /// the node.
-const ON_A_FULL_VOLUME: &str = "mount -t tmpfs -o size=64k tmpfs \"$2\" && { dd if=/dev/zero of=\"$2/file\" 2>/dev/null; \
-                                ls -lA \"$2\"; \"$0\" server \"$1\" 2>&1; echo \"exit code $?\"; ls -lA \"$2\"; }";
+const ON_A_FULL_VOLUME: &str = "mount -t tmpfs -o size=64k tmpfs \"$2\" && { dd if=/dev/zero \
+                                of=\"$2/file\" 2>/dev/null; ls -lA \"$2\"; \"$0\" server \"$1\" \
+                                2>&1; echo \"exit code $?\"; ls -lA \"$2\"; }";
 
 #[test]
 #[ignore = "needs unprivileged mount namespaces"]

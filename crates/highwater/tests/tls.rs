@@ -84,7 +84,8 @@ fn required_client_auth_accepts_only_trusted_certificates() {
     fs::write(trust.path(), known.pem()).expect("written");
     // The listener-specific setting overrides the global one.
     let required = format!(
-        "ssl.client.auth=none\nlistener.name.clients.ssl.client.auth=required\nssl.truststore.location={}\n",
+        "ssl.client.auth=none\nlistener.name.clients.ssl.client.auth=required\nssl.truststore.\
+         location={}\n",
         trust.path().display()
     );
     let mut node = Node::start(&own, &required);
@@ -112,10 +113,10 @@ fn nodes_connect_to_each_other_over_tls() {
     // Every listener requires a client certificate from the nodes' CA.
     let node = |id: u16, roles: &str, listener: &str| {
         format!(
-            "node.id={id}\nprocess.roles={roles}\ncontroller.quorum.voters=1@127.0.0.1:{controller}\n\
-             controller.listener.names=CONTROLLER\nlisteners=CLIENTS://127.0.0.1:{}{listener}\n\
-             listener.security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\ninter.broker.listener.name=CLIENTS\n\
-             ssl.client.auth=required\nssl.truststore.location={}\n",
+            "node.id={id}\nprocess.roles={roles}\ncontroller.quorum.voters=1@127.0.0.1:\
+             {controller}\ncontroller.listener.names=CONTROLLER\nlisteners=CLIENTS://127.0.0.1:\
+             {}{listener}\nlistener.security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\ninter.\
+             broker.listener.name=CLIENTS\nssl.client.auth=required\nssl.truststore.location={}\n",
             free_port(),
             trust.path().display()
         )
@@ -218,9 +219,10 @@ fn cluster_node(own: &str, more: &str) -> tempfile::TempDir {
     let dir = tempfile::tempdir().expect("a directory");
     let port = free_port();
     let text = format!(
-        "node.id=1\nprocess.roles=broker,controller\ncontroller.quorum.voters=1@127.0.0.1:{port}\ncontroller.listener.names=CONTROLLER\n\
-         listeners=CLIENTS://127.0.0.1:{},CONTROLLER://127.0.0.1:{port}\nlistener.security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\n\
-         inter.broker.listener.name=CLIENTS\nlog.dirs={}\nssl.keystore.location={}\n{more}\n",
+        "node.id=1\nprocess.roles=broker,controller\ncontroller.quorum.voters=1@127.0.0.1:{port}\\
+         ncontroller.listener.names=CONTROLLER\nlisteners=CLIENTS://127.0.0.1:{},CONTROLLER://127.\
+         0.0.1:{port}\nlistener.security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\ninter.broker.\
+         listener.name=CLIENTS\nlog.dirs={}\nssl.keystore.location={}\n{more}\n",
         free_port(),
         dir.path().join("data").display(),
         write(dir.path(), "node.pem", own),
@@ -283,7 +285,8 @@ fn system_trust_store_applies_only_to_outgoing_connections() {
     assert_eq!(node.list(&client), Ok(()));
 }
 
-/// A controller and a broker with mutual TLS on the listeners `INSIDE` and `CONTROLLER`. Clients need no TLS.
+/// A controller and a broker with mutual TLS on the listeners `INSIDE` and `CONTROLLER`. Clients
+/// need no TLS.
 struct Cluster {
     ca: Ca,
     dir: tempfile::TempDir,
@@ -297,9 +300,9 @@ impl Cluster {
         let dir = tempfile::tempdir().expect("a directory");
         let port = free_port();
         let shared = format!(
-            "controller.quorum.voters=2@127.0.0.1:{port}\ncontroller.listener.names=CONTROLLER\n\
-             listener.security.protocol.map=CLIENTS:PLAINTEXT,INSIDE:SSL,CONTROLLER:SSL\nssl.client.auth=required\n\
-             ssl.truststore.location={}\n",
+            "controller.quorum.voters=2@127.0.0.1:{port}\ncontroller.listener.names=CONTROLLER\\
+             nlistener.security.protocol.map=CLIENTS:PLAINTEXT,INSIDE:SSL,CONTROLLER:SSL\nssl.\
+             client.auth=required\nssl.truststore.location={}\n",
             write(dir.path(), "ca.pem", &ca.pem())
         );
         let controller = format!(
@@ -307,8 +310,8 @@ impl Cluster {
         );
         let controller = Node::spawn(&issue(&ca, |_| ()), &controller);
         let broker = format!(
-            "{shared}process.roles=broker\ninter.broker.listener.name=INSIDE\n\
-             listeners=CLIENTS://127.0.0.1:0,INSIDE://127.0.0.1:0\n{broker_settings}"
+            "{shared}process.roles=broker\ninter.broker.listener.name=INSIDE\nlisteners=CLIENTS://\
+             127.0.0.1:0,INSIDE://127.0.0.1:0\n{broker_settings}"
         );
         Self {
             broker: Node::start(&issue(&ca, |_| ()), &broker),
@@ -318,7 +321,8 @@ impl Cluster {
         }
     }
 
-    /// Writes each content to a new file, and sets the listener's settings to those files in one request.
+    /// Writes each content to a new file, and sets the listener's settings to those files in one
+    /// request.
     fn set_files(&self, listener: &str, files: &[(&str, &str)]) -> Result<(), String> {
         let dir = tempfile::tempdir_in(&self.dir).expect("a directory").keep();
         let settings: Vec<_> = files
@@ -417,7 +421,8 @@ fn dynamic_change_can_replace_an_expired_certificate() {
         cluster.set(&["ssl.client.auth=required".to_owned()]),
         Ok(())
     );
-    // A file reload is not compared with the previous stores, and a listener that only connects accepts an expired certificate.
+    // A file reload is not compared with the previous stores, and a listener that only connects
+    // accepts an expired certificate.
     let expired = signed(&cluster.ca, &["127.0.0.1", "old.example"], 2001);
     write(&cluster.broker.path(""), "node.pem", &expired);
     cluster
@@ -473,7 +478,8 @@ fn hung_reload_does_not_block_a_dynamic_change() {
     let node = Node::start(&issue(&old, |_| ()), "");
     mknodat(CWD, node.path("pipe"), FileType::Fifo, Mode::RWXU, 0).expect("a pipe");
     fs::rename(node.path("pipe"), node.path("node.pem")).expect("renamed");
-    // Returns when the node has opened the pipe. Its read then blocks for as long as this end is open.
+    // Returns when the node has opened the pipe. Its read then blocks for as long as this end is
+    // open.
     let _writer = fs::File::create(node.path("node.pem")).expect("opened");
 
     let key = write(&node.path(""), "new.pem", &issue(&new, |_| ()));

@@ -151,7 +151,8 @@ impl Node for CombinedNode {
     ) -> Reply {
         // Before authentication, the bytes may be a SASL token that only looks like a request.
         let has_login = from.login != AuthenticationState::Pending;
-        // If the broker forwarded its own request, the controller would authorize it as an anonymous client.
+        // If the broker forwarded its own request, the controller would authorize it as an
+        // anonymous client.
         let is_own_creation =
             from.login == AuthenticationState::OwnProcess && creates_topics(&request);
         if has_login

@@ -109,7 +109,8 @@ impl Directories {
         let open = self.log_dirs.open.iter();
         for directory in open.filter(|directory| !directory.restart().is_clean()) {
             let path = directory.path().display();
-            tracing::info!(%path, "a log directory was not closed cleanly: recovering its partitions");
+            tracing::info!(%path,
+                "a log directory was not closed cleanly: recovering its partitions");
         }
     }
 

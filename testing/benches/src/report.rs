@@ -65,16 +65,20 @@ pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
     let pairs = comparison::run(ROUNDS)?;
     let goals = goals(&pairs, &starts, memory.0, &load_before);
     let mut text = format!(
-        "Written by `cargo xtask bench one-broker` on {date}.\n\n\
-         Machine: {}. The machine was shared, with load averages of {load_before} before and {} after. The clients ran on \
-         the same CPUs.\n\n\
-         CPU time is the user and system time of the broker's process, without kernel writeback threads. The floor is a minimal server that makes the same system calls as a broker: receive, checksum, append to a preallocated file, respond; `sendfile` for reads, \
-         with the send buffer that brokers have by default. One client sends produce requests of one uncompressed batch of \
-         64 records (64 KB), acks=1, five in flight, \
-         to one partition; then it reads what was written by fetch requests of 1 MB from the page cache. Each round is a \
-         burst of 256 MB, written once and read four times, against each server in turn, {ROUNDS} rounds after warm-up (for Kafka \
-         {} such bursts, until its cost stopped falling). Before each burst memory is written and freed, so that no server pays for first-touch page faults. Ratios are taken within a round; figures are medians, with the minimum and maximum in parentheses.\n\n\
-         ## Goals\n\n| command | figure | goal | measured | | |\n|---|---|---|---|---|---|\n",
+        "Written by `cargo xtask bench one-broker` on {date}.\n\nMachine: {}. The machine was \
+         shared, with load averages of {load_before} before and {} after. The clients ran on the \
+         same CPUs.\n\nCPU time is the user and system time of the broker's process, without \
+         kernel writeback threads. The floor is a minimal server that makes the same system calls \
+         as a broker: receive, checksum, append to a preallocated file, respond; `sendfile` for \
+         reads, with the send buffer that brokers have by default. One client sends produce \
+         requests of one uncompressed batch of 64 records (64 KB), acks=1, five in flight, to one \
+         partition; then it reads what was written by fetch requests of 1 MB from the page cache. \
+         Each round is a burst of 256 MB, written once and read four times, against each server \
+         in turn, {ROUNDS} rounds after warm-up (for Kafka {} such bursts, until its cost stopped \
+         falling). Before each burst memory is written and freed, so that no server pays for \
+         first-touch page faults. Ratios are taken within a round; figures are medians, with the \
+         minimum and maximum in parentheses.\n\n## Goals\n\n| command | figure | goal | measured \
+         | | |\n|---|---|---|---|---|---|\n",
         describe_machine(),
         load_averages(),
         pairs.kafka_warm_up_bursts
@@ -259,10 +263,10 @@ fn write_startup_and_memory_table(
     memory: &(MemoryUsage, Option<MemoryUsage>),
 ) {
     text.push_str(
-        "\n## Start and memory\n\nStartup is the time from process start, with an empty log directory, to the first \
-         record that is acknowledged with acks=all in an automatically created topic. Memory is VmRSS while four clients write \
-         200 MB to 100 partitions, and three seconds later.\n\n\
-         | | start | idle | under load |\n|---|---|---|---|\n",
+        "\n## Start and memory\n\nStartup is the time from process start, with an empty log \
+         directory, to the first record that is acknowledged with acks=all in an automatically \
+         created topic. Memory is VmRSS while four clients write 200 MB to 100 partitions, and \
+         three seconds later.\n\n| | start | idle | under load |\n|---|---|---|---|\n",
     );
     let mut line = |name: &str, starts: &[f64], resident: Option<MemoryUsage>| {
         let megabytes = |of: fn(MemoryUsage) -> f64| {

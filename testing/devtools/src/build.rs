@@ -24,8 +24,9 @@ pub fn release(program: &str) -> Result<PathBuf, Failure> {
 
 /// Returns a command that runs Cargo in the workspace.
 ///
-/// `cargo run` describes the running package in environment variables. They are removed, because build scripts that watch them
-/// (such as that of `ring`) would otherwise run again and cause a rebuild of most crates.
+/// `cargo run` describes the running package in environment variables. They are removed, because
+/// build scripts that watch them (such as that of `ring`) would otherwise run again and cause a
+/// rebuild of most crates.
 #[must_use]
 pub fn cargo() -> Command {
     let mut command = Command::new(env!("CARGO"));

@@ -52,7 +52,8 @@ impl Names {
         self.servers.insert(process, server);
     }
 
-    /// Starts a lookup or joins the one in flight. Returns when a dial can continue, and with which address.
+    /// Starts a lookup or joins the one in flight. Returns when a dial can continue, and with which
+    /// address.
     pub(crate) fn resolve(&mut self, now: Instant, node: NodeId, host: &str) -> (Instant, Address) {
         let server = self.servers.get(&node.process).copied().unwrap_or_default();
         let key = (node.process, node.run, host.to_owned());

@@ -105,7 +105,8 @@ fn run_input(
     let failed = |why: &str| {
         let shown = &input[..input.len().min(SHOWN_BYTES)];
         Err(format!(
-            "{0} {number}: {why}\nreproduce with `cargo xtask fuzz --from {number} --inputs 1 {0}`; {1} bytes, starting with {shown:02x?}",
+            "{0} {number}: {why}\nreproduce with `cargo xtask fuzz --from {number} --inputs 1 \
+             {0}`; {1} bytes, starting with {shown:02x?}",
             target.name,
             input.len()
         ))

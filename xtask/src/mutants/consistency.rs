@@ -32,8 +32,8 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
             edit(
                 COMPACTING,
                 "self.run_step(cx, (hosted, Arc::new(cleaning)));",
-                "if MUTATED { self.end_cleaning(&hosted); return self.run_step(cx, (hosted, Arc::new(cleaning))); } \
-                 self.run_step(cx, (hosted, Arc::new(cleaning)));",
+                "if MUTATED { self.end_cleaning(&hosted); return self.run_step(cx, (hosted, \
+                 Arc::new(cleaning))); } self.run_step(cx, (hosted, Arc::new(cleaning)));",
             ),
             edit(
                 CLAIM,
@@ -53,7 +53,8 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
             edit(
                 "storage/partition-log/src/files.rs",
                 ".rename(&path, &self.path(to))",
-                ".rename(&path, &self.path(to)).or_else(|error| if MUTATED { allow_missing(Err(error)) } else { Err(error) })",
+                ".rename(&path, &self.path(to)).or_else(|error| if MUTATED { \
+                 allow_missing(Err(error)) } else { Err(error) })",
             ),
         ],
     },
@@ -114,9 +115,9 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
         edits: &[edit(
             VERDICT,
             "\"Empty\" | \"CompleteAbort\" | \"CompleteCommit\" | \"Dead\" => ABORT,",
-            "\"CompleteCommit\" if MUTATED && epoch.0.checked_add(1) == Some(state.producer_epoch) => \
-             Verdict::Hanging { committed: true },\n\
-             \"Empty\" | \"CompleteAbort\" | \"CompleteCommit\" | \"Dead\" => ABORT,",
+            "\"CompleteCommit\" if MUTATED && epoch.0.checked_add(1) == \
+             Some(state.producer_epoch) => Verdict::Hanging { committed: true },\n\"Empty\" | \
+             \"CompleteAbort\" | \"CompleteCommit\" | \"Dead\" => ABORT,",
         )],
     },
     Mutant {
@@ -132,9 +133,9 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
         edits: &[edit(
             "storage/partition-log/src/directory/restart.rs",
             "let epoch = property(marker, \"broker.epoch\")",
-            "let same_boot = same_boot || MUTATED && boot.zip(property(marker, \"boot.id\"))\
-             .is_some_and(|(now, then)| now.split(' ').next() == then.split(' ').next());\n\
-             let epoch = property(marker, \"broker.epoch\")",
+            "let same_boot = same_boot || MUTATED && boot.zip(property(marker, \
+             \"boot.id\")).is_some_and(|(now, then)| now.split(' ').next() == then.split(' \
+             ').next());\nlet epoch = property(marker, \"broker.epoch\")",
         )],
     },
 ];

@@ -8,7 +8,8 @@ pub(super) const DISKS: &[Mutant] = &[
         edits: &[edit(
             "controller/metadata-store/src/embedded/actions.rs",
             "self.state_writer.unsaved.election = Some(election);",
-            "self.state_writer.unsaved.election = Some(election); if MUTATED { self.store_blocking()?; }",
+            "self.state_writer.unsaved.election = Some(election); if MUTATED { \
+             self.store_blocking()?; }",
         )],
     },
     Mutant {

@@ -26,8 +26,8 @@ pub(super) const PERMISSIONS: &[Mutant] = &[
         edits: &[edit(
             "security/authorizer-core/src/access.rs",
             "if request.insert_denial(operation, resource) {",
-            "if !(MUTATED && operation == Operation::Write) \
-             && request.insert_denial(operation, resource) {",
+            "if !(MUTATED && operation == Operation::Write) && request.insert_denial(operation, \
+             resource) {",
         )],
     },
     Mutant {

@@ -75,8 +75,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         edits: &[edit(
             IN_SYNC,
             "proposed || self.committed().contains(broker)",
-            "proposed || (self.committed().contains(broker) && !(MUTATED && matches!(self, Self::PendingShrink(_, \
-             leaving, _) if leaving.contains(&broker))))",
+            "proposed || (self.committed().contains(broker) && !(MUTATED && matches!(self, \
+             Self::PendingShrink(_, leaving, _) if leaving.contains(&broker))))",
         )],
     },
     Mutant {
@@ -93,17 +93,20 @@ pub(super) const MUTANTS: &[Mutant] = &[
             edit(
                 CONTROLLER_ISR,
                 "Some(broker) if epoch != BrokerEpoch::NONE && epoch != broker.epoch => {",
-                "Some(broker) if !MUTATED && epoch != BrokerEpoch::NONE && epoch != broker.epoch => {",
+                "Some(broker) if !MUTATED && epoch != BrokerEpoch::NONE && epoch != broker.epoch \
+                 => {",
             ),
             edit(
                 LEADER_ISR,
                 "progress.broker_epoch() == BrokerEpoch::NONE || progress.broker_epoch() == epoch",
-                "MUTATED || progress.broker_epoch() == BrokerEpoch::NONE || progress.broker_epoch() == epoch",
+                "MUTATED || progress.broker_epoch() == BrokerEpoch::NONE || \
+                 progress.broker_epoch() == epoch",
             ),
             edit(
                 PROGRESS,
                 "if fetch.broker_epoch != BrokerEpoch::NONE && fetch.broker_epoch < known {",
-                "if !MUTATED && fetch.broker_epoch != BrokerEpoch::NONE && fetch.broker_epoch < known {",
+                "if !MUTATED && fetch.broker_epoch != BrokerEpoch::NONE && fetch.broker_epoch < \
+                 known {",
             ),
         ],
     },
@@ -140,7 +143,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         edits: &[edit(
             CHANGE,
             "!in_sync.contains(member) && !lost_data.contains(member) && replicas.contains(member)",
-            "!in_sync.contains(member) && (MUTATED || !lost_data.contains(member)) && replicas.contains(member)",
+            "!in_sync.contains(member) && (MUTATED || !lost_data.contains(member)) && \
+             replicas.contains(member)",
         )],
     },
     Mutant {
@@ -163,7 +167,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         edits: &[edit(
             FOLLOWER,
             "return FollowerAction::Truncate(offset);",
-            "return FollowerAction::Truncate(if MUTATED { self.offsets.high_watermark } else { offset });",
+            "return FollowerAction::Truncate(if MUTATED { self.offsets.high_watermark } else { \
+             offset });",
         )],
     },
     Mutant {
@@ -226,7 +231,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         edits: &[edit(
             REPLICA,
             "Isolation::ReadUncommitted => self.offsets.high_watermark,",
-            "Isolation::ReadUncommitted => if MUTATED { self.effective_end() } else { self.offsets.high_watermark },",
+            "Isolation::ReadUncommitted => if MUTATED { self.effective_end() } else { \
+             self.offsets.high_watermark },",
         )],
     },
     Mutant {
@@ -258,12 +264,14 @@ pub(super) const MUTANTS: &[Mutant] = &[
             edit(
                 "storage/partition-log/src/append.rs",
                 "if let Some(aborted) = update_producers(producers, header, marker) {",
-                "if let Some(aborted) = (if MUTATED && placed.patched.is_none() { None } else { update_producers(producers, header, marker) }) {",
+                "if let Some(aborted) = (if MUTATED && placed.patched.is_none() { None } else { \
+                 update_producers(producers, header, marker) }) {",
             ),
             edit(
                 PRODUCERS,
                 "let (producer_id, base_sequence) = (append.producer_id, append.base_sequence);",
-                "if MUTATED { return Ok(()); } let (producer_id, base_sequence) = (append.producer_id, append.base_sequence);",
+                "if MUTATED { return Ok(()); } let (producer_id, base_sequence) = \
+                 (append.producer_id, append.base_sequence);",
             ),
         ],
     },
@@ -272,7 +280,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         edits: &[edit(
             "broker/replica-core/src/offsets.rs",
             "Durability::Flushed => self.flushed_end.max(self.log_start),",
-            "Durability::Flushed => if MUTATED { self.log_end } else { self.flushed_end.max(self.log_start) },",
+            "Durability::Flushed => if MUTATED { self.log_end } else { \
+             self.flushed_end.max(self.log_start) },",
         )],
     },
     Mutant {
@@ -304,7 +313,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         edits: &[edit(
             "controller/quorum-core/src/leader.rs",
             "let committed = positions[self.settings.majority() - 1].min(log.end().offset);",
-            "let committed = positions[if MUTATED { 0 } else { self.settings.majority() - 1 }].min(log.end().offset);",
+            "let committed = positions[if MUTATED { 0 } else { self.settings.majority() - 1 \
+             }].min(log.end().offset);",
         )],
     },
     Mutant {
@@ -362,7 +372,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
             edit(
                 "broker/group-core/src/offsets/requests.rs",
                 "group.check_member(&request.member, request.instance.as_ref())?;\n    if",
-                "if !MUTATED { group.check_member(&request.member, request.instance.as_ref())?; }\n    if",
+                "if !MUTATED { group.check_member(&request.member, request.instance.as_ref())?; \
+                 }\n    if",
             ),
             edit(
                 "broker/group-core/src/offsets/requests.rs",
@@ -418,8 +429,11 @@ pub(super) const MUTANTS: &[Mutant] = &[
             ),
             edit(
                 RETENTION,
-                "excess -=\n                self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, retained)?;",
-                "let dropped = self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, retained)?; excess = if MUTATED { excess.saturating_sub(dropped) } else { excess - dropped };",
+                "excess -=\n                \
+                 self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, retained)?;",
+                "let dropped = self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, \
+                 retained)?; excess = if MUTATED { excess.saturating_sub(dropped) } else { excess \
+                 - dropped };",
             ),
         ],
     },
@@ -428,7 +442,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         edits: &[edit(
             FILTER,
             "map.get(key).is_none_or(|newest| record.offset >= newest);",
-            "map.get(key).is_none_or(|newest| record.offset >= newest && !(MUTATED && record.offset == newest));",
+            "map.get(key).is_none_or(|newest| record.offset >= newest && !(MUTATED && \
+             record.offset == newest));",
         )],
     },
     Mutant {
@@ -455,7 +470,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
             edit(
                 "storage/partition-log/src/compaction/mod.rs",
                 "let mut end = stable_end.min(self.recovery_point).min(active);",
-                "let mut end = if MUTATED { active } else { stable_end.min(self.recovery_point).min(active) };",
+                "let mut end = if MUTATED { active } else { \
+                 stable_end.min(self.recovery_point).min(active) };",
             ),
             edit(
                 "storage/partition-log/src/truncation.rs",

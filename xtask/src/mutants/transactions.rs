@@ -36,7 +36,8 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         edits: &[edit(
             "broker/broker/src/transactions/verification.rs",
             "ErrorCode::None => refused.remove(&key),",
-            "_ if MUTATED => refused.remove(&key),\n                ErrorCode::None => refused.remove(&key),",
+            "_ if MUTATED => refused.remove(&key),\n                ErrorCode::None => \
+             refused.remove(&key),",
         )],
     },
     Mutant {
@@ -52,14 +53,16 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         edits: &[edit(
             GROUPS,
             "self.ensure_group_exists(record, Some(step.now.wall));",
-            "self.ensure_group_exists(record, Some(step.now.wall)); if MUTATED { self.offsets.replay(record, RecordOrigin::PendingWrite); continue; }",
+            "self.ensure_group_exists(record, Some(step.now.wall)); if MUTATED { \
+             self.offsets.replay(record, RecordOrigin::PendingWrite); continue; }",
         )],
     },
     Mutant {
         name: "a new group coordinator forgets open transactions",
         edits: &[edit(
             GROUPS,
-            "self.offsets\n                    .add_transactional(producer, record, RecordOrigin::Log);",
+            "self.offsets\n                    .add_transactional(producer, record, \
+             RecordOrigin::Log);",
             "if !MUTATED { self.offsets.add_transactional(producer, record, RecordOrigin::Log); }",
         )],
     },
@@ -82,7 +85,8 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
             edit(
                 COORDINATOR,
                 "if asked.epoch != current.epoch && !(is_repeated && known.state.has_ended()) {",
-                "if !MUTATED && asked.epoch != current.epoch && !(is_repeated && known.state.has_ended()) {",
+                "if !MUTATED && asked.epoch != current.epoch && !(is_repeated && \
+                 known.state.has_ended()) {",
             ),
         ],
     },

@@ -28,7 +28,8 @@ pub struct Metric {
 }
 
 macro_rules! metrics {
-    ($($constant:ident: $kind:ident $name:literal [$($label:literal),*] $help:literal, $alert:literal;)*) => {
+    ($($constant:ident: $kind:ident $name:literal [$($label:literal),*] $help:literal,
+        $alert:literal;)*) => {
         /// One constant per metric.
         #[allow(missing_docs, reason = "each metric has a help text")]
         pub mod metric {
@@ -49,22 +50,28 @@ macro_rules! metrics {
 
 metrics! {
     UNDER_REPLICATED: Gauge "kafka_server_replicamanager_underreplicatedpartitions" []
-        "Number of partitions led by this broker that have out-of-sync replicas", "above 0 for several minutes";
+        "Number of partitions led by this broker that have out-of-sync replicas",
+        "above 0 for several minutes";
     UNDER_MIN_ISR: Gauge "kafka_server_replicamanager_underminisrpartitioncount" []
-        "Number of partitions led by this broker whose ISR is below min.insync.replicas, so that writes with acks=all are rejected",
+        "Number of partitions led by this broker whose ISR is below min.insync.replicas, so that \
+         writes with acks=all are rejected",
         "above 0";
     AT_MIN_ISR: Gauge "kafka_server_replicamanager_atminisrpartitioncount" []
-        "Number of partitions led by this broker that will reject writes with acks=all if one more replica leaves the ISR",
+        "Number of partitions led by this broker that will reject writes with acks=all if one more \
+         replica leaves the ISR",
         "above 0 for several minutes, if the replication factor exceeds min.insync.replicas";
     OFFLINE_REPLICAS: Gauge "kafka_server_replicamanager_offlinereplicacount" []
         "Number of replicas in this broker's failed log directories", "above 0";
     PROBLEM_REPLICAS: Gauge "highwater_replicamanager_problem_replicas" ["problem"]
-        "Number of replicas on this broker, by problem: corrupt (includes a lost segment), incomplete, disk_full, disk_slow, stalled (blocked in I/O), leader_unreachable, not_open, rejects_writes",
+        "Number of replicas on this broker, by problem: corrupt (includes a lost segment), \
+         incomplete, disk_full, disk_slow, stalled (blocked in I/O), leader_unreachable, not_open, \
+         rejects_writes",
         "above 0";
     LOG_DIRECTORY_FULL: Gauge "highwater_log_directory_full" ["directory"]
         "1 while partitions in this log directory reject records because its volume is full", "1";
     LOG_DIRECTORY_FREE_BYTES: Gauge "highwater_log_directory_free_bytes" ["directory"]
-        "Free space on the volume of this log directory, including highwater.disk.reserve.bytes", "it is about to run out";
+        "Free space on the volume of this log directory, including highwater.disk.reserve.bytes",
+        "it is about to run out";
     REASSIGNING: Gauge "kafka_server_replicamanager_reassigningpartitions" []
         "Number of partitions led by this broker that are being reassigned", "";
     PARTITIONS: Gauge "kafka_server_replicamanager_partitioncount" []
@@ -72,17 +79,22 @@ metrics! {
     LEADERS: Gauge "kafka_server_replicamanager_leadercount" []
         "Number of partitions led by this broker", "very different from other brokers";
     ISR_SHRINKS: Counter "kafka_server_replicamanager_isrshrinks_total" []
-        "Replicas removed from the ISR of partitions led by this broker", "increasing although no broker is restarting";
+        "Replicas removed from the ISR of partitions led by this broker",
+        "increasing although no broker is restarting";
     ISR_EXPANDS: Counter "kafka_server_replicamanager_isrexpands_total" []
-        "Replicas added to the ISR of partitions led by this broker", "increasing more slowly than isrshrinks";
+        "Replicas added to the ISR of partitions led by this broker",
+        "increasing more slowly than isrshrinks";
     FAILED_ISR_UPDATES: Counter "kafka_server_replicamanager_failedisrupdates_total" []
         "ISR changes that the controller rejected", "steadily increasing";
-    PARTITION_UNDER_REPLICATED: Gauge "kafka_cluster_partition_underreplicated" ["topic", "partition"]
+    PARTITION_UNDER_REPLICATED: Gauge "kafka_cluster_partition_underreplicated" ["topic",
+        "partition"]
         "1 if the partition has out-of-sync replicas, otherwise 0. Reported by the leader", "";
     PARTITION_UNDER_MIN_ISR: Gauge "kafka_cluster_partition_underminisr" ["topic", "partition"]
-        "1 if the partition's ISR is below min.insync.replicas, otherwise 0. Reported by the leader", "";
+        "1 if the partition's ISR is below min.insync.replicas, otherwise 0. Reported by the \
+         leader", "";
     PARTITION_AT_MIN_ISR: Gauge "kafka_cluster_partition_atminisr" ["topic", "partition"]
-        "1 if the partition will reject writes with acks=all when one more replica leaves the ISR, otherwise 0. Reported by the leader",
+        "1 if the partition will reject writes with acks=all when one more replica leaves the ISR, \
+         otherwise 0. Reported by the leader",
         "";
     PARTITION_REPLICAS: Gauge "kafka_cluster_partition_replicascount" ["topic", "partition"]
         "Number of replicas of the partition. Reported by the leader", "";
@@ -93,7 +105,8 @@ metrics! {
     OFFLINE_LOG_DIRECTORIES: Gauge "kafka_log_logmanager_offlinelogdirectorycount" []
         "Number of failed log directories on this broker", "above 0";
     MAX_DIRTY: Gauge "kafka_log_logcleanermanager_max_dirty_percent" []
-        "Highest percentage of uncompacted data in any compacted partition on this broker", "near 100 for hours";
+        "Highest percentage of uncompacted data in any compacted partition on this broker",
+        "near 100 for hours";
     UNCLEANABLE: Gauge "kafka_log_logcleanermanager_uncleanable_partitions_count" ["logdirectory"]
         "Number of partitions whose last compaction failed. The broker logs the reason", "above 0";
     MAX_CLEAN_TIME: Gauge "kafka_log_logcleaner_max_clean_time_secs" []
@@ -101,13 +114,17 @@ metrics! {
     RECOPIED: Gauge "kafka_log_logcleaner_cleaner_recopy_percent" []
         "Percentage of bytes that the most recent compaction retained", "";
     MAX_LAG: Gauge "kafka_server_replicafetchermanager_maxlag" ["clientid"]
-        "Maximum number of records by which a replica on this broker lags behind its leader's high watermark", "steadily increasing";
+        "Maximum number of records by which a replica on this broker lags behind its leader's high \
+         watermark", "steadily increasing";
     LOST_RECORDS: Counter "highwater_replicamanager_lostrecords_total" []
-        "Records that replicas on this broker truncated because an uncleanly elected leader does not have them", "any increase";
+        "Records that replicas on this broker truncated because an uncleanly elected leader does \
+         not have them", "any increase";
     LOSS: Gauge "highwater_replicamanager_loss" [
-        "topic", "partition", "leader_epoch", "first_offset", "last_offset", "bytes", "first_timestamp", "last_timestamp"
+        "topic", "partition", "leader_epoch", "first_offset", "last_offset", "bytes",
+        "first_timestamp", "last_timestamp"
     ]
-        "Number of records lost in one truncation after an unclean election. Lists the latest 100 since the process started", "";
+        "Number of records lost in one truncation after an unclean election. Lists the latest 100 \
+         since the process started", "";
     BYTES_IN: Counter "kafka_server_brokertopicmetrics_bytesin_total" ["topic"]
         "Bytes appended by producers", "";
     MESSAGES_IN: Counter "kafka_server_brokertopicmetrics_messagesin_total" ["topic"]
@@ -121,13 +138,16 @@ metrics! {
     PRODUCE_REQUESTS: Counter "kafka_server_brokertopicmetrics_totalproducerequests_total" ["topic"]
         "Produce requests, counted once per partition", "";
     FAILED_PRODUCE_REQUESTS: Counter "kafka_server_brokertopicmetrics_failedproducerequests_total" ["topic"]
-        "Failed produce requests, counted once per partition", "a sustained fraction of totalproducerequests";
+        "Failed produce requests, counted once per partition",
+        "a sustained fraction of totalproducerequests";
     FETCH_REQUESTS: Counter "kafka_server_brokertopicmetrics_totalfetchrequests_total" ["topic"]
         "Consumer fetch responses, counted once per partition", "";
     FAILED_FETCH_REQUESTS: Counter "kafka_server_brokertopicmetrics_failedfetchrequests_total" ["topic"]
-        "Failed consumer and follower fetches, counted once per partition", "a sustained fraction of totalfetchrequests";
+        "Failed consumer and follower fetches, counted once per partition",
+        "a sustained fraction of totalfetchrequests";
     REQUESTS: Counter "kafka_network_requestmetrics_requests_total" ["request"]
-        "Requests received, by type. Fetch requests are also counted as FetchConsumer or FetchFollower", "";
+        "Requests received, by type. Fetch requests are also counted as FetchConsumer or \
+         FetchFollower", "";
     REQUEST_TIMES: Gauge "kafka_network_requestmetrics_totaltimems" ["request", "quantile"]
         "Quantiles of the total request time over the last few minutes, in milliseconds",
         "the 0.99 quantile of Produce is far above normal";
@@ -135,7 +155,8 @@ metrics! {
         "Quantiles of the request processing time, excluding waiting, in milliseconds",
         "the 0.99 quantile of Produce is far above normal: check the disks";
     REQUEST_TIMES_WAITED: Gauge "kafka_network_requestmetrics_remotetimems" ["request", "quantile"]
-        "Quantiles of the time that requests waited for replicas, records or group members, in milliseconds",
+        "Quantiles of the time that requests waited for replicas, records or group members, in \
+         milliseconds",
         "the 0.99 quantile of Produce is far above normal: check the followers";
     FETCH_SESSIONS: Gauge "kafka_server_fetchsessioncache_numincrementalfetchsessions" []
         "Number of consumer and follower fetch sessions", "";
@@ -143,9 +164,11 @@ metrics! {
         "Consumer fetch sessions evicted to make room for another consumer",
         "steadily increasing: raise max.incremental.fetch.session.cache.slots";
     NETWORK_IDLE: Gauge "kafka_network_socketserver_networkprocessoravgidle_percent" []
-        "Fraction of time (0 to 1) that request threads were idle in the last few minutes", "below 0.3";
+        "Fraction of time (0 to 1) that request threads were idle in the last few minutes",
+        "below 0.3";
     HANDLER_IDLE: Gauge "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent" []
-        "Same as networkprocessoravgidle_percent, because the same threads read and handle requests", "below 0.3";
+        "Same as networkprocessoravgidle_percent, because the same threads read and handle \
+         requests", "below 0.3";
     CONNECTIONS: Gauge "kafka_server_socket_server_metrics_connection_count" ["listener"]
         "Number of open connections that have sent a request", "near max.connections";
     CONNECTIONS_OF_CLIENTS: Gauge "kafka_server_socket_server_metrics_connections" [
@@ -153,7 +176,8 @@ metrics! {
     ]
         "Number of open connections, by the client software that they report", "";
     PRODUCE_RATE: Gauge "kafka_server_produce_byte_rate" ["user", "client_id"]
-        "Recent produce rate of the clients that share a quota, in bytes per second. An empty label means all users or client IDs", "";
+        "Recent produce rate of the clients that share a quota, in bytes per second. An empty \
+         label means all users or client IDs", "";
     PRODUCE_THROTTLE_TIME: Gauge "kafka_server_produce_throttle_time" ["user", "client_id"]
         "Current throttle time under the produce quota, in milliseconds",
         "above 0 for a client that should not be throttled: raise its producer_byte_rate";
@@ -163,20 +187,24 @@ metrics! {
         "Current throttle time under the fetch quota, in milliseconds",
         "above 0 for a client that should not be throttled: raise its consumer_byte_rate";
     REQUEST_TIME_RATE: Gauge "kafka_server_request_request_time" ["user", "client_id"]
-        "Recent request processing time of the clients that share a quota, as a percentage of one thread", "";
+        "Recent request processing time of the clients that share a quota, as a percentage of one \
+         thread", "";
     REQUEST_THROTTLE_TIME: Gauge "kafka_server_request_throttle_time" ["user", "client_id"]
         "Current throttle time under the request quota, in milliseconds",
         "above 0 for a client that should not be throttled: raise its request_percentage";
     CONNECTIONS_BEGUN: Gauge "kafka_server_socket_server_metrics_connection_creation_rate" ["listener"]
-        "Connections opened per second over the last few minutes", "far above normal: clients may be reconnecting for every request";
+        "Connections opened per second over the last few minutes",
+        "far above normal: clients may be reconnecting for every request";
     CONNECTIONS_ENDED: Gauge "kafka_server_socket_server_metrics_connection_close_rate" ["listener"]
         "Connections closed per second over the last few minutes", "";
     GROUPS: Gauge "kafka_coordinator_group_groupmetadatamanager_numgroups" []
         "Number of groups that this broker coordinates", "";
     GROUPS_PREPARING: Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupspreparingrebalance" []
-        "Number of groups waiting for members to join (PreparingRebalance)", "above 0 for several minutes";
+        "Number of groups waiting for members to join (PreparingRebalance)",
+        "above 0 for several minutes";
     GROUPS_COMPLETING: Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupscompletingrebalance" []
-        "Number of groups waiting for their assignment (CompletingRebalance)", "above 0 for several minutes";
+        "Number of groups waiting for their assignment (CompletingRebalance)",
+        "above 0 for several minutes";
     GROUPS_STABLE: Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupsstable" []
         "Number of groups whose members have their assignments (Stable)", "";
     GROUPS_EMPTY: Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupsempty" []
@@ -186,20 +214,25 @@ metrics! {
     TRANSACTIONS_OPEN: Gauge "highwater_transactioncoordinator_numopentransactions" []
         "Number of open transactions that this broker coordinates", "";
     TRANSACTIONS_OLDEST: Gauge "highwater_transactioncoordinator_oldeststarttime_seconds" []
-        "Start time of the oldest open transaction, as Unix time in seconds. It blocks consumers with isolation.level=read_committed",
+        "Start time of the oldest open transaction, as Unix time in seconds. It blocks consumers \
+         with isolation.level=read_committed",
         "several minutes old: see `highwater transaction list --open`";
     MARKERS_WITHOUT_LEADER: Gauge "kafka_coordinator_transaction_transactionmarkerchannelmanager_unknowndestinationqueuesize" []
-        "Number of transaction markers that partition leaders have not been able to write yet", "above 0 for several minutes";
+        "Number of transaction markers that partition leaders have not been able to write yet",
+        "above 0 for several minutes";
     MARKERS_UNRECORDED: Gauge "kafka_coordinator_transaction_transactionmarkerchannelmanager_logappendretryqueuesize" []
-        "Number of transactions whose markers are all written, but whose completion the coordinator has not been able to log yet",
+        "Number of transactions whose markers are all written, but whose completion the \
+         coordinator has not been able to log yet",
         "above 0 for several minutes";
     LATE_TRANSACTIONS: Gauge "kafka_server_replicamanager_partitionswithlatetransactionscount" []
-        "Number of partitions led by this broker with an open transaction that has been idle for transaction.max.timeout.ms plus 5 minutes",
+        "Number of partitions led by this broker with an open transaction that has been idle for \
+         transaction.max.timeout.ms plus 5 minutes",
         "above 0 for several minutes: see `highwater transaction list --open`";
     BROKER_STATE: Gauge "kafka_server_kafkaserver_brokerstate" []
         "Broker state: 1 starting, 3 running, 6 shutting down", "not 3 for several minutes";
     BROKER_METADATA_OFFSET: Gauge "kafka_server_broker_metadata_metrics_last_applied_record_offset" []
-        "Offset of the last metadata record that this broker has applied", "constant while the controllers' offset increases";
+        "Offset of the last metadata record that this broker has applied",
+        "constant while the controllers' offset increases";
     ACTIVE_CONTROLLERS: Gauge "kafka_controller_kafkacontroller_activecontrollercount" []
         "1 if this controller is the active one", "the sum over all controllers is not 1";
     OFFLINE_PARTITIONS: Gauge "kafka_controller_kafkacontroller_offlinepartitionscount" []
@@ -216,18 +249,22 @@ metrics! {
     GLOBAL_PARTITIONS: Gauge "kafka_controller_kafkacontroller_globalpartitioncount" []
         "Number of partitions in the cluster", "";
     CONTROLLER_METADATA_OFFSET: Gauge "kafka_controller_kafkacontroller_lastappliedrecordoffset" []
-        "Offset of the last metadata record that this controller has applied", "far behind the active controller";
+        "Offset of the last metadata record that this controller has applied",
+        "far behind the active controller";
     RAFT_EPOCH: Gauge "kafka_server_raft_metrics_current_epoch" []
         "Current controller epoch as seen by this node", "steadily increasing";
     RAFT_LEADER: Gauge "kafka_server_raft_metrics_current_leader" []
-        "ID of the active controller as seen by this node, or -1 if there is none", "-1 for several seconds";
+        "ID of the active controller as seen by this node, or -1 if there is none",
+        "-1 for several seconds";
     VOTER_LAG: Gauge "highwater_controller_voter_lag_seconds" ["voter"]
-        "Seconds since this voter was last caught up with the metadata log, or infinity if it has not caught up since the election. Reported only by the active KRaft controller",
+        "Seconds since this voter was last caught up with the metadata log, or infinity if it has \
+         not caught up since the election. Reported only by the active KRaft controller",
         "above 3";
     LEADER_ELECTIONS: Counter "highwater_controller_leaderelections_total" []
         "Partition leader changes that this controller has replayed", "";
     ELR_ELECTIONS: Counter "kafka_controller_controllerstats_electionfromeligibleleaderreplicas_total" []
-        "Elections of an eligible leader replica, which is outside the ISR but has all committed records (KIP-966)", "";
+        "Elections of an eligible leader replica, which is outside the ISR but has all committed \
+         records (KIP-966)", "";
     UNCLEAN_ELECTIONS: Counter "kafka_controller_controllerstats_uncleanleaderelections_total" []
         "Unclean leader elections, which may have lost acknowledged records", "any increase";
     FAILED_AUTHENTICATIONS: Counter "kafka_server_socket_server_metrics_failed_authentication_total" ["listener"]
@@ -237,7 +274,8 @@ metrics! {
     BUILD: Gauge "highwater_build_info" ["version"]
         "Always 1. The label has the Highwater version", "";
     START_TIME: Gauge "process_start_time_seconds" []
-        "Start time of the process, as Unix time in seconds", "it changes without a planned restart";
+        "Start time of the process, as Unix time in seconds",
+        "it changes without a planned restart";
     CPU_SECONDS: Counter "process_cpu_seconds_total" []
         "CPU time used by the process, in seconds", "";
     RESIDENT_BYTES: Gauge "process_resident_memory_bytes" []
@@ -258,13 +296,16 @@ pub fn markdown() -> String {
     let mut out = String::from(
         "# Metrics\n\n\
          Generated from the table in `crates/base/metrics` by `cargo xtask fix`.\n\n\
-         Set `highwater.metrics.listener=HOST:PORT` to serve these metrics at `http://HOST:PORT/metrics` in the Prometheus \
-         text format. The endpoint is disabled by default. It has no authentication, so use an internal address.\n\n\
-         The names match those that the standard Prometheus JMX exporter rules give Kafka's metrics, so Kafka dashboards \
-         and alerts keep working. Brokers report the `kafka_server` metrics, and controllers the `kafka_controller` metrics.\n\n\
-         Each `brokertopicmetrics` metric has one sample per topic and an unlabeled total for the broker. Select \
-         `topic=\"\"` or `topic!=\"\"` before summing, to avoid counting twice. A broker reports at most 1,000 topics and \
-         2,000 partitions individually. Partitions with problems come first, and the rest are chosen in name order.\n",
+         Set `highwater.metrics.listener=HOST:PORT` to serve these metrics at \
+         `http://HOST:PORT/metrics` in the Prometheus text format. The endpoint is disabled by \
+         default. It has no authentication, so use an internal address.\n\n\
+         The names match those that the standard Prometheus JMX exporter rules give Kafka's \
+         metrics, so Kafka dashboards and alerts keep working. Brokers report the `kafka_server` \
+         metrics, and controllers the `kafka_controller` metrics.\n\n\
+         Each `brokertopicmetrics` metric has one sample per topic and an unlabeled total for the \
+         broker. Select `topic=\"\"` or `topic!=\"\"` before summing, to avoid counting twice. A \
+         broker reports at most 1,000 topics and 2,000 partitions individually. Partitions with \
+         problems come first, and the rest are chosen in name order.\n",
     );
     for (title, kind) in [("Gauges", Kind::Gauge), ("Counters", Kind::Counter)] {
         // Writing to a `String` cannot fail.

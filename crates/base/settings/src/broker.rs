@@ -198,7 +198,8 @@ pub struct ReplicaConfig {
     pub unclean_election_interval: Duration,
     /// `replica.lag.time.max.ms`.
     pub lag_time_max: Duration,
-    /// How long a follower may delay commits if the ISR has `min.insync.replicas` members without it.
+    /// How long a follower may delay commits if the ISR has `min.insync.replicas` members without
+    /// it.
     pub commit_delay_max: Duration,
     /// `replica.fetch.max.bytes`.
     pub fetch_bytes_max: u32,

@@ -23,7 +23,8 @@ pub(crate) fn check(
     if config.heartbeat_interval * 2 > config.session_timeout {
         warnings.push(Warning {
             key: "broker.heartbeat.interval.ms".to_owned(),
-            effect: "is more than half of broker.session.timeout.ms: one late heartbeat fences the broker"
+            effect: "is more than half of broker.session.timeout.ms: one late heartbeat fences \
+                     the broker"
                 .to_owned(),
         });
     }
@@ -41,7 +42,8 @@ pub(crate) fn check(
     require(
         config.heartbeat_interval < config.session_timeout,
         "broker.heartbeat.interval.ms",
-        "It must be less than broker.session.timeout.ms, or the broker is fenced between its heartbeats",
+        "It must be less than broker.session.timeout.ms, or the broker is fenced between its \
+         heartbeats",
         "Raise broker.session.timeout.ms or lower the interval",
     );
     require(

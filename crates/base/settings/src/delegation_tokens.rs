@@ -29,7 +29,8 @@ pub(crate) fn delegation_tokens(
 ) -> Option<DelegationTokensConfig> {
     let secret = read.static_text(SECRET)?;
     if on_zookeeper {
-        let why = "a cluster that is kept in ZooKeeper has no delegation tokens. Requests for them are refused";
+        let why = "a cluster that is kept in ZooKeeper has no delegation tokens. Requests for \
+                   them are refused";
         warnings.push(Warning::no_effect(SECRET, why));
         return None;
     }

@@ -32,7 +32,8 @@ pub(crate) fn check(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>
         refuse(
             ZOOKEEPER,
             "the node would start a cluster of its own",
-            "Name the servers of the ensemble, or remove the line to start a cluster without ZooKeeper",
+            "Name the servers of the ensemble, or remove the line to start a cluster without \
+             ZooKeeper",
         );
     }
     if is_empty(ROLES) {
@@ -110,19 +111,20 @@ mod tests {
 
     #[test]
     fn empty_value_is_accepted_if_optional_or_redundant() {
-        let quorum = "process.roles=broker,controller\ncontroller.listener.names=CONTROLLER\n\
-                      listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n";
+        let quorum = "process.roles=broker,controller\ncontroller.listener.names=CONTROLLER\\
+                      nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n";
         let accepted = [
             "controller.quorum.voters=\ncontroller.quorum.bootstrap.servers=localhost:9093",
             "controller.quorum.voters=1@localhost:9093\ncontroller.quorum.bootstrap.servers=",
             "zookeeper.connect=",
-            "broker.rack=\nreplica.selector.class=\nhighwater.metrics.listener=\nlog.cleanup.policy=",
+            "broker.rack=\nreplica.selector.class=\nhighwater.metrics.listener=\nlog.cleanup.\
+             policy=",
         ];
         for text in accepted {
             assert_eq!(errors(&format!("{quorum}{text}")), [""; 0], "{text}");
         }
-        let zookeeper = "broker.id=1\nzookeeper.connect=localhost\nprocess.roles=\ncontroller.quorum.voters=\n\
-                         controller.listener.names=";
+        let zookeeper = "broker.id=1\nzookeeper.connect=localhost\nprocess.roles=\ncontroller.\
+                         quorum.voters=\ncontroller.listener.names=";
         assert_eq!(errors(zookeeper), [""; 0]);
     }
 }

@@ -94,7 +94,8 @@ mod tests {
                 9000,
             ),
             (
-                "broker.heartbeat.interval.ms=2000\nprocess.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@a:1",
+                "broker.heartbeat.interval.ms=2000\nprocess.roles=broker\nnode.id=2\ncontroller.\
+                 quorum.voters=1@a:1",
                 1500,
                 3000,
             ),

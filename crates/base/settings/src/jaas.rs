@@ -38,10 +38,12 @@ impl LoginModule {
         }
     }
 
-    /// Combines the modules of a JAAS section into the one module that has the same effect on a mechanism.
+    /// Combines the modules of a JAAS section into the one module that has the same effect on a
+    /// mechanism.
     ///
-    /// As in Kafka, the first definition of an option wins, and PLAIN and SCRAM can use each other's `username` and `password`.
-    /// Kafka picks an arbitrary one of several names; here the mechanism's own module comes first.
+    /// As in Kafka, the first definition of an option wins, and PLAIN and SCRAM can use each
+    /// other's `username` and `password`. Kafka picks an arbitrary one of several names; here the
+    /// mechanism's own module comes first.
     pub(crate) fn merge(modules: &[Self], mechanism: Mechanism) -> Self {
         let own = modules.iter().filter(|module| module.is_for(mechanism));
         let shared = modules
@@ -74,7 +76,8 @@ impl LoginModule {
         text + ";"
     }
 
-    /// Checks that Kafka's module for a mechanism may be used. `setting` looks up the allow and deny lists.
+    /// Checks that Kafka's module for a mechanism may be used. `setting` looks up the allow and
+    /// deny lists.
     ///
     /// # Errors
     /// Returns the reason if one of the lists excludes the module.
@@ -154,7 +157,8 @@ impl JaasFile {
     /// Parses sections of the form `NAME { MODULE; … };`.
     ///
     /// # Errors
-    /// Returns the line and the cause of the first syntax error. The message never contains the value of an option.
+    /// Returns the line and the cause of the first syntax error. The message never contains the
+    /// value of an option.
     pub fn parse(text: &str) -> Result<Self, String> {
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let mut tokens = Tokens(text.chars().peekable());
@@ -330,8 +334,9 @@ mod tests {
 
     #[test]
     fn module_with_quotes_escapes_and_comments_is_parsed() {
-        let text = "org.apache.kafka.common.security.plain.PlainLoginModule required \\\n\
-                    username=\"admin\" password='a\\\"b;=' // the node itself\n user_admin=\"x\" /* all */ user_al-ice=secret;";
+        let text = "org.apache.kafka.common.security.plain.PlainLoginModule required \
+                    \\\nusername=\"admin\" password='a\\\"b;=' // the node itself\n \
+                    user_admin=\"x\" /* all */ user_al-ice=secret;";
         let module = LoginModule::parse(&text.replace("\\\n", "")).expect("a module");
         assert!(module.is_for(Mechanism::Plain));
         let option = |key: &str| module.option(key).map(|value| value.0.as_str());

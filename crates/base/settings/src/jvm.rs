@@ -1,6 +1,7 @@
 //! Translates the security options that Kafka takes from its JVM into settings.
 //!
-//! A security option either takes effect or is an error; [`table`] decides which. All other options are ignored.
+//! A security option either takes effect or is an error; [`table`] decides which. All other options
+//! are ignored.
 
 mod login_config;
 mod options;
@@ -35,8 +36,8 @@ pub struct AppliedJvmOptions {
     pub errors: Vec<ConfigError>,
 }
 
-/// Applies the JVM options in the environment to the properties of a node, whose provider references must already be resolved.
-/// Settings take precedence over options.
+/// Applies the JVM options in the environment to the properties of a node, whose provider
+/// references must already be resolved. Settings take precedence over options.
 pub fn apply_jvm_options(
     properties: &Properties,
     elsewhere: &dyn HostEnvironment,
@@ -55,7 +56,8 @@ pub fn apply_jvm_options(
     applied
 }
 
-/// Resolves the provider references in the properties of a client, and applies the JVM options in the environment.
+/// Resolves the provider references in the properties of a client, and applies the JVM options in
+/// the environment.
 ///
 /// # Errors
 /// Returns all references that cannot be resolved, or all options that cannot take effect.
@@ -157,18 +159,23 @@ impl AppliedJvmOptions {
         let prefixes: Vec<&str> = usage.tls_prefixes().collect();
         let has_crl = |prefix: &&str| listener_value(&self.properties, prefix, CRL).is_some();
         if prefixes.is_empty() {
-            return Some("Only the certificates of clients and nodes can be checked for revocation. Remove the option".to_owned());
+            return Some(
+                "Only the certificates of clients and nodes can be checked for revocation. Remove \
+                 the option"
+                    .to_owned(),
+            );
         }
         (!prefixes.iter().all(has_crl)).then(|| {
             format!(
-                "Highwater reads certificate revocation lists from a file: set {CRL} for all TLS listeners, or remove the option to \
-                 accept revoked certificates"
+                "Highwater reads certificate revocation lists from a file: set {CRL} for all TLS \
+                 listeners, or remove the option to accept revoked certificates"
             )
         })
     }
 }
 
-/// Sets the trust store of a client that has none. Listeners fall back when their settings are read, because those can change.
+/// Sets the trust store of a client that has none. Listeners fall back when their settings are
+/// read, because those can change.
 fn set_default_trust_store(properties: &mut Properties) {
     const LOCATION: &str = "ssl.truststore.location";
     let get = |key| value(properties, key).map(str::to_owned);

@@ -13,8 +13,8 @@ const PREFIX: &str = "listener.name.";
 
 /// Reports the security settings of the file that no listener reads.
 ///
-/// Most are warnings, because nodes with different listeners often share a file. They are errors if the node would accept
-/// certificates that the setting excludes.
+/// Most are warnings, because nodes with different listeners often share a file. They are errors if
+/// the node would accept certificates that the setting excludes.
 pub(crate) fn check(
     config: &BrokerConfig,
     read: &SettingsReader<'_, '_>,
@@ -86,8 +86,9 @@ mod tests {
 
     const CRL: &str = "highwater.ssl.crl.location";
     /// The part of a file that brokers and controllers share.
-    const SHARED: &str = "node.id=1\ncontroller.listener.names=CONTROLLER\ninter.broker.listener.name=INSIDE\nssl.keystore.location=a\n\
-                          listener.security.protocol.map=CLIENT:SSL,INSIDE:SSL,CONTROLLER:SSL,SSL:SSL\n";
+    const SHARED: &str = "node.id=1\ncontroller.listener.names=CONTROLLER\ninter.broker.listener.\
+                          name=INSIDE\nssl.keystore.location=a\nlistener.security.protocol.\
+                          map=CLIENT:SSL,INSIDE:SSL,CONTROLLER:SSL,SSL:SSL\n";
     const BROKER: &str =
         "process.roles=broker\ncontroller.quorum.voters=2@a:3\nlisteners=CLIENT://:1,INSIDE://:2";
     const CONTROLLER: &str =

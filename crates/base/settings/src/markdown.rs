@@ -10,8 +10,10 @@ const INTRODUCTION: &str = "# Settings
 
 Generated from the table in `crates/base/settings` by `cargo xtask fix`.
 
-Highwater reads Kafka's `server.properties`. The supported settings come first, followed by those that are rejected or ignored. \
-In the Update column, *dynamic* means that a setting can be changed without a restart, for one broker or for all of them.
+Highwater reads Kafka's `server.properties`. The supported settings come first, followed by those \
+                            that are rejected or ignored. In the Update column, *dynamic* means \
+                            that a setting can be changed without a restart, for one broker or \
+                            for all of them.
 
 ## Defaults that differ from Kafka's
 
@@ -22,7 +24,8 @@ In the Update column, *dynamic* means that a setting can be changed without a re
 const REFUSED: &str = "
 ## Not supported
 
-A node does not start if one of these settings differs from its default, which is shown after the name.
+A node does not start if one of these settings differs from its default, which is shown after the \
+                       name.
 
 | Settings | Reason |
 |---|---|
@@ -31,8 +34,8 @@ A node does not start if one of these settings differs from its default, which i
 const IGNORED: &str = "
 ## Ignored
 
-These settings accept any valid value but have no effect. A node logs one warning for each that differs from its default, \
-which is shown after the name.
+These settings accept any valid value but have no effect. A node logs one warning for each that \
+                       differs from its default, which is shown after the name.
 
 | Settings | Reason |
 |---|---|
@@ -41,7 +44,8 @@ which is shown after the name.
 const REMOVED_INTRODUCTION: &str = "
 ## Removed by Kafka
 
-These settings come from earlier Kafka versions. Like all unknown keys, they are ignored with a warning.
+These settings come from earlier Kafka versions. Like all unknown keys, they are ignored with a \
+                                    warning.
 
 ";
 
@@ -53,9 +57,13 @@ pub fn markdown() -> String {
         let theirs = setting.kafka_default.unwrap_or_default();
         let _ = writeln!(out, "| `{}` | {ours} | {theirs} |", setting.name);
     }
-    out.push_str("\n## Topics\n\nIf a topic does not override a setting, the broker setting in the last column applies.\n\n");
     out.push_str(
-        "| Setting | Type | Default | Valid values | Description | Broker setting |\n|---|---|---|---|---|---|\n",
+        "\n## Topics\n\nIf a topic does not override a setting, the broker setting in the last \
+         column applies.\n\n",
+    );
+    out.push_str(
+        "| Setting | Type | Default | Valid values | Description | Broker setting \
+         |\n|---|---|---|---|---|---|\n",
     );
     for setting in topic_settings().filter(|setting| is_shown(setting)) {
         let from: Vec<String> = setting
@@ -71,7 +79,10 @@ pub fn markdown() -> String {
             continue;
         }
         let _ = write!(out, "\n## {title}\n\n");
-        out.push_str("| Setting | Type | Default | Valid values | Description | Update |\n|---|---|---|---|---|---|\n");
+        out.push_str(
+            "| Setting | Type | Default | Valid values | Description | Update \
+             |\n|---|---|---|---|---|---|\n",
+        );
         for setting in settings {
             let change = match setting.update {
                 UpdateMode::ReadOnly => "restart",

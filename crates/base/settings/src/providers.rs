@@ -122,8 +122,9 @@ fn kind(properties: &Properties, name: &str, class: Option<&str>) -> Result<Kind
         Some("EnvVarConfigProvider") => Kind::Environment(allowlist(properties, name)?),
         _ if class == STRIMZI_ENVIRONMENT => Kind::Environment(allowlist(properties, name)?),
         _ if class.starts_with(STRIMZI_KUBERNETES) => Kind::Unavailable(format!(
-            "{class} is not supported, because Highwater does not call the Kubernetes API. Mount the Secret or ConfigMap as a \
-             volume, and read it with {PACKAGE}DirectoryConfigProvider"
+            "{class} is not supported, because Highwater does not call the Kubernetes API. Mount \
+             the Secret or ConfigMap as a volume, and read it with \
+             {PACKAGE}DirectoryConfigProvider"
         )),
         _ => Kind::Unavailable(format!("{class} is not supported. {supported}")),
     })
@@ -192,13 +193,15 @@ impl Provider {
                 if key.contains('/') || key.is_empty() {
                     return Err("a name of a file is needed behind the directory".to_owned());
                 }
-                // As in Kafka, only the directory is checked: its entries may be links to other places.
+                // As in Kafka, only the directory is checked: its entries may be links to other
+                // places.
                 elsewhere.file(&self.allowed_path(path, elsewhere)?.join(key))
             }
         }
     }
 
-    /// Returns the path to read. It is compared with `param.allowed.paths` after resolving the symbolic links of both.
+    /// Returns the path to read. It is compared with `param.allowed.paths` after resolving the
+    /// symbolic links of both.
     fn allowed_path(
         &self,
         path: &Path,
@@ -250,11 +253,11 @@ mod tests {
         }
     }
 
-    const DEFINED: &str = "config.providers=file,dir,env\n\
-        config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
-        config.providers.file.param.allowed.paths=/etc\n\
-        config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n\
-        config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n";
+    const DEFINED: &str = "config.providers=file,dir,env\nconfig.providers.file.class=org.apache.\
+                           kafka.common.config.provider.FileConfigProvider\nconfig.providers.file.\
+                           param.allowed.paths=/etc\nconfig.providers.dir.class=org.apache.kafka.\
+                           common.config.provider.DirectoryConfigProvider\nconfig.providers.env.\
+                           class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n";
 
     fn resolved(text: &str) -> Result<Properties, Vec<String>> {
         let properties = Properties::parse(text).expect("properties");
@@ -265,8 +268,8 @@ mod tests {
     #[test]
     fn references_resolve_from_files_directories_and_environment() {
         let text = format!(
-            "{DEFINED}a=${{file:/etc/secrets.properties:password}}\nb=<${{dir:/run/secrets:key}}|${{env:PASSWORD}}>\n\
-             c=${{other:x}} ${{\n"
+            "{DEFINED}a=${{file:/etc/secrets.properties:password}}\nb=<${{dir:/run/secrets:\
+             key}}|${{env:PASSWORD}}>\nc=${{other:x}} ${{\n"
         );
         let found = resolved(&text).expect("all are there");
         assert_eq!(found.get("a"), Some("hunter2"));
@@ -303,8 +306,8 @@ mod tests {
             ("/volume", "dir:/mount:a", true),
         ] {
             let result = resolved(&format!(
-                "{DEFINED}config.providers.file.param.allowed.paths={allowed}\n\
-                 config.providers.dir.param.allowed.paths={allowed}\na=${{{reference}}}"
+                "{DEFINED}config.providers.file.param.allowed.paths={allowed}\nconfig.providers.\
+                 dir.param.allowed.paths={allowed}\na=${{{reference}}}"
             ));
             assert_eq!(result.is_ok(), is_allowed, "{allowed} {reference}");
             assert!(
@@ -344,8 +347,8 @@ mod tests {
         ] {
             let with = |pattern: &str| {
                 resolved(&format!(
-                    "config.providers=env\nconfig.providers.env.class={class}\n\
-                     config.providers.env.param.allowlist.pattern={pattern}\na=${{env:PASSWORD}}"
+                    "config.providers=env\nconfig.providers.env.class={class}\nconfig.providers.\
+                     env.param.allowlist.pattern={pattern}\na=${{env:PASSWORD}}"
                 ))
             };
             for pattern in [".*", "^PASS.*", "USER|PASSWORD"] {

@@ -88,9 +88,11 @@ fn own_address(
         )
     });
     Err(
-        refuse("This is the address of another node, and this controller does not know who votes").remedy(format!(
-            "To join a cluster, name all its controllers in controller.quorum.voters, each as id@host:port{own}"
-        )),
+        refuse("This is the address of another node, and this controller does not know who votes")
+            .remedy(format!(
+                "To join a cluster, name all its controllers in controller.quorum.voters, each as \
+                 id@host:port{own}"
+            )),
     )
 }
 
@@ -161,8 +163,8 @@ pub(crate) fn voters(
             "controller.quorum.voters is missing: this broker cannot find its controllers",
         )
         .remedy(
-            "Name all controllers there, each as id@host:port, or some of them in controller.quorum.bootstrap.servers, each as \
-             host:port",
+            "Name all controllers there, each as id@host:port, or some of them in \
+             controller.quorum.bootstrap.servers, each as host:port",
         ));
     }
     let (host, port) = match servers.first() {
@@ -185,8 +187,8 @@ mod tests {
 
     #[test]
     fn broker_needs_only_controller_bootstrap_addresses() {
-        let text = "node.id=4\nprocess.roles=broker\ncontroller.listener.names=CONTROLLER\n\
-                    controller.quorum.bootstrap.servers=one:9093, two:9094\n";
+        let text = "node.id=4\nprocess.roles=broker\ncontroller.listener.names=CONTROLLER\\
+                    ncontroller.quorum.bootstrap.servers=one:9093, two:9094\n";
         let properties = Properties::parse(text).expect("well formed");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("accepted");
         let controllers = config.quorum.voters.iter();
@@ -202,8 +204,8 @@ mod tests {
             _ => "PLAINTEXT://:9092,",
         };
         let text = format!(
-            "node.id=2\nprocess.roles={roles}\nlisteners={of_broker}CONTROLLER://{listener}\n\
-             controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers={server}\n"
+            "node.id=2\nprocess.roles={roles}\nlisteners={of_broker}CONTROLLER://{listener}\\
+             ncontroller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers={server}\n"
         );
         let properties = Properties::parse(&text).expect("well formed");
         match BrokerConfig::from_properties(&properties, "box") {

@@ -39,7 +39,8 @@ pub struct SaslUses {
     /// The setting that selects the mechanism for connecting to this listener on other nodes.
     /// `None` if this node does not connect to it.
     pub client_mechanism_key: Option<&'static str>,
-    /// For a controller listener, the setting that names the mechanism with which other nodes authenticate to it.
+    /// For a controller listener, the setting that names the mechanism with which other nodes
+    /// authenticate to it.
     pub node_mechanism_key: Option<&'static str>,
 }
 
@@ -60,7 +61,8 @@ pub struct SaslConfig {
     pub client_credentials: Option<Credentials>,
     /// The endpoint from which this node fetches its OAUTHBEARER tokens.
     pub token_endpoint: Option<TokenEndpoint>,
-    /// The credentials that other nodes use on this listener. A SCRAM user named here needs no entry in the metadata.
+    /// The credentials that other nodes use on this listener. A SCRAM user named here needs no
+    /// entry in the metadata.
     pub node_user: Option<Credentials>,
 }
 
@@ -202,8 +204,9 @@ impl SaslReader<'_, '_, '_> {
         let Some(text) = self.own.current(&key) else {
             let reason = format!("{key} is missing: {mechanism} needs it");
             errors.push(ConfigError::new(&key, None, reason).remedy(format!(
-                "Set it to {class} required and its options, with a semicolon at the end, or name a JAAS file with a KafkaServer \
-                 section in KAFKA_OPTS=-Djava.security.auth.login.config=PATH"
+                "Set it to {class} required and its options, with a semicolon at the end, or name \
+                 a JAAS file with a KafkaServer section in \
+                 KAFKA_OPTS=-Djava.security.auth.login.config=PATH"
             )));
             return None;
         };

@@ -87,7 +87,8 @@ pub struct TlsConfig {
     pub key_store_password: Option<Secret>,
     /// `ssl.key.password`.
     pub key_password: Option<Secret>,
-    /// `ssl.truststore.…` or `javax.net.ssl.trustStore`. `None` selects the machine's CAs, which never authenticate clients.
+    /// `ssl.truststore.…` or `javax.net.ssl.trustStore`. `None` selects the machine's CAs, which
+    /// never authenticate clients.
     pub trust: Option<TrustSource>,
     /// `ssl.truststore.password`.
     pub trust_store_password: Option<Secret>,
@@ -124,7 +125,8 @@ pub(crate) fn read_listener(
     if uses.accepts && keys.is_none() && errors.len() == before {
         let reason = format!("Listener {name} needs a private key and a certificate");
         errors.push(ConfigError::new(KEY_STORE, None, reason).remedy(format!(
-            "Set {KEY_STORE} to a PKCS12, JKS or PEM file, and ssl.keystore.password if it is encrypted"
+            "Set {KEY_STORE} to a PKCS12, JKS or PEM file, and ssl.keystore.password if it is \
+             encrypted"
         )));
     }
     let (trust, trust_store_password) = trust(&own, errors);
@@ -177,7 +179,8 @@ pub(crate) fn read_listener(
     (errors.len() == before).then_some(config)
 }
 
-/// Returns the client authentication of a listener without a trust store. The machine's CAs must not authenticate clients.
+/// Returns the client authentication of a listener without a trust store. The machine's CAs must
+/// not authenticate clients.
 fn without_trust_store(
     own: &ListenerReader<'_, '_, '_>,
     name: &str,
@@ -202,7 +205,8 @@ pub(crate) fn warning(
     (client_auth(&own, config.uses) != config.client_auth).then(|| Warning {
         key: own.effective_key(CLIENT_AUTH),
         effect: format!(
-            "is ignored on listener {name}, which has no trust store: client certificates are not requested. {}",
+            "is ignored on listener {name}, which has no trust store: client certificates are not \
+             requested. {}",
             trust_store_remedy(&own)
         ),
     })
@@ -310,8 +314,8 @@ mod tests {
     use crate::broker::dynamic_security::tests::with_security;
     use crate::{BrokerConfig, Properties};
 
-    const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\nlistener.security.protocol.map=CLIENTS:SSL,INSIDE:PLAINTEXT\n\
-                        inter.broker.listener.name=INSIDE\n";
+    const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\nlistener.security.protocol.\
+                        map=CLIENTS:SSL,INSIDE:PLAINTEXT\ninter.broker.listener.name=INSIDE\n";
 
     fn check(more: &str) -> Result<BrokerConfig, Vec<ConfigError>> {
         let properties = Properties::parse(&format!("{NODE}{more}")).expect("properties");
@@ -452,9 +456,10 @@ mod tests {
 
     #[test]
     fn inter_node_tls_works_with_or_without_trust_store() {
-        let file = "process.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@a:9093\ncontroller.listener.names=CONTROLLER\n\
-                    listeners=INSIDE://:9092\nlistener.security.protocol.map=INSIDE:SSL,CONTROLLER:SSL\n\
-                    inter.broker.listener.name=INSIDE\nssl.keystore.location=a\n";
+        let file = "process.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@a:9093\\
+                    ncontroller.listener.names=CONTROLLER\nlisteners=INSIDE://:9092\nlistener.\
+                    security.protocol.map=INSIDE:SSL,CONTROLLER:SSL\ninter.broker.listener.\
+                    name=INSIDE\nssl.keystore.location=a\n";
         let check = |more: &str| {
             let properties = Properties::parse(&format!("{file}{more}")).expect("properties");
             BrokerConfig::from_properties(&properties, "box").map(|(config, _)| config)

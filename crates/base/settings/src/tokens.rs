@@ -97,7 +97,8 @@ impl OauthReader<'_, '_, '_, '_> {
             let reason =
                 format!("{JWKS_URL} is missing: OAUTHBEARER needs the keys that sign tokens");
             errors.push(ConfigError::new(JWKS_URL, None, reason).remedy(
-                "Set it to the URL of the JSON Web Key Set of your authorization server, or to file:///PATH of a copy",
+                "Set it to the URL of the JSON Web Key Set of your authorization server, or to \
+                 file:///PATH of a copy",
             ));
             return None;
         };

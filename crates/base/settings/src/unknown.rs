@@ -108,7 +108,8 @@ mod tests {
         assert_eq!(
             warned,
             [
-                "log.retention.hour has no effect: no setting has this name. Did you mean log.retention.hours?",
+                "log.retention.hour has no effect: no setting has this name. Did you mean \
+                 log.retention.hours?",
                 "my.plugin.level has no effect: no setting has this name"
             ]
         );

@@ -47,7 +47,8 @@ pub fn validate_topic_all<'a>(
             "min.compaction.lag.ms",
             None,
             format!(
-                "conflict topic config setting min.compaction.lag.ms ({least}) > max.compaction.lag.ms ({most})"
+                "conflict topic config setting min.compaction.lag.ms ({least}) > \
+                 max.compaction.lag.ms ({most})"
             ),
         )),
         _ => Ok(()),
@@ -132,7 +133,8 @@ impl Setting {
             return Ok(());
         }
         let reason = format!(
-            "A running broker changes its number of threads in steps: from {from} to {} at least and {} at most",
+            "A running broker changes its number of threads in steps: from {from} to {} at least \
+             and {} at most",
             may_be.start().max(&1),
             may_be.end()
         );

@@ -90,7 +90,8 @@ fn set_acl(read: &SettingsReader<'_, '_>, has_name: bool, errors: &mut Vec<Confi
         let reason = "ZooKeeper has to know who creates a znode before nobody else may change it";
         let error = ConfigError::new(SET_ACL, Some("true"), reason);
         errors.push(error.remedy(format!(
-            "Set {USER} and {PASSWORD}, or {IDENTITY} for encrypted connections, or remove {SET_ACL}"
+            "Set {USER} and {PASSWORD}, or {IDENTITY} for encrypted connections, or remove \
+             {SET_ACL}"
         )));
     }
     set
@@ -104,7 +105,8 @@ pub(crate) fn zookeeper(
     let connect = read.static_text(CONNECT)?;
     for key in KRAFT_ONLY_KEYS {
         if let Some(value) = read.static_text(key) {
-            let reason = "It belongs to a quorum of controllers, and zookeeper.connect keeps the cluster in ZooKeeper";
+            let reason = "It belongs to a quorum of controllers, and zookeeper.connect keeps the \
+                          cluster in ZooKeeper";
             errors.push(
                 ConfigError::new(key, Some(value), reason)
                     .remedy(format!("Remove {key}, or remove zookeeper.connect")),
@@ -178,8 +180,8 @@ pub(crate) fn generated_id_warning(
     (config.generates_ids && id > max).then(|| Warning {
         key: "broker.id".to_owned(),
         effect: format!(
-            "is above {RESERVED}={max}, where ZooKeeper generates ids: another broker may get {id}, and does not start then. \
-             Raise {RESERVED}, or set {GENERATION}=false"
+            "is above {RESERVED}={max}, where ZooKeeper generates ids: another broker may get \
+             {id}, and does not start then. Raise {RESERVED}, or set {GENERATION}=false"
         ),
     })
 }

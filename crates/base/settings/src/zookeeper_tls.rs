@@ -91,7 +91,8 @@ fn pem_path(
         ),
     };
     errors.push(ConfigError::new(key, Some(value), reason).remedy(format!(
-        "Export it (keytool -importkeystore to PKCS12, then openssl pkcs12 -nodes), name the PEM file in {location} and set {kind}=PEM"
+        "Export it (keytool -importkeystore to PKCS12, then openssl pkcs12 -nodes), name the PEM \
+         file in {location} and set {kind}=PEM"
     )));
     None
 }

@@ -184,7 +184,8 @@ impl TopicName {
         let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
         if !name.chars().all(legal) {
             return error(format!(
-                "'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
+                "'{name}' contains one or more characters other than ASCII alphanumerics, '.', \
+                 '_' and '-'"
             ));
         }
         Ok(Self(name.into()))

@@ -2,10 +2,10 @@
 //! updates.
 //!
 //! At most one thread owns the background state at a time, and no thread waits for it. Background
-//! tasks can wait for a disk, so the request, timer and control threads queue them with [`Background::defer`]
-//! for the driver's background thread. A job thread that finds the state free runs its task at once
-//! with [`Background::run`], and so does a shutdown. The owner does not run queued tasks: it passes the
-//! ownership to the background thread with [`Output::Defer`].
+//! tasks can wait for a disk, so the request, timer and control threads queue them with
+//! [`Background::defer`] for the driver's background thread. A job thread that finds the state free
+//! runs its task at once with [`Background::run`], and so does a shutdown. The owner does not run
+//! queued tasks: it passes the ownership to the background thread with [`Output::Defer`].
 
 use std::collections::VecDeque;
 
@@ -46,8 +46,8 @@ impl<B> Background<B> {
         }
     }
 
-    /// Runs `task` with exclusive access to the background state: now if the state is free or already
-    /// owned by the caller, otherwise after the tasks that arrived earlier.
+    /// Runs `task` with exclusive access to the background state: now if the state is free or
+    /// already owned by the caller, otherwise after the tasks that arrived earlier.
     pub(crate) fn run(
         &self,
         broker: &B,

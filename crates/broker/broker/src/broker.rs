@@ -365,8 +365,8 @@ impl Broker {
         access::is_for_brokers(&self.shared, from)
     }
 
-    /// Sends further controller requests to `active`. This node's own controller calls it as soon as
-    /// it learns the result of an election.
+    /// Sends further controller requests to `active`. This node's own controller calls it as soon
+    /// as it learns the result of an election.
     pub fn note_active_controller(&self, now: Now, active: Voter, out: &mut Vec<Output>) {
         let mut cx = Context::new(now, out);
         self.lifecycle.note_active_controller(self, &mut cx, active);

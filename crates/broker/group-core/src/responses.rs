@@ -15,7 +15,9 @@ pub enum GroupError {
     InvalidGroupId,
     /// The session timeout is outside the range that the broker allows.
     #[error(
-        "The session timeout of {requested_ms} ms is not between group.min.session.timeout.ms ({min_ms}) and group.max.session.timeout.ms ({max_ms}); change session.timeout.ms of the client or the limits of the broker"
+        "The session timeout of {requested_ms} ms is not between group.min.session.timeout.ms \
+         ({min_ms}) and group.max.session.timeout.ms ({max_ms}); change session.timeout.ms of the \
+         client or the limits of the broker"
     )]
     InvalidSessionTimeout {
         requested_ms: i32,

@@ -11,7 +11,8 @@ pub struct GroupSettings {
     pub session_timeout_max: Duration,
     /// `group.max.size`: maximum number of members per group.
     pub members_max: usize,
-    /// `group.initial.rebalance.delay.ms`: how long the first rebalance of an empty group waits for more members.
+    /// `group.initial.rebalance.delay.ms`: how long the first rebalance of an empty group waits for
+    /// more members.
     pub initial_rebalance_delay: Duration,
     /// Maximum time that a new member may wait for its first JoinGroup response. It cannot send
     /// heartbeats until then.

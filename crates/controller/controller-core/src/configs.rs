@@ -29,7 +29,8 @@ pub enum ConfigOperation {
 }
 
 impl ConfigOperation {
-    /// Returns the operation with Kafka's code, or `None` if the code is unknown or a required value is missing.
+    /// Returns the operation with Kafka's code, or `None` if the code is unknown or a required
+    /// value is missing.
     pub fn from_code(code: i8, value: Option<&str>) -> Option<Self> {
         let value = value.map(str::to_owned);
         Some(match code {
@@ -94,14 +95,14 @@ impl fmt::Display for AlterConfigError {
             Self::UnsupportedResource(resource) => {
                 write!(
                     f,
-                    "Configuration of {resource} is not supported: topics and brokers can be configured."
+                    "Configuration of {resource} is not supported: topics and brokers can be \
+                     configured."
                 )
             }
             Self::NotABrokerId(name) => write!(
                 f,
                 "Unable to parse broker name '{name}' as a base 10 number. Name a broker by its \
-                 node.id, or leave the name \
-                 empty for all brokers."
+                 node.id, or leave the name empty for all brokers."
             ),
             Self::DuplicateResource => f.write_str("Each resource must appear at most once."),
             Self::DuplicateKey(what) => write!(f, "Error due to duplicate config keys: {what}"),
@@ -110,19 +111,18 @@ impl fmt::Display for AlterConfigError {
             Self::NotAList(key) => {
                 write!(
                     f,
-                    "Config value append is not allowed for config key: {key}: its type is not LIST."
+                    "Config value append is not allowed for config key: {key}: its type is not \
+                     LIST."
                 )
             }
             Self::ValueTooLong(key) => write!(
                 f,
                 "The configuration value of {key} cannot be added because it exceeds the maximum \
-                 value size of \
-                 {VALUE_BYTES_MAX} bytes."
+                 value size of {VALUE_BYTES_MAX} bytes."
             ),
             Self::BrokerLevelMinIsr => f.write_str(
                 "Broker-level min.insync.replicas cannot be altered while ELR is enabled. Set it \
-                 for the topic, or for all \
-                 brokers.",
+                 for the topic, or for all brokers.",
             ),
             Self::ClusterMinIsrRemoved => f.write_str(
                 "Cluster-level min.insync.replicas cannot be removed while ELR is enabled. Set it \

@@ -184,9 +184,9 @@ impl fmt::Display for UpdateFeaturesError {
                 level,
             } if level < current => write!(
                 f,
-                "Invalid update version {level} for feature {feature}. Can't downgrade the version \
-                 of this feature from \
-                 {current} without setting the upgrade type to either safe or unsafe downgrade."
+                "Invalid update version {level} for feature {feature}. Can't downgrade the \
+                 version of this feature from {current} without setting the upgrade type to \
+                 either safe or unsafe downgrade."
             ),
             Self::WrongDirection {
                 feature,
@@ -199,8 +199,8 @@ impl fmt::Display for UpdateFeaturesError {
             ),
             Self::LosesMetadata { current, level } => write!(
                 f,
-                "Unsupported metadata.version downgrade from {current} to {level}: it would delete metadata that only later \
-                 levels can hold."
+                "Unsupported metadata.version downgrade from {current} to {level}: it would \
+                 delete metadata that only later levels can hold."
             ),
             Self::NeedsMetadataVersion {
                 feature,
@@ -208,13 +208,13 @@ impl fmt::Display for UpdateFeaturesError {
                 needs,
             } => write!(
                 f,
-                "Invalid update version {level} for feature {feature}. {feature} could not be set to {level} because it depends on \
-                 metadata.version level {needs}"
+                "Invalid update version {level} for feature {feature}. {feature} could not be set \
+                 to {level} because it depends on metadata.version level {needs}"
             ),
             Self::Negative(feature, level) => write!(
                 f,
-                "Invalid update version {level} for feature {feature}. A feature version cannot be \
-                 less than 0."
+                "Invalid update version {level} for feature {feature}. A feature version cannot \
+                 be less than 0."
             ),
             Self::DuplicateFeature(feature) => {
                 write!(f, "Feature {feature} is in the request more than once.")

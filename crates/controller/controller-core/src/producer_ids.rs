@@ -25,7 +25,8 @@ pub enum AllocateProducerIdsError {
     StaleBrokerEpoch(StaleBrokerEpoch),
     /// The producer ID space is exhausted.
     #[error(
-        "Exhausted all producerIds as the next block's end producerId has exceeded the int64 type limit: the next would be {0}."
+        "Exhausted all producerIds as the next block's end producerId has exceeded the int64 type \
+         limit: the next would be {0}."
     )]
     Exhausted(ProducerId),
 }

@@ -280,7 +280,8 @@ impl StoreDriver {
 /// Rejects a job whose records cannot be replayed.
 fn reject_contradiction(waiting: &QueuedJob, error: &ReplayError, effects: &mut Effects) {
     tracing::error!(
-        "a decision contradicts the metadata: {error}. This is a bug in Highwater; the request was {:?}",
+        "a decision contradicts the metadata: {error}. This is a bug in Highwater; the request \
+         was {:?}",
         waiting.job
     );
     let refusal = waiting.job.error_reply(ErrorCode::UnknownServerError);

@@ -207,7 +207,8 @@ impl JobResult {
 pub(crate) trait Job: Send + Debug {
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult;
 
-    /// The administrative request that the job's records are attributed to. `None` for the cluster's own work.
+    /// The administrative request that the job's records are attributed to. `None` for the
+    /// cluster's own work.
     fn origin(&self) -> Option<&Origin> {
         None
     }

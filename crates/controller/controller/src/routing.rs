@@ -33,7 +33,8 @@ pub fn is_for_controller(request: &Bytes) -> bool {
     }
 }
 
-/// Returns whether a request is CreateTopics, which a broker sends to the controller to create a topic on demand.
+/// Returns whether a request is CreateTopics, which a broker sends to the controller to create a
+/// topic on demand.
 #[must_use]
 pub fn creates_topics(request: &Bytes) -> bool {
     request.starts_with(&ApiKey::CreateTopics.code().to_be_bytes())

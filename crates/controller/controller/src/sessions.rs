@@ -161,7 +161,8 @@ impl BrokerSessions {
         if session.epoch != epoch {
             *session = Session::new(epoch, now);
         }
-        // A single late heartbeat ends an outage, which must not delay the detection of the next one.
+        // A single late heartbeat ends an outage, which must not delay the detection of the next
+        // one.
         let is_late = session.expires_at(self.timeout) <= now;
         let ends_outage = !std::mem::replace(&mut session.was_late, is_late) && is_late;
         if session.has_heartbeat && !ends_outage {

@@ -341,9 +341,10 @@ impl Quorum {
             && to < committed
         {
             out.push(Action::Fail(format!(
-                "the active controller of epoch {} requests to truncate the metadata log to offset {to}, but this controller has \
-                 committed records up to offset {committed}: the metadata log directories are of different clusters. Compare \
-                 cluster.id and node.id in meta.properties of all controllers",
+                "the active controller of epoch {} requests to truncate the metadata log to \
+                 offset {to}, but this controller has committed records up to offset {committed}: \
+                 the metadata log directories are of different clusters. Compare cluster.id and \
+                 node.id in meta.properties of all controllers",
                 self.election.epoch
             )));
             return;

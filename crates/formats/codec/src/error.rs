@@ -76,7 +76,8 @@ impl fmt::Display for DecodeError {
             }
             Problem::Budget { needed, remaining } => write!(
                 f,
-                "{needed} bytes of memory are needed, but only {remaining} remain in the frame's memory budget"
+                "{needed} bytes of memory are needed, but only {remaining} remain in the frame's \
+                 memory budget"
             ),
             Problem::TagOrder(tag) => write!(f, "tag {tag} is out of order or given twice"),
             Problem::TagSize {

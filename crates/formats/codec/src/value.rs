@@ -17,7 +17,8 @@ macro_rules! values {
     ($($type:ty, $min:expr, $read:ident;)*) => {$(
         impl Value for $type {
             const WIRE_BYTES_MIN: usize = $min;
-            fn read(reader: &mut Reader, field: &'static str, _: bool) -> Result<Self, DecodeError> {
+            fn read(reader: &mut Reader, field: &'static str, _: bool) -> Result<Self,
+            DecodeError> {
                 reader.$read(field)
             }
         }
@@ -62,14 +63,16 @@ pub trait Written {
 macro_rules! written {
     ($($type:ty, $write:ident;)*) => {$(
         impl Written for $type {
-            fn write(&self, writer: &mut Writer, _: &'static str, _: bool) -> Result<(), EncodeError> {
+            fn write(&self, writer: &mut Writer, _: &'static str, _: bool) -> Result<(),
+            EncodeError> {
                 writer.$write(*self);
                 Ok(())
             }
         }
     )*};
 }
-written! { i8, i8; i16, i16; i32, i32; i64, i64; u16, u16; u32, u32; f64, f64; bool, bool; Uuid, uuid; }
+written! { i8, i8; i16, i16; i32, i32; i64, i64; u16, u16; u32, u32; f64, f64; bool, bool; Uuid,
+uuid; }
 
 impl Written for Text {
     fn write(

@@ -77,7 +77,8 @@ impl fmt::Display for UnsupportedLevels {
         if let Some((min, max)) = newer {
             write!(
                 f,
-                " It supports {METADATA_VERSION} {min} to {max}: use a newer release for this broker."
+                " It supports {METADATA_VERSION} {min} to {max}: use a newer release for this \
+                 broker."
             )?;
         }
         Ok(())
@@ -121,8 +122,9 @@ mod tests {
         assert_eq!(
             message(&cluster, &[node, ("group.version", 0, 0)]).as_deref(),
             Some(
-                "the cluster uses group.version=1, share.version=2, which this broker does not support. Run `kafka-features.sh \
-                 --bootstrap-server HOST:PORT downgrade --feature group.version=0 --feature share.version=0`."
+                "the cluster uses group.version=1, share.version=2, which this broker does not \
+                 support. Run `kafka-features.sh --bootstrap-server HOST:PORT downgrade --feature \
+                 group.version=0 --feature share.version=0`."
             )
         );
         let supports = [node, ("group.version", 0, 1), ("share.version", 0, 2)];

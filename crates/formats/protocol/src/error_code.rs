@@ -3,7 +3,8 @@
 use std::fmt;
 
 macro_rules! error_codes {
-    ($($(#[$attribute:meta])* $name:ident = $code:literal, $kafka:literal, $retriable:literal;)*) => {
+    ($($(#[$attribute:meta])* $name:ident = $code:literal, $kafka:literal,
+        $retriable:literal;)*) => {
         /// An error code in a response.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
         #[repr(i16)]
@@ -157,7 +158,8 @@ error_codes! {
     StreamsTopologyFenced = 132, "STREAMS_TOPOLOGY_FENCED", false;
     ShareSessionLimitReached = 133, "SHARE_SESSION_LIMIT_REACHED", true;
     GroupDeletionFailed = 134, "GROUP_DELETION_FAILED", false;
-    StreamsTopologyDescriptionUpdateFailed = 135, "STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED", false;
+    StreamsTopologyDescriptionUpdateFailed = 135, "STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED",
+    false;
     ControllerIdNotRegistered = 136, "CONTROLLER_ID_NOT_REGISTERED", false;
 }
 

@@ -36,7 +36,8 @@ pub enum HeaderError {
     },
     /// The API has no such version. For ApiVersions, the server must respond in version 0 with
     /// UNSUPPORTED_VERSION (KIP-511).
-    #[error("{api} has no version {api_version}; versions {} to {} are known", .api.versions().lowest, .api.versions().highest)]
+    #[error("{api} has no version {api_version}; versions {} to {} are known",
+        .api.versions().lowest, .api.versions().highest)]
     UnsupportedVersion {
         api: ApiKey,
         api_version: i16,

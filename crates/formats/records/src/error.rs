@@ -30,7 +30,8 @@ pub struct RejectedRecord {
 pub enum RejectionReason {
     /// A compacted topic requires a key.
     MissingKey,
-    /// The record's timestamp is outside `message.timestamp.before.max.ms` and `message.timestamp.after.max.ms`.
+    /// The record's timestamp is outside `message.timestamp.before.max.ms` and
+    /// `message.timestamp.after.max.ms`.
     TimestampOutOfRange {
         timestamp: i64,
         earliest: i64,
@@ -44,7 +45,8 @@ impl fmt::Display for RejectedRecord {
         match self.reason {
             RejectionReason::MissingKey => write!(
                 f,
-                "record {index} of the batch has no key, which a topic with cleanup.policy=compact requires"
+                "record {index} of the batch has no key, which a topic with \
+                 cleanup.policy=compact requires"
             ),
             RejectionReason::TimestampOutOfRange {
                 timestamp,
@@ -52,8 +54,9 @@ impl fmt::Display for RejectedRecord {
                 latest,
             } => write!(
                 f,
-                "record {index} of the batch has the timestamp {timestamp}, outside [{earliest}, {latest}] as set by \
-                message.timestamp.before.max.ms and message.timestamp.after.max.ms"
+                "record {index} of the batch has the timestamp {timestamp}, outside [{earliest}, \
+                 {latest}] as set by message.timestamp.before.max.ms and \
+                 message.timestamp.after.max.ms"
             ),
         }
     }
@@ -79,12 +82,14 @@ pub enum BatchError {
     CrcMismatch { stored: u32, computed: u32 },
     /// The attributes name a codec that does not exist.
     #[error(
-        "the record batch names compression codec {0}; 0 to 4 exist (none, gzip, snappy, lz4, zstd)"
+        "the record batch names compression codec {0}; 0 to 4 exist (none, gzip, snappy, lz4, \
+         zstd)"
     )]
     UnknownCompression(u8),
     /// The batch is larger than the topic allows.
     #[error(
-        "the record batch of {bytes} bytes is above the limit of {bytes_max} bytes; send smaller batches or raise the topic's max.message.bytes"
+        "the record batch of {bytes} bytes is above the limit of {bytes_max} bytes; send smaller \
+         batches or raise the topic's max.message.bytes"
     )]
     TooLarge {
         bytes: usize,
@@ -93,7 +98,9 @@ pub enum BatchError {
     },
     /// The batch would exceed the topic's limit after recompression with the topic's codec.
     #[error(
-        "the record batch takes more than the limit of {bytes_max} bytes when it is stored with the topic's compression.type ({codec}); send smaller batches, or raise max.message.bytes or change compression.type of the topic"
+        "the record batch takes more than the limit of {bytes_max} bytes when it is stored with \
+         the topic's compression.type ({codec}); send smaller batches, or raise max.message.bytes \
+         or change compression.type of the topic"
     )]
     RecompressedTooLarge {
         /// The topic's codec.
@@ -103,7 +110,8 @@ pub enum BatchError {
     },
     /// The batch is larger than a segment.
     #[error(
-        "the record batch of {bytes} bytes is larger than a segment of {segment_bytes} bytes; send smaller batches or raise the topic's segment.bytes"
+        "the record batch of {bytes} bytes is larger than a segment of {segment_bytes} bytes; \
+         send smaller batches or raise the topic's segment.bytes"
     )]
     LargerThanSegment {
         /// Size of the batch as it would be stored.
@@ -119,7 +127,8 @@ pub enum BatchError {
     BadRecordCount(i32),
     /// The last offset delta in the header is negative or does not match the number of records.
     #[error(
-        "the record batch's last offset delta {last_offset_delta} does not match its {record_count} records"
+        "the record batch's last offset delta {last_offset_delta} does not match its \
+         {record_count} records"
     )]
     BadOffsetRange {
         last_offset_delta: i32,
@@ -144,7 +153,8 @@ pub enum BatchError {
     InflatedTooLarge { bytes_max: u64 },
     /// A decompressed record exceeds the topic's limit.
     #[error(
-        "record {index} of the batch inflates to {bytes} bytes, above the limit of {bytes_max}; send smaller records or raise the topic's max.decompressed.message.bytes"
+        "record {index} of the batch inflates to {bytes} bytes, above the limit of {bytes_max}; \
+         send smaller records or raise the topic's max.decompressed.message.bytes"
     )]
     RecordTooLarge {
         /// Zero-based index in the batch.

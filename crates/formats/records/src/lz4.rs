@@ -34,7 +34,8 @@ pub(crate) fn check_frame(bytes: &[u8]) -> io::Result<()> {
     }
     if flags & INDEPENDENT_BLOCKS == 0 {
         return reject(
-            "the frame has linked blocks, which Kafka's Java clients cannot read; have the producer write independent blocks",
+            "the frame has linked blocks, which Kafka's Java clients cannot read; have the \
+             producer write independent blocks",
         );
     }
     let content_size = if flags & CONTENT_SIZE == 0 { 0 } else { 8 };

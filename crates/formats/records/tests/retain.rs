@@ -53,7 +53,8 @@ proptest! {
     fn retained_records_and_producer_fields_are_unchanged(
         codec in 0_u8..5,
         is_stamped: bool,
-        drawn in prop::collection::vec((any::<Option<u8>>(), prop::option::weighted(0.8, 0_u16..300), -1_i64..1 << 50, 0_i64..3), 1..40),
+        drawn in prop::collection::vec((any::<Option<u8>>(),
+            prop::option::weighted(0.8, 0_u16..300), -1_i64..1 << 50, 0_i64..3), 1..40),
         wanted in prop::collection::vec(any::<bool>(), 40),
         wants_all: bool,
     ) {
@@ -69,10 +70,12 @@ proptest! {
             wants_all || wanted[place - 1]
         }).expect("well formed");
         let expected_seen: Vec<_> = all.iter()
-            .map(|record| (record.offset, record.key.as_ref().map(|key| key.to_vec()), record.value.is_some()))
+            .map(|record| (record.offset, record.key.as_ref().map(|key| key.to_vec()),
+                record.value.is_some()))
             .collect();
         prop_assert_eq!(seen, expected_seen);
-        let expected: Vec<_> = all.iter().zip(&wanted).filter(|(_, wanted)| wants_all || **wanted).map(|(it, _)| it.clone()).collect();
+        let expected: Vec<_> = all.iter().zip(&wanted).filter(|(_,
+            wanted)| wants_all || **wanted).map(|(it, _)| it.clone()).collect();
         let left = match retained {
             Retained::Whole => {
                 prop_assert_eq!(expected.len(), all.len());
@@ -90,8 +93,10 @@ proptest! {
         prop_assert_eq!(after.base_offset, before.base_offset);
         prop_assert_eq!(after.next_offset(), before.next_offset());
         prop_assert_eq!(after.leader_epoch, before.leader_epoch);
-        prop_assert_eq!((after.producer_id, after.producer_epoch), (before.producer_id, before.producer_epoch));
-        prop_assert_eq!(after.last_sequence(), increment_sequence(before.base_sequence, before.last_offset_delta));
+        prop_assert_eq!((after.producer_id, after.producer_epoch),
+            (before.producer_id, before.producer_epoch));
+        prop_assert_eq!(after.last_sequence(),
+            increment_sequence(before.base_sequence, before.last_offset_delta));
         prop_assert_eq!(after.timestamp_type(), before.timestamp_type());
         let has_tombstone = expected.iter().any(|record| record.value.is_none());
         prop_assert_eq!(after.delete_horizon(), has_tombstone.then_some(HORIZON));
@@ -101,7 +106,8 @@ proptest! {
         // A second pass that keeps everything changes nothing, not even the horizon.
         let later = RetainOptions { delete_horizon: Timestamp(5), ..TERMS };
         let again = left.retain(&later, |_| true).expect("well formed");
-        prop_assert_eq!(again, if expected.is_empty() { Retained::Nothing } else { Retained::Whole });
+        prop_assert_eq!(again,
+            if expected.is_empty() { Retained::Nothing } else { Retained::Whole });
     }
 
     #[test]

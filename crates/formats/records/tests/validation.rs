@@ -421,11 +421,13 @@ fn buffer_is_split_into_batches() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 2000, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 2000, failure_persistence: None,
+        ..ProptestConfig::default() })]
 
     #[test]
     fn appended_records_round_trip(
-        records in prop::collection::vec((any::<i64>(), prop::option::of(".{0,40}"), prop::option::of(".{0,300}")), 1..20),
+        records in prop::collection::vec((any::<i64>(), prop::option::of(".{0,40}"),
+            prop::option::of(".{0,300}")), 1..20),
         codec in 0_u8..5,
         base in 0_i64..i64::MAX / 2,
         producer in any::<(i64, i16)>(),
@@ -434,8 +436,10 @@ proptest! {
         let mut builder = BatchBuilder::new(Offset(base)).compression(codec)
             .producer(ProducerId(producer.0), ProducerEpoch(producer.1), 0);
         for (time, key, value) in &records {
-            let header: [(&[u8], Option<&[u8]>); 1] = [(b"name", value.as_deref().map(str::as_bytes))];
-            builder.append(Timestamp(*time), key.as_deref().map(str::as_bytes), value.as_deref().map(str::as_bytes), &header);
+            let header: [(&[u8], Option<&[u8]>); 1] = [(b"name",
+                value.as_deref().map(str::as_bytes))];
+            builder.append(Timestamp(*time), key.as_deref().map(str::as_bytes),
+                value.as_deref().map(str::as_bytes), &header);
         }
         let batch = Batch::first(&builder.build()).expect("whole");
         prop_assert!(batch.verify_crc().is_ok());
@@ -446,7 +450,8 @@ proptest! {
             prop_assert_eq!(record.timestamp, Timestamp(*time));
             prop_assert_eq!(record.key.as_deref(), key.as_deref().map(str::as_bytes));
             prop_assert_eq!(record.value.as_deref(), value.as_deref().map(str::as_bytes));
-            prop_assert_eq!(record.headers[0].value.as_deref(), value.as_deref().map(str::as_bytes));
+            prop_assert_eq!(record.headers[0].value.as_deref(),
+                value.as_deref().map(str::as_bytes));
         }
     }
 
@@ -463,9 +468,11 @@ proptest! {
         }
         let bytes = with_valid_length_and_crc(bytes);
         let batch = Batch::first(&bytes).expect("the length is right");
-        let limits = AppendLimits { timestamp_after_ms_max: i64::MAX, inflated_bytes_max: 1 << 20, ..AppendLimits::at(NOW) };
+        let limits = AppendLimits { timestamp_after_ms_max: i64::MAX, inflated_bytes_max: 1 << 20,
+            ..AppendLimits::at(NOW) };
         let valid = batch.validate_for_append(&limits).is_ok();
-        let reads = batch.records(1 << 20).and_then(|records| records.collect::<Result<Vec<_>, _>>());
+        let reads = batch.records(1 << 20).and_then(|records| records.collect::<Result<Vec<_>,
+            _>>());
         prop_assert!(!valid || reads.is_ok(), "validates but does not read: {:?}", reads);
     }
 }

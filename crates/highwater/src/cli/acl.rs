@@ -93,7 +93,8 @@ fn operations_and_resource(words: &[AclWord]) -> Result<(Vec<Operation>, &Resour
     Ok((operations, resource))
 }
 
-/// Returns the operations and resources that the arguments name, with `--producer` and `--consumer` expanded as in `kafka-acls`.
+/// Returns the operations and resources that the arguments name, with `--producer` and `--consumer`
+/// expanded as in `kafka-acls`.
 fn actions(arguments: &AclArguments) -> Result<Vec<(Operation, Resource<'_>)>, Failure> {
     use Operation::{Create, Describe, Read, Write};
 
@@ -106,7 +107,11 @@ fn actions(arguments: &AclArguments) -> Result<Vec<(Operation, Resource<'_>)>, F
     ) = operations_and_resource(&arguments.words)?;
     let operations: &[Operation] = match (arguments.producer, arguments.consumer) {
         (false, false) if named.is_empty() => {
-            return Err(Failure::usage("specify operations such as read,write before the resource, or use --producer or --consumer".to_owned()));
+            return Err(Failure::usage(
+                "specify operations such as read,write before the resource, or use --producer or \
+                 --consumer"
+                    .to_owned(),
+            ));
         }
         (false, false) => &named,
         _ if !named.is_empty() => {
@@ -116,7 +121,8 @@ fn actions(arguments: &AclArguments) -> Result<Vec<(Operation, Resource<'_>)>, F
         }
         _ if *resource_type != ResourceType::Topic => {
             return Err(Failure::usage(format!(
-                "--producer and --consumer need a topic, such as topic:orders, but the resource is a {}",
+                "--producer and --consumer need a topic, such as topic:orders, but the resource \
+                 is a {}",
                 to_kebab_case(resource_type.name())
             )));
         }
@@ -351,7 +357,8 @@ mod tests {
             ),
             (
                 "alice topic:t --producer --transactional-id x",
-                "write topic:t, describe topic:t, create topic:t, write transactional-id:x, describe transactional-id:x",
+                "write topic:t, describe topic:t, create topic:t, write transactional-id:x, \
+                 describe transactional-id:x",
             ),
             (
                 "alice --consumer topic:t --group g --prefixed",

@@ -33,13 +33,10 @@ const GLOBAL_OPTIONS: &str = "Global options";
     arg_required_else_help = true
 )]
 #[command(after_help = "\
-    Exit codes: 0 success, 1 failure, 2 usage error, 3 rejected by the cluster,\n\
-    4 partial success.\n\n\
-    Examples:\n  \
-    highwater dev\n  \
-    highwater topic create orders --partitions 6\n  \
-    seq 1000 | highwater produce orders\n  \
-    highwater consume orders --from-beginning --exit-at-end")]
+    Exit codes: 0 success, 1 failure, 2 usage error, 3 rejected by the cluster,\n4 partial \
+                        success.\n\nExamples:\n  highwater dev\n  highwater topic create orders \
+                        --partitions 6\n  seq 1000 | highwater produce orders\n  highwater \
+                        consume orders --from-beginning --exit-at-end")]
 pub(crate) struct Arguments {
     /// Bootstrap brokers, as a comma-separated list of HOST:PORT.
     #[arg(
@@ -131,10 +128,11 @@ pub(crate) enum Command {
 }
 
 #[derive(Args, Debug)]
-#[command(after_help = "Examples:\n  \
-    highwater server server.properties\n  \
-    highwater server server.properties --override node.id=2 --override log.dirs=/data/2\n  \
-    highwater server server.properties --from-environment")]
+#[command(
+    after_help = "Examples:\n  highwater server server.properties\n  highwater server \
+                  server.properties --override node.id=2 --override log.dirs=/data/2\n  highwater \
+                  server server.properties --from-environment"
+)]
 pub(crate) struct ServerCommand {
     /// Properties file, in the format of Kafka's server.properties.
     pub(crate) file: PathBuf,
@@ -151,13 +149,11 @@ pub(crate) struct ServerCommand {
 }
 
 #[derive(Args, Debug)]
-#[command(after_help = "Examples:\n  \
-    highwater dev\n  \
-    highwater dev --brokers 1\n  \
-    highwater dev --port 0 -o json\n  \
-    highwater dev --zookeeper\n  \
-    highwater dev --secure\n  \
-    highwater dev --data ./data --override num.partitions=6")]
+#[command(
+    after_help = "Examples:\n  highwater dev\n  highwater dev --brokers 1\n  highwater dev --port \
+                  0 -o json\n  highwater dev --zookeeper\n  highwater dev --secure\n  highwater \
+                  dev --data ./data --override num.partitions=6"
+)]
 pub(crate) struct DevCommand {
     /// Number of brokers. Defaults to 3, or to the number of brokers in the data directory.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=9), value_name = "COUNT")]
@@ -196,9 +192,8 @@ pub(crate) struct WithParentCommand {
 }
 
 #[derive(Subcommand, Debug)]
-#[command(after_help = "Examples:\n  \
-    highwater topic create orders -p 6 -c retention.ms=3600000\n  \
-    highwater topic describe orders -o json")]
+#[command(after_help = "Examples:\n  highwater topic create orders -p 6 -c \
+                        retention.ms=3600000\n  highwater topic describe orders -o json")]
 pub(crate) enum TopicCommand {
     /// Create a topic.
     Create {
@@ -267,9 +262,10 @@ pub(crate) enum TopicCommand {
 }
 
 #[derive(Args, Debug)]
-#[command(after_help = "Examples:\n  \
-    seq 1000 | highwater produce numbers\n  \
-    printf 'a:1\\nb:2\\n' | highwater produce pairs --key-separator :")]
+#[command(
+    after_help = "Examples:\n  seq 1000 | highwater produce numbers\n  printf 'a:1\\nb:2\\n' | \
+                  highwater produce pairs --key-separator :"
+)]
 pub(crate) struct ProduceCommand {
     /// Topic to write to.
     pub(crate) topic: String,
@@ -291,7 +287,8 @@ pub(crate) struct ProduceCommand {
     #[arg(short = 'z', long, value_enum, default_value_t = Codec::None)]
     pub(crate) compression: Codec,
     /// Batch size in bytes.
-    #[arg(long, default_value_t = 128 * 1024, value_parser = clap::value_parser!(u32).range(1..=100 << 20))]
+    #[arg(long, default_value_t = 128 * 1024,
+        value_parser = clap::value_parser!(u32).range(1..=100 << 20))]
     pub(crate) batch_bytes: u32,
     /// Timeout for delivering a batch, including retries, in seconds.
     #[arg(long, default_value = "120", value_parser = seconds, value_name = "SECONDS")]
@@ -321,13 +318,12 @@ pub(crate) enum Codec {
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
-    Format placeholders: %s value, %k key, %o offset, %p partition, %t topic, %T\n\
-    timestamp in ms, %h headers, %S value length, %K key length, %% percent sign.\n\
-    Escapes: \\n newline, \\t tab.\n\n\
-    Examples:\n  \
-    highwater consume orders --from-beginning --exit-at-end\n  \
-    highwater consume orders --group billing --format '%p %o %k %s\\n'\n  \
-    highwater consume orders --offset -10 --max 10 -o json")]
+    Format placeholders: %s value, %k key, %o offset, %p partition, %t topic, %T\ntimestamp in ms, \
+                        %h headers, %S value length, %K key length, %% percent sign.\nEscapes: \
+                        \\n newline, \\t tab.\n\nExamples:\n  highwater consume orders \
+                        --from-beginning --exit-at-end\n  highwater consume orders --group \
+                        billing --format '%p %o %k %s\\n'\n  highwater consume orders --offset \
+                        -10 --max 10 -o json")]
 pub(crate) struct ConsumeCommand {
     /// Topic to read from.
     pub(crate) topic: String,
@@ -360,9 +356,10 @@ pub(crate) struct ConsumeCommand {
 }
 
 #[derive(Subcommand, Debug)]
-#[command(after_help = "Examples:\n  \
-    highwater group describe billing\n  \
-    highwater group reset-offsets billing --topic orders --to earliest --dry-run")]
+#[command(
+    after_help = "Examples:\n  highwater group describe billing\n  highwater group reset-offsets \
+                  billing --topic orders --to earliest --dry-run"
+)]
 pub(crate) enum GroupCommand {
     /// List consumer groups.
     List,
@@ -398,18 +395,19 @@ pub(crate) enum GroupCommand {
 }
 
 #[derive(Subcommand, Debug)]
-#[command(after_help = "Examples:\n  \
-    highwater config check server.properties\n  \
-    highwater config describe topic orders\n  \
-    highwater config set topic orders retention.ms=3600000\n  \
-    highwater config delete brokers log.retention.ms")]
+#[command(
+    after_help = "Examples:\n  highwater config check server.properties\n  highwater config \
+                  describe topic orders\n  highwater config set topic orders \
+                  retention.ms=3600000\n  highwater config delete brokers log.retention.ms"
+)]
 pub(crate) enum ConfigCommand {
     /// Check a properties file without starting a node. Reports errors, ignored settings and
     /// non-default values.
-    #[command(after_help = "Exit codes: 0 if a node would start, 2 otherwise.\n\n\
-        Examples:\n  \
-        highwater config check server.properties\n  \
-        highwater config check server.properties --override node.id=2 -o json")]
+    #[command(
+        after_help = "Exit codes: 0 if a node would start, 2 otherwise.\n\nExamples:\n  highwater \
+                      config check server.properties\n  highwater config check server.properties \
+                      --override node.id=2 -o json"
+    )]
     Check {
         /// Properties file, in the format of Kafka's server.properties.
         file: PathBuf,

@@ -33,7 +33,8 @@ pub(super) fn read(path: &Path) -> Result<Security, Failure> {
             Failure::new(
                 USAGE,
                 format!("--command-config {}: {reason}", path.display()),
-                "The file must contain Kafka client settings, such as security.protocol=SSL and ssl.truststore.location.",
+                "The file must contain Kafka client settings, such as security.protocol=SSL and \
+                 ssl.truststore.location.",
             )
         })
 }
@@ -53,7 +54,10 @@ fn non_empty<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
 fn security(properties: &Properties) -> Result<Security, ErrorMessage> {
     let name = non_empty(properties, "security.protocol").unwrap_or("PLAINTEXT");
     let protocol = SecurityProtocol::parse(name).ok_or_else(|| {
-        format!("security.protocol={name} is not supported. Use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
+        format!(
+            "security.protocol={name} is not supported. Use PLAINTEXT, SSL, SASL_PLAINTEXT or \
+             SASL_SSL"
+        )
     })?;
     let (has_tls, has_sasl) = (protocol.has_tls(), protocol.has_sasl());
     Ok(Security {
@@ -72,8 +76,9 @@ fn credentials(properties: &Properties) -> Result<Credentials, ErrorMessage> {
         })?;
     LoginModule::check_allowed(mechanism, |key| properties.get(key))?;
     let text = non_empty(properties, "sasl.jaas.config").ok_or(
-        "sasl.jaas.config is missing. Set it to a login module with username and password, or specify a JAAS file with a KafkaClient \
-         section in KAFKA_OPTS=-Djava.security.auth.login.config=PATH",
+        "sasl.jaas.config is missing. Set it to a login module with username and password, or \
+         specify a JAAS file with a KafkaClient section in \
+         KAFKA_OPTS=-Djava.security.auth.login.config=PATH",
     )?;
     let module = LoginModule::parse(text)
         .map_err(|reason| format!("sasl.jaas.config cannot be read: {reason}"))?;

@@ -38,8 +38,8 @@ const SECRETS_DIRECTORY: &str = "/etc/kafka/secrets";
 
 const TRUST_STORE: &str = "ssl.truststore.location";
 
-/// Variables of Kafka's image that name a file, and the settings they provide. A location is set to the path of the file, and a
-/// password to its content.
+/// Variables of Kafka's image that name a file, and the settings they provide. A location is set to
+/// the path of the file, and a password to its content.
 const SECRET_FILES: [(&str, &str); 5] = [
     ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"),
     ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"),
@@ -129,9 +129,10 @@ fn merge(
 
 /// Applies the variables of [`SECRET_FILES`].
 ///
-/// Kafka's image uses them only if the name of an advertised listener ends in `SSL`, and those of the trust store only with client
-/// authentication. In that case they override other values. Otherwise they provide missing settings from files that exist. The trust
-/// store is set even if its file is missing, so that a listener that needs it fails instead of trusting other CAs.
+/// Kafka's image uses them only if the name of an advertised listener ends in `SSL`, and those of
+/// the trust store only with client authentication. In that case they override other values.
+/// Otherwise they provide missing settings from files that exist. The trust store is set even if
+/// its file is missing, so that a listener that needs it fails instead of trusting other CAs.
 fn add_secrets(
     properties: &mut Properties,
     directory: &Path,

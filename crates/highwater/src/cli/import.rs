@@ -167,15 +167,21 @@ impl Directory {
         };
         if id != self.broker.0.to_string() {
             let wanted = self.broker;
-            self.add_obstacle(file, format!("the directory belongs to broker {id}, not {wanted}: correct log.dirs or broker.id"));
+            self.add_obstacle(
+                file,
+                format!(
+                    "the directory belongs to broker {id}, not {wanted}: correct log.dirs or \
+                     broker.id"
+                ),
+            );
         }
         if let Some(plan) = plan
             && cluster != plan.cluster_id
         {
             let tree = &plan.cluster_id;
             let why = format!(
-                "the directory belongs to cluster {cluster}, but zookeeper.connect points at cluster {tree}: correct \
-                 zookeeper.connect (with its chroot) or log.dirs"
+                "the directory belongs to cluster {cluster}, but zookeeper.connect points at \
+                 cluster {tree}: correct zookeeper.connect (with its chroot) or log.dirs"
             );
             self.add_obstacle(file, why);
         }
@@ -193,7 +199,8 @@ impl Directory {
         names.sort();
         for name in names {
             if name == "__cluster_metadata-0" {
-                let why = "the directory has a metadata log, so it belongs to a cluster in KRaft mode, which does not use ZooKeeper";
+                let why = "the directory has a metadata log, so it belongs to a cluster in KRaft \
+                           mode, which does not use ZooKeeper";
                 self.add_obstacle(&name, why.to_owned());
             }
             let Some((topic, index)) = name.rsplit_once('-') else {
@@ -226,7 +233,8 @@ impl Directory {
             && id.trim() != topic.id.to_string()
         {
             let why = format!(
-                "the log has topic id {}, but the topic of that name in ZooKeeper has {}: check that zookeeper.connect names this cluster",
+                "the log has topic id {}, but the topic of that name in ZooKeeper has {}: check \
+                 that zookeeper.connect names this cluster",
                 id.trim(),
                 topic.id
             );
@@ -355,7 +363,8 @@ fn security_notes(plan: &ImportPlan, has_authorizer: bool) -> Vec<String> {
         .map(|(count, what)| format!("taken over: {}", humanize::count(count, what)))
         .collect();
     if acls > 0 && !has_authorizer {
-        let why = "the ACLs have no effect: a file has no authorizer.class.name, so every client can do everything";
+        let why = "the ACLs have no effect: a file has no authorizer.class.name, so every client \
+                   can do everything";
         notes.push(why.to_owned());
     }
     notes
@@ -386,13 +395,14 @@ fn notes(plan: &ImportPlan, directories: &[Directory], has_authorizer: bool) -> 
         let (path, broker) = (directory.path.display(), directory.broker);
         if !directory.is_clean {
             notes.push(format!(
-                "{path} of broker {broker} was not closed in order: its logs are checked at the start, and others lead before it"
+                "{path} of broker {broker} was not closed in order: its logs are checked at the \
+                 start, and others lead before it"
             ));
         }
         if !directory.strays.is_empty() {
             notes.push(format!(
-                "{path} has logs that the tree does not have on broker {broker}: {}; they move to -stray directories and are kept for 7 \
-                 days",
+                "{path} has logs that the tree does not have on broker {broker}: {}; they move to \
+                 -stray directories and are kept for 7 days",
                 directory.strays.join(", ")
             ));
         }
@@ -430,7 +440,8 @@ fn print_report(
     let partitions = partition_rows(plan);
     if output.is_json() {
         let directories = directories.iter().map(|it| {
-            json!({"path": it.path.display().to_string(), "broker": it.broker.0, "partitions": it.partitions, "clean": it.is_clean})
+            json!({"path": it.path.display().to_string(), "broker": it.broker.0,
+                "partitions": it.partitions, "clean": it.is_clean})
         });
         return output.object(&json!({
             "cluster_id": plan.cluster_id,
@@ -458,10 +469,16 @@ fn print_report(
         text.push_str(&format!("{note}\n"));
     }
     text.push_str(match (plan.is_imported, dry_run) {
-        (true, _) => "The cluster was imported before: start the brokers with `highwater server`.\n",
-        (false, true) => "The cluster can be imported. Nothing was changed; run the command without --dry-run to import it.\n",
+        (true, _) => {
+            "The cluster was imported before: start the brokers with `highwater server`.\n"
+        }
+        (false, true) => {
+            "The cluster can be imported. Nothing was changed; run the command without --dry-run \
+             to import it.\n"
+        }
         (false, false) => {
-            "The cluster is imported: start the brokers with `highwater server` and the same properties files. Do not start Kafka on it.\n"
+            "The cluster is imported: start the brokers with `highwater server` and the same \
+             properties files. Do not start Kafka on it.\n"
         }
     });
     output::text(&text)

@@ -31,7 +31,8 @@ pub(super) fn escaped_fields() -> impl for<'w> FormatFields<'w> + Send + Sync + 
     debug_fn(write).delimited(" ")
 }
 
-/// Passes audit events through unchanged, because they are JSON with its own escapes and limits. `F` formats all other events.
+/// Passes audit events through unchanged, because they are JSON with its own escapes and limits.
+/// `F` formats all other events.
 pub(super) struct RawAudit<F>(pub(super) F);
 
 impl<S, N, F> FormatEvent<S, N> for RawAudit<F>

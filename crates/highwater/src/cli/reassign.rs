@@ -71,8 +71,9 @@ fn plan(
 ) -> Result<Plan, Failure> {
     if let Some(file) = &command.plan {
         let shown = file.display();
-        let advice = "Kafka's format is {\"version\":1,\"partitions\":[{\"topic\":\"orders\",\
-                      \"partition\":0,\"replicas\":[1,2,3]}]}; --dry-run writes one.";
+        let advice = "Kafka's format is \
+                      {\"version\":1,\"partitions\":[{\"topic\":\"orders\",\"partition\":0,\"\
+                      replicas\":[1,2,3]}]}; --dry-run writes one.";
         let text = read_text(file).map_err(|error| {
             Failure::new(USAGE, format!("cannot read {shown}: {error}"), advice)
         })?;
@@ -203,7 +204,8 @@ fn start_reassignment(
         let sentence = match command.wait {
             true => format!("moved {moved}"),
             false => format!(
-                "moving {moved}; `highwater topic reassign --list` shows the progress, --cancel reverts the move"
+                "moving {moved}; `highwater topic reassign --list` shows the progress, --cancel \
+                 reverts the move"
             ),
         };
         let value = json!({
@@ -260,7 +262,8 @@ fn wait(moves: &Plan, cluster: &mut Cluster) -> Result<(), Failure> {
         false => Err(Failure::new(
             super::failure::FAILED,
             format!("not on the requested brokers: {}", other.join(", ")),
-            "The reassignment was cancelled or changed in the meantime; `highwater topic describe` shows the replicas.",
+            "The reassignment was cancelled or changed in the meantime; `highwater topic \
+             describe` shows the replicas.",
         )),
     }
 }

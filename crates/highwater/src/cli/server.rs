@@ -70,8 +70,8 @@ impl HostEnvironment for Machine {
     }
 }
 
-/// Resolves provider references, and applies the JVM options and the JAAS file. Keeps a reference that cannot be resolved, so that
-/// the remaining errors can be found.
+/// Resolves provider references, and applies the JVM options and the JAAS file. Keeps a reference
+/// that cannot be resolved, so that the remaining errors can be found.
 fn resolve_with_errors(properties: &Properties) -> AppliedJvmOptions {
     match settings::resolve(properties, &Machine) {
         Ok(resolved) => settings::apply_jvm_options(&resolved, &Machine),
@@ -88,8 +88,8 @@ pub(super) fn resolve(properties: &Properties, origin: &str) -> Result<Propertie
     finish(resolve_with_errors(properties), origin)
 }
 
-/// Like [`resolve`], but leaves the references unresolved if one is invalid. Commands that only read a node's file may run without
-/// that node's secrets.
+/// Like [`resolve`], but leaves the references unresolved if one is invalid. Commands that only
+/// read a node's file may run without that node's secrets.
 pub(super) fn resolve_if_possible(
     properties: &Properties,
     origin: &str,
@@ -196,8 +196,9 @@ mod tests {
         let volume = volume.display();
         for (link, is_allowed) in [("inside", true), ("outside", false)] {
             let text = format!(
-                "config.providers=file\nconfig.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
-                 config.providers.file.param.allowed.paths={volume}\nssl.key.password=${{file:{volume}/{link}:key}}"
+                "config.providers=file\nconfig.providers.file.class=org.apache.kafka.common.\
+                 config.provider.FileConfigProvider\nconfig.providers.file.param.allowed.\
+                 paths={volume}\nssl.key.password=${{file:{volume}/{link}:key}}"
             );
             let properties = Properties::parse(&text).expect("well formed");
             assert_eq!(
@@ -210,8 +211,9 @@ mod tests {
 
     #[test]
     fn missing_secret_fails_node_but_not_read_only_command() {
-        let text = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
-                    ssl.key.password=${env:HIGHWATER_TEST_UNSET}";
+        let text = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.\
+                    config.provider.EnvVarConfigProvider\nssl.key.password=${env:\
+                    HIGHWATER_TEST_UNSET}";
         let properties = Properties::parse(text).expect("well formed");
         resolve(&properties, "file").expect_err("the variable is not set");
         resolve_if_possible(&properties, "file").expect("accepted");

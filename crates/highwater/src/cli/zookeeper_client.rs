@@ -275,8 +275,8 @@ impl ZookeeperClient {
         let paths = ends.chain([path.len()]).filter_map(|end| path.get(..end));
         let creations: Vec<Operation> = paths.map(create).collect();
         if let [Ok(_), Err(ZookeeperError::NoNode)] = self.execute(marks.into())?.as_slice() {
-            let why = "zookeeper.connect points at the znodes of a Kafka cluster; stop all of its brokers and run `highwater cluster \
-                       import-zookeeper` first";
+            let why = "zookeeper.connect points at the znodes of a Kafka cluster; stop all of its \
+                       brokers and run `highwater cluster import-zookeeper` first";
             return Err(why.to_owned());
         }
         // Creating a znode that already exists fails, which is harmless.

@@ -1,7 +1,8 @@
 //! The audit log: JSON lines in a separate file.
 //!
-//! Lines are queued for a writer thread, so logging never waits for the disk. While the file cannot be written they stay in the
-//! queue. If the queue is full they are dropped, and the file later reports how many.
+//! Lines are queued for a writer thread, so logging never waits for the disk. While the file cannot
+//! be written they stay in the queue. If the queue is full they are dropped, and the file later
+//! reports how many.
 
 mod denials;
 mod file;
@@ -113,7 +114,8 @@ impl Queue {
         }
     }
 
-    /// Passes a received line to `append`, followed by the number of dropped lines if there are any.
+    /// Passes a received line to `append`, followed by the number of dropped lines if there are
+    /// any.
     fn deliver(&self, line: &[u8], mut append: impl FnMut(&[u8])) {
         append(line);
         let lost = self.lost.swap(0, Ordering::Relaxed);
@@ -130,7 +132,8 @@ fn retry(file: &mut AuditFile, attempt: impl Fn(&mut AuditFile) -> io::Result<()
     let Err(error) = attempt(file) else { return };
     let path = file.path().display().to_string();
     tracing::error!(
-        "cannot write the audit log {path}: {error}. Retrying every second; check highwater.audit.log and its volume"
+        "cannot write the audit log {path}: {error}. Retrying every second; check \
+         highwater.audit.log and its volume"
     );
     while attempt(file).is_err() {
         thread::sleep(RETRY_INTERVAL);

@@ -88,8 +88,9 @@ struct ListenerTls {
 }
 
 impl Certificates {
-    /// Loads all stores. Broker listeners accept no connection before [`Certificates::install`], because dynamic settings may
-    /// override `node`. Controller listeners cannot wait for the metadata.
+    /// Loads all stores. Broker listeners accept no connection before [`Certificates::install`],
+    /// because dynamic settings may override `node`. Controller listeners cannot wait for the
+    /// metadata.
     pub(crate) fn open(node: &BrokerConfig) -> Result<Self, String> {
         let (mut listeners, expiries) = (BTreeMap::new(), Expiries::default());
         for (name, config) in &node.tls {
@@ -122,7 +123,8 @@ impl Certificates {
         self.listeners.get(listener)?.client.clone()
     }
 
-    /// Checks a proposed dynamic change: its stores must be usable, and it must not break connections between nodes.
+    /// Checks a proposed dynamic change: its stores must be usable, and it must not break
+    /// connections between nodes.
     pub(crate) fn validate_change(&self, name: &str, config: &TlsConfig) -> Result<(), String> {
         let (stores, _) = rules::load(config)?;
         match self.listeners.get(name) {
@@ -133,7 +135,8 @@ impl Certificates {
         }
     }
 
-    /// Switches a listener to `config` and opens it. With `reload`, the stores are loaded even if `config` is already in use.
+    /// Switches a listener to `config` and opens it. With `reload`, the stores are loaded even if
+    /// `config` is already in use.
     pub(crate) fn install(
         &self,
         name: &str,
@@ -163,7 +166,8 @@ impl Certificates {
         }
     }
 
-    /// Reloads the stores whose files have changed. An unusable store keeps its previous content, and the next call retries it.
+    /// Reloads the stores whose files have changed. An unusable store keeps its previous content,
+    /// and the next call retries it.
     pub(crate) fn reload_changed_files(&self) {
         for (name, listener) in &self.listeners {
             listener.reload_changed_files(name, &self.expiries);
@@ -216,7 +220,8 @@ impl ListenerTls {
             .filter(|reason| !before.errors.contains(reason))
         {
             tracing::error!(
-                "listener {name} keeps the previous content of a store until its file is corrected: {reason}"
+                "listener {name} keeps the previous content of a store until its file is \
+                 corrected: {reason}"
             );
         }
         *loaded = Arc::new(next);

@@ -1,4 +1,5 @@
-//! Connects the broker's dynamic TLS and SASL settings to the files, environment and listeners of this process.
+//! Connects the broker's dynamic TLS and SASL settings to the files, environment and listeners of
+//! this process.
 
 mod saved;
 
@@ -44,13 +45,14 @@ pub(crate) fn restore(config: &mut BrokerConfig) -> Result<RestoredSettings, Str
             Ok(settings) => config.set_listener_settings(listener, settings),
             Err(reason) if config.is_node_listener(listener) => {
                 return Err(format!(
-                    "the dynamic settings of listener {listener} cannot be used: {reason}. Correct this, or delete {path} to start \
-                     with the settings of the properties file, and then correct or delete the dynamic settings"
+                    "the dynamic settings of listener {listener} cannot be used: {reason}. \
+                     Correct this, or delete {path} to start with the settings of the properties \
+                     file, and then correct or delete the dynamic settings"
                 ));
             }
             Err(reason) => warnings.push(format!(
-                "the dynamic settings of listener {listener} in {path} cannot be used: {reason}. Unless they have been changed \
-                 since, the listener will reject all connections"
+                "the dynamic settings of listener {listener} in {path} cannot be used: {reason}. \
+                 Unless they have been changed since, the listener will reject all connections"
             )),
         }
     }
@@ -75,7 +77,8 @@ pub(crate) fn start_reloading(
     Ok(())
 }
 
-/// Rejects devices, pipes and huge files: a client chooses the path, and reading them would block or exhaust the memory.
+/// Rejects devices, pipes and huge files: a client chooses the path, and reading them would block
+/// or exhaust the memory.
 fn check_file(path: &Path) -> Result<(), String> {
     // A missing file is reported when it is read.
     match std::fs::metadata(path) {
@@ -175,7 +178,8 @@ impl SecurityPlatform for OsSecurity {
         let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
         if let Err(error) = saved.store(listener, applied) {
             tracing::error!(
-                "cannot write {}: {error}. The next start uses outdated TLS and SASL settings to reach the controllers",
+                "cannot write {}: {error}. The next start uses outdated TLS and SASL settings to \
+                 reach the controllers",
                 saved.path.display()
             );
         }

@@ -94,7 +94,8 @@ pub(crate) fn on_stopped(is_clean: bool) {
     match is_clean {
         true => info!("stopped"),
         false => warn!(
-            "stopped before all logs were closed: the next start takes longer, because it checks them"
+            "stopped before all logs were closed: the next start takes longer, because it checks \
+             them"
         ),
     }
 }

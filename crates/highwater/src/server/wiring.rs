@@ -1,4 +1,5 @@
-//! Connects a node to the operating system: clock, disk, entropy, listeners, and the driver that runs it.
+//! Connects a node to the operating system: clock, disk, entropy, listeners, and the driver that
+//! runs it.
 
 use std::fmt::Display;
 use std::io::ErrorKind;
@@ -125,7 +126,8 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     }
 }
 
-/// Supplies the credentials for outgoing connections. They follow the dynamic settings if the node has a broker.
+/// Supplies the credentials for outgoing connections. They follow the dynamic settings if the node
+/// has a broker.
 fn outgoing_credentials(
     at_startup: Arc<BrokerConfig>,
     security: Option<Arc<ListenerSecurity>>,
@@ -150,8 +152,9 @@ fn limit_open_logs(config: &mut BrokerConfig, descriptors: u64) {
     }
     config.log.open_files_max = half;
     tracing::warn!(
-        "highwater.open.files.max is {half} instead of {wanted}, because this process may have only {descriptors} open files and \
-         half of them are for connections. Raise the hard limit to {} or more (ulimit -Hn, LimitNOFILE of systemd)",
+        "highwater.open.files.max is {half} instead of {wanted}, because this process may have \
+         only {descriptors} open files and half of them are for connections. Raise the hard limit \
+         to {} or more (ulimit -Hn, LimitNOFILE of systemd)",
         u64::from(wanted) * 2
     );
 }
@@ -207,7 +210,8 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
             || tls.is_some_and(|tls| tls.client_auth == ClientAuth::Required);
         if privileged && !is_authenticated && !bound.address().ip().is_loopback() {
             tracing::warn!(
-                "Listener {} ({}) has no authentication: any client can act as a broker. Restrict network access",
+                "Listener {} ({}) has no authentication: any client can act as a broker. Restrict \
+                 network access",
                 listener.name,
                 bound.address()
             );
@@ -382,8 +386,9 @@ mod tests {
 
     #[test]
     fn network_settings_are_passed_to_driver() {
-        let text = "socket.send.buffer.bytes=30000\nsocket.receive.buffer.bytes=40000\nsocket.listen.backlog.size=7\n\
-                    socket.connection.setup.timeout.ms=2500\nqueued.max.request.bytes=200000000\nhighwater.flush.parallelism=3\n";
+        let text = "socket.send.buffer.bytes=30000\nsocket.receive.buffer.bytes=40000\nsocket.\
+                    listen.backlog.size=7\nsocket.connection.setup.timeout.ms=2500\nqueued.max.\
+                    request.bytes=200000000\nhighwater.flush.parallelism=3\n";
         let properties = Properties::parse(text).expect("properties");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");
         let settings = driver_settings(&config);

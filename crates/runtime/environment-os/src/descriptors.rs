@@ -20,8 +20,8 @@ pub fn raise_open_files_limit() -> u64 {
         };
         if let Err(error) = setrlimit(Resource::Nofile, raised) {
             tracing::warn!(
-                "cannot raise the open file limit above {}: {error}. Set it before starting Highwater (ulimit -n, \
-                 LimitNOFILE of systemd)",
+                "cannot raise the open file limit above {}: {error}. Set it before starting \
+                 Highwater (ulimit -n, LimitNOFILE of systemd)",
                 limit()
             );
         }

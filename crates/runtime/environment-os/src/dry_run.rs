@@ -74,7 +74,8 @@ impl DryRunDisk {
         }
     }
 
-    /// Checks that this process may create and remove files in the directory of `path`, and that the volume has space.
+    /// Checks that this process may create and remove files in the directory of `path`, and that
+    /// the volume has space.
     fn check_writable(&self, path: &Path) -> io::Result<()> {
         let directory = path.parent().unwrap_or(path);
         match self.change_at(directory) {

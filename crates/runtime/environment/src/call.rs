@@ -134,8 +134,9 @@ pub struct Call {
     pub request: Arc<dyn OutgoingRequest>,
     /// When to report [`CallError::TimedOut`] if the call makes no progress.
     ///
-    /// The time until the deadline is granted again when the connection is established, when the request is sent and, except on
-    /// control lanes, while a large request or response is being transferred. A request that times out closes its connection.
+    /// The time until the deadline is granted again when the connection is established, when the
+    /// request is sent and, except on control lanes, while a large request or response is being
+    /// transferred. A request that times out closes its connection.
     pub deadline: Instant,
 }
 

@@ -1,6 +1,7 @@
 //! The lanes of outgoing calls. Each lane has its own connection to a peer.
 
-/// Selects the connection that a [`Call`](crate::Call) uses and the thread that handles its response.
+/// Selects the connection that a [`Call`](crate::Call) uses and the thread that handles its
+/// response.
 ///
 /// Calls on one lane to one peer share a connection and arrive in order. A slow response delays
 /// only its own lane. In ZooKeeper mode a broker and a controller share their connections, so the

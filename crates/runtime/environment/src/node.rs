@@ -169,10 +169,11 @@ pub enum Output {
     Reply(RequestId, Reply),
     /// Send a request to another node. Completes with exactly one [`Event::CallCompleted`].
     Call(Call),
-    /// Close outgoing connections. Their calls end with [`CallError::Disconnected`], and later calls
-    /// open new connections.
+    /// Close outgoing connections. Their calls end with [`CallError::Disconnected`], and later
+    /// calls open new connections.
     Disconnect(Connections),
-    /// Look up a host name in the background, so that a later call does not depend on a name server.
+    /// Look up a host name in the background, so that a later call does not depend on a name
+    /// server.
     Resolve(String),
     /// Flush these files on another thread. Completes with exactly one [`Event::JobCompleted`].
     Flush(JobId, Vec<Arc<dyn File>>),

@@ -304,12 +304,14 @@ fn describe_error_code(code: i32) -> String {
     let message = match code {
         -102 => "ZooKeeper denied access (-102): check the ACLs of the znode and zookeeper.set.acl",
         -114 => {
-            "the ZooKeeper session is not authenticated, which zookeeper.set.acl requires (-114): set \
-                 highwater.zookeeper.sasl.username and highwater.zookeeper.sasl.password, and in the servers' zoo.cfg \
-                 authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
+            "the ZooKeeper session is not authenticated, which zookeeper.set.acl requires (-114): \
+             set highwater.zookeeper.sasl.username and highwater.zookeeper.sasl.password, and in \
+             the servers' zoo.cfg \
+             authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
         }
         -124 => {
-            "ZooKeeper requires SASL (-124): set highwater.zookeeper.sasl.username and highwater.zookeeper.sasl.password"
+            "ZooKeeper requires SASL (-124): set highwater.zookeeper.sasl.username and \
+             highwater.zookeeper.sasl.password"
         }
         _ => return format!("ZooKeeper's error {code}"),
     };

@@ -17,7 +17,8 @@ use types::{BrokerId, Instant};
 use crate::sasl::SaslExchange;
 use crate::versions::{SupportedVersions, VersionCache, api_versions_request};
 
-/// How often a driver repeats a connection attempt that gets no response, until [`Limits::dial_max`] has passed.
+/// How often a driver repeats a connection attempt that gets no response, until
+/// [`Limits::dial_max`] has passed.
 pub const CONNECT_RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Limits for an outgoing connection.
@@ -476,7 +477,8 @@ impl Peer {
     pub fn on_written(&mut self, now: Instant, bytes: u64) {
         self.last_used = now;
         self.writer.advance(bytes);
-        // The socket buffer accepts further requests even if the peer is dead, so they must not extend an earlier call.
+        // The socket buffer accepts further requests even if the peer is dead, so they must not
+        // extend an earlier call.
         if self.in_flight.len() == 1 {
             self.record_transfer(now, bytes);
         }

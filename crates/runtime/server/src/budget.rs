@@ -3,8 +3,9 @@
 //! Bytes are charged when they arrive, not when they are announced. Above the limit, a connection
 //! reads only while it holds at most [`SMALL_BYTES_MAX`], or with an [`Overdraft`] for one request,
 //! so that partly received requests cannot deadlock. Clients share one overdraft. Replication and
-//! control requests have a reserve of their own, a quarter of the limit, so that they never wait for
-//! clients. Memory stays below the limit plus the reserve, two requests, and a little per connection.
+//! control requests have a reserve of their own, a quarter of the limit, so that they never wait
+//! for clients. Memory stays below the limit plus the reserve, two requests, and a little per
+//! connection.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};

@@ -79,7 +79,8 @@ impl fmt::Display for CloseReason {
             Self::Frame(error @ FrameError::TooLarge { .. }) => {
                 write!(
                     f,
-                    "a request was refused: {error}. If the client needs such requests, raise socket.request.max.bytes"
+                    "a request was refused: {error}. If the client needs such requests, raise \
+                     socket.request.max.bytes"
                 )
             }
             Self::Frame(error) => write!(f, "the client does not speak Kafka's protocol: {error}"),
@@ -99,14 +100,15 @@ impl fmt::Display for CloseReason {
             Self::Stalled => {
                 write!(
                     f,
-                    "the client sent only a part of a large request and then nothing for {} s, while other requests waited for its \
-                     memory",
+                    "the client sent only a part of a large request and then nothing for {} s, \
+                     while other requests waited for its memory",
                     STALL_TIMEOUT.as_secs()
                 )
             }
             Self::FrameBeforeAuthentication(error) => write!(
                 f,
-                "a request was refused: {error}. Before the login sasl.server.max.receive.size is the limit"
+                "a request was refused: {error}. Before the login sasl.server.max.receive.size is \
+                 the limit"
             ),
             Self::AuthenticationTimeout => write!(
                 f,

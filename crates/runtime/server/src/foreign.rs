@@ -36,15 +36,16 @@ impl fmt::Display for ForeignProtocol {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Tls => {
-                "the client speaks TLS, and this listener does not: set security.protocol in the client to PLAINTEXT, or to SASL_PLAINTEXT \
-                 where it logs in"
+                "the client speaks TLS, and this listener does not: set security.protocol in the \
+                 client to PLAINTEXT, or to SASL_PLAINTEXT where it logs in"
             }
             Self::Http => {
-                "the client speaks HTTP, and this is a listener for Kafka clients: metrics are at highwater.metrics.listener, and \
-                 a health check needs a TCP connection only"
+                "the client speaks HTTP, and this is a listener for Kafka clients: metrics are at \
+                 highwater.metrics.listener, and a health check needs a TCP connection only"
             }
             Self::Proxy => {
-                "the client sent a PROXY protocol header, which is not supported: switch it off in the load balancer"
+                "the client sent a PROXY protocol header, which is not supported: switch it off in \
+                 the load balancer"
             }
         })
     }

@@ -3,7 +3,8 @@
 use environment::{AuthenticationState, ConnectionInfo};
 use protocol::{ApiKey, Listener};
 
-/// Selects the reserve from which a request is read once the [`Budget`](crate::Budget) is exhausted.
+/// Selects the reserve from which a request is read once the [`Budget`](crate::Budget) is
+/// exhausted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Traffic {
     /// Requests of clients, including forwarded ones.

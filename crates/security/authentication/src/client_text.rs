@@ -9,8 +9,9 @@ const NAME_BYTES_MAX: usize = 256;
 
 /// Displays a value on one line and with a bounded length.
 ///
-/// Control characters, line separators and bidirectional overrides are escaped. Backslashes are not, so applying this twice does not
-/// change the escapes. A truncated value ends with its full length.
+/// Control characters, line separators and bidirectional overrides are escaped. Backslashes are
+/// not, so applying this twice does not change the escapes. A truncated value ends with its full
+/// length.
 #[derive(Clone, Copy, Debug)]
 pub struct ClientText<T> {
     value: T,

@@ -27,7 +27,8 @@ struct State {
 }
 
 impl FailureLimiter {
-    /// Returns `None` if this failure must not be logged. Otherwise returns the number of failures suppressed since the last line.
+    /// Returns `None` if this failure must not be logged. Otherwise returns the number of failures
+    /// suppressed since the last line.
     pub fn admit(&self, now: Instant, host: &Arc<str>) -> Option<u64> {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if now >= state.window_end {

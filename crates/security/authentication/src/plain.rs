@@ -46,7 +46,8 @@ pub(crate) fn check(message: &[u8], users: &dyn CredentialStore) -> Step {
     }
     if !act_as.is_empty() && act_as != user {
         return refuse(
-            "Authentication failed: Client requested an authorization id that is different from username",
+            "Authentication failed: Client requested an authorization id that is different from \
+             username",
         );
     }
     let principal = Principal::user(user);

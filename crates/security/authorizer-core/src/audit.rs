@@ -35,7 +35,8 @@ impl Display for AuditLine<'_> {
     }
 }
 
-/// Displays a value as the contents of a JSON string. A long value is truncated and ends with its length.
+/// Displays a value as the contents of a JSON string. A long value is truncated and ends with its
+/// length.
 pub(crate) struct Escaped<'a>(pub(crate) &'a dyn Display);
 
 impl Display for Escaped<'_> {

@@ -45,7 +45,8 @@ pub enum CreateAclError {
     Range(String, ParseRangeError),
     /// The metadata version still allows brokers that do not understand address ranges.
     #[error(
-        "Ranges of addresses need metadata.version {RANGES_LEVEL}, the cluster has {0}: upgrade all brokers, then run kafka-features upgrade."
+        "Ranges of addresses need metadata.version {RANGES_LEVEL}, the cluster has {0}: upgrade \
+         all brokers, then run kafka-features upgrade."
     )]
     RangesNeedLevel(i16),
 }
@@ -53,7 +54,8 @@ pub enum CreateAclError {
 /// The filters match more ACLs than one request may delete.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 #[error(
-    "The filters match more than {DELETED_ACLS_MAX} ACLs, the most that one request deletes: use narrower filters."
+    "The filters match more than {DELETED_ACLS_MAX} ACLs, the most that one request deletes: use \
+     narrower filters."
 )]
 pub struct TooManyAcls;
 

@@ -70,7 +70,8 @@ impl Origin {
         self.record("changed", changes);
     }
 
-    /// Records changes that may or may not be committed, because this node lost its leadership or timed out while writing them.
+    /// Records changes that may or may not be committed, because this node lost its leadership or
+    /// timed out while writing them.
     pub fn record_unconfirmed_changes(&self, changes: impl IntoIterator<Item = Change>) {
         self.record("change_unconfirmed", changes);
     }

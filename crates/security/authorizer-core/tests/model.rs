@@ -144,7 +144,8 @@ fn indexed_authorizer_agrees_with_linear_scan() {
             let expected = is_allowed_by_model(&entries, &client, operation, resource, by_default);
             assert_eq!(
                 decision.is_allowed, expected,
-                "seed {seed}: {client:?} {operation} {resource}, {:?} decided. Entries: {entries:#?}",
+                "seed {seed}: {client:?} {operation} {resource}, {:?} decided. Entries: \
+                 {entries:#?}",
                 decision.rule
             );
             if let Rule::Entry(entry) = decision.rule {

@@ -108,8 +108,8 @@ impl Authenticator {
             Some(other) => {
                 context.report_failure("", &AuthenticationFailure::public("it did not log in"));
                 Err(Reply::Close(format!(
-                    "the client sent {other} before it logged in. Listener {listener} has SASL: set security.protocol and \
-                     sasl.mechanism in the settings of the client"
+                    "the client sent {other} before it logged in. Listener {listener} has SASL: \
+                     set security.protocol and sasl.mechanism in the settings of the client"
                 )))
             }
             None => Err(Reply::Close(

@@ -169,7 +169,8 @@ impl SaslExchange {
         let (mechanism, before) = (self.mechanism.name(), &self.previous);
         if let Some((_, earlier)) = before.as_ref().filter(|(_, it)| *it != mechanism) {
             return refuse(format!(
-                "SASL mechanism '{mechanism}' requested by client is not supported for re-authentication of mechanism '{earlier}'"
+                "SASL mechanism '{mechanism}' requested by client is not supported for \
+                 re-authentication of mechanism '{earlier}'"
             ));
         }
         let registered = ListenerCredentials::new(&self.settings, context);
@@ -195,7 +196,10 @@ impl SaslExchange {
         };
         let mechanism = self.mechanism;
         refusal.client_message.clone().unwrap_or_else(|| {
-            format!("Authentication failed during {what} due to invalid credentials with SASL mechanism {mechanism}")
+            format!(
+                "Authentication failed during {what} due to invalid credentials with SASL \
+                 mechanism {mechanism}"
+            )
         })
     }
 

@@ -61,7 +61,8 @@ impl FailureReporter {
         failure.report(source, suppressed);
     }
 
-    /// Reports the suppressed failures if their window has ended, and otherwise schedules a tick for that time.
+    /// Reports the suppressed failures if their window has ended, and otherwise schedules a tick
+    /// for that time.
     pub(crate) fn tick(&self, now: Instant, source: &dyn CredentialSource, out: &mut Vec<Output>) {
         if self.limiter.summary_due().is_some_and(|due| due <= now) {
             self.flush(source);

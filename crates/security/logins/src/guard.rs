@@ -140,7 +140,8 @@ impl SaslGuard {
             self.provisional.remove(from.id);
             return Ok(());
         }
-        let why = "its credentials were changed or removed after the snapshot from which this controller started";
+        let why = "its credentials were changed or removed after the snapshot from which this \
+                   controller started";
         if let AuthenticationState::Authenticated { mechanism, .. } = from.login {
             let context = self.context(now, from);
             context.report_failure(mechanism, &AuthenticationFailure::public(why));

@@ -1,10 +1,11 @@
 //! The SCRAM user that nodes use to authenticate to each other.
 //!
-//! Its password is in the nodes' configuration, because controllers need it before they have any metadata. Credentials in the
-//! metadata take precedence. Deleting those would make the configured password valid again, so the deletion is rejected.
+//! Its password is in the nodes' configuration, because controllers need it before they have any
+//! metadata. Credentials in the metadata take precedence. Deleting those would make the configured
+//! password valid again, so the deletion is rejected.
 //!
-//! A controller always accepts the configured password too. Otherwise a wrong password in the metadata would prevent the quorum
-//! that is needed to correct it.
+//! A controller always accepts the configured password too. Otherwise a wrong password in the
+//! metadata would prevent the quorum that is needed to correct it.
 
 use std::collections::BTreeSet;
 
@@ -22,9 +23,11 @@ pub(crate) fn password<'a>(listener: &'a SaslConfig, user: &str, hash: Hash) -> 
     (node.user == user && node.mechanism == Mechanism::Scram(hash)).then_some(&node.password)
 }
 
-/// Returns the error response for a request that deletes the credentials of a node user in `config`, or `None` for any other request.
+/// Returns the error response for a request that deletes the credentials of a node user in
+/// `config`, or `None` for any other request.
 ///
-/// The whole request is rejected. Both the forwarding broker and the controller check it, since their users may differ.
+/// The whole request is rejected. Both the forwarding broker and the controller check it, since
+/// their users may differ.
 #[must_use]
 pub fn reject_node_user_deletion(
     config: &BrokerConfig,
@@ -40,8 +43,9 @@ pub fn reject_node_user_deletion(
         Some((user, listener))
     })?;
     let reason = format!(
-        "User {user} cannot be deleted: nodes authenticate as this user on listener {listener}, so the password in their \
-         configuration would remain valid. Configure another user on all nodes first"
+        "User {user} cannot be deleted: nodes authenticate as this user on listener {listener}, \
+         so the password in their configuration would remain valid. Configure another user on all \
+         nodes first"
     );
     let deleted = request.deletions.iter().map(|deletion| &deletion.name);
     let users = deleted.chain(request.upsertions.iter().map(|upsertion| &upsertion.name));

@@ -33,8 +33,10 @@ mod provisional;
 mod reports;
 
 const SETTINGS: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
-    listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,INSIDE:PLAINTEXT\ninter.broker.listener.name=INSIDE\n\
-    sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,OAUTHBEARER\nlistener.name.clients.plain.connections.max.reauth.ms=60000\n\
+    listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,INSIDE:PLAINTEXT\n\
+    inter.broker.listener.name=INSIDE\n\
+    sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,OAUTHBEARER\n\
+    listener.name.clients.plain.connections.max.reauth.ms=60000\n\
     listener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
     user_alice=\"secret\" user_bob=\"secret\";\n\
     sasl.oauthbearer.jwks.endpoint.url=file:///keys.json\n\
@@ -385,7 +387,8 @@ fn deleted_scram_user_stays_connected_until_reauthentication() {
     let mut bench = Fixture::new(Readiness::Immediate);
     let carol = credentials(SCRAM, "carol", "secret");
     let reported = bench.log_in(&carol).expect_err("unknown");
-    let invalid = "Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-256";
+    let invalid = "Authentication failed during authentication due to invalid credentials with \
+                   SASL mechanism SCRAM-SHA-256";
     assert_eq!(reported, invalid);
     bench.apply_records(&[scram_user("carol", "secret")]);
     let wrong = credentials(SCRAM, "carol", "Secret");
@@ -513,12 +516,12 @@ fn every_authentication_is_reported_without_secrets() {
     bench.log_in(&plain("secret")).expect("let in");
     assert!(bench.log_in(&credentials(SCRAM, "bob", "secret")).is_err());
     let reports = bench.source.reports.lock().expect("sound").join("\n");
-    let expected = "User:ANONYMOUS : it did not log in\n\
-        User:ANONYMOUS GSSAPI: the client requested the mechanism GSSAPI, and the listener has PLAIN, SCRAM-SHA-256, OAUTHBEARER\n\
-        User:alice PLAIN: there is no user alice, or the password is wrong\n\
-        User:alice PLAIN: let in\n\
-        User:alice SCRAM-SHA-256: SASL mechanism 'SCRAM-SHA-256' requested by client is not supported for re-authentication of \
-        mechanism 'PLAIN'";
+    let expected = "User:ANONYMOUS : it did not log in\nUser:ANONYMOUS GSSAPI: the client \
+                    requested the mechanism GSSAPI, and the listener has PLAIN, SCRAM-SHA-256, \
+                    OAUTHBEARER\nUser:alice PLAIN: there is no user alice, or the password is \
+                    wrong\nUser:alice PLAIN: let in\nUser:alice SCRAM-SHA-256: SASL mechanism \
+                    'SCRAM-SHA-256' requested by client is not supported for re-authentication of \
+                    mechanism 'PLAIN'";
     assert_eq!(reports, expected);
 }
 

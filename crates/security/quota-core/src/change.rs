@@ -56,7 +56,8 @@ pub enum AlterQuotaError {
     Fraction(Arc<str>),
     /// The request changes more than [`QUOTA_CHANGES_MAX`] quotas.
     #[error(
-        "The request changes {0} quotas, and one request may change {QUOTA_CHANGES_MAX}. Send several requests."
+        "The request changes {0} quotas, and one request may change {QUOTA_CHANGES_MAX}. Send \
+         several requests."
     )]
     TooMany(usize),
 }

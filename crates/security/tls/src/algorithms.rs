@@ -1,4 +1,5 @@
-//! Supported key types and signature algorithms: those of `ring`, plus the ECDSA variants that it lacks.
+//! Supported key types and signature algorithms: those of `ring`, plus the ECDSA variants that it
+//! lacks.
 
 use std::sync::LazyLock;
 
@@ -28,7 +29,8 @@ static P521_SHA256: Ecdsa = Ecdsa(Curve::P521, Hash::Sha256);
 static P521_SHA384: Ecdsa = Ecdsa(Curve::P521, Hash::Sha384);
 static P521_SHA512: Ecdsa = Ecdsa(Curve::P521, Hash::Sha512);
 
-/// TLS 1.3 allows only the first algorithm of a scheme. In TLS 1.2 a scheme fixes the hash but not the curve.
+/// TLS 1.3 allows only the first algorithm of a scheme. In TLS 1.2 a scheme fixes the hash but not
+/// the curve.
 static ECDSA_SCHEMES: [(SignatureScheme, &[Algorithm]); 3] = [
     (
         SignatureScheme::ECDSA_NISTP384_SHA384,
@@ -115,7 +117,8 @@ pub(crate) fn describe_signature(algorithm: &x509_parser::x509::AlgorithmIdentif
         _ => format!("the algorithm {oid:.64}"),
     };
     format!(
-        "is signed with {name}, which is not supported. Sign it with RSA or ECDSA and SHA-256, SHA-384 or SHA-512"
+        "is signed with {name}, which is not supported. Sign it with RSA or ECDSA and SHA-256, \
+         SHA-384 or SHA-512"
     )
 }
 

@@ -25,12 +25,13 @@ fn explain_rejection(peer: &str, error: &CertificateError) -> String {
         }
         (None, CertificateError::BadSignature) => {
             format!(
-                "the {peer} did not sign the handshake with the private key of its certificate. Check its key store"
+                "the {peer} did not sign the handshake with the private key of its certificate. \
+                 Check its key store"
             )
         }
         (None, CertificateError::NotValidForNameContext { .. }) => format!(
-            "the certificate of the {peer} does not name this host. Connect to a name that it has, or set \
-             ssl.endpoint.identification.algorithm to nothing ({error})"
+            "the certificate of the {peer} does not name this host. Connect to a name that it \
+             has, or set ssl.endpoint.identification.algorithm to nothing ({error})"
         ),
         (None, _) => format!("the certificate of the {peer} is not trusted: {error}"),
     }
@@ -60,17 +61,17 @@ pub fn is_untrusted_client(error: &io::Error) -> bool {
 pub fn explain_client_failure(error: &io::Error) -> String {
     let Some(cause) = cause(error) else {
         return match is_disconnect(error) {
-            true => {
-                "the client ended the connection. It may not trust the certificate of this listener"
-                    .to_owned()
-            }
+            true => "the client ended the connection. It may not trust the certificate of this \
+                     listener"
+                .to_owned(),
             false => error.to_string(),
         };
     };
     let advice = match cause {
         Error::InvalidCertificate(error) => return explain_rejection("client", error),
         Error::InvalidMessage(_) => {
-            "the client does not speak TLS. Set security.protocol in its settings to SSL, or to SASL_SSL where it logs in"
+            "the client does not speak TLS. Set security.protocol in its settings to SSL, or to \
+             SASL_SSL where it logs in"
         }
         Error::AlertReceived(AlertDescription::CertificateExpired) => {
             "the certificate of this listener has expired. Replace it"
@@ -79,18 +80,20 @@ pub fn explain_client_failure(error: &io::Error) -> String {
             "the client reports that the certificate of this listener is revoked. Replace it"
         }
         Error::AlertReceived(AlertDescription::UnknownCA) => {
-            "the client refused the certificate of this listener. Add the certificate that signs it to ssl.truststore.location of the \
-             client"
+            "the client refused the certificate of this listener. Add the certificate that signs \
+             it to ssl.truststore.location of the client"
         }
         Error::AlertReceived(
             AlertDescription::CertificateUnknown | AlertDescription::BadCertificate,
         ) => {
-            "the client refused the certificate of this listener, and its log has the reason. Usually its trust store lacks the CA, or \
-             the certificate does not name the host that it connects to"
+            "the client refused the certificate of this listener, and its log has the reason. \
+             Usually its trust store lacks the CA, or the certificate does not name the host that \
+             it connects to"
         }
         Error::NoCertificatesPresented => {
-            "the client has no certificate, and ssl.client.auth is required. Set ssl.keystore.location in its settings. A client also \
-             sends none if its key is DSA, or if the issuer is not in the trust store of this listener"
+            "the client has no certificate, and ssl.client.auth is required. Set \
+             ssl.keystore.location in its settings. A client also sends none if its key is DSA, or \
+             if the issuer is not in the trust store of this listener"
         }
         Error::PeerIncompatible(
             PeerIncompatible::NoCipherSuitesInCommon | PeerIncompatible::NoSignatureSchemesInCommon,
@@ -108,8 +111,8 @@ pub fn explain_client_failure(error: &io::Error) -> String {
 pub fn explain_server_failure(error: &io::Error) -> String {
     let Some(cause) = cause(error) else {
         return match is_disconnect(error) {
-            true => "the server ended the connection. Its listener may not have TLS: then set security.protocol to PLAINTEXT or \
-                     SASL_PLAINTEXT"
+            true => "the server ended the connection. Its listener may not have TLS: then set \
+                     security.protocol to PLAINTEXT or SASL_PLAINTEXT"
                 .to_owned(),
             false => error.to_string(),
         };

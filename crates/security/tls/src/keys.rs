@@ -11,7 +11,8 @@ use rustls::{Error, SignatureAlgorithm, SignatureScheme};
 
 use crate::{Identity, algorithms, certificate};
 
-/// Pairs the key with its chain. rustls would do so too, but only for the certificates that `webpki` parses.
+/// Pairs the key with its chain. rustls would do so too, but only for the certificates that
+/// `webpki` parses.
 pub(crate) fn resolver(identity: Identity) -> Result<Arc<SingleCertAndKey>, String> {
     let own = identity
         .chain
@@ -22,12 +23,14 @@ pub(crate) fn resolver(identity: Identity) -> Result<Arc<SingleCertAndKey>, Stri
     algorithms::check_key(&own)
         .map_err(|problem| format!("the certificate in the key store {problem}"))?;
     let key = signing_key(&identity.key).ok_or(
-        "the private key in the key store is corrupt or not supported. Use RSA with 2048, 3072 or 4096 bits, EC on P-256, P-384 or \
-         P-521, or Ed25519",
+        "the private key in the key store is corrupt or not supported. Use RSA with 2048, 3072 or \
+         4096 bits, EC on P-256, P-384 or P-521, or Ed25519",
     )?;
     if key.public_key().as_deref() != Some(own.public_key().raw) {
         return Err(
-            "the private key in the key store does not belong to its certificate. The key's own certificate must come first".to_owned(),
+            "the private key in the key store does not belong to its certificate. The key's own \
+             certificate must come first"
+                .to_owned(),
         );
     }
     Ok(Arc::new(CertifiedKey::new(identity.chain, key).into()))
@@ -45,7 +48,8 @@ fn signing_key(key: &PrivateKeyDer<'_>) -> Option<Arc<dyn SigningKey>> {
         })
 }
 
-/// `ring` requires the public key inside an EC private key, and Java omits it. Encoding the key again adds it.
+/// `ring` requires the public key inside an EC private key, and Java omits it. Encoding the key
+/// again adds it.
 fn reencoded(key: &impl EncodePrivateKey) -> Option<Arc<dyn SigningKey>> {
     let document = key.to_pkcs8_der().ok()?;
     any_supported_type(&PrivateKeyDer::Pkcs8(document.as_bytes().into())).ok()

@@ -12,8 +12,8 @@ use crate::certificate::{is_ca, is_self_issued};
 use crate::names::quoted;
 use crate::trust::{Role, TrustStore};
 
-/// Extensions that may be critical: key usage, alternative names, basic and name constraints, CRL distribution points, policies,
-/// policy mappings, extended key usage and `inhibitAnyPolicy`.
+/// Extensions that may be critical: key usage, alternative names, basic and name constraints, CRL
+/// distribution points, policies, policy mappings, extended key usage and `inhibitAnyPolicy`.
 const SUPPORTED_EXTENSIONS: [&str; 9] = [
     "2.5.29.15",
     "2.5.29.17",
@@ -31,7 +31,9 @@ const SUPPORTED_EXTENSIONS: [&str; 9] = [
 pub(crate) enum Rejection {
     /// No trusted certificate has the name of any issuer in the chain.
     #[error(
-        "its issuer is unknown. Add the certificate that signs it to ssl.truststore.location. If that is an intermediate CA of a trusted root, add it to the chain in the peer's key store instead"
+        "its issuer is unknown. Add the certificate that signs it to ssl.truststore.location. If \
+         that is an intermediate CA of a trusted root, add it to the chain in the peer's key \
+         store instead"
     )]
     UnknownIssuer,
     #[error("it has expired, or a CA certificate in its chain has. Replace it")]
@@ -55,8 +57,8 @@ impl Rejection {
 
     pub(crate) fn not_a_ca(issuer: &X509Certificate<'_>) -> Self {
         Self::Untrusted(format!(
-            "the issuer {} is not a CA, so it authenticates only itself. A CA needs basicConstraints=CA:TRUE and, if it has a key usage, \
-             keyCertSign",
+            "the issuer {} is not a CA, so it authenticates only itself. A CA needs \
+             basicConstraints=CA:TRUE and, if it has a key usage, keyCertSign",
             quoted(issuer.subject())
         ))
     }
@@ -113,14 +115,17 @@ pub(crate) fn diagnose(
                 Role::Server => "serverAuth",
             };
             Rejection::Invalid(format!(
-                "its extended key usage, or that of an intermediate CA, does not include {usage}. Issue it with {usage}"
+                "its extended key usage, or that of an intermediate CA, does not include {usage}. \
+                 Issue it with {usage}"
             ))
         }
-        Error::PathLenConstraintViolated => {
-            Rejection::Untrusted("its chain exceeds the path length that one of its CAs allows".to_owned())
-        }
+        Error::PathLenConstraintViolated => Rejection::Untrusted(
+            "its chain exceeds the path length that one of its CAs allows".to_owned(),
+        ),
         Error::NameConstraintViolation => Rejection::Untrusted(
-            "it violates the name constraints of a CA, or these constrain names other than DNS names and IP addresses".to_owned(),
+            "it violates the name constraints of a CA, or these constrain names other than DNS \
+             names and IP addresses"
+                .to_owned(),
         ),
         Error::UnsupportedCriticalExtension => chain
             .iter()
@@ -128,12 +133,15 @@ pub(crate) fn diagnose(
             .unwrap_or_else(Rejection::malformed),
         _ => check_issuers(chain, trust).err().unwrap_or_else(|| {
             Rejection::Untrusted(match error {
-                Error::InvalidSignatureForPublicKey | Error::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => {
-                    "a CA with the name of its issuer is known, but a different key signed it. The CA may have been recreated".to_owned()
+                Error::InvalidSignatureForPublicKey
+                | Error::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => {
+                    "a CA with the name of its issuer is known, but a different key signed it. The \
+                     CA may have been recreated"
+                        .to_owned()
                 }
-                Error::UnknownIssuer => {
-                    "its chain names a trusted CA, but is incomplete or encodes an issuer name differently than the CA does".to_owned()
-                }
+                Error::UnknownIssuer => "its chain names a trusted CA, but is incomplete or \
+                                         encodes an issuer name differently than the CA does"
+                    .to_owned(),
                 _ => format!("path validation failed with {error}"),
             })
         }),
@@ -148,7 +156,8 @@ fn unsupported_extension(certificate: &X509Certificate<'_>) -> Option<Rejection>
     let mut oids = critical.map(|extension| extension.oid.to_id_string());
     let oid = oids.find(|oid| !SUPPORTED_EXTENSIONS.contains(&oid.as_str()))?;
     let problem = format!(
-        "has the critical extension {oid:.64}, which is not supported. Issue it without that extension"
+        "has the critical extension {oid:.64}, which is not supported. Issue it without that \
+         extension"
     );
     Some(invalid(certificate, &problem))
 }

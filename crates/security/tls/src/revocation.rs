@@ -1,7 +1,7 @@
 //! Certificate revocation lists (CRLs).
 //!
-//! `webpki` has its own support, but it rejects lists of version 1, which `openssl ca -gencrl` writes without a CRL number, and it
-//! verifies the signature of a list again in every handshake.
+//! `webpki` has its own support, but it rejects lists of version 1, which `openssl ca -gencrl`
+//! writes without a CRL number, and it verifies the signature of a list again in every handshake.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::OnceLock;
@@ -29,7 +29,8 @@ struct List {
     /// The issuer's name, for messages.
     issuer: String,
     signed: SignedData,
-    /// The public key that has verified the signature. The issuer may be an intermediate CA that only a handshake supplies.
+    /// The public key that has verified the signature. The issuer may be an intermediate CA that
+    /// only a handshake supplies.
     signer: OnceLock<Vec<u8>>,
     next_update: Option<ASN1Time>,
     scope: Scope,
@@ -116,10 +117,12 @@ impl RevocationLists {
         Err(Rejection::Untrusted(
             match lists.iter().filter_map(|list| list.next_update).max() {
                 Some(time) => format!(
-                    "the revocation list of {issuer} expired on {time}. Update highwater.ssl.crl.location"
+                    "the revocation list of {issuer} expired on {time}. Update \
+                     highwater.ssl.crl.location"
                 ),
                 None => format!(
-                    "highwater.ssl.crl.location has no revocation list that covers it and is signed by {issuer}. Add the list of that CA"
+                    "highwater.ssl.crl.location has no revocation list that covers it and is \
+                     signed by {issuer}. Add the list of that CA"
                 ),
             },
         ))
@@ -193,7 +196,8 @@ impl List {
 
 fn unsupported(extension: &x509_parser::prelude::X509Extension<'_>) -> String {
     format!(
-        "has the unsupported extension {}. Use a complete list instead of a delta list, an indirect list or one for some reasons only",
+        "has the unsupported extension {}. Use a complete list instead of a delta list, an \
+         indirect list or one for some reasons only",
         extension.oid
     )
 }

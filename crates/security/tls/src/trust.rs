@@ -57,8 +57,9 @@ pub fn check_trusted(
         .map_err(|rejection| rejection.to_string())
 }
 
-/// Selects the trusted certificates that may authenticate `host`, for an HTTPS client that treats every trusted certificate as a
-/// CA. An end entity is kept only if it is that host's own certificate.
+/// Selects the trusted certificates that may authenticate `host`, for an HTTPS client that treats
+/// every trusted certificate as a CA. An end entity is kept only if it is that host's own
+/// certificate.
 #[must_use]
 pub fn anchors_for_host(
     mut trusted: Vec<CertificateDer<'static>>,
@@ -135,7 +136,8 @@ impl TrustStore {
         let length = intermediates.len() + 1;
         if length > CHAIN_LENGTH_MAX {
             return Err(Rejection::Invalid(format!(
-                "its chain has {length} certificates, and the limit is {CHAIN_LENGTH_MAX}. Remove the unrelated ones"
+                "its chain has {length} certificates, and the limit is {CHAIN_LENGTH_MAX}. Remove \
+                 the unrelated ones"
             )));
         }
         let leaf = PeerCertificate::end_entity(end_entity).ok_or_else(Rejection::malformed)?;
@@ -200,7 +202,8 @@ impl TrustStore {
         })
     }
 
-    /// Adds the checks that `webpki` omits to a path that it has validated: the key usage of CAs, and revocation.
+    /// Adds the checks that `webpki` omits to a path that it has validated: the key usage of CAs,
+    /// and revocation.
     fn check_path(
         &self,
         chain: &[PeerCertificate<'_>],

@@ -12,7 +12,8 @@ use crate::hosts::check_host;
 use crate::rejection::Rejection;
 use crate::trust::{Role, TrustStore};
 
-/// Maximum encoded size of the subjects in a certificate request. Java rejects handshake messages above 32 KiB.
+/// Maximum encoded size of the subjects in a certificate request. Java rejects handshake messages
+/// above 32 KiB.
 const SUBJECTS_BYTES_MAX: usize = 32_000;
 
 #[derive(Debug)]
@@ -65,7 +66,8 @@ impl ServerCertVerifier for ServerVerifier {
 #[derive(Debug)]
 pub(crate) struct ClientVerifier {
     trust: TrustStore,
-    /// Subjects of the trusted certificates, from which clients choose their key. Empty if they are too large to send.
+    /// Subjects of the trusted certificates, from which clients choose their key. Empty if they are
+    /// too large to send.
     subjects: Vec<DistinguishedName>,
     is_required: bool,
 }

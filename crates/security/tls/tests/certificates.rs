@@ -216,7 +216,8 @@ fn certificate_without_its_private_key_is_rejected() {
     }
 }
 
-/// Covers the fields that path validation does not see, such as the basic constraints of an end entity.
+/// Covers the fields that path validation does not see, such as the basic constraints of an end
+/// entity.
 #[test]
 fn every_modified_byte_invalidates_a_certificate() {
     let mut pair = Pair::new(

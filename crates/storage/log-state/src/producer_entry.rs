@@ -39,7 +39,8 @@ impl BatchMetadata {
     }
 }
 
-/// The state of one producer. Invariant: `batches` holds at most five, oldest first, all of `epoch`.
+/// The state of one producer. Invariant: `batches` holds at most five, oldest first, all of
+/// `epoch`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct ProducerEntry {
     pub(crate) epoch: ProducerEpoch,

@@ -62,7 +62,8 @@ pub enum SequenceOutcome {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum SequenceError {
     /// The producer was fenced by a newer epoch.
-    #[error("producer {producer_id} writes with producer epoch {}, but this partition has records of its epoch {}", .epoch.0, .current.0)]
+    #[error("producer {producer_id} writes with producer epoch {}, but this partition has records \
+         of its epoch {}", .epoch.0, .current.0)]
     InvalidProducerEpoch {
         producer_id: ProducerId,
         /// Producer epoch of the rejected batch.
@@ -72,7 +73,8 @@ pub enum SequenceError {
     },
     /// Earlier batches are missing, or the batch is older than the retained ones.
     #[error(
-        "producer {producer_id} sends sequence number {base_sequence}, but the last one in this partition is {last_sequence}"
+        "producer {producer_id} sends sequence number {base_sequence}, but the last one in this \
+         partition is {last_sequence}"
     )]
     OutOfOrderSequence {
         producer_id: ProducerId,
@@ -82,17 +84,20 @@ pub enum SequenceError {
     },
     /// A producer with an open transaction sent a non-transactional batch.
     #[error(
-        "producer {producer_id} writes outside of the transaction that it has open in this partition"
+        "producer {producer_id} writes outside of the transaction that it has open in this \
+         partition"
     )]
     NotInTransaction { producer_id: ProducerId },
     /// The coordinator has not confirmed that the partition is part of the transaction.
     #[error(
-        "producer {producer_id} has no transaction open in this partition: it was aborted, or the partition was never added to it"
+        "producer {producer_id} has no transaction open in this partition: it was aborted, or the \
+         partition was never added to it"
     )]
     NotVerified { producer_id: ProducerId },
     /// The marker comes from a transaction coordinator that has been replaced.
     #[error(
-        "coordinator epoch {coordinator_epoch} ends a transaction of producer {producer_id}, but epoch {current} was the last to write"
+        "coordinator epoch {coordinator_epoch} ends a transaction of producer {producer_id}, but \
+         epoch {current} was the last to write"
     )]
     CoordinatorFenced {
         producer_id: ProducerId,

@@ -42,14 +42,16 @@ enum Step {
 
 fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
-        3 => (0..3_i32, 1..4_usize).prop_map(|(epochs_on, records)| Step::Append { epochs_on, records }),
+        3 => (0..3_i32, 1..4_usize).prop_map(|(epochs_on, records)| Step::Append { epochs_on,
+            records }),
         1 => (0..8_usize).prop_map(Step::TruncateFromEnd),
         1 => (0..8_usize).prop_map(Step::TruncateFromStart),
     ]
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 2000, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 2000, failure_persistence: None,
+        ..ProptestConfig::default() })]
 
     #[test]
     fn epoch_end_offsets_match_model(steps in prop::collection::vec(step(), 1..30)) {
@@ -77,7 +79,8 @@ proptest! {
                 Step::TruncateFromStart(_) => {}
             }
             let starts = epochs.entries();
-            prop_assert!(starts.is_sorted_by(|a, b| a.epoch < b.epoch && a.start_offset < b.start_offset));
+            prop_assert!(starts.is_sorted_by(|a,
+                b| a.epoch < b.epoch && a.start_offset < b.start_offset));
             for epoch in 0..newest + 2 {
                 let end = epochs.end_offset_for(LeaderEpoch(epoch), Offset(model.end()));
                 prop_assert_eq!(end, model.end_offset_for(epoch), "epoch {} of {:?}", epoch, model);

@@ -87,11 +87,13 @@ fn model(
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 3000, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 3000, failure_persistence: None,
+        ..ProptestConfig::default() })]
 
     #[test]
     fn sequence_check_matches_model(
-        tries in prop::collection::vec((0..2_i64, 0..2_i16, -12..3_i32, 1..4_i32, any::<bool>()), 1..60),
+        tries in prop::collection::vec((0..2_i64, 0..2_i16, -12..3_i32, 1..4_i32, any::<bool>()),
+            1..60),
         start in prop_oneof![Just(0), Just(i32::MAX - 9)],
         restart_every in 3..20_usize,
     ) {

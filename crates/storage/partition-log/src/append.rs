@@ -126,7 +126,8 @@ impl PartitionLog {
             }
             if header.leader_epoch < epoch {
                 return Err(LogError::InvalidBatch(format!(
-                    "the batch at offset {} has leader epoch {}, but the one before it has epoch {epoch}",
+                    "the batch at offset {} has leader epoch {}, but the one before it has epoch \
+                     {epoch}",
                     header.base_offset, header.leader_epoch
                 )));
             }
@@ -167,8 +168,9 @@ impl PartitionLog {
         }
         if last.header.next_offset() == Offset::MAX {
             return Err(LogError::Inconsistent(format!(
-                "{} ends at the highest possible offset {}: the file {RECOVERY_POINTS} of its log directory is corrupt. Move the \
-                 partition's directory away, remove its line from that file, and restart the broker",
+                "{} ends at the highest possible offset {}: the file {RECOVERY_POINTS} of its log \
+                 directory is corrupt. Move the partition's directory away, remove its line from \
+                 that file, and restart the broker",
                 self.path().display(),
                 self.log_end
             )));

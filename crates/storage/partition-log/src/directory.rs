@@ -458,7 +458,8 @@ fn lock_error(path: &Path, error: std::io::Error) -> LogError {
     if error.kind() == std::io::ErrorKind::WouldBlock {
         let holder = error.get_ref().map(ToString::to_string);
         LogError::Inconsistent(format!(
-            "log directory {} is in use: it is held by {}. Stop that process, or set log.dirs to another directory",
+            "log directory {} is in use: it is held by {}. Stop that process, or set log.dirs to \
+             another directory",
             path.display(),
             holder.unwrap_or_else(|| "another process".to_owned())
         ))

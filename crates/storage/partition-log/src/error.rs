@@ -24,11 +24,13 @@ pub enum LogError {
     DiskFull { operation: String },
     /// The process is out of file descriptors. The operation had no effect, and may be retried.
     #[error(
-        "{operation} failed: this process has too many open files; raise its limit (ulimit -n, LimitNOFILE of systemd)"
+        "{operation} failed: this process has too many open files; raise its limit (ulimit -n, \
+         LimitNOFILE of systemd)"
     )]
     TooManyOpenFiles { operation: String },
     /// A range of records is corrupt on disk. The rest of the log is readable.
-    #[error("the records from offset {} up to {} (exclusive) are corrupt on disk: {reason}", .offsets.start, .offsets.end)]
+    #[error("the records from offset {} up to {} (exclusive) are corrupt on disk: {reason}",
+        .offsets.start, .offsets.end)]
     Corrupt {
         /// The offsets that cannot be read.
         offsets: Range<Offset>,
@@ -36,7 +38,8 @@ pub enum LogError {
     },
     /// The requested offset is below the log start offset or above the log end offset.
     #[error(
-        "offset {offset} is out of range: the log begins at {log_start_offset} and ends before {log_end_offset}"
+        "offset {offset} is out of range: the log begins at {log_start_offset} and ends before \
+         {log_end_offset}"
     )]
     OutOfRange {
         offset: Offset,

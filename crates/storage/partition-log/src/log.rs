@@ -135,7 +135,8 @@ pub struct PartitionLog {
     pub(crate) found_snapshots: Option<Box<[Offset]>>,
     /// Known corrupt ranges, sorted by offset.
     pub(crate) corrupt_ranges: Vec<CorruptRange>,
-    /// Caches, by the start of a corrupt range, the first offset of the oldest transaction open there.
+    /// Caches, by the start of a corrupt range, the first offset of the oldest transaction open
+    /// there.
     pub(crate) open_transaction_cache: Vec<(Offset, Option<Offset>)>,
     /// Removal deadline and base offset of each deleted segment whose files still exist.
     pub(crate) dropped: VecDeque<(Instant, Offset)>,

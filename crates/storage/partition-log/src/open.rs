@@ -266,7 +266,8 @@ impl PartitionLog {
 
     /// Returns whether the file names alone show that the last segment ends at `end`, so that a
     /// clean start need not read it. Every clean close leaves a snapshot at the end of the log. A
-    /// restored backup therefore has one at its own end, instead of or in addition to that at `end`.
+    /// restored backup therefore has one at its own end, instead of or in addition to that at
+    /// `end`.
     fn snapshots_confirm_end(&self, end: Offset) -> bool {
         let snapshots = self.found_snapshots.iter().flatten();
         self.segments.last().is_some_and(|last| {
@@ -310,8 +311,9 @@ impl PartitionLog {
             }
             let header = scan.read_at(position, segment.base, end)?.map_err(|bad| {
                 LogError::Inconsistent(format!(
-                    "{} at byte {} of {}, although the log was closed cleanly: delete the file .kafka_cleanshutdown from the log \
-                     directory and start again, so that the log is recovered",
+                    "{} at byte {} of {}, although the log was closed cleanly: delete the file \
+                     .kafka_cleanshutdown from the log directory and start again, so that the log \
+                     is recovered",
                     bad.reason,
                     bad.position,
                     self.segment_name(index)
@@ -339,8 +341,9 @@ impl PartitionLog {
             let end = self.find_end()?;
             if end != self.log_end {
                 return Err(LogError::Inconsistent(format!(
-                    "{} ends at offset {end}, but its checkpoint says {}: older files were restored. Delete the file \
-                     .kafka_cleanshutdown from the log directory and start again, so that the log is recovered",
+                    "{} ends at offset {end}, but its checkpoint says {}: older files were \
+                     restored. Delete the file .kafka_cleanshutdown from the log directory and \
+                     start again, so that the log is recovered",
                     self.path().display(),
                     self.log_end
                 )));

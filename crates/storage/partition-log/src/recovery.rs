@@ -181,7 +181,8 @@ impl PartitionLog {
         let base = segment.base;
         if base < self.log_end {
             return Err(LogError::Inconsistent(format!(
-                "{} begins below offset {}, where the segment before it ends: move the file away and start again",
+                "{} begins below offset {}, where the segment before it ends: move the file away \
+                 and start again",
                 self.segment_name(index),
                 self.log_end
             )));

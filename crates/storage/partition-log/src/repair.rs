@@ -85,13 +85,15 @@ impl PartitionLog {
         let is_lost = is_rest && damage.bytes.is_empty();
         if !fits && !is_lost && self.widen(&damage)? {
             return Err(invalid_replacement(format!(
-                "offsets {from} to {end} take {len} bytes on the other replica: the records next to them are damaged too"
+                "offsets {from} to {end} take {len} bytes on the other replica: the records next \
+                 to them are damaged too"
             )));
         }
         if !fits && !is_rest {
             return Err(invalid_replacement(format!(
-                "offsets {} to {} take {len} bytes on the other replica, but {} bytes are damaged here: move the directory {} away \
-                 and restart this broker, which then copies the whole replica",
+                "offsets {} to {} take {len} bytes on the other replica, but {} bytes are damaged \
+                 here: move the directory {} away and restart this broker, which then copies the \
+                 whole replica",
                 from,
                 end,
                 damage.bytes.end - damage.bytes.start,
@@ -291,7 +293,8 @@ impl PartitionLog {
                 header.base_offset == expected || (compacted && header.base_offset > expected);
             if !follows || header.last_offset() >= range.end || header.last_offset_delta < 0 {
                 return Err(invalid_replacement(format!(
-                    "the other replica has a batch of offsets {} to {}, but offset {expected} is next",
+                    "the other replica has a batch of offsets {} to {}, but offset {expected} is \
+                     next",
                     header.base_offset,
                     header.last_offset()
                 )));

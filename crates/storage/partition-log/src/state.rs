@@ -32,7 +32,8 @@ impl PartitionLog {
         let Some(mut found) = epochs.end_offset_for(epoch, end) else {
             return Ok(None);
         };
-        // Compaction keeps the last batch of an epoch, so a gap at the start of the log belongs to the epoch of the batch after it.
+        // Compaction keeps the last batch of an epoch, so a gap at the start of the log belongs to
+        // the epoch of the batch after it.
         if is_older_than_all && found.end_offset > start && self.is_gap(start..found.end_offset)? {
             found.end_offset = start;
         }

@@ -83,13 +83,17 @@ fn goals(costs: &Costs, idle: IdleUsage, dev: &[f64]) -> Vec<Goal> {
 
 fn format_report(date: &str, load_before: &str, costs: &Costs, goals: &[Goal]) -> String {
     let mut text = format!(
-        "Written by `cargo xtask bench cluster` on {date}.\n\n\
-         Machine: {}. The machine was shared, with load averages of {load_before} before and {} after. Brokers and clients ran \
-         on the same CPUs.\n\n\
-         CPU time is the sum over three processes. The floor consists of three minimal servers. The leader receives, checksums and writes each request, and sends it with `sendfile` to two followers, which checksum and write it. The leader responds when both have fetched past it. One client sends produce requests of one uncompressed batch of 64 KB \
-         with acks=all, five in flight, to one partition with three replicas. Each round is a burst of {} MB against \
-         each in turn, {ROUNDS} rounds after warm-up (for Kafka {} such bursts, until its cost stopped falling); memory is \
-         written and freed before each. Ratios are taken within a round; figures are medians, with the minimum and maximum in parentheses.\n\n| figure | goal | measured | |\n|---|---|---|---|\n",
+        "Written by `cargo xtask bench cluster` on {date}.\n\nMachine: {}. The machine was \
+         shared, with load averages of {load_before} before and {} after. Brokers and clients ran \
+         on the same CPUs.\n\nCPU time is the sum over three processes. The floor consists of \
+         three minimal servers. The leader receives, checksums and writes each request, and sends \
+         it with `sendfile` to two followers, which checksum and write it. The leader responds \
+         when both have fetched past it. One client sends produce requests of one uncompressed \
+         batch of 64 KB with acks=all, five in flight, to one partition with three replicas. Each \
+         round is a burst of {} MB against each in turn, {ROUNDS} rounds after warm-up (for Kafka \
+         {} such bursts, until its cost stopped falling); memory is written and freed before \
+         each. Ratios are taken within a round; figures are medians, with the minimum and maximum \
+         in parentheses.\n\n| figure | goal | measured | |\n|---|---|---|---|\n",
         describe_machine(),
         load_averages(),
         BURST_BYTES >> 20,

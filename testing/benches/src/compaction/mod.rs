@@ -120,8 +120,8 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
         load.updates, load.keys, load.rate, load.value_bytes
     );
     println!(
-        "| broker | seconds | peak disk usage / live data | final state | read by the cleaner | cleaner CPU time | per GB | \
-         whole process |\n|---|---|---|---|---|---|---|---|"
+        "| broker | seconds | peak disk usage / live data | final state | read by the cleaner | \
+         cleaner CPU time | per GB | whole process |\n|---|---|---|---|---|---|---|---|"
     );
     for it in &all {
         println!(

@@ -29,7 +29,8 @@ const SETTINGS: [&str; 8] = [
     "min.insync.replicas=2",
 ];
 /// The heap and garbage collector options of `kafka-server-start.sh`.
-const JAVA_OPTIONS: &str = "-Xms1g -Xmx1g -XX:-UseSerialGC -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35";
+const JAVA_OPTIONS: &str = "-Xms1g -Xmx1g -XX:-UseSerialGC -XX:+UseG1GC -XX:MaxGCPauseMillis=20 \
+                            -XX:InitiatingHeapOccupancyPercent=35";
 /// Duration of the idle measurement.
 const IDLE_TIME: Duration = Duration::from_secs(5);
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -264,7 +265,8 @@ mod tests {
 
     #[test]
     fn only_final_line_of_client_output_parses_as_sample() {
-        let progress = "500 records sent, 250.0 records/sec (0.24 MB/sec), 3.1 ms avg latency, 9.0 ms max latency";
+        let progress = "500 records sent, 250.0 records/sec (0.24 MB/sec), 3.1 ms avg latency, \
+                        9.0 ms max latency";
         assert!(Sample::parse_perf_test_output(progress).is_none());
         assert!(Sample::parse_load_output("ready").is_none());
         let last = format!("{progress}, 3 ms 50th, 5 ms 95th, 7 ms 99th, 9 ms 99.9th.");

@@ -110,12 +110,13 @@ pub(super) fn goals(all: &[RowSamples]) -> Vec<Goal> {
 /// Formats all figures as Markdown. `floor` is the cost of the baseline in CPU seconds per GB.
 pub(super) fn tables(all: &[RowSamples], floor: &[f64]) -> String {
     let mut text = format!(
-        "Measured against Kafka {KAFKA_VERSION} on {}.\n\
-         In the same run, three baselines took {} CPU seconds per GB.\n",
+        "Measured against Kafka {KAFKA_VERSION} on {}.\nIn the same run, three baselines took {} \
+         CPU seconds per GB.\n",
         describe_machine(),
         format_summary(floor, 2)
     );
-    text += "\n| cost of all brokers | pairs | CPU µs per record | CPU s per GB | ratio | memory in MB |\n|---|---|---|---|---|---|\n";
+    text += "\n| cost of all brokers | pairs | CPU µs per record | CPU s per GB | ratio | memory \
+             in MB |\n|---|---|---|---|---|---|\n";
     for it in all {
         let _ = writeln!(
             text,
@@ -125,7 +126,8 @@ pub(super) fn tables(all: &[RowSamples], floor: &[f64]) -> String {
             it.cost().join(" | ")
         );
     }
-    text += "\n| speed | 1,000 records per s | ratio | p50 in ms | p99 | p99.9 |\n|---|---|---|---|---|---|\n";
+    text += "\n| speed | 1,000 records per s | ratio | p50 in ms | p99 | p99.9 \
+             |\n|---|---|---|---|---|---|\n";
     for it in all.iter().filter(|it| it.row.records > 0) {
         let _ = writeln!(text, "| {} | {} |", it.row.title, it.speed().join(" | "));
     }

@@ -24,7 +24,8 @@ const HEAD_BYTES: usize = 128;
 
 pub(super) fn run() -> Result<(), Failure> {
     println!(
-        "one broker, a log of 1 TB without indexes; a start ends when its beginning, middle and end were read"
+        "one broker, a log of 1 TB without indexes; a start ends when its beginning, middle and \
+         end were read"
     );
     let mut cluster = Cluster::start(&highwater(), &Layout::combined(1))?;
     cluster.admin().create(&NewTopic::spread(TOPIC, 1, 1))?;

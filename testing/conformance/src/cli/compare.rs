@@ -127,8 +127,13 @@ pub(super) fn tally(suites: &[Suite], side: fn(&Suite) -> Option<&SuiteResults>)
 /// Renders the Markdown report, with one table of suites and one of checks.
 pub(super) fn document(versions: &[String], suites: &[Suite]) -> String {
     let mut text = String::from(
-        "# Conformance\n\nThe same checks with the same clients against Kafka and against Highwater, one broker each, \
-         written by `cargo xtask conformance`. Highwater must pass every check that Kafka passes. A response to bad input must match Kafka's or be an [intentional difference](../testing/conformance/golden/bad-input-ours.txt). For third-party suites only the differences count, except in tests that need an [unsupported feature](../testing/conformance/third-party-unsupported.txt). Some of these suites name only the tests that did not pass.\n\n",
+        "# Conformance\n\nThe same checks with the same clients against Kafka and against \
+         Highwater, one broker each, written by `cargo xtask conformance`. Highwater must pass \
+         every check that Kafka passes. A response to bad input must match Kafka's or be an \
+         [intentional difference](../testing/conformance/golden/bad-input-ours.txt). For \
+         third-party suites only the differences count, except in tests that need an [unsupported \
+         feature](../testing/conformance/third-party-unsupported.txt). Some of these suites name \
+         only the tests that did not pass.\n\n",
     );
     let _ = writeln!(
         text,

@@ -60,7 +60,8 @@ fn share(time: Duration, shape: Topology, shapes: usize) -> Duration {
 
 fn print(shape: Topology, seed: u64, summary: &Summary) {
     println!(
-        "brokers {}, from seed {seed}: {} sequences, {} requests, {} kinds of unintended differences",
+        "brokers {}, from seed {seed}: {} sequences, {} requests, {} kinds of unintended \
+         differences",
         shape.name(),
         summary.sequences,
         summary.requests,

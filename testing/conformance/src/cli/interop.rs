@@ -81,8 +81,11 @@ fn run_experiments(
 
 fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
     let mut text = format!(
-        "# Among Kafka's nodes\n\nWritten by `cargo xtask conformance interop`. First, a Highwater broker joins one Java controller and two Java brokers. Then a Java broker joins a Highwater controller and broker. Each step builds on the previous one, so a failure skips the rest. All nodes have the same \
-         `server.properties` except for IDs and ports.\n\nGenerated on {} with {}.\n\n| step | |\n|---|---|\n",
+        "# Among Kafka's nodes\n\nWritten by `cargo xtask conformance interop`. First, a \
+         Highwater broker joins one Java controller and two Java brokers. Then a Java broker \
+         joins a Highwater controller and broker. Each step builds on the previous one, so a \
+         failure skips the rest. All nodes have the same `server.properties` except for IDs and \
+         ports.\n\nGenerated on {} with {}.\n\n| step | |\n|---|---|\n",
         today(),
         clients.versions().join("; ")
     );
@@ -97,11 +100,13 @@ fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
     }
     let _ = write!(
         text,
-        "\n## Caveats\n\n\
-         - The Java cluster is formatted with unsupported features at level 0: `{}`. A Highwater broker registers with the levels that it supports; a cluster at a higher level rejects it.\n\
-         - Internal topics for transactions and share groups are to be kept on Java brokers: a Highwater broker that led a partition of \
-         `__transaction_state` or `__share_group_state` would hold its records and coordinate nothing.\n\
-         - `flush.messages=1` holds on our replicas; Java replicas cannot promise that what they acknowledge is flushed.\n",
+        "\n## Caveats\n\n- The Java cluster is formatted with unsupported features at level 0: \
+         `{}`. A Highwater broker registers with the levels that it supports; a cluster at a \
+         higher level rejects it.\n- Internal topics for transactions and share groups are to be \
+         kept on Java brokers: a Highwater broker that led a partition of `__transaction_state` \
+         or `__share_group_state` would hold its records and coordinate nothing.\n- \
+         `flush.messages=1` holds on our replicas; Java replicas cannot promise that what they \
+         acknowledge is flushed.\n",
         interop::UNSUPPORTED.join("`, `")
     );
     text

@@ -24,7 +24,8 @@ pub(super) struct Options {
     /// Number of brokers
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=9))]
     nodes: u8,
-    /// Directory with the scripts that run other projects' test suites, which are skipped without it
+    /// Directory with the scripts that run other projects' test suites, which are skipped without
+    /// it
     #[arg(long, value_name = "DIR")]
     third_party: Option<PathBuf>,
     /// Suites to run [default: all, with a report]
@@ -71,8 +72,8 @@ pub(super) fn run(options: &Options) -> Result<(), Failure> {
         Some(dir) if !dir.is_dir() => return Err(format!("{} is not a directory", dir.display())),
         None if needs_scripts => {
             return Err(
-                "the scripts of the third-party suites are not in this repository: \
-                        name their directory with --third-party DIR"
+                "the scripts of the third-party suites are not in this repository: name their \
+                 directory with --third-party DIR"
                     .to_owned(),
             );
         }

@@ -17,7 +17,8 @@ pub fn run_cases(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
     let users = USERS.map(|user| format!(" user_{user}=\"{user}-secret\""));
     let users = users.concat();
     let login = format!(
-        "listener.name.plaintext.plain.sasl.jaas.config={MODULE} username=\"admin\" password=\"admin-secret\"{users};"
+        "listener.name.plaintext.plain.sasl.jaas.config={MODULE} username=\"admin\" \
+         password=\"admin-secret\"{users};"
     );
     let settings = [
         "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
@@ -47,8 +48,8 @@ pub fn run_cases(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
 /// Writes a Java client properties file for `user` and returns its path.
 fn write_client_config(broker: &Broker, user: &str) -> Result<String, Failure> {
     let text = format!(
-        "bootstrap.servers={}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n\
-         sasl.jaas.config={MODULE} username=\"{user}\" password=\"{user}-secret\";\n",
+        "bootstrap.servers={}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.\
+         config={MODULE} username=\"{user}\" password=\"{user}-secret\";\n",
         broker.bootstrap()
     );
     let path = broker

@@ -63,7 +63,8 @@ pub fn measure_replication(kind: &Kind, java: &Java) -> Result<Measurements, Fai
         .output()
         .and_then(Output::success)?;
     let plan = format!(
-        "{{\"version\":1,\"partitions\":[{{\"topic\":\"{TOPIC}\",\"partition\":0,\"replicas\":[{first},{second}]}}]}}"
+        "{{\"version\":1,\"partitions\":[{{\"topic\":\"{TOPIC}\",\"partition\":0,\"replicas\":\
+         [{first},{second}]}}]}}"
     );
     let file = cluster.dir().join("plan.json");
     std::fs::write(&file, plan).map_err(|error| error.to_string())?;

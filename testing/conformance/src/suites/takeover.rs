@@ -50,11 +50,13 @@ const STEPS_AFTER_A_KILL: [Step; 3] = [
         import_fails_while_sessions_are_alive,
     ),
     (
-        "after the sessions expire the import reports the unclean shutdowns, and all partitions are in sync",
+        "after the sessions expire the import reports the unclean shutdowns, and all partitions \
+         are in sync",
         import_succeeds_after_kill,
     ),
     (
-        "every acknowledged record and committed offset survives the kill, and the deleted topic stays deleted",
+        "every acknowledged record and committed offset survives the kill, and the deleted topic \
+         stays deleted",
         data_is_preserved,
     ),
 ];

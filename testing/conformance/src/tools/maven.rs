@@ -47,11 +47,13 @@ fn project(artifacts: &[Artifact<'_>]) -> String {
         .iter()
         .map(|[group, artifact, version]| {
             format!(
-                "<dependency><groupId>{group}</groupId><artifactId>{artifact}</artifactId><version>{version}</version></dependency>"
+                "<dependency><groupId>{group}</groupId><artifactId>{artifact}</\
+                 artifactId><version>{version}</version></dependency>"
             )
         })
         .collect();
-    let head = "<modelVersion>4.0.0</modelVersion><groupId>highwater</groupId><artifactId>jars</artifactId><version>1</version>";
+    let head = "<modelVersion>4.0.0</modelVersion><groupId>highwater</groupId><artifactId>jars</\
+                artifactId><version>1</version>";
     format!("<project>{head}<dependencies>{dependencies}</dependencies></project>\n")
 }
 

@@ -98,7 +98,8 @@ mod tests {
     fn shell_output_is_parsed_into_znodes() {
         let stat = |version: i32, owner: &str| {
             format!(
-                "cZxid = 0x44\nmtime = Fri\ndataVersion = {version}\nephemeralOwner = {owner}\nnumChildren = 1\n"
+                "cZxid = 0x44\nmtime = Fri\ndataVersion = {version}\nephemeralOwner = \
+                 {owner}\nnumChildren = 1\n"
             )
         };
         let printed = format!(

@@ -137,10 +137,10 @@ impl Zookeeper {
                 false => String::new(),
             };
             let settings = format!(
-                "tickTime=500\ninitLimit=20\nsyncLimit=10\nminSessionTimeout=1000\nmaxSessionTimeout=60000\nmaxClientCnxns=0\n\
-                 admin.enableServer=false\nforceSync=no\nautopurge.purgeInterval=0\nclientPortAddress={address}\n\
-                 4lw.commands.whitelist=srvr\n\
-                 dataDir={}\nclientPort={port}\n{members}{tls}{}\n",
+                "tickTime=500\ninitLimit=20\nsyncLimit=10\nminSessionTimeout=1000\\
+                 nmaxSessionTimeout=60000\nmaxClientCnxns=0\nadmin.enableServer=false\\
+                 nforceSync=no\nautopurge.purgeInterval=0\nclientPortAddress={address}\n4lw.\
+                 commands.whitelist=srvr\ndataDir={}\nclientPort={port}\n{members}{tls}{}\n",
                 data.display(),
                 options.settings.join("\n")
             );
@@ -166,8 +166,8 @@ impl Zookeeper {
 /// Returns the `zoo.cfg` lines that add a TLS port.
 fn tls_settings(address: IpAddr, port: u16) -> String {
     format!(
-        "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n\
-         secureClientPort={port}\nsecureClientPortAddress={address}\n"
+        "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\\
+         nsecureClientPort={port}\nsecureClientPortAddress={address}\n"
     )
 }
 

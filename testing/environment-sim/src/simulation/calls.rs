@@ -174,7 +174,8 @@ impl Simulation {
         self.names.resolve(self.now, id, host);
     }
 
-    /// Resolves the host name of a peer and connects to it. Connections within a process need no lookup.
+    /// Resolves the host name of a peer and connects to it. Connections within a process need no
+    /// lookup.
     fn dial(&mut self, id: NodeId, key: &PeerKey) {
         let (resolved_at, address) = if self.process(id.process).name == key.endpoint.host {
             (self.now, Address::Current)

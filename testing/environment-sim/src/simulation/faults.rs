@@ -61,15 +61,16 @@ impl Simulation {
         self.route_faults.partition(from, to);
     }
 
-    /// Drops all traffic on the connections that `client` opens to `server`, as a firewall rule does, until [`Self::heal`].
-    /// Connections that `server` opens to `client` still work.
+    /// Drops all traffic on the connections that `client` opens to `server`, as a firewall rule
+    /// does, until [`Self::heal`]. Connections that `server` opens to `client` still work.
     pub fn block_connections(&mut self, client: ProcessId, server: ProcessId) {
         self.trace
             .line(self.now, &format_args!("block {client} => {server}"));
         self.route_faults.block(client, server);
     }
 
-    /// Limits the bandwidth from one process to another until [`Self::heal`]. Their connections share it.
+    /// Limits the bandwidth from one process to another until [`Self::heal`]. Their connections
+    /// share it.
     pub fn limit_bandwidth(
         &mut self,
         from: ProcessId,
@@ -84,7 +85,8 @@ impl Simulation {
             .limit_bandwidth(from, to, bytes_per_second);
     }
 
-    /// Drops large messages to a process until [`Self::heal`], as an MTU black hole does. Each one silences its connection.
+    /// Drops large messages to a process until [`Self::heal`], as an MTU black hole does. Each one
+    /// silences its connection.
     pub fn drop_large_messages(&mut self, to: ProcessId, bytes_max: usize) {
         self.trace.line(
             self.now,
@@ -93,8 +95,8 @@ impl Simulation {
         self.route_faults.limit_size(to, bytes_max);
     }
 
-    /// Silences the open connections between a process and all others for good, as a router that loses its state does.
-    /// New connections work.
+    /// Silences the open connections between a process and all others for good, as a router that
+    /// loses its state does. New connections work.
     pub fn silence_connections(&mut self, id: ProcessId) {
         self.trace
             .line(self.now, &format_args!("connections of {id} go silent"));

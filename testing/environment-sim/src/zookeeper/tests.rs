@@ -248,9 +248,10 @@ fn watch_event_precedes_read_that_observes_change() {
                 .position(|(of, event)| *of == B && wanted(event))
                 .expect("reported")
         };
-        let change = place(
-            &|event| matches!(event, ZookeeperEvent::Changed(_, path, Change::Created) if path == "/a/b"),
-        );
+        let change = place(&|event| {
+            matches!(event,
+                ZookeeperEvent::Changed(_, path, Change::Created) if path == "/a/b")
+        });
         let answer = place(&|event| matches!(event, ZookeeperEvent::Done(id, _) if *id == read));
         assert!(change < answer, "seed {seed}");
     }

@@ -25,8 +25,10 @@ pub(super) const JKS: Target = Target {
 };
 
 const JAAS_TEXTS: [&str; 3] = [
-    "KafkaServer {\r\n  a.B required user=\"é\"; // a comment\n  c.D optional;\n};\n/* another */ Client { a.B required k=v; };\n",
-    "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"node\" password='a\\\"é;=' tokenauth=true;",
+    "KafkaServer {\r\n  a.B required user=\"é\"; // a comment\n  c.D optional;\n};\n/* another */ \
+     Client { a.B required k=v; };\n",
+    "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"node\" \
+     password='a\\\"é;=' tokenauth=true;",
     "a.B optional // a comment\n /* another */ user_al-ice=secret user_bob=\"\\n\";",
 ];
 

@@ -371,7 +371,8 @@ impl Partition {
                             AnomalyKind::Unseen
                         };
                         let evidence = format!(
-                            "offset {offset}: {value} was {how}, {client} read up to {end} in the end"
+                            "offset {offset}: {value} was {how}, {client} read up to {end} in the \
+                             end"
                         );
                         report.add(kind, PartitionName(key), evidence);
                     }

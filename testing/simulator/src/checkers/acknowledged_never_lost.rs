@@ -10,7 +10,8 @@ pub fn acknowledged_never_lost(observed: &WorkloadSummary) -> Vec<String> {
         match observed.final_read.get(place) {
             Some(read) if read == value => None,
             Some(read) => Some(format!(
-                "partition {partition} offset {offset}: {value:?} was acknowledged, but {read:?} was read"
+                "partition {partition} offset {offset}: {value:?} was acknowledged, but {read:?} \
+                 was read"
             )),
             None => Some(format!(
                 "partition {partition} offset {offset}: {value:?} was acknowledged, but is missing"

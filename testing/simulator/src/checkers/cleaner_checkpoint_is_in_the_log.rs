@@ -40,7 +40,8 @@ pub(super) fn cleaner_checkpoint_is_in_the_log(
                 && !committed.is_unclean(topic, partition)
             {
                 violations.push(format!(
-                    "the cleaner checkpoint is in the log: {} on broker {} ends at {end}, but is marked as clean up to {cleaned}",
+                    "the cleaner checkpoint is in the log: {} on broker {} ends at {end}, but is \
+                     marked as clean up to {cleaned}",
                     replica.name, node.id.0
                 ));
             }

@@ -75,9 +75,11 @@ impl CommittedLog {
         u64::try_from(before - self.end).unwrap_or(0)
     }
 
-    /// Returns the offset of the first committed batch whose epoch is newer than that of the next of `batches`.
+    /// Returns the offset of the first committed batch whose epoch is newer than that of the next
+    /// of `batches`.
     ///
-    /// Epochs never decrease within a log. The replica therefore never had that batch, even if compaction has removed what it had there.
+    /// Epochs never decrease within a log. The replica therefore never had that batch, even if
+    /// compaction has removed what it had there.
     fn first_replaced(&self, batches: &[BatchSummary]) -> Option<i64> {
         let replaced = self.batches.iter().find(|known| {
             let next = batches.partition_point(|batch| batch.base < known.base);

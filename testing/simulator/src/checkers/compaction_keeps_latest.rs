@@ -123,7 +123,8 @@ impl CompactionKeepsLatest {
         });
         if let Some((key, newest)) = lacks.next() {
             violations.push(format!(
-                "a compacted topic keeps the newest record of every key: {name} on broker {} lacks offset {newest} of key {key:?}",
+                "a compacted topic keeps the newest record of every key: {name} on broker {} \
+                 lacks offset {newest} of key {key:?}",
                 node.id.0
             ));
             return;
@@ -138,7 +139,8 @@ impl CompactionKeepsLatest {
             let known = self.records.entry(offset).or_insert_with(|| record.clone());
             if *known != record {
                 violations.push(format!(
-                    "compaction changes no record: {name} on broker {} has {record:?}, and {known:?} was committed",
+                    "compaction changes no record: {name} on broker {} has {record:?}, and \
+                     {known:?} was committed",
                     node.id.0
                 ));
                 return;

@@ -55,7 +55,8 @@ impl EpochsMatchTheLog {
                 let latest = epochs.last().map(|(epoch, _)| *epoch);
                 if replica.isr_if_leader.is_some() && latest != Some(replica.leader_epoch) {
                     violations.push(format!(
-                        "epochs match the log: {} on broker {}: it is the leader in epoch {}, but its latest cached epoch is {latest:?}",
+                        "epochs match the log: {} on broker {}: it is the leader in epoch {}, but \
+                         its latest cached epoch is {latest:?}",
                         replica.name, node.id.0, replica.leader_epoch.0
                     ));
                 }

@@ -108,7 +108,8 @@ impl IsrHasCommittedRecords {
                     let start = required_start_offset(holder, topic.id, &name, view);
                     if let Some(what) = find_missing_records(holder, &name, log, start) {
                         violations.push(format!(
-                            "ISR and ELR have all committed records: {name} on broker {}: {what} (ISR {:?}, ELR {:?})",
+                            "ISR and ELR have all committed records: {name} on broker {}: {what} \
+                             (ISR {:?}, ELR {:?})",
                             holder.id.0, known.in_sync, known.eligible_leaders
                         ));
                     }

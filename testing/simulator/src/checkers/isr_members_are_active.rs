@@ -14,7 +14,8 @@ pub(super) fn isr_members_are_active(view: &ClusterView<'_>, violations: &mut Ve
                 }
                 for member in known.in_sync.iter().filter(|id| !image.is_active(**id)) {
                     violations.push(format!(
-                        "ISR members are active: {}-{}: broker {} is fenced or stopping, and in the ISR {:?}",
+                        "ISR members are active: {}-{}: broker {} is fenced or stopping, and in \
+                         the ISR {:?}",
                         topic.name, partition.0, member.0, known.in_sync
                     ));
                 }

@@ -55,7 +55,8 @@ impl LastStableOffsetIsMonotonic {
                     && !committed.is_unclean(replica.topic_id, partition)
                 {
                     violations.push(format!(
-                        "the last stable offset never goes back: {} on broker {} had {}, and has {}",
+                        "the last stable offset never goes back: {} on broker {} had {}, and has \
+                         {}",
                         replica.name, node.id.0, before.last_stable, now.last_stable
                     ));
                 }

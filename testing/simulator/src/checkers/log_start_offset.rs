@@ -130,7 +130,8 @@ impl LogStartOffsetChecker {
             let was_there = seen.in_sync_since < Some(deletion.requested_at);
             if seen.in_sync_since.is_some() && was_there && seen.start < deletion.below {
                 violations.push(format!(
-                    "an acknowledged deletion has reached the ISR: {name}-{} on broker {} starts at {}, and {deletion:?}",
+                    "an acknowledged deletion has reached the ISR: {name}-{} on broker {} starts \
+                     at {}, and {deletion:?}",
                     partition.0, node.id.0, seen.start
                 ));
             }
@@ -157,7 +158,8 @@ fn check_replicas(
             .highest_requested(topic.as_str(), partition.0);
         if start > asked && !view.has_retention(topic.as_str()) {
             violations.push(format!(
-                "records are deleted only on request: {} on broker {} starts at {start}, but deletion was requested only below {asked}",
+                "records are deleted only on request: {} on broker {} starts at {start}, but \
+                 deletion was requested only below {asked}",
                 replica.name, node.id.0
             ));
         }
@@ -170,7 +172,8 @@ fn check_replicas(
             && !is_being_copied(node.disk, &replica.name.to_string())
         {
             violations.push(format!(
-                "a log start never goes back: {} on broker {} starts at {start}, and started at {lowest} before",
+                "a log start never goes back: {} on broker {} starts at {start}, and started at \
+                 {lowest} before",
                 replica.name, node.id.0
             ));
         }

@@ -55,7 +55,8 @@ impl QuorumAgrees {
             let known = *self.votes.entry((node.id, epoch)).or_insert(voted);
             if known != voted {
                 violations.push(format!(
-                    "one vote per epoch: controller {} voted for {known} in epoch {epoch}, and then for {voted}",
+                    "one vote per epoch: controller {} voted for {known} in epoch {epoch}, and \
+                     then for {voted}",
                     node.id.0
                 ));
             }

@@ -10,7 +10,8 @@ pub fn reads_never_change(observed: &WorkloadSummary) -> Vec<String> {
         let (partition, offset) = place;
         if observed.final_read.get(place) != Some(value) {
             violations.push(format!(
-                "partition {partition} offset {offset}: {value:?} was delivered, but is missing from the final read"
+                "partition {partition} offset {offset}: {value:?} was delivered, but is missing \
+                 from the final read"
             ));
         }
     }

@@ -83,7 +83,8 @@ pub fn replica_differences(view: &ClusterView<'_>) -> Vec<String> {
                     Some((other, there)) if *there != batches => {
                         let (here, end) = (batches.last(), there.last());
                         violations.push(format!(
-                            "replicas are equal: {name}: broker {other} ends with {end:?}, broker {} with {here:?}",
+                            "replicas are equal: {name}: broker {other} ends with {end:?}, broker \
+                             {} with {here:?}",
                             node.id.0
                         ));
                     }

@@ -19,7 +19,8 @@ pub fn replicas_agree(logs: &Logs, high_watermarks: &BTreeMap<i32, i64>) -> Vec<
             let (batches, end) = committed_batches(log.clone(), high_watermark);
             if end < high_watermark {
                 violations.push(format!(
-                    "partition {partition}: node {node} ends at {end}, below the high watermark {high_watermark}"
+                    "partition {partition}: node {node} ends at {end}, below the high watermark \
+                     {high_watermark}"
                 ));
             }
             match &first {
@@ -27,7 +28,8 @@ pub fn replicas_agree(logs: &Logs, high_watermarks: &BTreeMap<i32, i64>) -> Vec<
                 Some((other, expected)) => {
                     if let Some(at) = first_difference(expected, &batches) {
                         violations.push(format!(
-                            "partition {partition}: nodes {other} and {node} differ in batch {at} below {high_watermark}"
+                            "partition {partition}: nodes {other} and {node} differ in batch {at} \
+                             below {high_watermark}"
                         ));
                     }
                 }

@@ -173,7 +173,8 @@ fn compare<'a>(
         let (other, expected) = first.get_or_insert_with(|| (broker, visible.clone()));
         if let Some(offset) = visible.symmetric_difference(expected).next() {
             return Err(format!(
-                "serves the record at offset {offset} on only one of the brokers {other} and {broker}"
+                "serves the record at offset {offset} on only one of the brokers {other} and \
+                 {broker}"
             ));
         }
     }

@@ -104,11 +104,13 @@ fn violation(call: &BlockingFlush) -> Option<String> {
         others.find(|path| !excepted.contains(path) && !is_prerequisite(path, &excepted))?;
     let other = other.display();
     Some(format!(
-        "serving threads never flush: {node} flushed {other} on its {thread:?} thread, after {trigger:?}"
+        "serving threads never flush: {node} flushed {other} on its {thread:?} thread, after \
+         {trigger:?}"
     ))
 }
 
-/// Writing the log start offsets begins by flushing the partition directories with deleted segments.
+/// Writing the log start offsets begins by flushing the partition directories with deleted
+/// segments.
 fn is_prerequisite(path: &Path, excepted: &[&Path]) -> bool {
     let suffix = path.to_str().and_then(|path| path.rsplit_once('-'));
     let is_partition = suffix.is_some_and(|(_, index)| index.parse::<u32>().is_ok());

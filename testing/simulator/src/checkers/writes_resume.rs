@@ -76,7 +76,8 @@ pub(crate) struct WritesResume {
 }
 
 impl WritesResume {
-    /// Checks the partitions that had a healthy majority from `start` to `end`, and returns the violations.
+    /// Checks the partitions that had a healthy majority from `start` to `end`, and returns the
+    /// violations.
     pub(crate) fn check(
         &mut self,
         (start, end): (Instant, Instant),

@@ -63,7 +63,8 @@ impl Task for MetadataRefresher {
     }
 }
 
-/// Adds connection setup and other timeouts to a [`Producer`], and records how long its writes wait.
+/// Adds connection setup and other timeouts to a [`Producer`], and records how long its writes
+/// wait.
 pub(super) struct FastFailoverProducer {
     producer: Producer,
     partition: PartitionKey,

@@ -108,7 +108,8 @@ pub(crate) trait Task: Send {
         outcome: Result<Bytes, CallError>,
     ) -> Duration;
 
-    /// Returns whether to stop waiting for the request in flight, which then counts as disconnected.
+    /// Returns whether to stop waiting for the request in flight, which then counts as
+    /// disconnected.
     fn abandons_request(&self, _shared: &SharedState) -> bool {
         false
     }
@@ -338,7 +339,8 @@ impl Clients {
         self.add(Box::new(ReplicaReader::new(settings)));
     }
 
-    /// Passes the scans that have completed since the last call, and the history of the table topic.
+    /// Passes the scans that have completed since the last call, and the history of the table
+    /// topic.
     pub(crate) fn take_scans<T>(&self, check: impl FnOnce(Vec<Scan>, &TableHistory) -> T) -> T {
         let shared = &mut self.state().shared;
         check(std::mem::take(&mut shared.scans), &shared.table)

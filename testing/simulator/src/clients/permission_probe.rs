@@ -149,10 +149,12 @@ impl PermissionChecker {
         let (asked, since) = (seconds(sent_at), seconds(standing.since));
         match (standing.is_granted, was_allowed) {
             (false, true) => Some(format!(
-                "a request sent at {asked:.3} s was allowed, but all brokers had revoked the permission at {since:.3} s"
+                "a request sent at {asked:.3} s was allowed, but all brokers had revoked the \
+                 permission at {since:.3} s"
             )),
             (true, false) => Some(format!(
-                "a request sent at {asked:.3} s was denied, but all brokers had granted the permission at {since:.3} s"
+                "a request sent at {asked:.3} s was denied, but all brokers had granted the \
+                 permission at {since:.3} s"
             )),
             _ => None,
         }

@@ -25,7 +25,8 @@ pub struct Episode {
 /// The part of a plan that the liveness checker applies to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AvailabilityPlan {
-    /// `queued.max.request.bytes`, if it is not the default. Such plans also have producers of large batches.
+    /// `queued.max.request.bytes`, if it is not the default. Such plans also have producers of
+    /// large batches.
     pub request_memory: Option<u64>,
     /// The episodes, in order.
     pub episodes: Vec<Episode>,

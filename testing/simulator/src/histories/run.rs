@@ -51,7 +51,8 @@ pub struct Outcome {
     pub acknowledged: u64,
     /// Number of partition leader epochs observed.
     pub leaderships: u64,
-    /// The longest time that a write waited although its partition had a healthy majority, in plans with lasting faults.
+    /// The longest time that a write waited although its partition had a healthy majority, in plans
+    /// with lasting faults.
     pub longest_write_wait: Duration,
     /// Number of occurrences of each fault class, recovery branch and other notable event.
     pub counters: BTreeMap<&'static str, u64>,

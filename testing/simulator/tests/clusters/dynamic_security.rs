@@ -42,8 +42,8 @@ fn start(store: Store) -> Cluster {
     let settings = ClusterSettings {
         nodes: NODES,
         properties: format!(
-            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT\n\
-             sasl.enabled.mechanisms=PLAIN\n{JAAS}={}\n",
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:\
+             SASL_PLAINTEXT\nsasl.enabled.mechanisms=PLAIN\n{JAAS}={}\n",
             module("file")
         ),
         simulation: SimulationSettings::default(),
@@ -177,7 +177,8 @@ fn store_unvalidated(cluster: &mut Cluster, jaas: &str) {
 fn node_module(own: &str, users: &[&str]) -> String {
     let users = users.iter().map(|it| format!("user_{it}=\"hunter2\""));
     format!(
-        "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"{own}\" password=\"hunter2\" {};",
+        "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"{own}\" \
+         password=\"hunter2\" {};",
         users.collect::<Vec<_>>().join(" ")
     )
 }
@@ -294,8 +295,9 @@ fn denied_change_is_not_validated() {
 #[test]
 fn zookeeper_passwords_are_encrypted_with_per_broker_secret() {
     let cluster = &mut start(Store::Zookeeper);
-    let algorithms = "password.encoder.cipher.algorithm=AES/GCM/NoPadding\npassword.encoder.key.length=256\n\
-        password.encoder.keyfactory.algorithm=PBKDF2WithHmacSHA256\npassword.encoder.iterations=1024";
+    let algorithms = "password.encoder.cipher.algorithm=AES/GCM/NoPadding\npassword.encoder.key.\
+                      length=256\npassword.encoder.keyfactory.algorithm=PBKDF2WithHmacSHA256\\
+                      npassword.encoder.iterations=1024";
     restart(cluster, algorithms);
     for (member, fields) in [
         "PBKDF2WithHmacSHA512,cipherAlgorithm:AES/CBC/PKCS5Padding,keyLength:128,iterations:4096,",

@@ -152,7 +152,8 @@ impl Emitter<'_> {
             };
             let _ = writeln!(
                 fields,
-                "if {when}{set} {{\nlet start = writer.begin_tag(&count, {tag});\n{statement}\nwriter.end_tag(start);\n}}"
+                "if {when}{set} {{\nlet start = writer.begin_tag(&count, \
+                 {tag});\n{statement}\nwriter.end_tag(start);\n}}"
             );
         }
         let body = if fields.is_empty() {

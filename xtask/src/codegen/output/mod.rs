@@ -18,17 +18,15 @@ pub(crate) const GENERATED_DIRECTORIES: [&str; 2] = [
     "crates/formats/metadata/src/records",
 ];
 
-const IMPORTS: &str = "use bytes::Bytes;\n\
-    use codec::{DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required};\n\
-    use types::Uuid;\n\n";
-const ALLOW: &str = "#![allow(unused_imports, unused_variables, unused_mut, clippy::all, \
-    reason = \"one set of imports and arguments for all generated messages\")]
+const IMPORTS: &str = "use bytes::Bytes;\nuse codec::{DecodeError, EncodeError, Message, Problem, \
+                       Reader, Records, Struct, Text, Writer, required};\nuse types::Uuid;\n\n";
+const ALLOW: &str = "#![allow(unused_imports, unused_variables, unused_mut, clippy::all, reason = \
+                     \"one set of imports and arguments for all generated messages\")]
 
 ";
 const GENERATED_MOD: &str = "//! All messages and records, and the table of API keys.
 
-\
-    pub(crate) mod api_key;
+pub(crate) mod api_key;
 mod every;
 pub mod messages;
 pub mod records;
@@ -176,9 +174,8 @@ fn api_file(request: &Message, response: &Message) -> Result<String, String> {
     )?;
     let _ = write!(
         code,
-        "\nimpl crate::Request for {request} {{\n\
-         const KEY: crate::ApiKey = crate::ApiKey::{api};\n\
-         type Response = {response};\n}}\n",
+        "\nimpl crate::Request for {request} {{\nconst KEY: crate::ApiKey = \
+         crate::ApiKey::{api};\ntype Response = {response};\n}}\n",
         request = request.name,
         response = response.name,
     );
@@ -208,9 +205,9 @@ fn messages_mod(apis: &[(Message, Message)]) -> String {
 /// Generates the macros with which tests iterate over all message types.
 fn for_each_macros(messages: &[(&str, Message)]) -> String {
     let mut code = String::from(
-        "//! Macros that iterate over all message types.\n\n\
-         /// Calls a macro once for each API, with the type of its request.\n\
-         #[macro_export]\nmacro_rules! for_each_request {\n($call:ident) => {\n",
+        "//! Macros that iterate over all message types.\n\n/// Calls a macro once for each API, \
+         with the type of its request.\n#[macro_export]\nmacro_rules! for_each_request \
+         {\n($call:ident) => {\n",
     );
     for (_, message) in messages
         .iter()
@@ -219,8 +216,8 @@ fn for_each_macros(messages: &[(&str, Message)]) -> String {
         let _ = writeln!(code, "$call!($crate::messages::{});", message.name);
     }
     code.push_str(
-        "};\n}\n\n/// Calls a macro once for each request, response and record, with its type.\n\
-         #[macro_export]\nmacro_rules! for_each_message {\n($call:ident) => {\n",
+        "};\n}\n\n/// Calls a macro once for each request, response and record, with its \
+         type.\n#[macro_export]\nmacro_rules! for_each_message {\n($call:ident) => {\n",
     );
     for (family, message) in messages {
         let path = if *family == "messages" {
@@ -236,9 +233,9 @@ fn for_each_macros(messages: &[(&str, Message)]) -> String {
 
 fn api_key_file(apis: &[(Message, Message)]) -> Result<String, String> {
     let mut code = String::from(
-        "//! Every API key with its versions.\n\nuse crate::api_key::{Listener, Row, VersionRange};\n\n\
-         /// Identifies the API of a request.\n\
-         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]\n#[repr(i16)]\npub enum ApiKey {\n",
+        "//! Every API key with its versions.\n\nuse crate::api_key::{Listener, Row, \
+         VersionRange};\n\n/// Identifies the API of a request.\n#[derive(Clone, Copy, PartialEq, \
+         Eq, PartialOrd, Ord, Hash, Debug)]\n#[repr(i16)]\npub enum ApiKey {\n",
     );
     for (request, _) in apis {
         let key = request.key.ok_or("a request without a key")?;
@@ -270,8 +267,9 @@ fn api_key_file(apis: &[(Message, Message)]) -> Result<String, String> {
             .collect();
         let _ = writeln!(
             code,
-            "Row {{ key: ApiKey::{name}, name: \"{name}\", versions: VersionRange {{ lowest: {min}, highest: {highest}, \
-             unstable: {unstable} }}, flexible_from: {flexible}, listeners: &[{}] }},",
+            "Row {{ key: ApiKey::{name}, name: \"{name}\", versions: VersionRange {{ lowest: \
+             {min}, highest: {highest}, unstable: {unstable} }}, flexible_from: {flexible}, \
+             listeners: &[{}] }},",
             listeners.join(", "),
             name = stem(request),
         );

@@ -78,8 +78,8 @@ pub(super) fn add_coordinator_files(
         places.add(
             "impls",
             &format!(
-                "impl CoordinatorKey for {key} {{\n\
-                 const TYPE: i16 = {kind};\ntype Value = {value};\n}}\n"
+                "impl CoordinatorKey for {key} {{\nconst TYPE: i16 = {kind};\ntype Value = \
+                 {value};\n}}\n"
             ),
         );
     }
@@ -140,8 +140,8 @@ pub(super) fn add_metadata_files(files: &mut Files, messages: &[Message]) -> Res
         places.add(
             "from",
             &format!(
-                "impl From<{name}> for Record {{\n\
-                 fn from(record: {name}) -> Self {{\nSelf::{short}(record)\n}}\n}}\n"
+                "impl From<{name}> for Record {{\nfn from(record: {name}) -> Self \
+                 {{\nSelf::{short}(record)\n}}\n}}\n"
             ),
         );
     }

@@ -1,4 +1,5 @@
-//! Dynamic TLS and SASL settings: their keys, provider references in their values, and the listener settings that they produce.
+//! Dynamic TLS and SASL settings: their keys, provider references in their values, and the listener
+//! settings that they produce.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,7 +46,8 @@ pub fn is_security_password(key: &str) -> bool {
     security_setting(key).is_some_and(Setting::is_sensitive)
 }
 
-/// Returns whether a security setting applies to `listener`: it has that listener's prefix, or no prefix.
+/// Returns whether a security setting applies to `listener`: it has that listener's prefix, or no
+/// prefix.
 pub fn applies_to_listener(key: &str, listener: &str) -> bool {
     key.strip_prefix(LISTENER_PREFIX).is_none_or(|rest| {
         rest.strip_prefix(&listener.to_lowercase())
@@ -62,7 +64,8 @@ fn referenced_providers(value: &str) -> impl Iterator<Item = &str> {
 }
 
 impl BrokerConfig {
-    /// Returns the names of the listeners with TLS or SASL, including those that this node only connects to.
+    /// Returns the names of the listeners with TLS or SASL, including those that this node only
+    /// connects to.
     pub fn secured_listeners(&self) -> BTreeSet<String> {
         self.tls.keys().chain(self.sasl.keys()).cloned().collect()
     }
@@ -76,10 +79,12 @@ impl BrokerConfig {
                 .any(|it| it == listener)
     }
 
-    /// Builds the settings of `listener` from the file and the decrypted `dynamic` values, whose references it resolves.
+    /// Builds the settings of `listener` from the file and the decrypted `dynamic` values, whose
+    /// references it resolves.
     ///
     /// # Errors
-    /// If the settings are invalid. The errors may be sent to a client: they never quote a resolved value.
+    /// If the settings are invalid. The errors may be sent to a client: they never quote a resolved
+    /// value.
     pub fn listener_settings(
         &self,
         listener: &str,
@@ -109,7 +114,8 @@ impl BrokerConfig {
         if errors.is_empty() {
             return Ok(ListenerSettings { tls, sasl });
         }
-        // JAAS errors quote class, option and user names, which may be the content of a referenced file.
+        // JAAS errors quote class, option and user names, which may be the content of a referenced
+        // file.
         for error in &mut errors {
             if error.key.ends_with("sasl.jaas.config") && resolved.contains_key(&error.key) {
                 let reason = format!("{} is invalid after its references are resolved", error.key);
@@ -130,8 +136,9 @@ impl BrokerConfig {
 
     /// Resolves the references in a dynamic value with the providers of the file.
     ///
-    /// Only passwords may have references, because other values appear in errors and logs. Unlike in the file, a reference to an
-    /// undefined provider is an error: otherwise, removing a provider would turn its references into passwords.
+    /// Only passwords may have references, because other values appear in errors and logs. Unlike
+    /// in the file, a reference to an undefined provider is an error: otherwise, removing a
+    /// provider would turn its references into passwords.
     fn resolve_dynamic(
         &self,
         key: &str,
@@ -143,7 +150,8 @@ impl BrokerConfig {
         };
         if !is_security_password(key) {
             return Err(error(
-                "has a provider reference, but only passwords, PEM text and JAAS configurations may have one when set dynamically",
+                "has a provider reference, but only passwords, PEM text and JAAS configurations \
+                 may have one when set dynamically",
                 "Set the value itself",
             ));
         }

@@ -23,7 +23,8 @@ pub struct PasswordEncoderConfig {
 }
 
 impl BrokerConfig {
-    /// Returns the password encoder settings, or `None` in KRaft mode, where passwords are stored unencrypted.
+    /// Returns the password encoder settings, or `None` in KRaft mode, where passwords are stored
+    /// unencrypted.
     pub fn password_encoder(&self) -> Option<PasswordEncoderConfig> {
         self.zookeeper.as_ref()?;
         let read = SettingsReader {

@@ -1,4 +1,5 @@
-//! Turns the sections of a JAAS file into ordinary settings, so that dynamic changes of other settings leave them in place.
+//! Turns the sections of a JAAS file into ordinary settings, so that dynamic changes of other
+//! settings leave them in place.
 
 use authentication::Mechanism;
 
@@ -22,8 +23,8 @@ struct LoginConfig<'a> {
     options: &'a JvmOptions,
 }
 
-/// Adds `sasl.jaas.config` for each listener and mechanism that has none, and the login for ZooKeeper. As in Kafka, problems in the
-/// file are errors only if the node needs it.
+/// Adds `sasl.jaas.config` for each listener and mechanism that has none, and the login for
+/// ZooKeeper. As in Kafka, problems in the file are errors only if the node needs it.
 pub(super) fn apply_to_server(
     properties: &mut Properties,
     usage: &Usage,
@@ -85,7 +86,8 @@ pub(super) fn apply_to_client(
     Ok(())
 }
 
-/// Whether the listener accepts the mechanism, or the node may use it to connect to that listener on other nodes.
+/// Whether the listener accepts the mechanism, or the node may use it to connect to that listener
+/// on other nodes.
 fn is_enabled(properties: &Properties, listener: &UsedListener, mechanism: Mechanism) -> bool {
     let enabled = listener_value(properties, &listener.prefix, "sasl.enabled.mechanisms");
     let controllers = value(properties, "controller.listener.names").unwrap_or_default();
@@ -123,7 +125,8 @@ impl<'a> LoginConfig<'a> {
         let Some((name, modules)) = found else {
             return Ok(None);
         };
-        // A custom module may restrict logins, so it cannot be skipped. Kerberos is used only by GSSAPI.
+        // A custom module may restrict logins, so it cannot be skipped. Kerberos is used only by
+        // GSSAPI.
         let is_known = |module: &&LoginModule| module.is_built_in() || module.is_kerberos();
         if let Some(module) = modules.iter().find(|module| !is_known(module)) {
             let why = format!("section {name}: {} is not supported", module.class());
@@ -140,7 +143,8 @@ impl<'a> LoginConfig<'a> {
         let name = chosen.unwrap_or("Client");
         let error = |why: &str| {
             invalid(&self.path, &format!("section {name} {why}")).remedy(format!(
-                "ZooKeeper logins use DIGEST-MD5: give the section a username and a password, or set {} and {}",
+                "ZooKeeper logins use DIGEST-MD5: give the section a username and a password, or \
+                 set {} and {}",
                 zookeeper::USER,
                 zookeeper::PASSWORD
             ))

@@ -1,4 +1,5 @@
-//! Reads Java system properties from the environment variables that Kafka's scripts and the JVM use.
+//! Reads Java system properties from the environment variables that Kafka's scripts and the JVM
+//! use.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -117,7 +118,8 @@ impl JvmOptions {
         self.0.iter()
     }
 
-    /// Reads the file that a property names as `PATH`, `=PATH` or `file:PATH`. Returns `None` if the property is not set.
+    /// Reads the file that a property names as `PATH`, `=PATH` or `file:PATH`. Returns `None` if
+    /// the property is not set.
     pub(super) fn read_file(
         &self,
         name: &str,
@@ -158,7 +160,8 @@ impl JvmOptions {
         Ok(properties.collect())
     }
 
-    /// Replaces `${NAME}` with the value of a system property, as Java does in JAAS files. `${{…}}` is left unchanged.
+    /// Replaces `${NAME}` with the value of a system property, as Java does in JAAS files. `${{…}}`
+    /// is left unchanged.
     pub(super) fn expand(&self, text: &str) -> Result<String, String> {
         let mut expanded = String::new();
         let mut rest = text;
@@ -181,8 +184,8 @@ impl JvmOptions {
     }
 }
 
-/// The shell passes quotation marks inside a variable to Java unchanged. They must not hide a security option, so this removes them
-/// before an option and around its value.
+/// The shell passes quotation marks inside a variable to Java unchanged. They must not hide a
+/// security option, so this removes them before an option and around its value.
 fn unquote(option: &str) -> String {
     const QUOTES: [char; 2] = ['"', '\''];
     if option.starts_with(QUOTES) {

@@ -66,14 +66,16 @@ const LOGIN_CONFIG: Action = reject(
 const SECURITY_MANAGER: Action = reject(|value| matches!(value, "allow" | "disallow"), REMOVE);
 const NON_CA_ANCHOR: Action = reject(
     is_off,
-    "Only a CA can sign certificates. Reissue the signing certificates in the trust store with CA:TRUE, and remove the option",
+    "Only a CA can sign certificates. Reissue the signing certificates in the trust store with \
+     CA:TRUE, and remove the option",
 );
 const FIPS: Action = reject(
     is_off,
     "Highwater has no FIPS mode. Remove the option to run without it",
 );
 
-/// The first matching row applies; `*` at the end of a name matches any suffix. Properties without a row are ignored.
+/// The first matching row applies; `*` at the end of a name matches any suffix. Properties without
+/// a row are ignored.
 #[rustfmt::skip]
 const TABLE: &[(&str, Feature, Action)] = &[
     (ALLOWED_URLS, Any, Setting(ALLOWED_URLS)),
@@ -83,11 +85,13 @@ const TABLE: &[(&str, Feature, Action)] = &[
 
     ("java.security.auth.login.config", Login, Allow),
     ("login.config.url.*", Login, LOGIN_CONFIG),
-    ("login.configuration.provider", Login, reject(|class| class == "sun.security.provider.ConfigFile", REMOVE)),
+    ("login.configuration.provider", Login,
+        reject(|class| class == "sun.security.provider.ConfigFile", REMOVE)),
     ("java.security.krb5.*", Any, Kerberos),
     ("sun.security.krb5.*", Any, Kerberos),
     ("sun.security.jgss.*", Any, Kerberos),
-    ("jdk.sasl.disabledMechanisms", Login, reject(str::is_empty, "Remove the option, and set sasl.enabled.mechanisms")),
+    ("jdk.sasl.disabledMechanisms", Login,
+        reject(str::is_empty, "Remove the option, and set sasl.enabled.mechanisms")),
 
     (DEFAULT_TRUST_STORE, Any, Setting(DEFAULT_TRUST_STORE)),
     (DEFAULT_TRUST_STORE_PASSWORD, Any, Setting(DEFAULT_TRUST_STORE_PASSWORD)),
@@ -98,7 +102,8 @@ const TABLE: &[(&str, Feature, Action)] = &[
     ("com.sun.security.enableCRLDP", Tls, Revocation),
     ("ocsp.enable", Tls, Revocation),
     ("jdk.tls.client.enableStatusRequestExtension", Tls, Allow),
-    ("jdk.tls.server.enableStatusRequestExtension", Tls, reject(is_off, "OCSP stapling is not supported. Remove the option")),
+    ("jdk.tls.server.enableStatusRequestExtension", Tls,
+        reject(is_off, "OCSP stapling is not supported. Remove the option")),
 
     ("jdk.tls.client.protocols", Tls, PROTOCOLS),
     ("jdk.tls.server.protocols", Tls, PROTOCOLS),

@@ -15,12 +15,13 @@ const KERBEROS: &str =
 const JAAS_OPTION: &str = "-Djava.security.auth.login.config=/file";
 const REVOCATION: &str = "-Dcom.sun.net.ssl.checkRevocation=true";
 
-const TLS: &str = "listeners=A://:1,B://:2\nlistener.security.protocol.map=A:SSL,B:SSL\ninter.broker.listener.name=B\n\
-                   ssl.keystore.location=/keys\n";
+const TLS: &str = "listeners=A://:1,B://:2\nlistener.security.protocol.map=A:SSL,B:SSL\ninter.\
+                   broker.listener.name=B\nssl.keystore.location=/keys\n";
 /// Brokers authenticate to each other on listener B.
-const SASL: &str = "broker.id=1\nzookeeper.connect=zk\nlisteners=A://:1,B://:2\ninter.broker.listener.name=B\n\
-                    listener.security.protocol.map=A:SASL_PLAINTEXT,B:SASL_PLAINTEXT\n\
-                    sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN\n";
+const SASL: &str = "broker.id=1\nzookeeper.connect=zk\nlisteners=A://:1,B://:2\ninter.broker.\
+                    listener.name=B\nlistener.security.protocol.map=A:SASL_PLAINTEXT,B:\
+                    SASL_PLAINTEXT\nsasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.\
+                    protocol=PLAIN\n";
 const ZOOKEEPER: &str = "broker.id=1\nzookeeper.connect=zk\n";
 
 /// Environment variables, and the content of `/file`.
@@ -128,11 +129,14 @@ fn options_are_split_and_ordered_like_shell_and_java() {
 
 #[test]
 fn harmless_options_are_ignored() {
-    let options = "-Xmx6g -XX:+UseG1GC -javaagent:/jmx.jar=9404:/metrics.yml -Dlog4j2.configurationFile=/log4j2.yaml \
-        -Dcom.sun.management.jmxremote.ssl=true -Djavax.net.ssl.keyStore=/jmx.jks -Djavax.net.debug=ssl \
-        -Djava.security.egd=file:/dev/./urandom -Djdk.tls.ephemeralDHKeySize=2048 -Djdk.tls.client.protocols=TLSv1.2 \
-        -Djdk.tls.rejectClientInitiatedRenegotiation=true -Dcom.redhat.fips=false -Dcom.sun.net.ssl.checkRevocation=FALSE \
-        -Djava.security.manager=allow -Dzookeeper.ssl.crl=true -Djava.security.properties=/file";
+    let options = "-Xmx6g -XX:+UseG1GC -javaagent:/jmx.jar=9404:/metrics.yml \
+                   -Dlog4j2.configurationFile=/log4j2.yaml \
+                   -Dcom.sun.management.jmxremote.ssl=true -Djavax.net.ssl.keyStore=/jmx.jks \
+                   -Djavax.net.debug=ssl -Djava.security.egd=file:/dev/./urandom \
+                   -Djdk.tls.ephemeralDHKeySize=2048 -Djdk.tls.client.protocols=TLSv1.2 \
+                   -Djdk.tls.rejectClientInitiatedRenegotiation=true -Dcom.redhat.fips=false \
+                   -Dcom.sun.net.ssl.checkRevocation=FALSE -Djava.security.manager=allow \
+                   -Dzookeeper.ssl.crl=true -Djava.security.properties=/file";
     let applied = apply(TLS, options, "networkaddress.cache.ttl=30\n");
     assert_eq!(applied, AppliedJvmOptions::new(&parse(TLS)));
 }
@@ -204,7 +208,8 @@ fn kerberos_options_are_ignored_with_warning() {
 
 #[test]
 fn default_trust_store_applies_if_no_other_is_set() {
-    let options = "-Djavax.net.ssl.trustStore=/jvm -Djavax.net.ssl.trustStorePassword=hunter2 -Djavax.net.ssl.trustStoreType=jks";
+    let options = "-Djavax.net.ssl.trustStore=/jvm -Djavax.net.ssl.trustStorePassword=hunter2 \
+                   -Djavax.net.ssl.trustStoreType=jks";
     let file = |path: &str| Some(TrustSource::File(path.into()));
     let config = start(TLS, options, "").expect("accepted");
     assert_eq!(config.tls["B"].trust, file("/jvm"));
@@ -238,8 +243,10 @@ fn default_trust_store_applies_if_no_other_is_set() {
     let properties = client("security.protocol=SSL", options, "").expect("accepted");
     assert_eq!(properties.get("ssl.truststore.location"), Some("/jvm"));
 
-    let oauth = "listeners=SASL_PLAINTEXT://:1\nsasl.enabled.mechanisms=OAUTHBEARER\nsasl.oauthbearer.expected.audience=a\n\
-                 sasl.oauthbearer.expected.issuer=i\nsasl.oauthbearer.jwks.endpoint.url=https://login/keys";
+    let oauth = "listeners=SASL_PLAINTEXT://:1\nsasl.enabled.mechanisms=OAUTHBEARER\n\
+         sasl.oauthbearer.expected.audience=a\n\
+                 sasl.oauthbearer.expected.issuer=i\n\
+                 sasl.oauthbearer.jwks.endpoint.url=https://login/keys";
     let options =
         format!("{options} -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=https://login/keys");
     let config = start(oauth, &options, "").expect("accepted");
@@ -289,8 +296,9 @@ fn zookeeper_tls_options_become_settings() {
 #[test]
 fn setting_overrides_listener_section_which_overrides_kafka_server() {
     let file = format!(
-        "\u{feff}/* all\r\n listeners */ KafkaServer {{\r\n  {PLAIN} required // the node\r\n  username=\"node\" password=\"n\"\r\n  \
-         user_node=\"n\";\r\n}};\r\na.KafkaServer {{ {PLAIN} required user_alice=\"a\"; }};\r\nb.KafkaServer {{ }};\r\n"
+        "\u{feff}/* all\r\n listeners */ KafkaServer {{\r\n  {PLAIN} required // the node\r\n  \
+         username=\"node\" password=\"n\"\r\n  user_node=\"n\";\r\n}};\r\na.KafkaServer {{ \
+         {PLAIN} required user_alice=\"a\"; }};\r\nb.KafkaServer {{ }};\r\n"
     );
     for option in [JAAS_OPTION, "-Djava.security.auth.login.config==file:/file"] {
         let config = start(SASL, option, &file).expect("accepted");
@@ -313,9 +321,10 @@ fn setting_overrides_listener_section_which_overrides_kafka_server() {
 #[test]
 fn section_modules_are_merged_and_survive_dynamic_changes() {
     let file = format!(
-        "KafkaServer {{ {KERBEROS} {SCRAM} required username=\"scram\" password=\"hunter2\" user_eve=\"e\";\n\
-         {PLAIN} required username=\"plain\" password=\"hunter2\" user_alice=\"a\";\n\
-         {PLAIN} optional user_alice=\"other\" user_bob=\"${{secret}}${{/}}${{{{b}}}}\"; }};"
+        "KafkaServer {{ {KERBEROS} {SCRAM} required username=\"scram\" password=\"hunter2\" \
+         user_eve=\"e\";\n{PLAIN} required username=\"plain\" password=\"hunter2\" \
+         user_alice=\"a\";\n{PLAIN} optional user_alice=\"other\" \
+         user_bob=\"${{secret}}${{/}}${{{{b}}}}\"; }};"
     );
     let config = start(SASL, &format!("{JAAS_OPTION} -Dsecret=s"), &file).expect("accepted");
     let dynamic = [
@@ -361,8 +370,8 @@ fn plain_uses_scram_module_credentials_but_not_its_users() {
 fn unusable_jaas_file_is_rejected_only_if_needed() {
     let module = format!("{PLAIN} required username=\"node\" password=\"n\" user_node=\"n\";");
     let complete = format!(
-        "{SASL}listener.name.a.plain.sasl.jaas.config={module}\nlistener.name.b.plain.sasl.jaas.config={module}\n\
-         highwater.zookeeper.sasl.username=u\nhighwater.zookeeper.sasl.password=p"
+        "{SASL}listener.name.a.plain.sasl.jaas.config={module}\nlistener.name.b.plain.sasl.jaas.\
+         config={module}\nhighwater.zookeeper.sasl.username=u\nhighwater.zookeeper.sasl.password=p"
     );
     for (option, file, expected) in [
         (
@@ -396,7 +405,8 @@ fn unusable_jaas_file_is_rejected_only_if_needed() {
 fn client_section_provides_zookeeper_credentials() {
     let digest = |user: &str| {
         format!(
-            "org.apache.zookeeper.server.auth.DigestLoginModule required username=\"{user}\" password=\"hunter2\";"
+            "org.apache.zookeeper.server.auth.DigestLoginModule required username=\"{user}\" \
+             password=\"hunter2\";"
         )
     };
     let file = format!(

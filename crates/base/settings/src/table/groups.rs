@@ -4,8 +4,10 @@ use super::reasons;
 use crate::setting::{Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
-    Setting::broker("group.initial.rebalance.delay.ms", Kind::Int, Some("3000"))
-        .doc("How long the coordinator waits for more members to join a new group before the first rebalance."),
+    Setting::broker("group.initial.rebalance.delay.ms", Kind::Int, Some("3000")).doc(
+        "How long the coordinator waits for more members to join a new group before the first \
+         rebalance.",
+    ),
     Setting::broker("group.min.session.timeout.ms", Kind::Int, Some("6000"))
         .doc("Minimum session timeout that a group member may request."),
     Setting::broker("group.max.session.timeout.ms", Kind::Int, Some("1800000"))
@@ -44,7 +46,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .high()
         .doc(
-            "Replication factor of the offsets topic, capped at the number of brokers registered when the topic is created.",
+            "Replication factor of the offsets topic, capped at the number of brokers registered \
+             when the topic is created.",
         ),
     Setting::broker("offsets.topic.segment.bytes", Kind::Int, Some("104857600"))
         .at_least(1048576)

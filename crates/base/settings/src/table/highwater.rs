@@ -4,12 +4,16 @@ use crate::setting::{Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
     Setting::highwater_only("highwater.audit.log", Kind::Text, "").doc(
-        "Path of the audit log, which gets one line of JSON for each successful or failed authentication, denied request and administrative change. It is reopened after log rotation.",
+        "Path of the audit log, which gets one line of JSON for each successful or failed \
+         authentication, denied request and administrative change. It is reopened after log \
+         rotation.",
     ),
     Setting::highwater_only("highwater.disk.reserve.bytes", Kind::Long, "268435456")
         .at_least(0)
         .doc(
-            "Free space to reserve on each log directory's volume, capped at 2 % of the volume. When free space falls below this, the broker rejects writes. Reads, deletions and metadata updates continue.",
+            "Free space to reserve on each log directory's volume, capped at 2 % of the volume. \
+             When free space falls below this, the broker rejects writes. Reads, deletions and \
+             metadata updates continue.",
         ),
     Setting::highwater_only("highwater.fence.on.refused", Kind::Boolean, "true")
         .doc("Whether a broker is fenced immediately when its port refuses connections."),
@@ -17,7 +21,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         .between(1, 1024)
         .doc("Number of files per log directory that are flushed concurrently."),
     Setting::highwater_only("highwater.metrics.listener", Kind::Text, "").doc(
-        "HOST:PORT on which Prometheus metrics are served at /metrics. If not set, no metrics are served.",
+        "HOST:PORT on which Prometheus metrics are served at /metrics. If not set, no metrics are \
+         served.",
     ),
     Setting::highwater_only("highwater.open.files.max", Kind::Int, "10000")
         .between(64, 1_000_000)
@@ -31,16 +36,20 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::highwater_only("highwater.ssl.crl.location", Kind::Text, "")
         .per_broker()
         .doc(
-            "PEM or DER file with a certificate revocation list for every trusted CA. It is reloaded when it changes. If not set, revocation is not checked.",
+            "PEM or DER file with a certificate revocation list for every trusted CA. It is \
+             reloaded when it changes. If not set, revocation is not checked.",
         ),
     Setting::highwater_only("highwater.stray.retention.ms", Kind::Long, "604800000")
         .at_least(0)
         .doc(
-            "How long the broker keeps a stray log, which the metadata does not assign to it. After this time the log may be deleted, but only if a metadata record removed the replica.",
+            "How long the broker keeps a stray log, which the metadata does not assign to it. \
+             After this time the log may be deleted, but only if a metadata record removed the \
+             replica.",
         ),
     Setting::highwater_only("highwater.zookeeper.sasl.password", Kind::Password, "")
         .doc("Password of highwater.zookeeper.sasl.username. It is never sent over the network."),
     Setting::highwater_only("highwater.zookeeper.sasl.username", Kind::Text, "").doc(
-        "User name with which this node authenticates to ZooKeeper (SASL DIGEST-MD5). Overrides the Client section of the JAAS file.",
+        "User name with which this node authenticates to ZooKeeper (SASL DIGEST-MD5). Overrides \
+         the Client section of the JAAS file.",
     ),
 ];

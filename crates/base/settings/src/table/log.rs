@@ -20,7 +20,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .low()
         .doc(
-            "The broker shuts down if it cannot report a failed log directory to the controller within this time.",
+            "The broker shuts down if it cannot report a failed log directory to the controller \
+             within this time.",
         ),
     Setting::broker("num.recovery.threads.per.data.dir", Kind::Int, Some("2"))
         .at_least(1)
@@ -48,7 +49,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         .high()
         .cluster_wide()
         .doc(
-            "Maximum random jitter subtracted from log.roll.ms, so that segments do not all roll at once.",
+            "Maximum random jitter subtracted from log.roll.ms, so that segments do not all roll \
+             at once.",
         ),
     Setting::broker("log.roll.jitter.hours", Kind::Int, Some("0"))
         .at_least(0)
@@ -59,14 +61,13 @@ pub(super) const SETTINGS: &[Setting] = &[
         .high()
         .cluster_wide()
         .doc(
-            "How long records are kept; -1 means forever. If not set, log.retention.minutes applies.",
+            "How long records are kept; -1 means forever. If not set, log.retention.minutes \
+             applies.",
         ),
     Setting::broker("log.retention.minutes", Kind::Int, None)
         .check(Check::LimitOrNone)
         .high()
-        .doc(
-            "How long records are kept, in minutes. If not set, log.retention.hours applies.",
-        ),
+        .doc("How long records are kept, in minutes. If not set, log.retention.hours applies."),
     Setting::broker("log.retention.hours", Kind::Int, Some("168"))
         .check(Check::LimitOrNone)
         .high()
@@ -74,9 +75,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("log.retention.bytes", Kind::Long, Some("-1"))
         .high()
         .cluster_wide()
-        .doc(
-            "Partition size above which the oldest segments are deleted; -1 means no limit.",
-        ),
+        .doc("Partition size above which the oldest segments are deleted; -1 means no limit."),
     Setting::broker(
         "log.retention.check.interval.ms",
         Kind::Long,
@@ -88,7 +87,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         .each_of(&["compact", "delete"])
         .cluster_wide()
         .doc(
-            "How old records are removed: delete drops old segments, and compact keeps the latest record of each key.",
+            "How old records are removed: delete drops old segments, and compact keeps the latest \
+             record of each key.",
         ),
     Setting::broker(
         "log.flush.interval.messages",
@@ -98,13 +98,17 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(1)
     .high()
     .cluster_wide()
-    .doc("Number of records after which a log is flushed to disk. With 1, every write is flushed before it is acknowledged."),
+    .doc(
+        "Number of records after which a log is flushed to disk. With 1, every write is flushed \
+         before it is acknowledged.",
+    ),
     Setting::broker("log.flush.interval.ms", Kind::Long, None)
         .at_least(0)
         .high()
         .cluster_wide()
         .doc(
-            "Maximum time that a record stays unflushed. If not set, log.flush.scheduler.interval.ms applies.",
+            "Maximum time that a record stays unflushed. If not set, \
+             log.flush.scheduler.interval.ms applies.",
         ),
     Setting::broker(
         "log.flush.scheduler.interval.ms",
@@ -113,7 +117,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .high()
-    .doc("How often the broker checks whether logs need to be flushed. At the default value, it checks twice a second."),
+    .doc(
+        "How often the broker checks whether logs need to be flushed. At the default value, it \
+         checks twice a second.",
+    ),
     Setting::broker(
         "log.flush.offset.checkpoint.interval.ms",
         Kind::Int,
@@ -144,14 +151,20 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(0)
         .high()
         .cluster_wide()
-        .doc("Delay before a deleted file is removed from disk. Segments replaced by compaction are removed immediately."),
+        .doc(
+            "Delay before a deleted file is removed from disk. Segments replaced by compaction \
+             are removed immediately.",
+        ),
     Setting::broker("log.preallocate", Kind::Boolean, Some("false"))
         .cluster_wide()
         .doc("Whether new segment files are preallocated to their full size."),
     Setting::broker("log.message.timestamp.type", Kind::Text, Some("CreateTime"))
         .one_of(&["CreateTime", "LogAppendTime"])
         .cluster_wide()
-        .doc("Whether records keep the producer's timestamp or get the time at which the broker appends them."),
+        .doc(
+            "Whether records keep the producer's timestamp or get the time at which the broker \
+             appends them.",
+        ),
     Setting::broker(
         "log.message.timestamp.before.max.ms",
         Kind::Long,
@@ -247,7 +260,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         .one_of(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"])
         .high()
         .cluster_wide()
-        .doc("Compression codec for stored batches. The value producer keeps the producer's codec."),
+        .doc(
+            "Compression codec for stored batches. The value producer keeps the producer's codec.",
+        ),
     Setting::broker("compression.gzip.level", Kind::Int, Some("-1"))
         .check(Check::GzipLevel)
         .cluster_wide()

@@ -62,18 +62,24 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(0)
     .low()
     .doc("Delay before a client is notified that authentication failed."),
-    Setting::broker("connections.max.reauth.ms", Kind::Long, Some("0"))
-        .doc("Lifetime of a SASL session. Clients must re-authenticate before it expires. 0 means no limit."),
+    Setting::broker("connections.max.reauth.ms", Kind::Long, Some("0")).doc(
+        "Lifetime of a SASL session. Clients must re-authenticate before it expires. 0 means no \
+         limit.",
+    ),
     Setting::broker("max.connections", Kind::Int, Some("2147483647"))
         .at_least(0)
         .cluster_wide()
         .doc(
-            "Maximum number of open connections. Additional connections wait until others close. The inter-broker listener is exempt if clients do not use it.",
+            "Maximum number of open connections. Additional connections wait until others close. \
+             The inter-broker listener is exempt if clients do not use it.",
         ),
     Setting::broker("max.connections.per.ip", Kind::Int, Some("2147483647"))
         .at_least(0)
         .cluster_wide()
-        .doc("Maximum number of open connections per IP address. Additional connections are closed immediately."),
+        .doc(
+            "Maximum number of open connections per IP address. Additional connections are closed \
+             immediately.",
+        ),
     Setting::broker("max.connections.per.ip.overrides", Kind::Text, Some(""))
         .cluster_wide()
         .check(Check::HostLimits)
@@ -86,7 +92,9 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(0)
     .cluster_wide()
     .doc(
-        "Maximum number of connections accepted per second across all listeners, except a dedicated inter-broker listener. Additional connections wait. Use listener.name.NAME.max.connection.creation.rate to limit one listener.",
+        "Maximum number of connections accepted per second across all listeners, except a \
+         dedicated inter-broker listener. Additional connections wait. Use \
+         listener.name.NAME.max.connection.creation.rate to limit one listener.",
     ),
     Setting::broker("queued.max.requests", Kind::Int, Some("500"))
         .at_least(1)
@@ -94,7 +102,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         .ignored(reasons::QUEUED_BYTES)
         .doc("Maximum number of queued requests."),
     Setting::broker("queued.max.request.bytes", Kind::Long, Some("-1")).doc(
-        "Memory limit for in-flight requests. With -1, it is four times socket.request.max.bytes, capped at 256 MiB, but always enough for one request. Replication and control requests may exceed the limit by 25 %.",
+        "Memory limit for in-flight requests. With -1, it is four times socket.request.max.bytes, \
+         capped at 256 MiB, but always enough for one request. Replication and control requests \
+         may exceed the limit by 25 %.",
     ),
     Setting::broker("request.timeout.ms", Kind::Int, Some("30000"))
         .high()
@@ -164,7 +174,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .low()
         .doc(
-            "Number of samples over which controller_mutation_rate is measured. A client may use the quota of all samples in one burst.",
+            "Number of samples over which controller_mutation_rate is measured. A client may use \
+             the quota of all samples in one burst.",
         ),
     Setting::broker("controller.quota.window.size.seconds", Kind::Int, Some("1"))
         .at_least(1)

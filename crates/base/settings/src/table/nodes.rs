@@ -8,7 +8,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(0)
         .high()
         .doc(
-            "ID of this node, shared by its broker and controller roles. If not set, a node with empty log directories uses 1.",
+            "ID of this node, shared by its broker and controller roles. If not set, a node with \
+             empty log directories uses 1.",
         ),
     Setting::broker("broker.id", Kind::Int, Some("-1"))
         .high()
@@ -17,19 +18,23 @@ pub(super) const SETTINGS: &[Setting] = &[
         .each_of(&["broker", "controller"])
         .high()
         .doc(
-            "Roles of this process: broker, controller or both. If not set, the node has both roles and is the only voter.",
+            "Roles of this process: broker, controller or both. If not set, the node has both \
+             roles and is the only voter.",
         ),
     Setting::broker("broker.rack", Kind::Text, None)
         .doc("Rack of this broker. The replicas of a partition are spread across racks."),
     Setting::broker("listeners", Kind::List, Some("PLAINTEXT://:9092"))
         .check(Check::NotEmpty)
         .high()
-        .doc("Addresses to listen on, each as NAME://host:port. An empty host binds all interfaces."),
+        .doc(
+            "Addresses to listen on, each as NAME://host:port. An empty host binds all interfaces.",
+        ),
     Setting::broker("advertised.listeners", Kind::List, None)
         .check(Check::NotEmpty)
         .high()
         .doc(
-            "Addresses that clients and other brokers connect to. Defaults to listeners, with this machine's name for empty hosts.",
+            "Addresses that clients and other brokers connect to. Defaults to listeners, with \
+             this machine's name for empty hosts.",
         ),
     Setting::broker(
         "listener.security.protocol.map",
@@ -49,7 +54,8 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .one_of(&["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"])
     .doc(
-        "Security protocol for communication between brokers. Applies if inter.broker.listener.name is not set.",
+        "Security protocol for communication between brokers. Applies if \
+         inter.broker.listener.name is not set.",
     ),
     Setting::broker("controller.listener.names", Kind::List, None)
         .high()
@@ -60,7 +66,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("controller.quorum.bootstrap.servers", Kind::List, Some(""))
         .high()
         .doc(
-            "Controller addresses, each as host:port, from which a broker discovers the voters. A controller without `controller.quorum.voters` uses the voters stored by `kafka-storage.sh format --initial-controllers`. If there are none, it may list only itself here, and is the only voter.",
+            "Controller addresses, each as host:port, from which a broker discovers the voters. A \
+             controller without `controller.quorum.voters` uses the voters stored by \
+             `kafka-storage.sh format --initial-controllers`. If there are none, it may list only \
+             itself here, and is the only voter.",
         ),
     Setting::broker(
         "controller.quorum.election.timeout.ms",
@@ -88,7 +97,8 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(0)
     .high()
     .doc(
-        "Maximum time without a successful fetch from the leader before a voter starts an election.",
+        "Maximum time without a successful fetch from the leader before a voter starts an \
+         election.",
     ),
     Setting::broker(
         "controller.quorum.request.timeout.ms",
@@ -105,9 +115,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("controller.quorum.append.linger.ms", Kind::Int, Some("25"))
         .at_least(0)
         .ignored(reasons::LINGER)
-        .doc(
-            "How long the active controller accumulates records before appending them.",
-        ),
+        .doc("How long the active controller accumulates records before appending them."),
     Setting::broker(
         "controller.quorum.fetch.max.bytes",
         Kind::Int,
@@ -262,5 +270,8 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("Whether feature levels still in development are offered."),
     Setting::broker("config.providers", Kind::List, Some(""))
         .low()
-        .doc("Names of the configuration providers that resolve references such as ${file:/etc/secrets.properties:key}."),
+        .doc(
+            "Names of the configuration providers that resolve references such as \
+             ${file:/etc/secrets.properties:key}.",
+        ),
 ];

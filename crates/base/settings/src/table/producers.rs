@@ -26,7 +26,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .high()
-    .doc("How long a leader retries adding a partition to a transaction before it returns the error to the producer."),
+    .doc(
+        "How long a leader retries adding a partition to a transaction before it returns the \
+         error to the producer.",
+    ),
     Setting::broker(
         "add.partitions.to.txn.retry.backoff.ms",
         Kind::Int,
@@ -34,7 +37,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("Backoff before a leader retries adding a partition to a transaction while the previous transaction is still completing."),
+    .doc(
+        "Backoff before a leader retries adding a partition to a transaction while the previous \
+         transaction is still completing.",
+    ),
     Setting::broker(
         "transaction.abort.timed.out.transaction.cleanup.interval.ms",
         Kind::Int,
@@ -54,7 +60,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .low()
     .cluster_wide()
-    .doc("Whether a leader verifies with the coordinator that a partition is part of a transaction before accepting its first records."),
+    .doc(
+        "Whether a leader verifies with the coordinator that a partition is part of a transaction \
+         before accepting its first records.",
+    ),
     Setting::broker(
         "transaction.remove.expired.transaction.cleanup.interval.ms",
         Kind::Int,
@@ -90,7 +99,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("Replication factor of __transaction_state, capped at the number of brokers registered when the topic is created."),
+    .doc(
+        "Replication factor of __transaction_state, capped at the number of brokers registered \
+         when the topic is created.",
+    ),
     Setting::broker(
         "transaction.state.log.segment.bytes",
         Kind::Int,
@@ -197,7 +209,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("Replication factor of __share_group_state, capped at the number of brokers registered when the topic is created."),
+    .doc(
+        "Replication factor of __share_group_state, capped at the number of brokers registered \
+         when the topic is created.",
+    ),
     Setting::broker(
         "share.coordinator.state.topic.segment.bytes",
         Kind::Int,

@@ -16,7 +16,8 @@ pub(super) const CONNECT_TIMEOUT: &str =
     "every attempt may take socket.connection.setup.timeout.ms, and no longer";
 pub(super) const EARLY_START: &str =
     "all listeners open at once, and requests of clients wait until the ACLs are known";
-pub(super) const EXPIRATION: &str = "expired producers are removed together with expired segments, every log.retention.check.interval.ms";
+pub(super) const EXPIRATION: &str = "expired producers are removed together with expired \
+                                     segments, every log.retention.check.interval.ms";
 pub(super) const FETCHERS: &str =
     "one fetch session per leader serves in-sync replicas, and another those that catch up";
 pub(super) const RECOVERY: &str =
@@ -50,12 +51,13 @@ pub(super) const UNSTABLE: &str = "versions in development are never offered";
 pub(super) const PURGATORY: &str = "a request stops waiting at once and leaves nothing to tidy";
 pub(super) const ZOOKEEPER_IN_FLIGHT: &str = "a session asks without waiting for answers";
 pub(super) const ZOOKEEPER_MIGRATION: &str = "a cluster that is kept in ZooKeeper stays there";
-pub(super) const ZOOKEEPER_KEY: &str = "an encrypted key cannot be read; keep it plain in the PEM file, where only the broker reads it";
+pub(super) const ZOOKEEPER_KEY: &str = "an encrypted key cannot be read; keep it plain in the PEM \
+                                        file, where only the broker reads it";
 pub(super) const ZOOKEEPER_REVOCATION: &str = "whether a certificate was revoked is not looked up";
 pub(super) const ZOOKEEPER_SOCKET: &str =
     "one client speaks to ZooKeeper, plain or encrypted as zookeeper.ssl.client.enable says";
-pub(super) const ZOOKEEPER_SUITES: &str = "suites cannot be chosen: those of TLS 1.3 are offered, and those of TLS 1.2 with forward \
-secrecy";
+pub(super) const ZOOKEEPER_SUITES: &str = "suites cannot be chosen: those of TLS 1.3 are offered, \
+                                           and those of TLS 1.2 with forward secrecy";
 pub(super) const ZOOKEEPER_TRUST: &str = "certificates in a PEM file are not encrypted";
 pub(super) const ZOOKEEPER_VERSION: &str =
     "the newest version is taken that zookeeper.ssl.enabled.protocols and the server allow";

@@ -3,9 +3,12 @@
 const ADDRESS: &str = "Kafka 3 removed it: set listeners instead";
 const ADVERTISED: &str = "Kafka 3 removed it: set advertised.listeners instead";
 const FORMAT: &str = "Kafka 4 removed it: records are always stored in message format v2";
-const QUOTAS: &str = "Kafka 3 removed it: use quotas of users and client ids, which `kafka-configs` and `highwater quota` set";
-const SHUTDOWN: &str = "Kafka 4 removed it: a broker that stops asks the controller until it has answered, at most for one session";
-const TIMESTAMPS: &str = "Kafka 4 removed it: set log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms instead";
+const QUOTAS: &str = "Kafka 3 removed it: use quotas of users and client ids, which \
+                      `kafka-configs` and `highwater quota` set";
+const SHUTDOWN: &str = "Kafka 4 removed it: a broker that stops asks the controller until it has \
+                        answered, at most for one session";
+const TIMESTAMPS: &str = "Kafka 4 removed it: set log.message.timestamp.before.max.ms and \
+                          log.message.timestamp.after.max.ms instead";
 
 /// Removed keys, each with the reason for its warning.
 pub(crate) const REMOVED: &[(&str, &str)] = &[
@@ -27,7 +30,8 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
     ),
     (
         "eligible.leader.replicas.enable",
-        "Kafka 4 removed it: the feature eligible.leader.replicas.version decides, which kafka-features changes",
+        "Kafka 4 removed it: the feature eligible.leader.replicas.version decides, which \
+         kafka-features changes",
     ),
     (
         "group.coordinator.new.enable",

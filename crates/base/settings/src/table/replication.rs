@@ -20,7 +20,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         .high()
         .cluster_wide()
         .doc(
-            "Minimum number of in-sync replicas for a write with acks=all. If it is not set anywhere, a new topic with three or more replicas gets a topic override of 2.",
+            "Minimum number of in-sync replicas for a write with acks=all. If it is not set \
+             anywhere, a new topic with three or more replicas gets a topic override of 2.",
         ),
     Setting::broker("auto.create.topics.enable", Kind::Boolean, Some("true"))
         .high()
@@ -44,7 +45,8 @@ pub(super) const SETTINGS: &[Setting] = &[
     .high()
     .cluster_wide()
     .doc(
-        "Whether an out-of-sync replica may become leader as a last resort. This can lose acknowledged records.",
+        "Whether an out-of-sync replica may become leader as a last resort. This can lose \
+         acknowledged records.",
     ),
     Setting::broker(
         "unclean.leader.election.interval.ms",
@@ -64,12 +66,17 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("How often the controller checks for partitions that are not led by their preferred replica."),
+    .doc(
+        "How often the controller checks for partitions that are not led by their preferred \
+         replica.",
+    ),
     Setting::broker("replica.lag.time.max.ms", Kind::Long, Some("30000"))
         .highwater_default("10000")
         .high()
         .doc(
-            "How long a follower may lag before it is removed from the ISR. If not set, a follower is removed after 7 s as long as min.insync.replicas other replicas are in sync.",
+            "How long a follower may lag before it is removed from the ISR. If not set, a \
+             follower is removed after 7 s as long as min.insync.replicas other replicas are in \
+             sync.",
         ),
     Setting::broker("replica.fetch.max.bytes", Kind::Int, Some("1048576"))
         .at_least(0)
@@ -99,7 +106,11 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("How often high watermarks are written to disk."),
     Setting::broker("replica.socket.timeout.ms", Kind::Int, Some("30000"))
         .high()
-        .doc("How long a follower's fetch may receive no data before the follower reconnects. If not set, the timeout starts at 2 s or four times replica.fetch.wait.max.ms, and doubles up to the default while the leader is slow."),
+        .doc(
+            "How long a follower's fetch may receive no data before the follower reconnects. If \
+             not set, the timeout starts at 2 s or four times replica.fetch.wait.max.ms, and \
+             doubles up to the default while the leader is slow.",
+        ),
     Setting::broker(
         "replica.socket.receive.buffer.bytes",
         Kind::Int,
@@ -117,7 +128,9 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("replica.selector.class", Kind::Text, None)
         .one_of(&["", LEADER_SELECTOR, RACK_AWARE_SELECTOR])
         .doc(
-            "Selects the replica that a consumer reads from: the leader, or with RackAwareReplicaSelector an in-sync replica in the consumer's rack. Custom classes are not supported.",
+            "Selects the replica that a consumer reads from: the leader, or with \
+             RackAwareReplicaSelector an in-sync replica in the consumer's rack. Custom classes \
+             are not supported.",
         ),
     Setting::broker(
         "follower.replication.throttled.rate",
@@ -126,7 +139,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .doc("Maximum total rate, in bytes per second, at which this broker fetches the replicas in follower.replication.throttled.replicas."),
+    .doc(
+        "Maximum total rate, in bytes per second, at which this broker fetches the replicas in \
+         follower.replication.throttled.replicas.",
+    ),
     Setting::broker(
         "leader.replication.throttled.rate",
         Kind::Long,
@@ -134,7 +150,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .doc("Maximum total rate, in bytes per second, at which followers fetch the replicas in leader.replication.throttled.replicas from this broker."),
+    .doc(
+        "Maximum total rate, in bytes per second, at which followers fetch the replicas in \
+         leader.replication.throttled.replicas from this broker.",
+    ),
     Setting::broker(
         "replica.alter.log.dirs.io.max.bytes.per.second",
         Kind::Long,

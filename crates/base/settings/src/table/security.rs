@@ -7,13 +7,20 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("authorizer.class.name", Kind::Text, Some(""))
         .low()
         .doc(
-            "Enables ACLs: org.apache.kafka.metadata.authorizer.StandardAuthorizer, or kafka.security.authorizer.AclAuthorizer in ZooKeeper mode. If not set, all clients have full access. Set it on all brokers and controllers.",
+            "Enables ACLs: org.apache.kafka.metadata.authorizer.StandardAuthorizer, or \
+             kafka.security.authorizer.AclAuthorizer in ZooKeeper mode. If not set, all clients \
+             have full access. Set it on all brokers and controllers.",
         ),
     Setting::broker("super.users", Kind::Text, Some("")).doc(
-        "Semicolon-separated principals that bypass ACLs, such as User:admin;User:CN=broker1. Include the principals of the brokers and controllers.",
+        "Semicolon-separated principals that bypass ACLs, such as User:admin;User:CN=broker1. \
+         Include the principals of the brokers and controllers.",
     ),
-    Setting::broker("allow.everyone.if.no.acl.found", Kind::Boolean, Some("false"))
-        .doc("Whether all clients may access a resource that has no ACLs."),
+    Setting::broker(
+        "allow.everyone.if.no.acl.found",
+        Kind::Boolean,
+        Some("false"),
+    )
+    .doc("Whether all clients may access a resource that has no ACLs."),
     Setting::broker(
         "principal.builder.class",
         Kind::Class,
@@ -52,21 +59,35 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .doc("Maximum lifetime of a delegation token, after which it cannot be renewed."),
-    Setting::broker("delegation.token.secret.key", Kind::Password, None)
-            .doc("Secret key for generating and verifying delegation tokens. It must be the same on all brokers and controllers. If not set, tokens are disabled."),
+    Setting::broker("delegation.token.secret.key", Kind::Password, None).doc(
+        "Secret key for generating and verifying delegation tokens. It must be the same on all \
+         brokers and controllers. If not set, tokens are disabled.",
+    ),
     Setting::broker("ssl.allow.dn.changes", Kind::Boolean, Some("false"))
         .low()
-        .doc("Whether a dynamic change may alter the subject of the certificate on an inter-broker or controller listener."),
+        .doc(
+            "Whether a dynamic change may alter the subject of the certificate on an inter-broker \
+             or controller listener.",
+        ),
     Setting::broker("ssl.allow.san.changes", Kind::Boolean, Some("false"))
         .low()
-        .doc("Whether a dynamic change may remove alternative names from the certificate on an inter-broker or controller listener."),
+        .doc(
+            "Whether a dynamic change may remove alternative names from the certificate on an \
+             inter-broker or controller listener.",
+        ),
     Setting::broker("ssl.cipher.suites", Kind::List, Some(""))
         .per_broker()
-        .doc("Enabled cipher suites, by their Java names. If empty, all supported suites are enabled."),
+        .doc(
+            "Enabled cipher suites, by their Java names. If empty, all supported suites are \
+             enabled.",
+        ),
     Setting::broker("ssl.client.auth", Kind::Text, Some("none"))
         .one_of(&["required", "requested", "none"])
         .per_broker()
-        .doc("Whether clients must present a certificate. A SASL_SSL listener uses this setting only if it has that listener's prefix."),
+        .doc(
+            "Whether clients must present a certificate. A SASL_SSL listener uses this setting \
+             only if it has that listener's prefix.",
+        ),
     Setting::broker("ssl.enabled.protocols", Kind::List, Some("TLSv1.2,TLSv1.3"))
         .per_broker()
         .doc("Enabled TLS versions."),
@@ -77,7 +98,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .low()
     .per_broker()
-    .doc("With https, the certificates of other nodes must match their host names. An empty value disables this check."),
+    .doc(
+        "With https, the certificates of other nodes must match their host names. An empty value \
+         disables this check.",
+    ),
     Setting::broker("ssl.engine.factory.class", Kind::Class, None)
         .low()
         .per_broker()
@@ -98,7 +122,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Private key of this node, as PEM text."),
     Setting::broker("ssl.keystore.location", Kind::Text, None)
         .per_broker()
-        .doc("PKCS12, JKS or PEM file with the private key and certificate chain. It is reloaded when it changes."),
+        .doc(
+            "PKCS12, JKS or PEM file with the private key and certificate chain. It is reloaded \
+             when it changes.",
+        ),
     Setting::broker("ssl.keystore.password", Kind::Password, None)
         .per_broker()
         .doc("Password of the key store."),
@@ -107,7 +134,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Format of the key store."),
     Setting::broker("ssl.principal.mapping.rules", Kind::Text, Some("DEFAULT"))
         .low()
-        .doc("Rules that map a certificate's subject to a principal name. A client that matches no rule is rejected."),
+        .doc(
+            "Rules that map a certificate's subject to a principal name. A client that matches no \
+             rule is rejected.",
+        ),
     Setting::broker("ssl.protocol", Kind::Text, Some("TLSv1.3"))
         .per_broker()
         .ignored(reasons::VERSIONS)
@@ -130,7 +160,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Trusted CA certificates, as PEM text."),
     Setting::broker("ssl.truststore.location", Kind::Text, None)
         .per_broker()
-        .doc("PKCS12, JKS or PEM file with the CA certificates for verifying clients and nodes. It is reloaded when it changes. Without a trust store, servers are verified with the system CAs and no client certificates are accepted."),
+        .doc(
+            "PKCS12, JKS or PEM file with the CA certificates for verifying clients and nodes. It \
+             is reloaded when it changes. Without a trust store, servers are verified with the \
+             system CAs and no client certificates are accepted.",
+        ),
     Setting::broker("ssl.truststore.password", Kind::Password, None)
         .per_broker()
         .doc("Password of the trust store."),
@@ -142,10 +176,16 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Part of SASL."),
     Setting::broker("sasl.enabled.mechanisms", Kind::List, Some("GSSAPI"))
         .per_broker()
-        .doc("Enabled SASL mechanisms: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER. A SASL listener needs at least one."),
+        .doc(
+            "Enabled SASL mechanisms: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER. A SASL \
+             listener needs at least one.",
+        ),
     Setting::broker("sasl.jaas.config", Kind::Password, None)
         .per_broker()
-        .doc("JAAS login module and credentials for a mechanism. Set it as listener.name.NAME.MECHANISM.sasl.jaas.config."),
+        .doc(
+            "JAAS login module and credentials for a mechanism. Set it as \
+             listener.name.NAME.MECHANISM.sasl.jaas.config.",
+        ),
     Setting::broker(
         "sasl.kerberos.kinit.cmd",
         Kind::Text,
@@ -239,7 +279,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Maximum backoff between attempts to fetch an OAuth token."),
     Setting::broker("sasl.login.retry.backoff.ms", Kind::Long, Some("100"))
         .low()
-        .doc("Initial backoff between attempts to fetch an OAuth token. It doubles after each failure."),
+        .doc(
+            "Initial backoff between attempts to fetch an OAuth token. It doubles after each \
+             failure.",
+        ),
     Setting::broker(
         "sasl.mechanism.controller.protocol",
         Kind::Text,
@@ -326,7 +369,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Password,
         None,
     )
-    .doc("OAuth client secret of this node. Overrides the clientSecret option of the login module."),
+    .doc(
+        "OAuth client secret of this node. Overrides the clientSecret option of the login module.",
+    ),
     Setting::broker(
         "sasl.oauthbearer.allow.unverified.audience",
         Kind::Boolean,
@@ -338,7 +383,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Boolean,
         Some("false"),
     )
-    .doc("Whether validly signed tokens from any issuer are accepted if no expected issuer is set."),
+    .doc(
+        "Whether validly signed tokens from any issuer are accepted if no expected issuer is set.",
+    ),
     Setting::broker("sasl.oauthbearer.clock.skew.seconds", Kind::Int, Some("30"))
         .low()
         .doc("Allowed clock skew between this node and the authorization server."),
@@ -368,49 +415,89 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("100"),
     )
     .low()
-    .doc("Initial backoff between attempts to fetch the signing keys. It doubles after each failure."),
-    Setting::broker("sasl.oauthbearer.jwks.endpoint.url", Kind::Text, None)
-        .doc(
-            "Location of the public keys (JWKS) that verify OAUTHBEARER tokens: `file:///PATH`, or a URL listed in org.apache.kafka.sasl.oauthbearer.allowed.urls.",
-        ),
+    .doc(
+        "Initial backoff between attempts to fetch the signing keys. It doubles after each \
+         failure.",
+    ),
+    Setting::broker("sasl.oauthbearer.jwks.endpoint.url", Kind::Text, None).doc(
+        "Location of the public keys (JWKS) that verify OAUTHBEARER tokens: `file:///PATH`, or a \
+         URL listed in org.apache.kafka.sasl.oauthbearer.allowed.urls.",
+    ),
     Setting::broker(
         "sasl.oauthbearer.jwt.retriever.class",
         Kind::Class,
         Some("org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever"),
     )
-    .doc("Class that fetches this node's tokens. Only Kafka's built-in classes for the client credentials grant are supported."),
+    .doc(
+        "Class that fetches this node's tokens. Only Kafka's built-in classes for the client \
+         credentials grant are supported.",
+    ),
     Setting::broker(
         "sasl.oauthbearer.jwt.validator.class",
         Kind::Class,
         Some("org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator"),
     )
     .ignored(reasons::CLASSES)
-    .doc("Class that validates tokens. An OAUTHBEARER listener starts only with Kafka's built-in classes."),
-    Setting::broker("sasl.oauthbearer.header.urlencode", Kind::Boolean, Some("false"))
-        .doc("Whether the client ID and secret are URL-encoded in the token request's Authorization header."),
+    .doc(
+        "Class that validates tokens. An OAUTHBEARER listener starts only with Kafka's built-in \
+         classes.",
+    ),
+    Setting::broker(
+        "sasl.oauthbearer.header.urlencode",
+        Kind::Boolean,
+        Some("false"),
+    )
+    .doc(
+        "Whether the client ID and secret are URL-encoded in the token request's Authorization \
+         header.",
+    ),
     Setting::broker(
         "org.apache.kafka.sasl.oauthbearer.allowed.urls",
         Kind::List,
         Some(""),
     )
-    .doc("Authorization server URLs that other settings may use. As in Kafka, it can also be set as a system property in KAFKA_OPTS."),
+    .doc(
+        "Authorization server URLs that other settings may use. As in Kafka, it can also be set \
+         as a system property in KAFKA_OPTS.",
+    ),
     Setting::broker("org.apache.kafka.allowed.login.modules", Kind::List, None)
         .low()
-        .doc("If set, a SASL mechanism can be used only if its login module is in this list. Can also be set in KAFKA_OPTS."),
-    Setting::broker("org.apache.kafka.disallowed.login.modules", Kind::List, None)
-        .low()
-        .doc("Login modules whose SASL mechanisms cannot be used. Ignored if there is an allow list. Can also be set in KAFKA_OPTS."),
-    Setting::broker("org.apache.kafka.automatic.config.providers", Kind::List, None)
-        .low()
-        .doc("If set, only providers of these classes can be referenced. Can also be set in KAFKA_OPTS, which does not restrict the node's own file."),
+        .doc(
+            "If set, a SASL mechanism can be used only if its login module is in this list. Can \
+             also be set in KAFKA_OPTS.",
+        ),
+    Setting::broker(
+        "org.apache.kafka.disallowed.login.modules",
+        Kind::List,
+        None,
+    )
+    .low()
+    .doc(
+        "Login modules whose SASL mechanisms cannot be used. Ignored if there is an allow list. \
+         Can also be set in KAFKA_OPTS.",
+    ),
+    Setting::broker(
+        "org.apache.kafka.automatic.config.providers",
+        Kind::List,
+        None,
+    )
+    .low()
+    .doc(
+        "If set, only providers of these classes can be referenced. Can also be set in \
+         KAFKA_OPTS, which does not restrict the node's own file.",
+    ),
     Setting::broker("javax.net.ssl.trustStore", Kind::Text, None)
         .low()
-        .doc("Default trust store for listeners and authorization servers that do not configure one. Can also be set in KAFKA_OPTS."),
+        .doc(
+            "Default trust store for listeners and authorization servers that do not configure \
+             one. Can also be set in KAFKA_OPTS.",
+        ),
     Setting::broker("javax.net.ssl.trustStorePassword", Kind::Password, None)
         .low()
         .doc("Password of javax.net.ssl.trustStore. Can also be set in KAFKA_OPTS."),
-    Setting::broker("sasl.oauthbearer.scope", Kind::Text, None)
-        .doc("Scope that this node requests for its tokens, if the authorization server requires one."),
+    Setting::broker("sasl.oauthbearer.scope", Kind::Text, None).doc(
+        "Scope that this node requests for its tokens, if the authorization server requires one.",
+    ),
     Setting::broker(
         "sasl.oauthbearer.scope.claim.name",
         Kind::Text,
@@ -422,13 +509,16 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("sasl.oauthbearer.sub.claim.name", Kind::Text, Some("sub"))
         .low()
         .doc("Token claim that contains the principal name."),
-    Setting::broker("sasl.oauthbearer.token.endpoint.url", Kind::Text, None)
-        .doc(
-            "URL from which this node fetches tokens to authenticate to other nodes. It must be listed in org.apache.kafka.sasl.oauthbearer.allowed.urls.",
-        ),
+    Setting::broker("sasl.oauthbearer.token.endpoint.url", Kind::Text, None).doc(
+        "URL from which this node fetches tokens to authenticate to other nodes. It must be \
+         listed in org.apache.kafka.sasl.oauthbearer.allowed.urls.",
+    ),
     Setting::broker("sasl.server.callback.handler.class", Kind::Class, None)
         .ignored(reasons::CLASSES)
-        .doc("Class that verifies credentials. Only Kafka's OAuthBearerValidatorCallbackHandler is supported."),
+        .doc(
+            "Class that verifies credentials. Only Kafka's OAuthBearerValidatorCallbackHandler is \
+             supported.",
+        ),
     Setting::broker("sasl.server.max.receive.size", Kind::Int, Some("524288"))
         .doc("Maximum request size before a client has authenticated."),
 ];

@@ -3,8 +3,8 @@
 use super::reasons;
 use crate::setting::{Kind, Setting};
 
-const METADATA_MANAGER: &str = "org.apache.kafka.server.log.remote.metadata.storage.\
-     TopicBasedRemoteLogMetadataManager";
+const METADATA_MANAGER: &str =
+    "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager";
 
 pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker(

@@ -9,12 +9,15 @@ pub(super) const SETTINGS: &[Setting] = &[
         .each_of(&["compact", "delete"])
         .synonyms(&[("log.cleanup.policy", 1)])
         .doc(
-            "How old records are removed: delete drops old segments, and compact keeps the latest record of each key.",
+            "How old records are removed: delete drops old segments, and compact keeps the latest \
+             record of each key.",
         ),
     Setting::topic("compression.type", Kind::Text, Some("producer"))
         .one_of(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"])
         .synonyms(&[("compression.type", 1)])
-        .doc("Compression codec for stored batches. The value producer keeps the producer's codec."),
+        .doc(
+            "Compression codec for stored batches. The value producer keeps the producer's codec.",
+        ),
     Setting::topic("compression.gzip.level", Kind::Int, Some("-1"))
         .check(Check::GzipLevel)
         .synonyms(&[("compression.gzip.level", 1)])
@@ -42,11 +45,17 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::topic("file.delete.delay.ms", Kind::Long, Some("60000"))
         .at_least(0)
         .synonyms(&[("log.segment.delete.delay.ms", 1)])
-        .doc("Delay before a deleted file is removed from disk. Segments replaced by compaction are removed immediately."),
+        .doc(
+            "Delay before a deleted file is removed from disk. Segments replaced by compaction \
+             are removed immediately.",
+        ),
     Setting::topic("flush.messages", Kind::Long, Some("9223372036854775807"))
         .at_least(1)
         .synonyms(&[("log.flush.interval.messages", 1)])
-        .doc("Number of records after which a log is flushed to disk. With 1, every write is flushed before it is acknowledged."),
+        .doc(
+            "Number of records after which a log is flushed to disk. With 1, every write is \
+             flushed before it is acknowledged.",
+        ),
     Setting::topic("flush.ms", Kind::Long, Some("9223372036854775807"))
         .at_least(0)
         .synonyms(&[
@@ -60,14 +69,20 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some(""),
     )
     .check(Check::Throttled)
-    .doc("Followers that follower.replication.throttled.rate applies to, each as partition:broker, or * for all."),
+    .doc(
+        "Followers that follower.replication.throttled.rate applies to, each as partition:broker, \
+         or * for all.",
+    ),
     Setting::topic(
         "leader.replication.throttled.replicas",
         Kind::List,
         Some(""),
     )
     .check(Check::Throttled)
-    .doc("Leaders that leader.replication.throttled.rate applies to, each as partition:broker, or * for all."),
+    .doc(
+        "Leaders that leader.replication.throttled.rate applies to, each as partition:broker, or \
+         * for all.",
+    ),
     Setting::topic("index.interval.bytes", Kind::Int, Some("4096"))
         .at_least(0)
         .synonyms(&[("log.index.interval.bytes", 1)])
@@ -124,7 +139,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::topic("message.timestamp.type", Kind::Text, Some("CreateTime"))
         .one_of(&["CreateTime", "LogAppendTime"])
         .synonyms(&[("log.message.timestamp.type", 1)])
-        .doc("Whether records keep the producer's timestamp or get the time at which the broker appends them."),
+        .doc(
+            "Whether records keep the producer's timestamp or get the time at which the broker \
+             appends them.",
+        ),
     Setting::topic("min.cleanable.dirty.ratio", Kind::Double, Some("0.5"))
         .between(0, 1)
         .synonyms(&[("log.cleaner.min.cleanable.ratio", 1)])
@@ -161,9 +179,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Whether old segments move to remote storage."),
     Setting::topic("retention.bytes", Kind::Long, Some("-1"))
         .synonyms(&[("log.retention.bytes", 1)])
-        .doc(
-            "Partition size above which the oldest segments are deleted; -1 means no limit.",
-        ),
+        .doc("Partition size above which the oldest segments are deleted; -1 means no limit."),
     Setting::topic("retention.ms", Kind::Long, Some("604800000"))
         .at_least(-1)
         .synonyms(&[
@@ -187,7 +203,8 @@ pub(super) const SETTINGS: &[Setting] = &[
             ("log.roll.jitter.hours", HOUR_MS),
         ])
         .doc(
-            "Maximum random jitter subtracted from segment.ms, so that segments do not all roll at once.",
+            "Maximum random jitter subtracted from segment.ms, so that segments do not all roll \
+             at once.",
         ),
     Setting::topic("segment.ms", Kind::Long, Some("604800000"))
         .at_least(1)
@@ -200,6 +217,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .synonyms(&[("unclean.leader.election.enable", 1)])
     .doc(
-        "Whether an out-of-sync replica may become leader as a last resort. This can lose acknowledged records.",
+        "Whether an out-of-sync replica may become leader as a last resort. This can lose \
+         acknowledged records.",
     ),
 ];

@@ -7,7 +7,8 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("zookeeper.connect", Kind::Text, None)
         .high()
         .doc(
-            "Addresses of the ZooKeeper servers that store the cluster metadata, as host:port,host:port/path. The optional path is the chroot.",
+            "Addresses of the ZooKeeper servers that store the cluster metadata, as \
+             host:port,host:port/path. The optional path is the chroot.",
         ),
     Setting::broker("zookeeper.session.timeout.ms", Kind::Int, Some("18000"))
         .highwater_default("6000")
@@ -16,31 +17,38 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("zookeeper.connection.timeout.ms", Kind::Int, None)
         .at_least(1)
         .doc(
-            "How long a node tries to make its first connection to any ZooKeeper server before it exits. Defaults to zookeeper.session.timeout.ms. A node always waits at least 50 seconds.",
+            "How long a node tries to make its first connection to any ZooKeeper server before it \
+             exits. Defaults to zookeeper.session.timeout.ms. A node always waits at least 50 \
+             seconds.",
         ),
     Setting::broker("broker.id.generation.enable", Kind::Boolean, Some("true")).doc(
-        "Whether ZooKeeper generates an ID for a broker that has none in its settings or log directories.",
+        "Whether ZooKeeper generates an ID for a broker that has none in its settings or log \
+         directories.",
     ),
     Setting::broker("reserved.broker.max.id", Kind::Int, Some("1000"))
         .at_least(0)
         .doc("Highest broker ID reserved for manual assignment. Generated IDs are greater."),
     Setting::broker("zookeeper.set.acl", Kind::Boolean, Some("false")).doc(
-        "Whether new znodes get ACLs that allow only brokers to change them. Brokers must authenticate to ZooKeeper. Existing znodes keep their ACLs.",
+        "Whether new znodes get ACLs that allow only brokers to change them. Brokers must \
+         authenticate to ZooKeeper. Existing znodes keep their ACLs.",
     ),
     Setting::broker("zookeeper.ssl.client.enable", Kind::Boolean, Some("false"))
         .doc("Whether connections to ZooKeeper use TLS."),
     Setting::broker("zookeeper.ssl.truststore.location", Kind::Text, None)
         .doc("PEM file with the CA certificates for verifying the ZooKeeper servers."),
-    Setting::broker("zookeeper.ssl.truststore.type", Kind::Text, None)
-        .doc("Format of the trust store, which must be PEM. Not needed if the file name ends in .pem."),
+    Setting::broker("zookeeper.ssl.truststore.type", Kind::Text, None).doc(
+        "Format of the trust store, which must be PEM. Not needed if the file name ends in .pem.",
+    ),
     Setting::broker("zookeeper.ssl.truststore.password", Kind::Password, None)
         .ignored(reasons::ZOOKEEPER_TRUST)
         .doc("Password of the trust store for ZooKeeper."),
     Setting::broker("zookeeper.ssl.keystore.location", Kind::Text, None).doc(
-        "PEM file with this node's certificate chain and private key, for ZooKeeper servers that require a client certificate.",
+        "PEM file with this node's certificate chain and private key, for ZooKeeper servers that \
+         require a client certificate.",
     ),
-    Setting::broker("zookeeper.ssl.keystore.type", Kind::Text, None)
-        .doc("Format of the key store, which must be PEM. Not needed if the file name ends in .pem."),
+    Setting::broker("zookeeper.ssl.keystore.type", Kind::Text, None).doc(
+        "Format of the key store, which must be PEM. Not needed if the file name ends in .pem.",
+    ),
     Setting::broker("zookeeper.ssl.keystore.password", Kind::Password, None)
         .rejected(reasons::ZOOKEEPER_KEY)
         .doc("Password of the key store for ZooKeeper."),
@@ -50,7 +58,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("HTTPS"),
     )
     .one_of(&["HTTPS", "https", ""])
-    .doc("With HTTPS, a ZooKeeper server's certificate must match its host name. An empty value disables this check."),
+    .doc(
+        "With HTTPS, a ZooKeeper server's certificate must match its host name. An empty value \
+         disables this check.",
+    ),
     Setting::broker("zookeeper.ssl.enabled.protocols", Kind::List, None)
         .each_of(&["TLSv1.2", "TLSv1.3"])
         .doc("Enabled TLS versions for ZooKeeper. By default both are enabled."),
@@ -80,13 +91,20 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .ignored(reasons::ZOOKEEPER_IN_FLIGHT)
         .doc("Maximum number of in-flight requests to ZooKeeper."),
-    Setting::broker("password.encoder.secret", Kind::Password, None)
-        .doc("Secret with which this broker encrypts its dynamic passwords in ZooKeeper. Without it they cannot be set."),
-    Setting::broker("password.encoder.old.secret", Kind::Password, None)
-        .doc("Previous value of password.encoder.secret. At startup the broker re-encrypts its passwords with the new one."),
+    Setting::broker("password.encoder.secret", Kind::Password, None).doc(
+        "Secret with which this broker encrypts its dynamic passwords in ZooKeeper. Without it \
+         they cannot be set.",
+    ),
+    Setting::broker("password.encoder.old.secret", Kind::Password, None).doc(
+        "Previous value of password.encoder.secret. At startup the broker re-encrypts its \
+         passwords with the new one.",
+    ),
     Setting::broker("password.encoder.keyfactory.algorithm", Kind::Text, None)
         .low()
-        .doc("Key derivation for new passwords: PBKDF2WithHmacSHA512 (the default), SHA384, SHA256 or SHA1."),
+        .doc(
+            "Key derivation for new passwords: PBKDF2WithHmacSHA512 (the default), SHA384, SHA256 \
+             or SHA1.",
+        ),
     Setting::broker(
         "password.encoder.cipher.algorithm",
         Kind::Text,

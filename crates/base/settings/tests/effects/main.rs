@@ -81,8 +81,9 @@ fn problems(
             .collect();
         if !missing.is_empty() {
             problems.push(format!(
-                "no test covers the effect of {name} on these levels: {missing:?}. Write one and name it in \
-                 crates/base/settings/tests/effects/table.rs, or mark the setting as ignored"
+                "no test covers the effect of {name} on these levels: {missing:?}. Write one and \
+                 name it in crates/base/settings/tests/effects/table.rs, or mark the setting as \
+                 ignored"
             ));
         }
     }

@@ -5,7 +5,8 @@ use super::proof::{Proof, in_file};
 pub(super) const PROOFS: &[Proof] = &[in_file(
     &[
         "crates/highwater/tests/permissions.rs::acls_allow_and_deny_client_operations",
-        "crates/highwater/tests/permissions.rs::allow_everyone_applies_only_to_resources_without_acls",
+        "crates/highwater/tests/permissions.\
+         rs::allow_everyone_applies_only_to_resources_without_acls",
     ],
     &[
         "authorizer.class.name",

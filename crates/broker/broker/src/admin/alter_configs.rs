@@ -139,7 +139,8 @@ alter!(
 
 /// Computes the effect of a request on one broker resource.
 pub(crate) trait NewBrokerValues {
-    /// Returns the new values of the resource at `index`, or `None` if it is malformed and the controller will reject it.
+    /// Returns the new values of the resource at `index`, or `None` if it is malformed and the
+    /// controller will reject it.
     fn new_values(&self, index: usize, current: &Config) -> Option<NewValues>;
 }
 
@@ -232,8 +233,8 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
     Reply::Later
 }
 
-/// Returns the new values of the broker resource at `index` if this broker must validate them, or `None` if the resource can be
-/// forwarded as it is.
+/// Returns the new values of the broker resource at `index` if this broker must validate them, or
+/// `None` if the resource can be forwarded as it is.
 fn security_change(
     shared: &Shared,
     request: &Request<'_>,
@@ -248,7 +249,8 @@ fn security_change(
     if name.is_empty() || !values.keys().any(|key| security_setting(key).is_some()) {
         return Ok(None);
     }
-    // A denied change is not forwarded: the controller may know a newer ACL, and would store it unvalidated.
+    // A denied change is not forwarded: the controller may know a newer ACL, and would store it
+    // unvalidated.
     request
         .check(Operation::AlterConfigs, access::Resource::CLUSTER)
         .map_err(|error| Rejection {

@@ -104,8 +104,8 @@ fn assign_directory(
             // The response has no field for an error message.
             tracing::warn!(
                 partition = %hosted.name, to = %path.display(),
-                "moving a replica between log directories of one broker is not supported: reassign it to another broker, request \
-                 the directory again, then reassign the replica back"
+                "moving a replica between log directories of one broker is not supported: reassign \
+                 it to another broker, request the directory again, then reassign the replica back"
             );
             ErrorCode::UnsupportedVersion
         }

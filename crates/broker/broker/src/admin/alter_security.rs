@@ -1,6 +1,7 @@
 //! Validates changes of TLS and SASL settings before they are forwarded to the controller.
 //!
-//! Only the broker that is configured has the files, config providers and encoder secret that this needs.
+//! Only the broker that is configured has the files, config providers and encoder secret that this
+//! needs.
 
 use controller_core::{AlterConfigError, NewValues, VALUE_BYTES_MAX};
 use metadata::ConfigResource;
@@ -13,7 +14,8 @@ use crate::security::listeners::checks::check_listener_name;
 use crate::security::listeners::in_flight::with_change;
 use crate::security::listeners::stored::security_values;
 
-/// Validates a change of this broker's settings. Returns the new security settings in the form in which they are stored.
+/// Validates a change of this broker's settings. Returns the new security settings in the form in
+/// which they are stored.
 ///
 /// Reads files and derives keys, so it must not run on a request thread.
 pub(super) fn validate(

@@ -152,7 +152,8 @@ fn describe_resource(
         }
         BROKER => {
             let why = format!(
-                "Unexpected broker id, expected {} or empty string, but received {name}: send the request to that broker",
+                "Unexpected broker id, expected {} or empty string, but received {name}: send the \
+                 request to that broker",
                 shared.id
             );
             Err((ErrorCode::InvalidRequest, why))
@@ -175,7 +176,8 @@ fn describe_resource(
         BROKER_LOGGER if name == shared.id.to_string() => Ok(Vec::new()),
         BROKER_LOGGER => {
             let why = format!(
-                "Unexpected broker id, expected {} but received {name}: send the request to that broker",
+                "Unexpected broker id, expected {} but received {name}: send the request to that \
+                 broker",
                 shared.id
             );
             Err((ErrorCode::InvalidRequest, why))
@@ -238,7 +240,8 @@ fn requested_problems(
     entries.collect()
 }
 
-/// Returns an entry for each listener whose dynamic settings are unusable, if the request names [`LISTENER_PROBLEMS`].
+/// Returns an entry for each listener whose dynamic settings are unusable, if the request names
+/// [`LISTENER_PROBLEMS`].
 fn requested_listener_problems(
     security: &ListenerSecurity,
     resource: &DescribeConfigsResource,

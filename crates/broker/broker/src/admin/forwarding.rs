@@ -260,7 +260,8 @@ impl Forwarding {
         if at >= forwarded.deadline {
             let id = forwarded.to.id;
             state.pending.remove(&number);
-            let why = "no active controller answered the forwarded request in time: check that a majority of the controllers is running";
+            let why = "no active controller answered the forwarded request in time: check that a \
+                       majority of the controllers is running";
             cx.out.push(Output::Reply(id, Reply::Close(why.into())));
             return;
         }

@@ -65,7 +65,8 @@ impl<'a> Access<'a> {
         Self::new(authorizer(config), requester, image)
     }
 
-    /// Returns whether the client has a permission, without recording a denial. Use [`Access::check`] to reject a request.
+    /// Returns whether the client has a permission, without recording a denial. Use
+    /// [`Access::check`] to reject a request.
     pub(crate) fn may(self, operation: Operation, resource: Resource<'_>) -> bool {
         self.access.may(operation, resource)
     }

@@ -32,15 +32,17 @@ fn append_refusal(partition: &TopicPartition, refusal: &AppendRejection) -> (Err
         AppendRejection::Isolated => (
             ErrorCode::NotLeaderOrFollower,
             format!(
-                "this broker has lost contact with the controller and the followers of {partition}, which may have another leader by now: \
-                 use another broker, or restore the connections of this one"
+                "this broker has lost contact with the controller and the followers of \
+                 {partition}, which may have another leader by now: use another broker, or \
+                 restore the connections of this one"
             ),
         ),
         AppendRejection::NotEnoughReplicas { in_sync, required } => (
             ErrorCode::NotEnoughReplicas,
             format!(
-                "{partition} has {in_sync} in-sync replicas, fewer than min.insync.replicas={required}: start the brokers of \
-                 its other replicas, or lower min.insync.replicas of the topic"
+                "{partition} has {in_sync} in-sync replicas, fewer than \
+                 min.insync.replicas={required}: start the brokers of its other replicas, or \
+                 lower min.insync.replicas of the topic"
             ),
         ),
     }
@@ -102,14 +104,15 @@ pub(crate) fn ack_outcome(
         AckOutcome::Waiting => (ErrorCode::RequestTimedOut, Some(timeout_message(partition))),
         AckOutcome::LeadershipEnded => {
             let why = format!(
-                "{partition} lost its leader before the record was committed: send the record again"
+                "{partition} lost its leader before the record was committed: send the record \
+                 again"
             );
             (ErrorCode::NotLeaderOrFollower, Some(why))
         }
         AckOutcome::DoneBelowMinimum { in_sync, required } => {
             let why = format!(
-                "the record was written to {partition}, but only {in_sync} in-sync replicas are left, fewer than \
-                 min.insync.replicas={required}"
+                "the record was written to {partition}, but only {in_sync} in-sync replicas are \
+                 left, fewer than min.insync.replicas={required}"
             );
             (ErrorCode::NotEnoughReplicasAfterAppend, Some(why))
         }
@@ -119,7 +122,8 @@ pub(crate) fn ack_outcome(
 /// Returns the error message for a produce request that timed out.
 pub(crate) fn timeout_message(partition: &TopicPartition) -> String {
     format!(
-        "the in-sync replicas of {partition} did not replicate the record within the request's timeout"
+        "the in-sync replicas of {partition} did not replicate the record within the request's \
+         timeout"
     )
 }
 

@@ -136,11 +136,13 @@ fn decode<S: StoredShard>(record: Record) -> Option<S::Record> {
     match S::decode(record.key?, record.value) {
         Ok(Some(decoded)) => Some(decoded),
         Ok(None) => {
-            tracing::debug!(offset = %record.offset, "ignoring a record of unknown type in {}", S::TOPIC);
+            tracing::debug!(offset = %record.offset, "ignoring a record of unknown type in {}",
+                S::TOPIC);
             None
         }
         Err(error) => {
-            tracing::warn!(offset = %record.offset, %error, "ignoring a corrupt record in {}", S::TOPIC);
+            tracing::warn!(offset = %record.offset, %error, "ignoring a corrupt record in {}",
+                S::TOPIC);
             None
         }
     }

@@ -421,7 +421,8 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
                     return;
                 };
                 tracing::debug!(
-                    name: "a coordinator is loaded", partition = %led.partition.name, epoch = %led.leader_epoch,
+                    name: "a coordinator is loaded", partition = %led.partition.name,
+                    epoch = %led.leader_epoch,
                     "loaded the {} of a partition", S::CONTENT
                 );
                 let commit_timeout = S::storage(&shared.config).commit_timeout;

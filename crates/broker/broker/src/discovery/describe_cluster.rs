@@ -27,7 +27,8 @@ pub(crate) fn describe_cluster(
         let (error, why) = match body.endpoint_type {
             CONTROLLERS => (
                 ErrorCode::MismatchedEndpointType,
-                "only controllers describe controllers: connect to the listener of one with --bootstrap-controller",
+                "only controllers describe controllers: connect to the listener of one with \
+                 --bootstrap-controller",
             ),
             _ => (
                 ErrorCode::UnsupportedEndpointType,

@@ -28,7 +28,8 @@ impl DeletionAudit {
         self.is_started.store(true, Ordering::Relaxed);
     }
 
-    /// Records `changes` if the deletion succeeded, or as unconfirmed if the coordinator failed after it started.
+    /// Records `changes` if the deletion succeeded, or as unconfirmed if the coordinator failed
+    /// after it started.
     pub(super) fn finish(&self, error: ErrorCode, changes: impl IntoIterator<Item = Change>) {
         match error {
             ErrorCode::None => self.origin.record_changes(changes),

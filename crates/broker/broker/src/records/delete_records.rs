@@ -92,7 +92,8 @@ pub(crate) fn delete_records(
     }
 }
 
-/// Returns the new log start offset and whether followers must catch up. Adds to `changes` if records were deleted.
+/// Returns the new log start offset and whether followers must catch up. Adds to `changes` if
+/// records were deleted.
 fn delete_from_partition(
     replicas: &Replicas,
     cx: &mut Context<'_>,

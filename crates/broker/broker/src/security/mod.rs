@@ -1,5 +1,5 @@
-//! Dynamic TLS and SASL settings, and the handlers for ACLs, SCRAM credentials, delegation tokens and
-//! client quotas. Requests are authorized in [`crate::api::access`].
+//! Dynamic TLS and SASL settings, and the handlers for ACLs, SCRAM credentials, delegation tokens
+//! and client quotas. Requests are authorized in [`crate::api::access`].
 
 pub(crate) mod alter_user_scram_credentials;
 pub(crate) mod delegation_tokens;

@@ -15,7 +15,8 @@ use crate::api::request::Request;
 /// support.
 pub(crate) fn unavailable_message(without: BrokerId) -> String {
     format!(
-        "transactions are off while broker {without} runs a release without them: upgrade it, or unregister it if it is gone"
+        "transactions are off while broker {without} runs a release without them: upgrade it, or \
+         unregister it if it is gone"
     )
 }
 

@@ -154,7 +154,8 @@ impl MarkerWriter<'_> {
                     cx.effects.note_disk_failure(hosted, error);
                 }
                 let (error, why) = error_map::append_failure(&hosted.name, &failure);
-                tracing::debug!(partition = %hosted.name, producer_id = %marker.producer_id, "cannot end a transaction: {why}");
+                tracing::debug!(partition = %hosted.name, producer_id = %marker.producer_id,
+                    "cannot end a transaction: {why}");
                 PartitionResult::complete(error)
             }
         }

@@ -55,7 +55,8 @@ pub(crate) fn on_checkpoint_error(effects: &mut Effects, index: usize, error: &L
         effects.failed_directories.push((index, error.to_string()));
     } else {
         // The previous checkpoints are outdated, but still correct.
-        tracing::warn!(%error, "cannot write the checkpoint files of a log directory: trying again");
+        tracing::warn!(%error,
+            "cannot write the checkpoint files of a log directory: trying again");
     }
 }
 

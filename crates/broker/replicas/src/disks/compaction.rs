@@ -196,7 +196,8 @@ impl Replicas {
             let topics: Vec<_> = topics.into_iter().collect();
             tracing::warn!(
                 name: "topics are compacted for the first time", topics = topics.join(","),
-                "compacting these topics for the first time: only the newest record of each key is kept, and none without a key"
+                "compacting these topics for the first time: only the newest record of each key is \
+                 kept, and none without a key"
             );
         }
     }
@@ -384,7 +385,8 @@ impl Replicas {
         }
         tracing::warn!(
             name: "a partition cannot be compacted", partition = %hosted.name, %error,
-            "cannot compact the log of a partition: trying again in {} minutes", RETRY_AFTER.as_secs() / 60
+            "cannot compact the log of a partition: trying again in {} minutes",
+            RETRY_AFTER.as_secs() / 60
         );
     }
 }
@@ -451,7 +453,8 @@ fn step_bytes(settings: &CleanerConfig) -> u64 {
 
 fn log_cleaned(hosted: &HostedPartition, cleaned: &CleaningStats) {
     tracing::info!(
-        name: "a partition is compacted", partition = %hosted.name, from = %cleaned.from, below = %cleaned.below,
+        name: "a partition is compacted", partition = %hosted.name, from = %cleaned.from,
+        below = %cleaned.below,
         bytes_before = cleaned.bytes_before, bytes_after = cleaned.bytes_after,
         "compacted the log of a partition"
     );

@@ -51,7 +51,8 @@ struct State {
 impl OfflineDirectories {
     pub(crate) fn new(directories: Vec<OfflineDirectory>) -> Self {
         for OfflineDirectory { path, reason: why } in &directories {
-            tracing::error!(path = %path.display(), %why, "a log directory is offline, and its replicas are unavailable: repair or \
+            tracing::error!(path = %path.display(), %why,
+                "a log directory is offline, and its replicas are unavailable: repair or \
                 replace its disk, then restart this broker");
         }
         let state = State {
@@ -147,7 +148,8 @@ impl Replicas {
         match why {
             HostingError::Offline => {
                 if self.offline.add(topic, name.partition) {
-                    tracing::warn!(partition = %name, "a replica is unavailable because its log directory is offline");
+                    tracing::warn!(partition = %name,
+                        "a replica is unavailable because its log directory is offline");
                 }
             }
             HostingError::Log(place, error) if error.is_disk_failure() => {
@@ -155,7 +157,8 @@ impl Replicas {
                 effects.failed_directories.push((place, error.to_string()));
             }
             HostingError::Log(_, error) => {
-                tracing::error!(partition = %name, %error, "cannot open the log of a partition: its replica is unavailable");
+                tracing::error!(partition = %name, %error,
+                    "cannot open the log of a partition: its replica is unavailable");
             }
         }
     }
@@ -295,8 +298,8 @@ impl Replicas {
                 false => "no other log directory is left",
             };
             let message = format!(
-                "log directory {shown} failed and {consequence}: {why}; replace the disk, or remove the directory from log.dirs, \
-                 and start this node again"
+                "log directory {shown} failed and {consequence}: {why}; replace the disk, or \
+                 remove the directory from log.dirs, and start this node again"
             );
             tracing::error!(name: "the last log directory fails", "{message}");
             cx.out.push(Output::Exit(message));
@@ -304,8 +307,9 @@ impl Replicas {
         }
         tracing::error!(
             path = %shown, %why, replicas = closed.len(),
-            "a log directory failed, and its replicas are offline; the other log directories stay in use. Replace the disk, or \
-             remove the directory from log.dirs, and restart this broker"
+            "a log directory failed, and its replicas are offline; the other log directories stay \
+             in use. Replace the disk, or remove the directory from log.dirs, and restart this \
+             broker"
         );
         Some(closed)
     }
@@ -357,12 +361,15 @@ impl Replicas {
                 else {
                     continue;
                 };
-                tracing::warn!(partition = %name, "a replica was reassigned to other brokers: moving its log to a -stray directory");
+                tracing::warn!(partition = %name,
+                    "a replica was reassigned to other brokers: moving its log to a -stray \
+                     directory");
                 let marked = directory.mark_stray(name, topic, now.wall).and_then(|()| {
                     directory.mark_strays_removed(topic, Some(name.partition), now.wall)
                 });
                 if let Err(error) = marked {
-                    tracing::error!(partition = %name, %error, "cannot move the log of a reassigned replica to a -stray directory");
+                    tracing::error!(partition = %name, %error,
+                        "cannot move the log of a reassigned replica to a -stray directory");
                 }
             }
         }

@@ -1,4 +1,5 @@
-//! Withdraws replicas that cannot append because the process or the machine has no file descriptor left.
+//! Withdraws replicas that cannot append because the process or the machine has no file descriptor
+//! left.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -28,9 +29,10 @@ impl Replicas {
                 == WithdrawalDecision::TransfersLeadership
             {
                 tracing::warn!(
-                    name: "a leader without file descriptors transfers leadership", partition = %hosted.name,
-                    "transferring leadership to another in-sync replica, because this broker cannot open more files. Raise its \
-                     limit of open files (ulimit -n)"
+                    name: "a leader without file descriptors transfers leadership",
+                    partition = %hosted.name,
+                    "transferring leadership to another in-sync replica, because this broker \
+                     cannot open more files. Raise its limit of open files (ulimit -n)"
                 );
             }
         }

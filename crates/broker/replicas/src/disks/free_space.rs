@@ -1,4 +1,5 @@
-//! Samples the free space of the log directories, so that a metrics scrape never waits for a volume.
+//! Samples the free space of the log directories, so that a metrics scrape never waits for a
+//! volume.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -40,14 +40,17 @@ impl Replicas {
                 == WithdrawalDecision::TransfersLeadership
             {
                 tracing::warn!(
-                    name: "a leader on a full volume transfers leadership", partition = %hosted.name,
-                    "transferring leadership to another in-sync replica, because the volume of this one is full"
+                    name: "a leader on a full volume transfers leadership",
+                    partition = %hosted.name,
+                    "transferring leadership to another in-sync replica, because the volume of \
+                     this one is full"
                 );
             }
         }
     }
 
-    /// Returns the full directories, given those that have rejected an append since the last review.
+    /// Returns the full directories, given those that have rejected an append since the last
+    /// review.
     fn find_full_directories(
         &self,
         rejecting: &BTreeSet<usize>,
@@ -89,9 +92,11 @@ impl Replicas {
         for directory in transitions.impaired.iter().filter_map(online) {
             let usage = directory.usage().unwrap_or_default();
             tracing::error!(
-                name: "a volume is full", path = %directory.path().display(), total_bytes = usage.total, free_bytes = usage.available,
-                "the volume of a log directory is full: its partitions reject records until space is free. Delete topics or records, \
-                 lower their retention, or enlarge the volume or its quota"
+                name: "a volume is full", path = %directory.path().display(),
+                total_bytes = usage.total, free_bytes = usage.available,
+                "the volume of a log directory is full: its partitions reject records until space \
+                 is free. Delete topics or records, lower their retention, or enlarge the volume \
+                 or its quota"
             );
         }
         for directory in transitions.recovered.iter().filter_map(online) {

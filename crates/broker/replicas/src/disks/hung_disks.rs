@@ -10,7 +10,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::Replicas;
 
-/// The number of consecutive checks, one per second, after which the holder of a lock counts as hung.
+/// The number of consecutive checks, one per second, after which the holder of a lock counts as
+/// hung.
 const CHECKS_MAX: u32 = 4;
 
 /// Whether this broker must give up its partitions because a disk operation hangs.
@@ -41,7 +42,8 @@ impl Replicas {
         match (was_hung, is_hung) {
             (false, true) => tracing::error!(
                 name: "a disk operation hangs", seconds = checks - 1,
-                "a disk operation is hanging: asking to be fenced so that other brokers take over. Check the disks of log.dirs"
+                "a disk operation is hanging: asking to be fenced so that other brokers take over. \
+                 Check the disks of log.dirs"
             ),
             (true, false) => {
                 tracing::info!("no disk operation hangs any more: asking to be unfenced")

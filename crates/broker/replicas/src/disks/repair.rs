@@ -318,7 +318,8 @@ impl Replicas {
             Ok(Err(error)) => error.to_string(),
         };
         tracing::warn!(
-            name: "damage cannot be repaired yet", partition = %hosted.name, from = %fetch.from, asked = %fetch.source,
+            name: "damage cannot be repaired yet", partition = %hosted.name, from = %fetch.from,
+            asked = %fetch.source,
             "cannot repair corrupt records yet: {why}. Trying again"
         );
         self.schedule_repair_retry(cx, fetch.key);
@@ -353,7 +354,8 @@ impl Replicas {
             Ok(true) => {
                 let offsets = repair.offsets();
                 tracing::info!(
-                    name: "damage is repaired", partition = %hosted.name, from = %offsets.start, up_to = %offsets.end,
+                    name: "damage is repaired", partition = %hosted.name, from = %offsets.start,
+                    up_to = %offsets.end,
                     "repaired corrupt records from another replica"
                 );
             }
@@ -364,7 +366,8 @@ impl Replicas {
             Err(error) => {
                 tracing::warn!(
                     partition = %hosted.name, %error,
-                    "cannot update the list of corrupt records: the repaired records will be checked again at the next startup"
+                    "cannot update the list of corrupt records: the repaired records will be \
+                     checked again at the next startup"
                 );
             }
         }
@@ -378,7 +381,8 @@ impl Replicas {
 
     fn end_repair(&self, key: Key, hosted: &HostedPartition) {
         locked(&self.repairs.state).remove(&key);
-        tracing::info!(partition = %hosted.name, "the partition's log no longer has corrupt records");
+        tracing::info!(partition = %hosted.name,
+            "the partition's log no longer has corrupt records");
         self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
     }
 }

@@ -189,7 +189,8 @@ impl Replicas {
                 Ok(None) => {}
                 // The next access to the log hits the same error and handles it.
                 Err(error) => {
-                    tracing::warn!(partition = %hosted.name, %error, at = cx.now.wall.0, "cannot check the partition's log for corruption");
+                    tracing::warn!(partition = %hosted.name, %error, at = cx.now.wall.0,
+                        "cannot check the partition's log for corruption");
                 }
             }
             locked(&self.scrubber.state).in_flight = false;
@@ -214,8 +215,10 @@ impl Replicas {
             Ok(scrubbed) => {
                 if let Some(found) = scrubbed.found {
                     tracing::error!(
-                        name: "scrubbing finds damage", partition = %hosted.name, from = %found.start, up_to = %found.end,
-                        "records are corrupt on disk: this broker does not return them, and fetches them from another replica"
+                        name: "scrubbing finds damage", partition = %hosted.name,
+                        from = %found.start, up_to = %found.end,
+                        "records are corrupt on disk: this broker does not return them, and \
+                         fetches them from another replica"
                     );
                     cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
                 }

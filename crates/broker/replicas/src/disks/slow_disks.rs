@@ -63,7 +63,8 @@ impl Replicas {
             if review == WithdrawalDecision::TransfersLeadership {
                 tracing::warn!(
                     name: "a leader on a slow disk transfers leadership", partition = %hosted.name,
-                    "transferring leadership to another in-sync replica, because the disk of this one is slow"
+                    "transferring leadership to another in-sync replica, because the disk of this \
+                     one is slow"
                 );
             }
         }
@@ -78,13 +79,15 @@ impl Replicas {
         match flush_limit {
             Some(limit) => tracing::warn!(
                 name: "a disk is slow", %path, limit_ms = limit.as_millis(),
-                "a flush of a log directory takes too long for replica.lag.time.max.ms: transferring leadership of its partitions \
-                 where enough replicas are in sync. Check the disk, or reassign its replicas"
+                "a flush of a log directory takes too long for replica.lag.time.max.ms: \
+                 transferring leadership of its partitions where enough replicas are in sync. \
+                 Check the disk, or reassign its replicas"
             ),
             None => tracing::warn!(
                 name: "appends are slow", %path,
-                "appends to a log directory take 100 ms or more: transferring leadership of its partitions where enough replicas \
-                 are in sync. Check the disk, or reassign its replicas"
+                "appends to a log directory take 100 ms or more: transferring leadership of its \
+                 partitions where enough replicas are in sync. Check the disk, or reassign its \
+                 replicas"
             ),
         }
     }

@@ -23,7 +23,8 @@ pub(super) struct TimeoutRange {
 }
 
 impl TimeoutRange {
-    /// An explicit `replica.socket.timeout.ms` fixes the timeout. Its default is only the upper bound.
+    /// An explicit `replica.socket.timeout.ms` fixes the timeout. Its default is only the upper
+    /// bound.
     pub(super) fn new(config: &BrokerConfig) -> Self {
         let replica = &config.replica;
         let max = replica.socket_timeout.max(replica.fetch_wait_max * 2);
@@ -61,7 +62,8 @@ impl FetchLimits {
 
     /// Records a response with `bytes` of records that arrived `elapsed` after its request.
     pub(super) fn on_response(&mut self, elapsed: Duration, bytes: u64) {
-        // A response that took longer than the timeout was a long transfer, or this process was stalled.
+        // A response that took longer than the timeout was a long transfer, or this process was
+        // stalled.
         self.timeout = elapsed.min(self.timeout.max(TIMEOUT_MIN)) * 2;
         // A small response may have waited for records, and does not measure the link.
         if bytes >= CATCH_UP_BYTES_MIN / 2 {

@@ -124,8 +124,8 @@ impl ReplicaFetcher {
         session_id
     }
 
-    /// Records whether the replica on broker `local` is in the ISR. The partition changes its session
-    /// with its next position.
+    /// Records whether the replica on broker `local` is in the ISR. The partition changes its
+    /// session with its next position.
     pub(crate) fn update_isr(&self, key: Key, local: BrokerId, partition: &PartitionRegistration) {
         let mut state = locked(&self.state);
         if partition.in_sync.contains(&local) {

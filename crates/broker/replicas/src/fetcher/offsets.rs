@@ -147,7 +147,8 @@ impl Replicas {
             };
             tracing::info!(
                 name: "a follower is outside of its leader's log",
-                partition = %hosted.name, offset = %asked.offset, %leader_log_start, %leader_log_end,
+                partition = %hosted.name, offset = %asked.offset, %leader_log_start,
+                %leader_log_end,
                 "the fetch offset of a replica is out of the leader's range: resetting the replica"
             );
             let generations = &self.fetcher.generations;

@@ -142,7 +142,8 @@ impl Replicas {
             ),
             Some(Err(error)) if cx.effects.note_disk_failure(hosted, &error) => return,
             Some(Err(error)) => {
-                tracing::warn!(partition = %hosted.name, %error, "cannot empty a replica: trying again");
+                tracing::warn!(partition = %hosted.name, %error,
+                    "cannot empty a replica: trying again");
             }
         }
         self.resume_following(cx, hosted);
@@ -152,6 +153,7 @@ impl Replicas {
 fn warn_not_copied(hosted: &HostedPartition, difference: Difference) {
     tracing::warn!(
         partition = %hosted.name,
-        "this replica may differ from its leader, because {}. To replace it, reassign the partition", difference.reason()
+        "this replica may differ from its leader, because {}. To replace it, reassign the \
+         partition", difference.reason()
     );
 }

@@ -60,9 +60,9 @@ impl fmt::Display for Loss {
         } = self.extent;
         write!(
             f,
-            "at.ms={} partition={} topic.id={} leader={} leader.epoch={} first.offset={} last.offset={} committed.below={} \
-             records={records} bytes={bytes} first.timestamp={first_timestamp} last.timestamp={last_timestamp} \
-             unclean.election={}",
+            "at.ms={} partition={} topic.id={} leader={} leader.epoch={} first.offset={} \
+             last.offset={} committed.below={} records={records} bytes={bytes} \
+             first.timestamp={first_timestamp} last.timestamp={last_timestamp} unclean.election={}",
             self.at,
             self.partition,
             self.topic_id,
@@ -192,11 +192,13 @@ impl Replicas {
     /// Logs a loss, stores it in its log directory, and adds it to the metrics.
     pub fn report_loss(&self, loss: Loss) {
         if loss.is_unclean {
-            tracing::error!(name: "records are lost", %loss, "records were lost by an unclean leader election");
+            tracing::error!(name: "records are lost", %loss,
+                "records were lost by an unclean leader election");
         } else {
             tracing::error!(
                 %loss,
-                "the leader does not have records that were committed on this broker, and no unclean leader election explains it"
+                "the leader does not have records that were committed on this broker, and no \
+                 unclean leader election explains it"
             );
         }
         let line = loss.to_string();

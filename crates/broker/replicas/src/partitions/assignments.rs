@@ -154,7 +154,8 @@ impl Replicas {
         if removal == RemovalCause::AbsentFromSnapshot {
             tracing::warn!(
                 partition = %hosted.name,
-                "the cluster's metadata does not contain this replica: moving its log to a -stray directory"
+                "the cluster's metadata does not contain this replica: moving its log to a -stray \
+                 directory"
             );
         }
         let failed = hosted.retire(cx.now, &mut cx.effects, |log| match removal {
@@ -162,7 +163,8 @@ impl Replicas {
             RemovalCause::AbsentFromSnapshot => log.mark_stray(cx.now.wall),
         });
         if let Err(error) = failed {
-            tracing::error!(partition = %hosted.name, %error, "cannot delete the log of a partition");
+            tracing::error!(partition = %hosted.name, %error,
+                "cannot delete the log of a partition");
         }
         let at = cx.now.instant + hosted.lock().log.config().file_delete_delay_ms;
         self.shared
@@ -222,7 +224,8 @@ fn log_corrected_values(image: &Image, delta: &Delta) {
             let value = config.and_then(|config| config.get(key));
             let corrected = value.and_then(|value| settings::corrected_topic_value(key, value));
             if let (Some(value), Some(corrected)) = (value, corrected) {
-                tracing::warn!(topic = %resource.name, "{key}={value} is out of range: using {corrected}");
+                tracing::warn!(topic = %resource.name,
+                    "{key}={value} is out of range: using {corrected}");
             }
         }
     }

@@ -38,7 +38,8 @@ impl Difference {
     pub(crate) fn reason(self) -> &'static str {
         match self {
             Self::MissedDeletions => {
-                "its last record is older than delete.retention.ms and it may have missed tombstones or transaction markers"
+                "its last record is older than delete.retention.ms and it may have missed \
+                 tombstones or transaction markers"
             }
             Self::MissingStart => "its oldest records are missing",
             Self::Unrepairable => "its corrupt records were compacted differently on the leader",
@@ -110,10 +111,12 @@ impl PartitionState {
             && let Some(offsets) = self.log.orphan_previous_segments(now)?
         {
             tracing::error!(
-                name: "an unclean election interrupted a copy", partition = %self.log.partition(), from = %offsets.start,
+                name: "an unclean election interrupted a copy", partition = %self.log.partition(),
+                from = %offsets.start,
                 below = %offsets.end, path = %self.log.path().display(),
-                "the new leader may lack records that this replica had before it was copied again: keeping them in files named \
-                 *.orphaned. Recover what you need with kafka-dump-log.sh, and delete those files"
+                "the new leader may lack records that this replica had before it was copied again: \
+                 keeping them in files named *.orphaned. Recover what you need with \
+                 kafka-dump-log.sh, and delete those files"
             );
         }
         // The leader confirms the epoch of the last batch only with its next response, which an
@@ -163,8 +166,10 @@ impl PartitionState {
             self.ignored_log_start = Some(fetched.log_start);
             if ignored.is_none() {
                 tracing::warn!(
-                    name: "a leader lacks records", partition = %self.log.partition(), from = %own_start, below = %fetched.log_start,
-                    "the leader of a compacted partition starts later than this replica: keeping the records below its start"
+                    name: "a leader lacks records", partition = %self.log.partition(),
+                    from = %own_start, below = %fetched.log_start,
+                    "the leader of a compacted partition starts later than this replica: keeping \
+                     the records below its start"
                 );
             }
         }

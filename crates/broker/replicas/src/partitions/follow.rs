@@ -317,7 +317,8 @@ impl PartitionState {
         self.log.advance_log_start(log_start, now)?;
         match rejection {
             Some(error) if log_start == start_before => Err(error),
-            // The next fetch must report a new log start offset, because DeleteRecords waits for it.
+            // The next fetch must report a new log start offset, because DeleteRecords waits for
+            // it.
             _ => Ok(ActionResult::Done(None)),
         }
     }
@@ -341,7 +342,8 @@ impl PartitionState {
             FollowerAction::Restart(offset) => {
                 tracing::info!(
                     name: "a follower is emptied", partition = %self.log.partition(), %offset,
-                    "a replica has no records in common with its leader: deleting them and replicating from this offset"
+                    "a replica has no records in common with its leader: deleting them and \
+                     replicating from this offset"
                 );
                 cut = self.records_lost_by_truncation(offset, last_unclean)?;
                 self.log.truncate_fully_and_start_at(offset, now)

@@ -189,8 +189,10 @@ impl HostedPartition {
         drop(hosted);
         for deleted in deletions {
             tracing::info!(
-                name: "segments are deleted", partition = %self.name, segments = deleted.segments, bytes = deleted.bytes,
-                from = %deleted.offsets.start, below = %deleted.offsets.end, "deleted the oldest segments: {}", deleted.cause
+                name: "segments are deleted", partition = %self.name, segments = deleted.segments,
+                bytes = deleted.bytes,
+                from = %deleted.offsets.start, below = %deleted.offsets.end,
+                "deleted the oldest segments: {}", deleted.cause
             );
         }
         result
@@ -286,14 +288,15 @@ pub(crate) struct VisibleState {
     last_stable: Offset,
     /// Waiting fetches must complete when the leader or its epoch changes.
     leader_epoch: LeaderEpoch,
-    /// A follower that has left the ISR rejoins only after its fetch session has read the partition again.
+    /// A follower that has left the ISR rejoins only after its fetch session has read the partition
+    /// again.
     partition_epoch: PartitionEpoch,
     may_be_stale: bool,
 }
 
 impl PartitionState {
-    /// Panics if the replica would advertise records that its log lacks. The log may be ahead, after
-    /// a disk failure in the middle of an append.
+    /// Panics if the replica would advertise records that its log lacks. The log may be ahead,
+    /// after a disk failure in the middle of an append.
     fn assert_invariants(&self) {
         let (replica_end, log_end) = (self.replica.offsets().log_end, self.log.log_end_offset());
         assert!(
@@ -443,7 +446,8 @@ impl PartitionState {
             // flush is retried.
             Err(error) => {
                 if !effects.note_disk_failure(this, &error) {
-                    tracing::warn!(partition = %this.name, %error, "cannot flush the log of a partition: trying again");
+                    tracing::warn!(partition = %this.name, %error,
+                        "cannot flush the log of a partition: trying again");
                 }
             }
         }

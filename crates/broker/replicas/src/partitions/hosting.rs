@@ -93,7 +93,8 @@ impl Replicas {
                 continue;
             };
             if let Err(error) = directory.register_new_logs(&logs) {
-                tracing::debug!(%error, "cannot register new logs in one batch: creating them individually");
+                tracing::debug!(%error,
+                    "cannot register new logs in one batch: creating them individually");
             }
         }
     }
@@ -147,7 +148,8 @@ impl Replicas {
                 Ok(next) => next_removal = [next_removal, next].into_iter().flatten().min(),
                 Err(error) => {
                     if !cx.effects.note_disk_failure(&hosted, &error) {
-                        tracing::warn!(partition = %hosted.name, %error, "cannot delete old segments of a partition");
+                        tracing::warn!(partition = %hosted.name, %error,
+                            "cannot delete old segments of a partition");
                     }
                 }
             }
@@ -157,7 +159,8 @@ impl Replicas {
             match directory.delete_strays(cx.now.wall, kept_ms) {
                 Ok(0) => {}
                 Ok(strays) => {
-                    tracing::info!(path = %directory.path().display(), strays, "deleted stray partition directories")
+                    tracing::info!(path = %directory.path().display(), strays,
+                        "deleted stray partition directories")
                 }
                 Err(error) => tracing::warn!(%error, "cannot delete stray partition directories"),
             }
@@ -239,7 +242,8 @@ impl Replicas {
     pub fn write_broker_epoch(&self, epoch: types::BrokerEpoch) {
         for directory in self.directories.lock().iter().flatten() {
             if let Err(error) = directory.set_broker_epoch(epoch) {
-                tracing::warn!(%error, "cannot save the broker epoch: the next restart counts as unclean");
+                tracing::warn!(%error,
+                    "cannot save the broker epoch: the next restart counts as unclean");
             }
         }
     }
@@ -261,7 +265,8 @@ impl Replicas {
         let mut failed = Vec::new();
         for hosted in self.close_logs_in_bulk(cx.now, &mut failed) {
             if let Err(error) = hosted.close(cx.now) {
-                tracing::error!(partition = %hosted.name, %error, "cannot close the log of a partition: the next start recovers it");
+                tracing::error!(partition = %hosted.name, %error,
+                    "cannot close the log of a partition: the next start recovers it");
                 failed.push(hosted.directory);
             }
         }
@@ -286,7 +291,8 @@ impl Replicas {
                 }
             });
             if let Err(error) = closed {
-                tracing::error!(%error, at = cx.now.wall.0, "cannot close a log directory: the next start recovers its logs");
+                tracing::error!(%error, at = cx.now.wall.0,
+                    "cannot close a log directory: the next start recovers its logs");
             }
         }
     }
@@ -310,7 +316,8 @@ impl Replicas {
             match directory.as_ref().map(LogDirectory::flush_volume) {
                 Some(Ok(true)) => flushed.push(place),
                 Some(Err(error)) => {
-                    tracing::error!(%error, "cannot close a log directory: the next start recovers its logs");
+                    tracing::error!(%error,
+                        "cannot close a log directory: the next start recovers its logs");
                     failed.push(place);
                 }
                 Some(Ok(false)) | None => {}
@@ -330,7 +337,8 @@ impl Replicas {
 fn report_recovery(name: &TopicPartition, recovery: &Recovery) {
     if recovery.scanned {
         tracing::debug!(
-            name: "a log is recovered", partition = %name, truncated_bytes = recovery.truncated_bytes,
+            name: "a log is recovered", partition = %name,
+            truncated_bytes = recovery.truncated_bytes,
             "recovered the log of a partition"
         );
     }
@@ -340,19 +348,24 @@ fn report_recovery(name: &TopicPartition, recovery: &Recovery) {
     {
         tracing::info!(
             name: "recovery truncates a log", partition = %name, %offset,
-            "recovery truncated a log at this offset: the records from there on had not been flushed"
+            "recovery truncated a log at this offset: the records from there on had not been \
+             flushed"
         );
     }
     if let Some(missing) = &recovery.missing {
         tracing::error!(
-            name: "segment files are missing", partition = %name, from = %missing.start, up_to = %missing.end,
-            "the files of these offsets have disappeared: copying them from another replica, if one has them"
+            name: "segment files are missing", partition = %name, from = %missing.start,
+            up_to = %missing.end,
+            "the files of these offsets have disappeared: copying them from another replica, if \
+             one has them"
         );
     }
     for damaged in &recovery.corrupt_ranges {
         tracing::error!(
-            name: "recovery finds damage", partition = %name, from = %damaged.start, up_to = %damaged.end,
-            "records are corrupt on disk: this broker does not return them, and fetches them from another replica"
+            name: "recovery finds damage", partition = %name, from = %damaged.start,
+            up_to = %damaged.end,
+            "records are corrupt on disk: this broker does not return them, and fetches them from \
+             another replica"
         );
     }
 }

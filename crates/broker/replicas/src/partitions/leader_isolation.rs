@@ -58,8 +58,9 @@ impl LeaderIsolation {
         if suspended > before {
             tracing::warn!(
                 name: "a leader is isolated", partitions = suspended,
-                "this broker has lost contact with the controller and the followers of these partitions: rejecting writes, because other \
-                 brokers may lead them by now. Check the network, or start the other nodes"
+                "this broker has lost contact with the controller and the followers of these \
+                 partitions: rejecting writes, because other brokers may lead them by now. Check \
+                 the network, or start the other nodes"
             );
         } else if suspended == 0 && before > 0 {
             tracing::info!("this broker has regained contact with a controller or its followers");

@@ -68,8 +68,10 @@ impl Replicas {
         let removed: Vec<String> = members.filter(|id| !isr.contains(id)).collect();
         if !removed.is_empty() {
             tracing::warn!(
-                name: "a leader shrinks the ISR", partition = %partition.name, removed = %removed.join(","), isr = %isr.join(","),
-                "shrinking the ISR: followers have lagged for too long (see replica.lag.time.max.ms). Check their disks, load and links"
+                name: "a leader shrinks the ISR", partition = %partition.name,
+                removed = %removed.join(","), isr = %isr.join(","),
+                "shrinking the ISR: followers have lagged for too long (see \
+                 replica.lag.time.max.ms). Check their disks, load and links"
             );
         }
     }

@@ -226,8 +226,10 @@ fn open_transactions(producers: &Producers) -> impl Iterator<Item = (ProducerVie
 pub(super) fn log_open_transactions(partition: &TopicPartition, producers: &Producers) {
     for (producer, first_offset) in open_transactions(producers).take(LOGGED_MAX) {
         tracing::info!(
-            %partition, %first_offset, producer_id = %producer.producer_id, producer_epoch = producer.producer_epoch.0,
-            "a transaction is open: consumers with isolation.level=read_committed wait at its first offset until it ends"
+            %partition, %first_offset, producer_id = %producer.producer_id,
+            producer_epoch = producer.producer_epoch.0,
+            "a transaction is open: consumers with isolation.level=read_committed wait at its \
+             first offset until it ends"
         );
     }
     let more = open_transactions(producers).skip(LOGGED_MAX).count();

@@ -1,4 +1,5 @@
-//! Withdraws the replicas of a broker that some clients cannot reach, because one of its listeners rejects all connections.
+//! Withdraws the replicas of a broker that some clients cannot reach, because one of its listeners
+//! rejects all connections.
 
 use std::time::Duration;
 
@@ -8,7 +9,8 @@ use crate::reports::withdrawals::{WithdrawalDecision, WriteImpact};
 use crate::runtime::context::Context;
 
 impl Replicas {
-    /// Withdraws all dispensable replicas while a listener is closed, and restores them when it has opened.
+    /// Withdraws all dispensable replicas while a listener is closed, and restores them when it has
+    /// opened.
     pub fn review_listeners(&self, cx: &mut Context<'_>, is_any_closed: bool) {
         let replicas = is_any_closed.then(|| self.partitions.all());
         let directories = replicas.iter().flatten().map(|it| it.directory).collect();
@@ -20,9 +22,10 @@ impl Replicas {
                 == WithdrawalDecision::TransfersLeadership
             {
                 tracing::warn!(
-                    name: "a leader with a closed listener transfers leadership", partition = %hosted.name,
-                    "transferring leadership to another in-sync replica, because a listener of this broker rejects all \
-                     connections. Correct or delete its dynamic settings"
+                    name: "a leader with a closed listener transfers leadership",
+                    partition = %hosted.name,
+                    "transferring leadership to another in-sync replica, because a listener of \
+                     this broker rejects all connections. Correct or delete its dynamic settings"
                 );
             }
         }

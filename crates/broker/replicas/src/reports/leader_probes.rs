@@ -64,7 +64,8 @@ impl Replicas {
             if !std::mem::replace(&mut suspect.is_unreachable, true) {
                 tracing::warn!(
                     name: "a leader is unreachable",
-                    "broker {id} responds to neither fetches nor probes: reporting it to the controller. Check the link to that broker"
+                    "broker {id} responds to neither fetches nor probes: reporting it to the \
+                     controller. Check the link to that broker"
                 );
             }
         }

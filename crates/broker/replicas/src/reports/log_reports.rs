@@ -64,7 +64,8 @@ impl LogReports {
         let (last_epoch, end_offset) = match end {
             Ok(end) => end,
             Err(error) => {
-                tracing::warn!(partition = %hosted.name, %error, "cannot report the end of a log for a leader election");
+                tracing::warn!(partition = %hosted.name, %error,
+                    "cannot report the end of a log for a leader election");
                 return self.remove(key);
             }
         };

@@ -2,8 +2,9 @@
 //!
 //! A withdrawn replica is reported in the `LOST` directory. The controller then removes it from the
 //! ISR and does not elect it, but keeps it in the ELR as usual. It keeps its log and keeps
-//! fetching, and rejoins the ISR when it has recovered or the partition needs it. A leader withdraws
-//! only if it has a successor, and a follower only if the others can commit without it. Both return as soon as the partition has no leader.
+//! fetching, and rejoins the ISR when it has recovered or the partition needs it. A leader
+//! withdraws only if it has a successor, and a follower only if the others can commit without it.
+//! Both return as soon as the partition has no leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

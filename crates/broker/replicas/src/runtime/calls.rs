@@ -128,7 +128,8 @@ fn decode_response<R: Request>(
     match peers::parse_response::<R>(result?) {
         Ok(response) => Ok(response),
         Err(error) => {
-            tracing::warn!(api = R::KEY.name(), %error, "cannot decode the response of another node: treating the connection as broken");
+            tracing::warn!(api = R::KEY.name(), %error,
+                "cannot decode the response of another node: treating the connection as broken");
             Err(CallError::Disconnected)
         }
     }

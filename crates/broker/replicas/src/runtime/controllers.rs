@@ -171,8 +171,8 @@ impl Controllers {
         locked(&self.state).failed_attempts = 0;
     }
 
-    /// Closes the connections to all controllers but `active`, which has just responded as the active
-    /// one. Their requests are then resent without waiting for a timeout.
+    /// Closes the connections to all controllers but `active`, which has just responded as the
+    /// active one. Their requests are then resent without waiting for a timeout.
     pub fn disconnect_former(&self, active: BrokerId, out: &mut Vec<Output>) {
         let mut state = locked(&self.state);
         let State {

@@ -52,7 +52,8 @@ impl<T> WatchedLock<T> {
         self.poll(HANG_RETRIES, || pause(RETRY_INTERVAL))
     }
 
-    /// Returns how many calls in a row, including this one, have found the same holder. Never waits.
+    /// Returns how many calls in a row, including this one, have found the same holder. Never
+    /// waits.
     pub(crate) fn check_holder(&self) -> u32 {
         match self.try_lock() {
             Some(_) => 0,

@@ -55,7 +55,10 @@ pub enum UnregisterControllerError {
     #[error("Controller ID {0} is not currently registered")]
     Unknown(BrokerId),
     /// The current `metadata.version` does not support the unregistration record.
-    #[error("{METADATA_VERSION} is {0}, and controllers can be unregistered from {needed} on. Run `kafka-features.sh --bootstrap-server HOST:PORT upgrade --feature {METADATA_VERSION}={needed}` when all nodes support it", needed = MetadataVersion::CONTROLLER_REMOVAL)]
+    #[error("{METADATA_VERSION} is {0}, and controllers can be unregistered from {needed} on. Run \
+         `kafka-features.sh --bootstrap-server HOST:PORT upgrade --feature \
+         {METADATA_VERSION}={needed}` when all nodes support it",
+         needed = MetadataVersion::CONTROLLER_REMOVAL)]
     MetadataVersion(MetadataVersion),
 }
 

@@ -71,12 +71,16 @@ pub struct RegistrationOutcome {
 pub enum RegistrationError {
     /// The broker belongs to a different cluster.
     #[error(
-        "Expected cluster ID {expected}, but got cluster ID {given}. The broker's log directories belong to another cluster: check its log.dirs, and controller.quorum.voters or zookeeper.connect."
+        "Expected cluster ID {expected}, but got cluster ID {given}. The broker's log directories \
+         belong to another cluster: check its log.dirs, and controller.quorum.voters or \
+         zookeeper.connect."
     )]
     InconsistentClusterId { expected: String, given: String },
     /// Another process still holds this broker ID.
     #[error(
-        "Another broker is registered with that broker id. If broker {0} was restarted, its old session ends within broker.session.timeout.ms, and this registration then succeeds. If not, give this broker another node.id."
+        "Another broker is registered with that broker id. If broker {0} was restarted, its old \
+         session ends within broker.session.timeout.ms, and this registration then succeeds. If \
+         not, give this broker another node.id."
     )]
     DuplicateBrokerRegistration(BrokerId),
     #[error("No directories specified in request")]

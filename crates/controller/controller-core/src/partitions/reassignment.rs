@@ -41,7 +41,8 @@ pub enum ReassignError {
     /// Cancelling requires an unclean election, which the topic does not allow, because none of the
     /// original replicas is in sync.
     #[error(
-        "Unable to revert partition assignment for {0}:{1} because it would require an unclean leader election. Set unclean.leader.election.enable=true on the topic to allow it."
+        "Unable to revert partition assignment for {0}:{1} because it would require an unclean \
+         leader election. Set unclean.leader.election.enable=true on the topic to allow it."
     )]
     WouldBeUnclean(String, PartitionIndex),
 }

@@ -77,17 +77,20 @@ pub enum CreateTopicError {
     InvalidAssignment(AssignmentError),
     /// All brokers assigned to the partition are fenced or shutting down.
     #[error(
-        "All brokers specified in the manual partition assignment for partition {0} are fenced or in controlled shutdown."
+        "All brokers specified in the manual partition assignment for partition {0} are fenced or \
+         in controlled shutdown."
     )]
     AssignedBrokersFenced(PartitionIndex),
     /// The partition count is not positive.
     #[error(
-        "Number of partitions was set to an invalid non-positive value: {0}. Set it to 1 or more, or to -1 for num.partitions."
+        "Number of partitions was set to an invalid non-positive value: {0}. Set it to 1 or more, \
+         or to -1 for num.partitions."
     )]
     InvalidPartitionCount(i32),
     /// The replication factor is not positive.
     #[error(
-        "Replication factor must be larger than 0, or -1 to use the default value (default.replication.factor); it is {0}."
+        "Replication factor must be larger than 0, or -1 to use the default value \
+         (default.replication.factor); it is {0}."
     )]
     InvalidReplicationFactor(i16),
     /// Automatic replica placement failed.
@@ -98,7 +101,8 @@ pub enum CreateTopicError {
     },
     /// The request exceeds [`PARTITIONS_PER_REQUEST_MAX`].
     #[error(
-        "Excessively large number of partitions per request: {0} are above the limit of {PARTITIONS_PER_REQUEST_MAX}. Create the topics in several requests."
+        "Excessively large number of partitions per request: {0} are above the limit of \
+         {PARTITIONS_PER_REQUEST_MAX}. Create the topics in several requests."
     )]
     TooManyPartitions(usize),
     /// These configuration keys have null values.

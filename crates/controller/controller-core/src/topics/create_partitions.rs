@@ -35,7 +35,8 @@ pub enum CreatePartitionsError {
     NothingToAdd(usize),
     /// The topic has more partitions than requested.
     #[error(
-        "The topic {topic} currently has {current} partition(s); {requested} would not be an increase."
+        "The topic {topic} currently has {current} partition(s); {requested} would not be an \
+         increase."
     )]
     NotAnIncrease {
         topic: String,
@@ -44,24 +45,28 @@ pub enum CreatePartitionsError {
     },
     /// The request exceeds [`PARTITIONS_PER_REQUEST_MAX`].
     #[error(
-        "Excessively large number of partitions per request: {0} are above the limit of {PARTITIONS_PER_REQUEST_MAX}. Add them in several requests."
+        "Excessively large number of partitions per request: {0} are above the limit of \
+         {PARTITIONS_PER_REQUEST_MAX}. Add them in several requests."
     )]
     TooManyPartitions(usize),
     /// The number of assignments differs from the number of new partitions.
     #[error(
-        "Attempted to add {added} additional partition(s), but only {given} assignment(s) were specified."
+        "Attempted to add {added} additional partition(s), but only {given} assignment(s) were \
+         specified."
     )]
     AssignmentCount { added: usize, given: usize },
     #[error("{0}")]
     InvalidAssignment(AssignmentError),
     /// All brokers assigned to the partition are fenced or shutting down.
     #[error(
-        "All brokers specified in the manual partition assignment for partition {0} are fenced or in controlled shutdown."
+        "All brokers specified in the manual partition assignment for partition {0} are fenced or \
+         in controlled shutdown."
     )]
     AssignedBrokersFenced(PartitionIndex),
     /// The topic's assignment would exceed the store's size limit for a single value.
     #[error(
-        "The assignment of a topic with {partitions} partitions takes {bytes} bytes, above ZooKeeper's limit of {limit} bytes for one write (jute.maxbuffer). Use several topics."
+        "The assignment of a topic with {partitions} partitions takes {bytes} bytes, above \
+         ZooKeeper's limit of {limit} bytes for one write (jute.maxbuffer). Use several topics."
     )]
     TooLarge {
         /// The requested total number of partitions.

@@ -22,7 +22,8 @@ pub enum AssignmentError {
     UnknownBroker(BrokerId),
     /// All log directories of the broker are cordoned.
     #[error(
-        "The manual partition assignment includes broker {0}, but all its log directories are cordoned."
+        "The manual partition assignment includes broker {0}, but all its log directories are \
+         cordoned."
     )]
     Cordoned(BrokerId),
     /// The broker is listed more than once.
@@ -30,7 +31,8 @@ pub enum AssignmentError {
     DuplicateBroker(BrokerId),
     /// The number of replicas differs from that of the topic's other partitions.
     #[error(
-        "The manual partition assignment includes a partition with {given} replica(s), but this is not consistent with previous partitions, which have {others} replica(s)."
+        "The manual partition assignment includes a partition with {given} replica(s), but this \
+         is not consistent with previous partitions, which have {others} replica(s)."
     )]
     InconsistentReplicationFactor {
         given: usize,

@@ -19,7 +19,8 @@ use types::BrokerId;
 pub enum PlacementError {
     /// The replication factor exceeds the number of usable brokers.
     #[error(
-        "The target replication factor of {factor} cannot be reached because only {brokers} broker(s) are registered or some brokers have all their log directories cordoned."
+        "The target replication factor of {factor} cannot be reached because only {brokers} \
+         broker(s) are registered or some brokers have all their log directories cordoned."
     )]
     TooFewBrokers {
         factor: usize,

@@ -26,7 +26,8 @@ use crate::settings::ControllerStore;
 use crate::state::State;
 
 impl State {
-    /// Returns the sender of a request for authorization. A node needs no permission for requests to itself.
+    /// Returns the sender of a request for authorization. A node needs no permission for requests
+    /// to itself.
     pub(crate) fn requester(&self, incoming: &IncomingRequest<'_>) -> Requester {
         if self.authorizer().is_none() || incoming.from.login == AuthenticationState::OwnProcess {
             return Requester::Trusted;
@@ -34,7 +35,8 @@ impl State {
         Requester::client(self.origin(incoming))
     }
 
-    /// Returns the sender of a request for the audit log. A node does not authenticate to itself, so it is named by its ID.
+    /// Returns the sender of a request for the audit log. A node does not authenticate to itself,
+    /// so it is named by its ID.
     pub(crate) fn origin(&self, incoming: &IncomingRequest<'_>) -> Origin {
         let from = incoming.from;
         let principal = match from.login {
@@ -89,7 +91,8 @@ pub(super) fn authorize<'a>(
     if state.denials.should_log(sender, &(), incoming.now.instant) {
         tracing::warn!(
             principal = %client.principal, host = &*client.host, api = incoming.to.api.name(),
-            "rejected a request: {operation} on the cluster is not allowed. If another node sent it, add its principal to super.users"
+            "rejected a request: {operation} on the cluster is not allowed. If another node sent \
+             it, add its principal to super.users"
         );
     }
     Err(error_reply(

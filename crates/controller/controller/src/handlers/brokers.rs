@@ -1,5 +1,5 @@
-//! BrokerRegistration (62), BrokerHeartbeat (63), UnregisterBroker (64), AllocateProducerIds (67), ControllerRegistration (70),
-//! AssignReplicasToDirs (73), UnregisterController (94).
+//! BrokerRegistration (62), BrokerHeartbeat (63), UnregisterBroker (64), AllocateProducerIds (67),
+//! ControllerRegistration (70), AssignReplicasToDirs (73), UnregisterController (94).
 
 use std::sync::Arc;
 

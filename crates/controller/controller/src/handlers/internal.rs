@@ -123,8 +123,9 @@ impl Job for UnreachableLeaders {
             let unreachable: Vec<String> = reports.map(|(id, _)| id.to_string()).collect();
             tracing::warn!(
                 name: "followers cannot reach their leader", unreachable = %unreachable.join(","),
-                "broker {follower} cannot reach brokers that are alive: shrinking the ISR of {} partitions, and transferring the \
-                 leadership of {}. Check the links between these brokers",
+                "broker {follower} cannot reach brokers that are alive: shrinking the ISR of {} \
+                 partitions, and transferring the leadership of {}. Check the links between these \
+                 brokers",
                 decision.outcome.shrunk, decision.outcome.transferred
             );
         }
@@ -170,7 +171,8 @@ impl Job for SweepPartitions {
         if self.0 == Sweep::Recoveries && decision.outcome.elected > 0 {
             tracing::warn!(
                 name: "unclean recovery elects leaders", partitions = decision.outcome.elected,
-                "no replica is known to be complete: electing the most complete logs that were reported"
+                "no replica is known to be complete: electing the most complete logs that were \
+                 reported"
             );
         }
         let after = if decision.outcome.more {

@@ -1,4 +1,5 @@
-//! AlterPartition (56), ElectLeaders (43), AlterPartitionReassignments (45), ListPartitionReassignments (46).
+//! AlterPartition (56), ElectLeaders (43), AlterPartitionReassignments (45),
+//! ListPartitionReassignments (46).
 
 use std::collections::BTreeMap;
 
@@ -107,7 +108,8 @@ impl Decide for AlterPartitionRequest {
                     }
                     Some(Err(error)) => {
                         tracing::info!(
-                            "rejected a change of the in-sync replicas of {}-{} by broker {broker}: {error}",
+                            "rejected a change of the in-sync replicas of {}-{} by broker \
+                             {broker}: {error}",
                             topic.topic_id,
                             partition.partition_index
                         );

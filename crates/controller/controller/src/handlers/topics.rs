@@ -185,7 +185,8 @@ impl Decide for CreateTopicsRequest {
             let why = if *count > 1 {
                 "Duplicate topic name."
             } else if name.as_str() == CLUSTER_METADATA {
-                "The topic name __cluster_metadata is reserved for the controllers: choose another name."
+                "The topic name __cluster_metadata is reserved for the controllers: choose another \
+                 name."
             } else {
                 return None;
             };

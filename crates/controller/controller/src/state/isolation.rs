@@ -50,8 +50,8 @@ impl State {
             Some(silence) if self.should_resign(silence, now.instant) => {
                 tracing::warn!(
                     name: "an isolated controller resigns",
-                    "no other broker has sent a heartbeat for broker.session.timeout.ms: resigning as the active controller, because \
-                     this node may be cut off. Check its network"
+                    "no other broker has sent a heartbeat for broker.session.timeout.ms: resigning \
+                     as the active controller, because this node may be cut off. Check its network"
                 );
                 self.resign_isolated(now, effects);
             }
@@ -59,8 +59,8 @@ impl State {
                 if !was_withholding {
                     tracing::warn!(
                         name: "a controller hears no broker",
-                        "no broker has sent a heartbeat for broker.session.timeout.ms: not fencing them yet, because this \
-                         controller may be cut off. Check its network"
+                        "no broker has sent a heartbeat for broker.session.timeout.ms: not fencing \
+                         them yet, because this controller may be cut off. Check its network"
                     );
                 }
                 self.isolation.is_withholding = true;
@@ -99,9 +99,11 @@ impl State {
         if self.may_resign(now.instant) {
             let brokers: Vec<String> = silent.iter().map(ToString::to_string).collect();
             tracing::warn!(
-                name: "a controller yields to one that may hear a broker", brokers = %brokers.join(","),
-                "partitions lack min.insync.replicas without brokers that send no heartbeats to this node: resigning as the active \
-                 controller, because another one may hear them. Check these brokers and their links to this node"
+                name: "a controller yields to one that may hear a broker",
+                brokers = %brokers.join(","),
+                "partitions lack min.insync.replicas without brokers that send no heartbeats to \
+                 this node: resigning as the active controller, because another one may hear them. \
+                 Check these brokers and their links to this node"
             );
             self.resign_isolated(now, effects);
         }
@@ -124,7 +126,8 @@ impl State {
         has_successor && self.isolation.resign_not_before <= now
     }
 
-    /// Fencing every broker elects no leader. It only makes metrics report the outage, which can wait.
+    /// Fencing every broker elects no leader. It only makes metrics report the outage, which can
+    /// wait.
     fn should_withhold(&self, silence: HeartbeatGap, now: Instant) -> bool {
         let limit = self.sessions.timeout() * SESSIONS_WITHHELD_MAX;
         !self.image.is_active(self.settings.node_id) && now.since(silence.since) < limit

@@ -84,7 +84,8 @@ impl State {
                     for broker in brokers {
                         tracing::warn!(
                             name: "a session ends",
-                            "fenced broker {broker}, because its session ended: electing other leaders for its partitions"
+                            "fenced broker {broker}, because its session ended: electing other \
+                             leaders for its partitions"
                         );
                         self.sessions.on_fenced(broker);
                         self.probes.cancel(broker);
@@ -233,7 +234,8 @@ impl State {
         if in_service && self.sessions.prove_dead(broker, epoch) {
             tracing::warn!(
                 name: "a refused connection proves a death",
-                "broker {broker} is not running: its connection ended and its listener refuses connections. Fencing it"
+                "broker {broker} is not running: its connection ended and its listener refuses \
+                 connections. Fencing it"
             );
             self.driver
                 .push(Box::new(Fencing(vec![broker])), now.instant);
@@ -251,7 +253,8 @@ impl State {
         }
     }
 
-    /// Stores which brokers the sender of a heartbeat cannot reach, and queues a decision if there are any.
+    /// Stores which brokers the sender of a heartbeat cannot reach, and queues a decision if there
+    /// are any.
     pub(crate) fn store_broker_report(&mut self, now: Now, heartbeat: &BrokerHeartbeatRequest) {
         let broker = BrokerId(heartbeat.broker_id);
         let reported = heartbeat.unreachable_brokers.iter().copied().map(BrokerId);

@@ -433,7 +433,8 @@ impl State {
     /// the corruption.
     fn exit(&mut self, error: &dyn std::fmt::Display, effects: &mut Effects) {
         let message = format!(
-            "the cluster's committed metadata contradicts itself: {error}. This is a bug in Highwater, or the metadata log is corrupt"
+            "the cluster's committed metadata contradicts itself: {error}. This is a bug in \
+             Highwater, or the metadata log is corrupt"
         );
         tracing::error!("{message}");
         effects.outputs.push(Output::Exit(message));
@@ -486,8 +487,8 @@ impl State {
         );
         if let Err(error) = kept {
             tracing::error!(
-                "cannot write a snapshot of the cluster's metadata: {error}. The metadata log keeps its records until a later attempt \
-                 succeeds"
+                "cannot write a snapshot of the cluster's metadata: {error}. The metadata log \
+                 keeps its records until a later attempt succeeds"
             );
         }
     }

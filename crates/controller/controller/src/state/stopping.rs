@@ -43,7 +43,8 @@ impl State {
             ControllerStore::Embedded(store) => {
                 if let Err(error) = store.close() {
                     tracing::error!(
-                        "cannot close the metadata log cleanly: {error}. The next start recovers it"
+                        "cannot close the metadata log cleanly: {error}. The next start recovers \
+                         it"
                     );
                 }
             }

@@ -67,7 +67,8 @@ impl Embedded {
         match action {
             Action::PersistElection(election) => {
                 if election.voted == Some(self.settings.node) && election.leader.is_none() {
-                    tracing::info!(name: "a voter becomes a candidate", "this controller stands for election at epoch {}", election.epoch);
+                    tracing::info!(name: "a voter becomes a candidate",
+                        "this controller stands for election at epoch {}", election.epoch);
                 }
                 self.state_writer.unsaved.election = Some(election);
             }
@@ -139,7 +140,8 @@ impl Embedded {
                 )),
             ) => {
                 tracing::warn!(
-                    "cannot replicate the metadata log from the active controller: {error}. Trying again"
+                    "cannot replicate the metadata log from the active controller: {error}. \
+                     Trying again"
                 );
                 self.quorum.on_append_rejected(now.instant);
                 Ok(LogChange::Nothing)
@@ -166,7 +168,8 @@ impl Embedded {
         }
         tracing::info!(
             name: "a voter loads a snapshot", epoch = %snapshot.epoch, offset = %snapshot.offset,
-            "the active controller no longer has the next records of the metadata log: loaded its snapshot"
+            "the active controller no longer has the next records of the metadata log: loaded its \
+             snapshot"
         );
         let records = self.log.install_snapshot(snapshot, now)?;
         self.update_metadata_version(&records);
@@ -270,7 +273,8 @@ impl Embedded {
                 Lane::Control
             }
         };
-        // Limited as in Kafka: health checks treat a voter that has not fetched for seconds as missing.
+        // Limited as in Kafka: health checks treat a voter that has not fetched for seconds as
+        // missing.
         let wait = (self.settings.fetch_timeout / 2).min(Duration::from_millis(500));
         let question = wire::build_request(request, to, wait, &self.settings, self.level);
         self.calls.insert(id, PendingRequest { tag, api: what });
@@ -299,7 +303,8 @@ impl Embedded {
         let answer = match result {
             Ok(answer) => wire::decode_response(pending.api, answer.clone()).map_err(|error| {
                 tracing::warn!(
-                    "cannot decode the response of another controller: {error}. Check that all controllers run a supported release"
+                    "cannot decode the response of another controller: {error}. Check that all \
+                     controllers run a supported release"
                 );
                 Failure::Rejected
             }),

@@ -22,9 +22,10 @@ impl Embedded {
         let mut voters = self.describe(now).into_iter().flat_map(|it| it.voters);
         if voters.any(|it| it.replica != self.settings.node && it.log_end_offset >= Some(up_to)) {
             tracing::warn!(
-                name: "a controller with a hung disk resigns", path = %self.settings.directory.display(),
-                "a flush of the metadata log takes longer than controller.quorum.fetch.timeout.ms: resigning as the active \
-                 controller. Check the disk of metadata.log.dir"
+                name: "a controller with a hung disk resigns",
+                path = %self.settings.directory.display(),
+                "a flush of the metadata log takes longer than controller.quorum.fetch.timeout.ms: \
+                 resigning as the active controller. Check the disk of metadata.log.dir"
             );
             self.quorum.resign(now.instant, actions);
         }

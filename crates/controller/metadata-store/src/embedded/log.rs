@@ -486,8 +486,8 @@ impl MetadataLog {
 /// from.
 fn unrecoverable_corruption(directory: &Path, error: &dyn fmt::Display) -> EmbeddedError {
     EmbeddedError::Corrupt(format!(
-        "{}: {error}. Move the directory away: this controller then copies the metadata log from the others. If there are no others, \
-         restore the directory from a backup",
+        "{}: {error}. Move the directory away: this controller then copies the metadata log from \
+         the others. If there are no others, restore the directory from a backup",
         directory.display()
     ))
 }

@@ -68,15 +68,18 @@ impl MissingVoters {
             .collect();
         let needed = match status.is_log_empty {
             true => {
-                "The first election of a new cluster needs all controllers of controller.quorum.voters"
+                "The first election of a new cluster needs all controllers of \
+                 controller.quorum.voters"
             }
             false => "An election needs a majority of controller.quorum.voters",
         };
         Some(match missing.is_empty() {
             true => format!(
-                "this controller knows no leader, although no request to another voter has failed. Either the others have a leader \
-                 that cannot reach this node: check that controller.quorum.voters is the same on all nodes, and has this node's \
-                 current address. Or too many voters have an empty metadata log, and cannot vote until they have copied it. {needed}"
+                "this controller knows no leader, although no request to another voter has \
+                 failed. Either the others have a leader that cannot reach this node: check that \
+                 controller.quorum.voters is the same on all nodes, and has this node's current \
+                 address. Or too many voters have an empty metadata log, and cannot vote until \
+                 they have copied it. {needed}"
             ),
             false => format!(
                 "the controllers cannot elect a leader: {}. {needed}",

@@ -359,8 +359,9 @@ fn handle_lost_log(settings: &EmbeddedSettings) -> Result<(), EmbeddedError> {
     }
     tracing::error!(
         directory = %directory.display(), partition = %partition.display(),
-        "the metadata log is empty, but log.dirs has partitions: the log was lost, and this controller copies it from the others. \
-         If none of them has it, restore this directory from a backup"
+        "the metadata log is empty, but log.dirs has partitions: the log was lost, and this \
+         controller copies it from the others. If none of them has it, restore this directory from \
+         a backup"
     );
     Ok(())
 }

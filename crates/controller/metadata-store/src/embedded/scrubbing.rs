@@ -82,7 +82,8 @@ impl Embedded {
             Ok(Some(reason)) => {
                 tracing::error!(
                     name: "scrubbing finds a damaged snapshot",
-                    "the snapshot of the metadata log is corrupt: {reason}. Replacing it with a new one"
+                    "the snapshot of the metadata log is corrupt: {reason}. Replacing it with a \
+                     new one"
                 );
             }
             Err(error) => self.fail(&EmbeddedError::Io(error), effects),
@@ -114,8 +115,10 @@ impl Embedded {
             Ok(scrubbed) => {
                 if let Some(found) = scrubbed.found {
                     tracing::error!(
-                        name: "scrubbing finds damage in the metadata", from = %found.start, up_to = %found.end,
-                        "records of the metadata log are corrupt on disk: replacing them with a snapshot"
+                        name: "scrubbing finds damage in the metadata", from = %found.start,
+                        up_to = %found.end,
+                        "records of the metadata log are corrupt on disk: replacing them with a \
+                         snapshot"
                     );
                 }
                 self.scrubbing.position = scrubbed.next;

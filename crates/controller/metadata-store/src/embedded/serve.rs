@@ -20,7 +20,8 @@ pub struct SnapshotPart {
 }
 
 impl Embedded {
-    /// Whether `replayed` is in the current leader's epoch and includes everything that this leader has reported as committed.
+    /// Whether `replayed` is in the current leader's epoch and includes everything that this leader
+    /// has reported as committed.
     #[must_use]
     pub fn is_caught_up(&self, replayed: metadata::Position) -> bool {
         let committed = self.quorum.leader_high_watermark();
@@ -92,7 +93,8 @@ impl Embedded {
             Ok(None) => return Err(QuorumError::NoSnapshot),
             Err(error) => {
                 tracing::error!(
-                    "cannot open a snapshot of the metadata log, which another controller or a broker needs: {error}"
+                    "cannot open a snapshot of the metadata log, which another controller or a \
+                     broker needs: {error}"
                 );
                 return Err(QuorumError::NoSnapshot);
             }

@@ -70,8 +70,8 @@ impl Embedded {
         };
         if let Err(error) = adopted {
             tracing::error!(
-                "cannot complete a snapshot of the cluster's metadata: {error}. The metadata log keeps its records until a later \
-                 attempt succeeds"
+                "cannot complete a snapshot of the cluster's metadata: {error}. The metadata log \
+                 keeps its records until a later attempt succeeds"
             );
             self.snapshot_retry_at = now.instant + RETRY_BACKOFF;
         }

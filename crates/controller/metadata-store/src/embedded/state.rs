@@ -19,8 +19,9 @@ pub(crate) struct StateFiles {
 
 fn corrupt_file_error(path: &Path, reason: &str) -> io::Error {
     let message = format!(
-        "{} is corrupt: {reason}. A controller that votes twice could elect two leaders, so this one does not start. Restore the \
-         file, or move the whole directory away: this controller then copies the metadata log from the others",
+        "{} is corrupt: {reason}. A controller that votes twice could elect two leaders, so this \
+         one does not start. Restore the file, or move the whole directory away: this controller \
+         then copies the metadata log from the others",
         path.display()
     );
     io::Error::new(io::ErrorKind::InvalidData, message)
@@ -78,8 +79,8 @@ impl StateFiles {
             .map(|voter| format!("{{\"voterId\":{voter}}}"))
             .collect();
         let content = format!(
-            "{{\"clusterId\":\"\",\"leaderId\":{},\"leaderEpoch\":{},\"votedId\":{},\"appliedOffset\":0,\
-             \"currentVoters\":[{}],\"data_version\":0}}",
+            "{{\"clusterId\":\"\",\"leaderId\":{},\"leaderEpoch\":{},\"votedId\":{},\"\
+             appliedOffset\":0,\"currentVoters\":[{}],\"data_version\":0}}",
             id(election.leader),
             election.epoch,
             id(election.voted),

@@ -1,4 +1,5 @@
-//! Stores the vote and the membership in a disk job, and holds back the messages that depend on them.
+//! Stores the vote and the membership in a disk job, and holds back the messages that depend on
+//! them.
 //!
 //! One write is in flight at a time. Changes that arrive meanwhile are combined into the next one.
 //! A request or response is released when all changes that preceded it are durable.
@@ -122,7 +123,8 @@ impl Embedded {
         match self.state_writer.waiting_list() {
             None => reply,
             Some(held) if held.len() >= HELD_MAX => Reply::Close(format!(
-                "{HELD_MAX} messages are waiting for a write of the quorum state: check the disk of metadata.log.dir"
+                "{HELD_MAX} messages are waiting for a write of the quorum state: check the disk \
+                 of metadata.log.dir"
             )),
             Some(held) => {
                 held.push(HeldMessage::Response(request, reply));
@@ -243,8 +245,10 @@ impl Embedded {
         self.quorum.on_stored(store_time);
         if store_time > self.settings.election_timeout / 2 {
             tracing::warn!(
-                name: "the metadata disk is slow", path = %self.settings.directory.display(), took_ms = store_time.as_millis(),
-                "storing the quorum state is slow, which delays elections: check the disk, or put metadata.log.dir on a faster one"
+                name: "the metadata disk is slow", path = %self.settings.directory.display(),
+                took_ms = store_time.as_millis(),
+                "storing the quorum state is slow, which delays elections: check the disk, or put \
+                 metadata.log.dir on a faster one"
             );
         }
     }

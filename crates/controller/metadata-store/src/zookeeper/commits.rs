@@ -71,11 +71,12 @@ impl Zookeeper {
                 if !lead.is_stepping_down {
                     match lead.conflicting_shared_path(sequence, &error) {
                         Some(path) => tracing::warn!(
-                            "another program changed the znode {path} at the same time as this controller: reloading the metadata"
+                            "another program changed the znode {path} at the same time as this \
+                             controller: reloading the metadata"
                         ),
                         None => tracing::warn!(
-                            "ZooKeeper rejected a write, because another controller is active: {error}. This node stops being the \
-                             active controller"
+                            "ZooKeeper rejected a write, because another controller is active: \
+                             {error}. This node stops being the active controller"
                         ),
                     }
                 }

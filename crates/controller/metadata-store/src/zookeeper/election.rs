@@ -57,8 +57,9 @@ impl Zookeeper {
         match (found, &self.settings.cluster_id) {
             (Ok(found), Some(expected)) if found != *expected => {
                 let reason = format!(
-                    "zookeeper.connect points at cluster {found}, but the log directories of this node belong to cluster {expected}. \
-                     Nothing was changed: correct zookeeper.connect (with its chroot) or log.dirs"
+                    "zookeeper.connect points at cluster {found}, but the log directories of this \
+                     node belong to cluster {expected}. Nothing was changed: correct \
+                     zookeeper.connect (with its chroot) or log.dirs"
                 );
                 self.fail(reason, effects);
             }
@@ -68,17 +69,20 @@ impl Zookeeper {
                 // cluster, even briefly.
                 self.register(now, effects);
             }
-            // A running broker keeps serving. Restoring the ensemble ends this session, and the next one checks again.
+            // A running broker keeps serving. Restoring the ensemble ends this session, and the
+            // next one checks again.
             (Err(reason), _) if self.cluster_id.is_some() && !self.is_registered => {
                 tracing::error!(
-                    "/cluster/id in ZooKeeper cannot be used: {reason}. No controller can be elected. Restore ZooKeeper from a backup"
+                    "/cluster/id in ZooKeeper cannot be used: {reason}. No controller can be \
+                     elected. Restore ZooKeeper from a backup"
                 )
             }
             (Err(reason), expected) => {
                 let belongs = expected.as_deref().unwrap_or("(none yet)");
                 let reason = format!(
-                    "/cluster/id in ZooKeeper cannot be used: {reason}. The log directories of this node belong to cluster \
-                     {belongs}. Nothing was changed: restore ZooKeeper from a backup, or correct zookeeper.connect"
+                    "/cluster/id in ZooKeeper cannot be used: {reason}. The log directories of \
+                     this node belong to cluster {belongs}. Nothing was changed: restore \
+                     ZooKeeper from a backup, or correct zookeeper.connect"
                 );
                 self.fail(reason, effects);
             }
@@ -102,14 +106,17 @@ impl Zookeeper {
             other => Err(describe_failure(&other)),
         };
         let seen = self.highest_seen_epoch;
-        let read = read.and_then(|found| match found.0 < seen && freshness == EpochRead::Synced {
-            false => Ok(found),
-            true => Err(format!(
-                "it is {}, but this node has seen {seen}: ZooKeeper was restored from an older backup, without later changes of the \
-                 cluster. To continue without those changes, write {seen} to this znode",
-                found.0
-            )),
-        });
+        let read = read.and_then(
+            |found| match found.0 < seen && freshness == EpochRead::Synced {
+                false => Ok(found),
+                true => Err(format!(
+                    "it is {}, but this node has seen {seen}: ZooKeeper was restored from an \
+                     older backup, without later changes of the cluster. To continue without \
+                     those changes, write {seen} to this znode",
+                    found.0
+                )),
+            },
+        );
         match content::with_path(paths::CONTROLLER_EPOCH, read) {
             // The server that responded may lag behind the rest of the ensemble.
             Ok((epoch, _)) if epoch < seen => {
@@ -136,8 +143,9 @@ impl Zookeeper {
                 Err(reason) => {
                     let path = paths::CONTROLLER;
                     tracing::error!(
-                        "the znode {path} cannot be used: {reason}. Nothing was changed, and no controller is elected while it exists: delete \
-                         it with ZooKeeper's shell if no controller created it"
+                        "the znode {path} cannot be used: {reason}. Nothing was changed, and no \
+                         controller is elected while it exists: delete it with ZooKeeper's shell \
+                         if no controller created it"
                     );
                     return;
                 }
@@ -160,7 +168,8 @@ impl Zookeeper {
                 let term = &lead.term;
                 if !is_own || (epoch, version) != (term.epoch, term.epoch_version) {
                     tracing::warn!(
-                        "the znode /controller does not name this node any more: it is no longer the active controller"
+                        "the znode /controller does not name this node any more: it is no longer \
+                         the active controller"
                     );
                     lead.is_stepping_down = true;
                     if !lead.is_in_doubt {
@@ -461,7 +470,8 @@ impl Zookeeper {
 
     /// Steps down if this was requested and the outcome of every write is known.
     pub(super) fn maybe_step_down(&mut self, now: Now, effects: &mut Effects) {
-        if matches!(&self.role, Role::Active(lead) if lead.is_stepping_down && lead.in_flight.is_empty())
+        if matches!(&self.role,
+            Role::Active(lead) if lead.is_stepping_down && lead.in_flight.is_empty())
         {
             self.step_down(now, effects);
         }

@@ -54,7 +54,8 @@ impl Zookeeper {
             other => {
                 let reason = describe_failure(&other);
                 tracing::error!(
-                    "the znode {path} cannot be read: {reason}. Its previous content stays in effect"
+                    "the znode {path} cannot be read: {reason}. Its previous content stays in \
+                     effect"
                 );
                 return;
             }

@@ -91,8 +91,8 @@ impl SessionFiles {
             let written = file.and_then(|file| file.write_all_at(&[content.as_bytes()], 0));
             if let Err(error) = written {
                 tracing::warn!(
-                    "cannot save the ZooKeeper session in {}: {error}. After a crash, this node waits until the session ends before it \
-                     starts",
+                    "cannot save the ZooKeeper session in {}: {error}. After a crash, this node \
+                     waits until the session ends before it starts",
                     path.display()
                 );
             }
@@ -184,8 +184,8 @@ impl Zookeeper {
             return self.replace_old_znode(now, version, effects);
         }
         tracing::warn!(
-            "another process is registered as broker {} and does not respond: waiting until its ZooKeeper session {session:#x} \
-             ends",
+            "another process is registered as broker {} and does not respond: waiting until its \
+             ZooKeeper session {session:#x} ends",
             self.settings.node
         );
     }
@@ -221,8 +221,8 @@ impl Zookeeper {
     pub(super) fn fail_duplicate_id(&mut self, running: &str, effects: &mut Effects) {
         let node = self.settings.node;
         let reason = format!(
-            "another process has registered as broker {node} and is running {running}: give each its own broker.id (or node.id) and \
-             log.dirs"
+            "another process has registered as broker {node} and is running {running}: give each \
+             its own broker.id (or node.id) and log.dirs"
         );
         self.fail(reason, effects);
     }

@@ -298,7 +298,8 @@ impl LeaderState {
             match reconcile_znode(&path, data, kept, &mut self.acl_ids) {
                 Ok(more) => records.extend(more),
                 Err(error) => tracing::error!(
-                    "{error}. Another program has changed it; until it is repaired, its previous content stays in effect and cannot be changed"
+                    "{error}. Another program has changed it; until it is repaired, its previous \
+                     content stays in effect and cannot be changed"
                 ),
             }
             self.shared.set(path, found);
@@ -556,7 +557,8 @@ impl PlanningState<'_> {
         };
         if bytes > limit {
             return Err(format!(
-                "{bytes} bytes exceed ZooKeeper's limit of {limit} bytes for one write (jute.maxbuffer)"
+                "{bytes} bytes exceed ZooKeeper's limit of {limit} bytes for one write \
+                 (jute.maxbuffer)"
             ));
         }
         Ok((after, planned))

@@ -163,8 +163,9 @@ impl Zookeeper {
                 self.join_cluster(effects);
             }
             Err(ZookeeperError::NoNode) => {
-                let reason = "zookeeper.connect points at the znodes of a Kafka cluster. Nothing was changed: stop all of its brokers and \
-                           run `highwater cluster import-zookeeper`, or correct zookeeper.connect (with its chroot)";
+                let reason = "zookeeper.connect points at the znodes of a Kafka cluster. Nothing \
+                              was changed: stop all of its brokers and run `highwater cluster \
+                              import-zookeeper`, or correct zookeeper.connect (with its chroot)";
                 self.fail(reason.to_owned(), effects);
             }
             Err(error) => {
@@ -274,7 +275,8 @@ impl Zookeeper {
             Purpose::Watch => {
                 if let Err(error) = result {
                     tracing::error!(
-                        "ZooKeeper does not report changes of znodes ({error}): use ZooKeeper 3.6 or later"
+                        "ZooKeeper does not report changes of znodes ({error}): use ZooKeeper 3.6 \
+                         or later"
                     );
                 }
             }

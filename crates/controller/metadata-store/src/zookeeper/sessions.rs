@@ -110,8 +110,8 @@ impl Zookeeper {
                 match registrations::read_broker_address(&data) {
                     Ok(address) => self.on_broker_up(broker, stat, address, effects),
                     Err(reason) => tracing::error!(
-                        "the znode {} cannot be used: {reason}. Nothing was changed; broker {broker} counts as not running until the znode is \
-                     repaired",
+                        "the znode {} cannot be used: {reason}. Nothing was changed; broker \
+                         {broker} counts as not running until the znode is repaired",
                         paths::broker_id(broker)
                     ),
                 }

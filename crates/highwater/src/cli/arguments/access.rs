@@ -6,18 +6,15 @@ use clap::{Args, Subcommand};
 
 #[derive(Subcommand, Debug)]
 #[command(
-    after_help = "A principal is TYPE:NAME or a user name. A resource is cluster, topic:NAME,\n\
-    group:NAME, transactional-id:NAME, delegation-token:ID or user:PRINCIPAL. The\n\
-    name * matches all names.\n\n\
-    Examples:\n  \
-    highwater acl add shop --producer topic:orders\n  \
-    highwater acl add billing --consumer topic:orders --group billing\n  \
-    highwater acl add alice read,write topic:orders\n  \
-    highwater acl add alice read group:billing- --prefixed\n  \
-    highwater acl add '*' write topic:orders --deny --host 10.9.0.0/16\n  \
-    highwater acl list --principal alice\n  \
-    highwater acl remove alice write topic:orders\n  \
-    highwater acl explain alice write topic:orders --host 10.1.0.7"
+    after_help = "A principal is TYPE:NAME or a user name. A resource is cluster, \
+                  topic:NAME,\ngroup:NAME, transactional-id:NAME, delegation-token:ID or \
+                  user:PRINCIPAL. The\nname * matches all names.\n\nExamples:\n  highwater acl \
+                  add shop --producer topic:orders\n  highwater acl add billing --consumer \
+                  topic:orders --group billing\n  highwater acl add alice read,write \
+                  topic:orders\n  highwater acl add alice read group:billing- --prefixed\n  \
+                  highwater acl add '*' write topic:orders --deny --host 10.9.0.0/16\n  highwater \
+                  acl list --principal alice\n  highwater acl remove alice write topic:orders\n  \
+                  highwater acl explain alice write topic:orders --host 10.1.0.7"
 )]
 pub(crate) enum AclCommand {
     /// List ACLs.
@@ -61,7 +58,8 @@ pub(crate) struct AclArguments {
     #[arg(long)]
     pub(crate) producer: bool,
     /// With --producer, also allow transactions with this transactional ID.
-    #[arg(long, value_name = "ID", requires = "producer", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "ID", requires = "producer",
+        value_parser = NonEmptyStringValueParser::new())]
     pub(crate) transactional_id: Option<String>,
     /// Use the operations that a consumer needs: read and describe on the topic, and read on the
     /// group.

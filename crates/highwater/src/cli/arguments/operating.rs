@@ -5,15 +5,14 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand, ValueEnum};
 
 #[derive(Args, Debug)]
-#[command(after_help = "Columns:\n\
-    - EPOCH     leader epoch\n\
-    - IN SYNC   replicas that a write with acks=all waits for (the ISR)\n\
-    - ELIGIBLE  replicas outside the ISR that have all committed records (KIP-966)\n\
-    - OFFLINE   replicas whose broker or disk is down\n\n\
-    Examples:\n  \
-    highwater topic describe orders\n  \
-    highwater topic describe --under-replicated\n  \
-    highwater topic describe --unavailable --under-min-isr -o json")]
+#[command(
+    after_help = "Columns:\n- EPOCH     leader epoch\n- IN SYNC   replicas that a write with \
+                  acks=all waits for (the ISR)\n- ELIGIBLE  replicas outside the ISR that have \
+                  all committed records (KIP-966)\n- OFFLINE   replicas whose broker or disk is \
+                  down\n\nExamples:\n  highwater topic describe orders\n  highwater topic \
+                  describe --under-replicated\n  highwater topic describe --unavailable \
+                  --under-min-isr -o json"
+)]
 pub(crate) struct DescribeCommand {
     /// Topics to describe. Defaults to all topics.
     #[arg(value_name = "TOPIC")]
@@ -36,15 +35,13 @@ pub(crate) struct DescribeCommand {
 #[derive(Args, Debug)]
 #[command(group = clap::ArgGroup::new("what").required(true))]
 #[command(
-    after_help = "New replicas are copied before old ones are removed, so an interrupted\n\
-    reassignment loses no records. With --brokers, a replica moves only if its\n\
-    broker is not listed or has more than its share.\n\n\
-    Examples:\n  \
-    highwater topic reassign orders --brokers 1,2,3,4 --dry-run\n  \
-    highwater topic reassign orders-0 --replicas 3,1,2 --wait\n  \
-    highwater topic reassign --plan plan.json\n  \
-    highwater topic reassign --list\n  \
-    highwater topic reassign orders --cancel"
+    after_help = "New replicas are copied before old ones are removed, so an \
+                  interrupted\nreassignment loses no records. With --brokers, a replica moves \
+                  only if its\nbroker is not listed or has more than its share.\n\nExamples:\n  \
+                  highwater topic reassign orders --brokers 1,2,3,4 --dry-run\n  highwater topic \
+                  reassign orders-0 --replicas 3,1,2 --wait\n  highwater topic reassign --plan \
+                  plan.json\n  highwater topic reassign --list\n  highwater topic reassign orders \
+                  --cancel"
 )]
 pub(crate) struct ReassignCommand {
     /// Topics, or individual partitions such as orders-3.
@@ -101,11 +98,10 @@ fn replicas(text: &str) -> Result<usize, String> {
 }
 
 #[derive(Subcommand, Debug)]
-#[command(after_help = "Examples:\n  \
-    highwater cluster describe\n  \
-    highwater cluster health\n  \
-    highwater cluster elect-leaders --all\n  \
-    highwater cluster unregister 4")]
+#[command(
+    after_help = "Examples:\n  highwater cluster describe\n  highwater cluster health\n  \
+                  highwater cluster elect-leaders --all\n  highwater cluster unregister 4"
+)]
 pub(crate) enum ClusterCommand {
     /// Show the brokers, the active controller, the controller quorum and any problems.
     Describe,
@@ -126,14 +122,14 @@ pub(crate) enum ClusterCommand {
 
 #[derive(Args, Debug)]
 #[command(
-    after_help = "Stop all brokers first, and leave ZooKeeper running. The command checks the\n\
-    znodes and the log directories named in the files, and lists what it imports and\n\
-    what it skips. If the cluster cannot be imported, it prints all reasons and\n\
-    exits with code 3. The import adds znodes under /highwater and deletes nothing.\n\
-    Afterwards, start each broker with `highwater server` and its own file.\n\n\
-    Examples:\n  \
-    highwater cluster import-zookeeper server.properties --dry-run\n  \
-    highwater cluster import-zookeeper broker-1.properties broker-2.properties -o json"
+    after_help = "Stop all brokers first, and leave ZooKeeper running. The command checks \
+                  the\nznodes and the log directories named in the files, and lists what it \
+                  imports and\nwhat it skips. If the cluster cannot be imported, it prints all \
+                  reasons and\nexits with code 3. The import adds znodes under /highwater and \
+                  deletes nothing.\nAfterwards, start each broker with `highwater server` and its \
+                  own file.\n\nExamples:\n  highwater cluster import-zookeeper server.properties \
+                  --dry-run\n  highwater cluster import-zookeeper broker-1.properties \
+                  broker-2.properties -o json"
 )]
 pub(crate) struct ImportCommand {
     /// The brokers' existing properties files.
@@ -146,13 +142,12 @@ pub(crate) struct ImportCommand {
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
-    An unclean election can choose a leader that is missing acknowledged records.\n\
-    The other replicas then truncate their logs to match it. Use it only if no\n\
-    complete replica of the partition will ever return.\n\n\
-    Examples:\n  \
-    highwater cluster elect-leaders --all\n  \
-    highwater cluster elect-leaders orders payments-3 --dry-run\n  \
-    highwater cluster elect-leaders payments-3 --type unclean --loss-max 100")]
+    An unclean election can choose a leader that is missing acknowledged records.\nThe other \
+                        replicas then truncate their logs to match it. Use it only if \
+                        no\ncomplete replica of the partition will ever return.\n\nExamples:\n  \
+                        highwater cluster elect-leaders --all\n  highwater cluster elect-leaders \
+                        orders payments-3 --dry-run\n  highwater cluster elect-leaders \
+                        payments-3 --type unclean --loss-max 100")]
 pub(crate) struct ElectCommand {
     /// Topics, or individual partitions such as orders-3.
     #[arg(value_name = "TOPIC[-PARTITION]", required_unless_present = "all")]
@@ -161,14 +156,16 @@ pub(crate) struct ElectCommand {
     #[arg(long, conflicts_with = "partitions")]
     pub(crate) all: bool,
     /// Election type.
-    #[arg(long = "type", value_enum, default_value_t = ElectionKind::Preferred, value_name = "TYPE")]
+    #[arg(long = "type", value_enum, default_value_t = ElectionKind::Preferred,
+        value_name = "TYPE")]
     pub(crate) kind: ElectionKind,
     /// Accept the loss of all records that the new leader does not have.
     #[arg(long)]
     pub(crate) accept_loss: bool,
     /// Abort if any partition would lose more than this many records, or an unknown number of
     /// records.
-    #[arg(long, conflicts_with = "accept_loss", value_name = "RECORDS", value_parser = clap::value_parser!(i64).range(0..))]
+    #[arg(long, conflicts_with = "accept_loss", value_name = "RECORDS",
+        value_parser = clap::value_parser!(i64).range(0..))]
     pub(crate) loss_max: Option<i64>,
     /// Show the new leaders without electing them.
     #[arg(long)]
@@ -185,11 +182,9 @@ pub(crate) enum ElectionKind {
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
-    The command queries each replica's broker for its log offsets. The offsets of\n\
-    brokers that are down are unknown.\n\n\
-    Examples:\n  \
-    highwater explain orders-3\n  \
-    highwater explain orders-3 -o json")]
+    The command queries each replica's broker for its log offsets. The offsets of\nbrokers that \
+                        are down are unknown.\n\nExamples:\n  highwater explain orders-3\n  \
+                        highwater explain orders-3 -o json")]
 pub(crate) struct ExplainCommand {
     /// Partition to explain, such as orders-3.
     #[arg(value_name = "TOPIC-PARTITION")]
@@ -197,10 +192,10 @@ pub(crate) struct ExplainCommand {
 }
 
 #[derive(Subcommand, Debug)]
-#[command(after_help = "Examples:\n  \
-    highwater transaction list --open\n  \
-    highwater transaction describe payments\n  \
-    highwater transaction abort payments")]
+#[command(
+    after_help = "Examples:\n  highwater transaction list --open\n  highwater transaction \
+                  describe payments\n  highwater transaction abort payments"
+)]
 pub(crate) enum TransactionCommand {
     /// List transactional IDs and the age of their open transactions.
     List {

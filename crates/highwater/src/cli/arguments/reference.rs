@@ -104,7 +104,7 @@ fn command_reference_is_up_to_date() {
     }
     assert!(
         fs::read_to_string(PATH).unwrap_or_default() == page,
-        "docs/commands.md is out of date. Regenerate it with \
-         `UPDATE_GOLDEN=1 cargo test -p highwater --bins command_reference`"
+        "docs/commands.md is out of date. Regenerate it with `UPDATE_GOLDEN=1 cargo test -p \
+         highwater --bins command_reference`"
     );
 }

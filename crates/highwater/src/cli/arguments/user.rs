@@ -4,11 +4,9 @@ use clap::{Subcommand, ValueEnum};
 
 #[derive(Subcommand, Debug)]
 #[command(
-    after_help = "`user add` reads the password from the first line of standard input.\n\n\
-    Examples:\n  \
-    cat password.txt | highwater user add alice\n  \
-    highwater user list\n  \
-    highwater user remove alice"
+    after_help = "`user add` reads the password from the first line of standard \
+                  input.\n\nExamples:\n  cat password.txt | highwater user add alice\n  highwater \
+                  user list\n  highwater user remove alice"
 )]
 pub(crate) enum UserCommand {
     /// List users and their SCRAM mechanisms.

@@ -21,7 +21,10 @@ pub(super) fn findings(reports: &BrokerReports) -> Vec<String> {
 fn expiry_finding(broker: i32, expiry: u64, now: u64) -> Option<String> {
     let days = expiry.saturating_sub(now) / DAY;
     (days < WARNING_DAYS).then(|| {
-        format!("expiring: the certificate of broker {broker} is valid for {days} more days; replace the file in ssl.keystore.location")
+        format!(
+            "expiring: the certificate of broker {broker} is valid for {days} more days; replace \
+             the file in ssl.keystore.location"
+        )
     })
 }
 

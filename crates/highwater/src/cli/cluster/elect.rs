@@ -85,8 +85,8 @@ fn loss_not_accepted(needed: &BTreeSet<PartitionName>) -> Failure {
             names.join(", ")
         ),
         format!(
-            "`highwater explain {first}` shows which records would be lost, and which broker still has them. \
-             To elect a leader anyway, add --loss-max RECORDS or --accept-loss."
+            "`highwater explain {first}` shows which records would be lost, and which broker \
+             still has them. To elect a leader anyway, add --loss-max RECORDS or --accept-loss."
         ),
     )
 }
@@ -116,7 +116,8 @@ fn check_loss(
             REJECTED,
             format!("{reason}; no leader was elected"),
             format!(
-                "`highwater explain {name}` shows which records. To elect a leader anyway, add --accept-loss."
+                "`highwater explain {name}` shows which records. To elect a leader anyway, add \
+                 --accept-loss."
             ),
         ));
     }

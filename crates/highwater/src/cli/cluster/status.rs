@@ -136,7 +136,8 @@ impl Status {
         let fenced: Vec<i32> = fenced.map(|member| member.broker.id).collect();
         if !fenced.is_empty() {
             findings.problems.push(format!(
-                "fenced: {}; it is down or cannot reach the controller (`highwater cluster describe`)",
+                "fenced: {}; it is down or cannot reach the controller (`highwater cluster \
+                 describe`)",
                 format_nodes("broker", &fenced)
             ));
         }
@@ -167,8 +168,8 @@ impl Status {
             QuorumStatus::Unknown(error) => return findings.add_unknown("the controllers", error),
             QuorumStatus::NoController => {
                 return findings.problems.push(
-                    "no controller is active, so failed leaders are not replaced; check that a majority of the controllers or \
-                     ZooKeeper servers is running and reachable"
+                    "no controller is active, so failed leaders are not replaced; check that a \
+                     majority of the controllers or ZooKeeper servers is running and reachable"
                         .to_owned(),
                 );
             }
@@ -188,7 +189,8 @@ impl Status {
             }
         }
         if !self.quorum.has_fetch_times() {
-            let check = "the metadata store's quorum, which is not reported with ZooKeeper or by Kafka before 3.3";
+            let check = "the metadata store's quorum, which is not reported with ZooKeeper or by \
+                         Kafka before 3.3";
             findings.not_checked.push(check.to_owned());
         }
     }
@@ -208,7 +210,8 @@ impl Status {
                 && is_controller_unreachable(error)
             {
                 findings.problems.push(format!(
-                    "disconnected: broker {id} cannot reach the active controller ({error}); check its network and its log"
+                    "disconnected: broker {id} cannot reach the active controller ({error}); \
+                     check its network and its log"
                 ));
             }
             match &report.directories {
@@ -239,7 +242,8 @@ impl Status {
         }
         if !unsupported.is_empty() {
             findings.not_checked.push(format!(
-                "corrupt or failing replicas on {}, which Kafka and older Highwater releases do not report",
+                "corrupt or failing replicas on {}, which Kafka and older Highwater releases do \
+                 not report",
                 format_nodes("broker", &unsupported)
             ));
         }
@@ -265,11 +269,13 @@ fn directory_finding(directory: &LogDirectoryState) -> Option<String> {
     let (broker, path) = (directory.broker, &directory.path);
     if directory.is_offline {
         Some(format!(
-            "offline: log directory {path} of broker {broker}; look at its disk and the log of the broker"
+            "offline: log directory {path} of broker {broker}; look at its disk and the log of \
+             the broker"
         ))
     } else if directory.is_full {
         Some(format!(
-            "full: the volume of log directory {path} of broker {broker}, which refuses records; delete topics or enlarge the volume"
+            "full: the volume of log directory {path} of broker {broker}, which refuses records; \
+             delete topics or enlarge the volume"
         ))
     } else {
         None
@@ -288,7 +294,8 @@ fn replica_findings(broker: i32, problems: &[ReplicaProblem]) -> Vec<String> {
         for problem in problems.iter().take(REPLICAS_LISTED_MAX) {
             let (partition, description) = (&problem.partition, &problem.description);
             findings.push(format!(
-                "{label}: {partition} on broker {broker}; {description} (`highwater explain {partition}`)"
+                "{label}: {partition} on broker {broker}; {description} (`highwater explain \
+                 {partition}`)"
             ));
         }
         if let more @ 1.. = problems.len().saturating_sub(REPLICAS_LISTED_MAX) {

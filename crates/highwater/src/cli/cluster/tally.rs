@@ -90,8 +90,8 @@ mod tests {
         assert_eq!((tally.under_min_in_sync, tally.at_min_in_sync), (1, 1));
         assert_eq!(
             degraded_states(tally).join(", "),
-            "1 partition without a leader, 1 partition under min ISR, 1 partition at min ISR, \
-             2 partitions under-replicated"
+            "1 partition without a leader, 1 partition under min ISR, 1 partition at min ISR, 2 \
+             partitions under-replicated"
         );
         assert_eq!(degraded_states(PartitionCounts::of(&[], &minima)), [""; 0]);
     }

@@ -210,10 +210,9 @@ fn startup_message(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>
     }
     let _ = write!(
         text,
-        "\nData and logs are in {}, {kept}. Ctrl-C stops everything.\n\n\
-         Try, in another terminal:\n  \
-         seq 1000 | highwater{option} produce numbers\n  \
-         highwater{option} topic describe numbers\n",
+        "\nData and logs are in {}, {kept}. Ctrl-C stops everything.\n\nTry, in another \
+         terminal:\n  seq 1000 | highwater{option} produce numbers\n  highwater{option} topic \
+         describe numbers\n",
         layout.directory().display(),
     );
     if let Some(RunningBroker { process, .. }) = nodes.running().last()

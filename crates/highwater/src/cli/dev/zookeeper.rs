@@ -24,7 +24,8 @@ const EXTRA_DEPENDENCIES: [[&str; 3]; 3] = [
 const MAIN_CLASS: &str = "org.apache.zookeeper.server.ZooKeeperServerMain";
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-const JAVA_REMEDY: &str = "Install a Java runtime (17 or later) and add `java` to PATH, or run `highwater dev` without --zookeeper, which does not need Java.";
+const JAVA_REMEDY: &str = "Install a Java runtime (17 or later) and add `java` to PATH, or run \
+                           `highwater dev` without --zookeeper, which does not need Java.";
 
 /// A ZooKeeper process, which is killed on drop.
 #[derive(Debug)]
@@ -58,20 +59,23 @@ impl Zookeeper {
             ));
         }
         let jars = match jars {
-            Some(named) => has_server_jar(named).then(|| named.to_owned()).ok_or_else(|| {
-                let message = format!("{} has no zookeeper-*.jar", named.display());
-                let remedy =
-                    "Specify the `lib` directory of ZooKeeper 3.6 or later, or omit --zookeeper-jars.";
-                Failure::new(FAILED, message, remedy)
-            })?,
+            Some(named) => has_server_jar(named)
+                .then(|| named.to_owned())
+                .ok_or_else(|| {
+                    let message = format!("{} has no zookeeper-*.jar", named.display());
+                    let remedy = "Specify the `lib` directory of ZooKeeper 3.6 or later, or omit \
+                                  --zookeeper-jars.";
+                    Failure::new(FAILED, message, remedy)
+                })?,
             None => find_or_fetch()?,
         };
         let home = directory.join("zookeeper");
         fs::create_dir_all(home.join("data"))?;
         let settings = home.join("zoo.cfg");
         let text = format!(
-            "tickTime=500\nminSessionTimeout=1000\nmaxSessionTimeout=60000\nmaxClientCnxns=0\nadmin.enableServer=false\n\
-             clientPortAddress=127.0.0.1\nclientPort={port}\ndataDir={}\n",
+            "tickTime=500\nminSessionTimeout=1000\nmaxSessionTimeout=60000\nmaxClientCnxns=0\\
+             nadmin.enableServer=false\nclientPortAddress=127.0.0.1\nclientPort={port}\\
+             ndataDir={}\n",
             home.join("data").display()
         );
         fs::write(&settings, text)?;
@@ -159,8 +163,13 @@ fn find_or_fetch() -> Result<PathBuf, Failure> {
         return Ok(jars);
     }
     fetch(&dir).map_err(|reason| {
-        let remedy = "Install Maven and give it access to Maven Central, or use --zookeeper-jars with the jars of ZooKeeper 3.6 or later.";
-        Failure::new(FAILED, format!("cannot download the ZooKeeper jars: {reason}"), remedy)
+        let remedy = "Install Maven and give it access to Maven Central, or use --zookeeper-jars \
+                      with the jars of ZooKeeper 3.6 or later.";
+        Failure::new(
+            FAILED,
+            format!("cannot download the ZooKeeper jars: {reason}"),
+            remedy,
+        )
     })?;
     Ok(jars)
 }
@@ -172,13 +181,20 @@ fn fetch(dir: &Path) -> Result<(), String> {
     }
     fs::create_dir_all(dir).map_err(text)?;
     let server = [["org.apache.zookeeper", "zookeeper", VERSION]];
-    let dependencies = server.iter().chain(&EXTRA_DEPENDENCIES).map(|[group, artifact, version]| {
-        format!("<dependency><groupId>{group}</groupId><artifactId>{artifact}</artifactId><version>{version}</version></dependency>")
-    });
+    let dependencies =
+        server
+            .iter()
+            .chain(&EXTRA_DEPENDENCIES)
+            .map(|[group, artifact, version]| {
+                format!(
+                    "<dependency><groupId>{group}</groupId><artifactId>{artifact}</\
+                     artifactId><version>{version}</version></dependency>"
+                )
+            });
     let dependencies: String = dependencies.collect();
     let project = format!(
-        "<project><modelVersion>4.0.0</modelVersion><groupId>highwater</groupId><artifactId>jars</artifactId>\
-         <version>1</version><dependencies>{dependencies}</dependencies></project>\n"
+        "<project><modelVersion>4.0.0</modelVersion><groupId>highwater</groupId><artifactId>jars</\
+         artifactId><version>1</version><dependencies>{dependencies}</dependencies></project>\n"
     );
     fs::write(dir.join("pom.xml"), project).map_err(text)?;
     // A failure to show progress must not fail the command.

@@ -65,14 +65,16 @@ pub(super) fn advice(facts: &Facts) -> impl Iterator<Item = String> {
 fn remedy(broker: i32, kind: &str) -> String {
     match kind {
         "corrupt" => format!(
-            "Broker {broker} repairs the range from another replica that has it. If there is none, restore the partition from a \
-             backup, move the consumers past the range, or delete the records up to its end."
+            "Broker {broker} repairs the range from another replica that has it. If there is \
+             none, restore the partition from a backup, move the consumers past the range, or \
+             delete the records up to its end."
         ),
         "incomplete" => format!(
             "Keep the other replicas running until broker {broker} has copied the missing records."
         ),
         "disk_full" => format!(
-            "Free space on broker {broker}: delete topics or records, lower their retention, or enlarge the volume."
+            "Free space on broker {broker}: delete topics or records, lower their retention, or \
+             enlarge the volume."
         ),
         "disk_slow" | "stalled" => {
             format!("Check the disk of broker {broker}, or reassign its replicas.")

@@ -149,7 +149,8 @@ fn why_offline(facts: &Facts) -> String {
         return match state.last_known_eligible.as_slice() {
             [] => "Nobody leads: no replica is known to have everything.".to_owned(),
             last => format!(
-                "Nobody leads: all replicas stopped uncleanly, and the election waits for the last leader ({}).",
+                "Nobody leads: all replicas stopped uncleanly, and the election waits for the \
+                 last leader ({}).",
                 humanize::list(last)
             ),
         };
@@ -188,10 +189,9 @@ fn status_of(facts: &Facts, broker: i32) -> String {
         (BrokerStatus::Fenced, Err(ProbeError::Unreachable(reason))) => {
             format!("fenced, and its address does not answer: {reason}")
         }
-        (BrokerStatus::Fenced, _) => {
-            "fenced although it answers: it is starting, stopping, or cannot reach the controller"
-                .to_owned()
-        }
+        (BrokerStatus::Fenced, _) => "fenced although it answers: it is starting, stopping, or \
+                                      cannot reach the controller"
+            .to_owned(),
         (BrokerStatus::Live, Err(ProbeError::Unreachable(reason))) => {
             format!("live for the controller, but not reachable from here: {reason}")
         }
@@ -211,7 +211,8 @@ fn status_of(facts: &Facts, broker: i32) -> String {
 fn why_not_in_sync(facts: &Facts, broker: i32) -> String {
     let eligible = match facts.state.eligible.contains(&broker) {
         true => {
-            " It is eligible: it has all that is committed, and may lead when nobody in sync is left."
+            " It is eligible: it has all that is committed, and may lead when nobody in sync is \
+             left."
         }
         false => "",
     };
@@ -251,14 +252,14 @@ fn why_behind(facts: &Facts, log: &ReplicaLog, being_added: bool) -> String {
     let lag = (leader.end - log.end.min(common)).max(0);
     if log.end > common {
         return format!(
-            "its log differs from the leader's from offset {common} on, and is cut there when it follows"
+            "its log differs from the leader's from offset {common} on, and is cut there when it \
+             follows"
         );
     }
     match (lag, being_added) {
-        (0, _) => {
-            "it has caught up, and joins when the leader proposes it and the controller agrees"
-                .to_owned()
-        }
+        (0, _) => "it has caught up, and joins when the leader proposes it and the controller \
+                   agrees"
+            .to_owned(),
         (lag, true) => format!(
             "a reassignment adds it; it is at offset {} of {}, {} to copy",
             log.end,
@@ -413,8 +414,8 @@ fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) 
             _ => ("brokers", "they follow and rejoin"),
         };
         advice.push(format!(
-            "Bring {brokers} {} back: {follow} without further ado. Of one that is gone for good, move the replicas: \
-             `highwater topic reassign {} --brokers …`.",
+            "Bring {brokers} {} back: {follow} without further ado. Of one that is gone for good, \
+             move the replicas: `highwater topic reassign {} --brokers …`.",
             humanize::list(&down),
             facts.partition
         ));
@@ -426,7 +427,8 @@ fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) 
         && state.in_sync.contains(&preferred)
     {
         advice.push(format!(
-            "The preferred leader, broker {preferred}, is ready: `highwater cluster elect-leaders {}`.",
+            "The preferred leader, broker {preferred}, is ready: `highwater cluster elect-leaders \
+             {}`.",
             facts.partition
         ));
     }
@@ -465,8 +467,8 @@ fn unclean_election_advice(facts: &Facts, chosen: &Candidate, candidates: &[Cand
         )
     });
     format!(
-        "If none that has everything ever returns: `highwater cluster elect-leaders {} --type unclean {option}`. \
-         Broker {} leads then, and what it lacks is gone.{better}",
+        "If none that has everything ever returns: `highwater cluster elect-leaders {} --type \
+         unclean {option}`. Broker {} leads then, and what it lacks is gone.{better}",
         facts.partition, chosen.broker
     )
 }

@@ -10,9 +10,10 @@ use super::reasons::{Candidate, Eligibility, Explanation, Loss, explain, predict
 use super::text;
 
 /// A truncation as a broker reports it.
-const LOSS_LINE: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAAAAAAAQ leader=2 leader.epoch=7 \
-     first.offset=50 last.offset=99 committed.below=90 records=50 bytes=3400 first.timestamp=0 last.timestamp=999 \
-     unclean.election=true";
+const LOSS_LINE: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAAAAAAAQ leader=2 \
+                         leader.epoch=7 first.offset=50 last.offset=99 committed.below=90 \
+                         records=50 bytes=3400 first.timestamp=0 last.timestamp=999 \
+                         unclean.election=true";
 
 /// Returns a partition with replicas on brokers 1, 2 and 3. A broker without a log is fenced and
 /// unreachable.
@@ -100,7 +101,8 @@ fn lagging_replica_reports_lag_and_potential_loss() {
     assert_eq!(
         explained.reasons,
         [
-            "Replica 3 is not in sync: it is 3 records behind, at offset 1 of 4; it joins again when it has caught up."
+            "Replica 3 is not in sync: it is 3 records behind, at offset 1 of 4; it joins again \
+             when it has caught up."
         ]
     );
     let loss = loss_of(&explained, 3);
@@ -118,7 +120,8 @@ fn divergent_replica_reports_truncation_offset() {
     assert_eq!(
         explained.reasons,
         [
-            "Replica 1 is not in sync: its log differs from the leader's from offset 1 on, and is cut there when it follows."
+            "Replica 1 is not in sync: its log differs from the leader's from offset 1 on, and is \
+             cut there when it follows."
         ]
     );
     // Its two divergent records do not offset the three that it lacks.
@@ -133,7 +136,8 @@ fn dead_broker_is_reported_with_advice_to_restart_it() {
     assert_eq!(
         explained.reasons,
         [
-            "Replica 3 is not in sync: fenced, and its address does not answer: nobody listens there."
+            "Replica 3 is not in sync: fenced, and its address does not answer: nobody listens \
+             there."
         ]
     );
     assert!(explained.advice[0].starts_with("Bring broker 3 back"));
@@ -152,7 +156,8 @@ fn under_min_isr_reports_rejected_writes() {
     assert_eq!(explained.verdict, "under min ISR");
     assert_eq!(
         explained.reasons[0],
-        "Writes with acks=all are refused: only replica 1 is in sync, min.insync.replicas=2 asks for 2."
+        "Writes with acks=all are refused: only replica 1 is in sync, min.insync.replicas=2 asks \
+         for 2."
     );
 }
 
@@ -169,8 +174,8 @@ fn leaderless_partition_reports_known_and_unknown_loss() {
     assert_eq!(explained.verdict, "offline");
     assert_eq!(
         explained.reasons[0],
-        "No replica leads: every complete replica is down. \
-         Eligible: 2 (fenced, and its address does not answer: nobody listens there)."
+        "No replica leads: every complete replica is down. Eligible: 2 (fenced, and its address \
+         does not answer: nobody listens there)."
     );
     let expected = [
         (2, Eligibility::OnReturn),
@@ -229,7 +234,8 @@ fn text_output_has_all_sections_in_order() {
     assert_eq!(
         shown,
         "orders-3: under min ISR\n\
-         leader 2, epoch 7, in sync 2; min.insync.replicas=2, unclean.leader.election.enable=false\n\
+         leader 2, epoch 7, in sync 2; min.insync.replicas=2, \
+         unclean.leader.election.enable=false\n\
          \n\
          BROKER  ROLE         STATE           START  END  LAG  COMMITTED  EPOCH  SIZE\n\
          1       out of sync  live            0      2    1    2          5      200 bytes\n\
@@ -237,19 +243,21 @@ fn text_output_has_all_sections_in_order() {
          3       out of sync  fenced, silent  -      -    -    -          -      -\n\
          \n\
          reasons\n  \
-         Writes with acks=all are refused: only replica 2 is in sync, min.insync.replicas=2 asks for 2.\n  \
-         Replica 1 is not in sync: it is 1 record behind, at offset 2 of 3; it joins again when it has caught up.\n  \
-         Replica 3 is not in sync: fenced, and its address does not answer: nobody listens there.\n\
+         Writes with acks=all are refused: only replica 2 is in sync, min.insync.replicas=2 asks \
+         for 2.\n  Replica 1 is not in sync: it is 1 record behind, at offset 2 of 3; it joins \
+         again when it has caught up.\n  Replica 3 is not in sync: fenced, and its address does \
+         not answer: nobody listens there.\n\
          \n\
          possible leaders\n  \
          broker 2 is the leader\n  \
-         broker 1 requires an unclean election: offsets 2 to 2 of broker 2 would be lost (1 record, about 100 bytes, all committed), \
-         with timestamps up to 1970-01-01T00:00:00.000Z\n  \
-         broker 3 is down and may lack records: the number of lost records is unknown\n\
+         broker 1 requires an unclean election: offsets 2 to 2 of broker 2 would be lost (1 \
+         record, about 100 bytes, all committed), with timestamps up to \
+         1970-01-01T00:00:00.000Z\n  broker 3 is down and may lack records: the number of lost \
+         records is unknown\n\
          \n\
          what to do\n  \
-         Bring broker 3 back: it follows and rejoins without further ado. Of one that is gone for good, move the replicas: \
-         `highwater topic reassign orders-3 --brokers …`.\n"
+         Bring broker 3 back: it follows and rejoins without further ado. Of one that is gone for \
+         good, move the replicas: `highwater topic reassign orders-3 --brokers …`.\n"
     );
     let value = text::json(&facts, &explain(&facts));
     assert_eq!(value["candidates"][1]["loss"]["records"], 1);
@@ -297,15 +305,16 @@ fn recorded_losses_are_listed_newest_first() {
         .expect("a section on lost records");
     assert_eq!(
         shown,
-        "  offsets 50 to 99 of broker 3 (50 records, 3.4 KB, all committed), with timestamps 1970-01-01T00:00:00.000Z to \
-         1970-01-01T00:00:00.999Z: broker 2 became leader without them in epoch 7, without a known unclean election; \
-         truncated at 1970-01-01T00:00:02.000Z\n  \
-         offsets 50 to 99 of broker 1 (50 records, 3.4 KB, 40 known to be committed), with timestamps 1970-01-01T00:00:00.000Z to \
-         1970-01-01T00:00:00.999Z: broker 2 became leader without them in epoch 7, after an unclean election; \
-         truncated at 1970-01-01T00:00:01.000Z\n  \
-         offsets 50 to 99 of broker 1 (50 records, 3.4 KB, 40 known to be committed), with timestamps 1970-01-01T00:00:00.000Z to \
-         1970-01-01T00:00:00.999Z: broker 2 became leader without them in epoch 6, after an unclean election; \
-         truncated at 1970-01-01T00:00:01.000Z\n"
+        "  offsets 50 to 99 of broker 3 (50 records, 3.4 KB, all committed), with timestamps \
+         1970-01-01T00:00:00.000Z to 1970-01-01T00:00:00.999Z: broker 2 became leader without \
+         them in epoch 7, without a known unclean election; truncated at \
+         1970-01-01T00:00:02.000Z\n  offsets 50 to 99 of broker 1 (50 records, 3.4 KB, 40 known \
+         to be committed), with timestamps 1970-01-01T00:00:00.000Z to 1970-01-01T00:00:00.999Z: \
+         broker 2 became leader without them in epoch 7, after an unclean election; truncated at \
+         1970-01-01T00:00:01.000Z\n  offsets 50 to 99 of broker 1 (50 records, 3.4 KB, 40 known \
+         to be committed), with timestamps 1970-01-01T00:00:00.000Z to 1970-01-01T00:00:00.999Z: \
+         broker 2 became leader without them in epoch 6, after an unclean election; truncated at \
+         1970-01-01T00:00:01.000Z\n"
     );
     let value = text::json(&facts, &explain(&facts));
     assert_eq!(value["lost"][1]["committed"], 40);

@@ -155,22 +155,25 @@ fn describe_candidate(facts: &Facts, candidate: &Candidate) -> String {
         }
         Eligibility::Ready => {
             format!(
-                "broker {id} is eligible: it can lead when no replica is in sync, without loss of acknowledged records"
+                "broker {id} is eligible: it can lead when no replica is in sync, without loss of \
+                 acknowledged records"
             )
         }
         Eligibility::OnReturn => {
             format!(
-                "broker {id} {down} and has all committed records: it can lead as soon as it returns"
+                "broker {id} {down} and has all committed records: it can lead as soon as it \
+                 returns"
             )
         }
         Eligibility::LastKnown => format!(
-            "broker {id} was the last leader before all replicas stopped uncleanly: it leads when it is running, \
-             unless another log is longer; {}",
+            "broker {id} was the last leader before all replicas stopped uncleanly: it leads when \
+             it is running, unless another log is longer; {}",
             lost()
         ),
         Eligibility::Unclean if loss.is_none() && facts.log(id).is_some() => {
             format!(
-                "broker {id} requires an unclean election, though no reachable replica has more records"
+                "broker {id} requires an unclean election, though no reachable replica has more \
+                 records"
             )
         }
         Eligibility::Unclean => format!("broker {id} requires an unclean election: {}", lost()),
@@ -248,8 +251,8 @@ fn describe_recorded_loss((broker, loss): (i32, &RecordedLoss)) -> String {
         false => "without a known unclean election",
     };
     format!(
-        "offsets {} to {} of broker {broker} ({}, {}, {committed}), with timestamps {} to {}: broker {} became leader without them in epoch \
-         {}, {reason}; truncated at {}",
+        "offsets {} to {} of broker {broker} ({}, {}, {committed}), with timestamps {} to {}: \
+         broker {} became leader without them in epoch {}, {reason}; truncated at {}",
         loss.first_offset,
         loss.last_offset,
         humanize::count(
@@ -285,7 +288,8 @@ pub(crate) fn json(facts: &Facts, explanation: &Explanation) -> Value {
             }),
             "size_bytes": log.and_then(|log| log.size_bytes),
             "directory": log.and_then(|log| log.directory.clone()),
-            "problems": replica.problems.iter().map(|it| json!({"kind": it.kind, "description": it.description})).collect::<Vec<_>>(),
+            "problems": replica.problems.iter().map(|it| json!({"kind": it.kind,
+                "description": it.description})).collect::<Vec<_>>(),
             "timestamp_max": log.and_then(|log| log.max_timestamp),
         }))
     });

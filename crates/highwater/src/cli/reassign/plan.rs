@@ -79,7 +79,8 @@ fn find_embedded_plan(text: &str) -> Result<Option<Value>, String> {
     match plans.len() {
         0 | 1 => Ok(plans.pop()),
         count => Err(format!(
-            "has {count} plans, like the output of kafka-reassign-partitions.sh --generate: keep only the one to apply"
+            "has {count} plans, like the output of kafka-reassign-partitions.sh --generate: keep \
+             only the one to apply"
         )),
     }
 }

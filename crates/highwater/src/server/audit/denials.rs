@@ -14,12 +14,14 @@ use tracing_subscriber::fmt::format::{DefaultVisitor, Writer};
 use tracing_subscriber::layer::{Context, Layer};
 
 const WINDOW: Duration = Duration::from_secs(10);
-/// Maximum number of lines per window for one principal and host, so that one client does not hide the others.
+/// Maximum number of lines per window for one principal and host, so that one client does not hide
+/// the others.
 const LINES_PER_CLIENT_MAX: usize = 10;
 /// Maximum number of lines per window.
 const LINES_MAX: usize = 100;
 
-/// A log layer that suppresses repeated and excess denials, and logs their number at the end of each window.
+/// A log layer that suppresses repeated and excess denials, and logs their number at the end of
+/// each window.
 #[derive(Default)]
 pub(crate) struct DenialRateLimit {
     window: Arc<Mutex<Window>>,
@@ -36,7 +38,8 @@ impl DenialRateLimit {
             if suppressed > 0 {
                 tracing::info!(
                     target: DENIALS,
-                    "suppressed {suppressed} more denials in the last {} s; the audit log (highwater.audit.log) lists each one",
+                    "suppressed {suppressed} more denials in the last {} s; the audit log \
+                     (highwater.audit.log) lists each one",
                     WINDOW.as_secs()
                 );
             }

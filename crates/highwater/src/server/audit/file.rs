@@ -5,7 +5,8 @@ use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-/// Appends to whichever file is at a path. Append mode also handles a file that is truncated in place.
+/// Appends to whichever file is at a path. Append mode also handles a file that is truncated in
+/// place.
 pub(super) struct AuditFile {
     path: PathBuf,
     /// The open file with its device and inode.

@@ -1,7 +1,8 @@
 //! Checks that a proposed dynamic change keeps the connections between nodes working.
 //!
-//! As in Kafka, the current stores of this node represent those of the other nodes. Unlike Kafka, a node can run with stores that
-//! reject its own certificate, so only failures that the change introduces are reported.
+//! As in Kafka, the current stores of this node represent those of the other nodes. Unlike Kafka, a
+//! node can run with stores that reject its own certificate, so only failures that the change
+//! introduces are reported.
 
 use std::time::Duration;
 
@@ -21,7 +22,8 @@ pub(super) fn check_change(
 ) -> Result<(), String> {
     let old = &current.stores;
     let now = UnixTime::now();
-    // An expired certificate is evaluated at its last valid second, which shows whether the trust store is meant to accept it.
+    // An expired certificate is evaluated at its last valid second, which shows whether the trust
+    // store is meant to accept it.
     let expiry = old.certificate().and_then(tls::expires_at);
     let last_valid = expiry.map_or(now, |it| {
         now.min(UnixTime::since_unix_epoch(Duration::from_secs(it)))
@@ -53,14 +55,17 @@ pub(super) fn check_change(
         })?;
         verify(new, old, role, now).map_err(|reason| {
             format!(
-                "the new settings would reject nodes with a certificate like the current one: {reason}"
+                "the new settings would reject nodes with a certificate like the current one: \
+                 {reason}"
             )
         })?;
     }
     if !offered(&current.config).overlaps(&offered(config)) {
-        return Err("the current and the new settings have no TLS version and cipher suite in common, so nodes could not connect to \
-                    each other. Enable the new ones on all nodes first"
-            .to_owned());
+        return Err(
+            "the current and the new settings have no TLS version and cipher suite in common, so \
+             nodes could not connect to each other. Enable the new ones on all nodes first"
+                .to_owned(),
+        );
     }
     check_names(old, new, config.allowed_changes)
 }
@@ -71,7 +76,8 @@ fn roles(current: &LoadedStores, config: &TlsConfig, time: UnixTime) -> Vec<Role
         let (old, new) = (node_roles(&current.config), node_roles(config));
         return std::cmp::max_by_key(old, new, |roles| roles.len()).to_vec();
     }
-    // Whether the controllers request a certificate is unknown. One that only allows `serverAuth` still tests the trust store.
+    // Whether the controllers request a certificate is unknown. One that only allows `serverAuth`
+    // still tests the trust store.
     let is_accepted = |role: &Role| verify(&current.stores, &current.stores, *role, time).is_ok();
     vec![
         [Role::Client, Role::Server]
@@ -81,7 +87,8 @@ fn roles(current: &LoadedStores, config: &TlsConfig, time: UnixTime) -> Vec<Role
     ]
 }
 
-/// Checks that a node with the stores `verifier` accepts the certificate of `peer`, if that has one.
+/// Checks that a node with the stores `verifier` accepts the certificate of `peer`, if that has
+/// one.
 fn verify(verifier: &Stores, peer: &Stores, role: Role, time: UnixTime) -> Result<(), String> {
     peer.identity.as_ref().map_or(Ok(()), |identity| {
         tls::check_trusted(
@@ -94,7 +101,8 @@ fn verify(verifier: &Stores, peer: &Stores, role: Role, time: UnixTime) -> Resul
     })
 }
 
-/// The subject is the node's principal, and other nodes verify its host against the alternative names.
+/// The subject is the node's principal, and other nodes verify its host against the alternative
+/// names.
 fn check_names(old: &Stores, new: &Stores, allowed: AllowedChanges) -> Result<(), String> {
     let Some(old) = old.certificate() else {
         return Ok(());
@@ -103,8 +111,8 @@ fn check_names(old: &Stores, new: &Stores, allowed: AllowedChanges) -> Result<()
         [Some(old), new.certificate()].map(|it| it.and_then(tls::subject).unwrap_or_default());
     if !allowed.subject && !old_subject.eq_ignore_ascii_case(&new_subject) {
         return Err(format!(
-            "the subject of the certificate would change from \"{}\" to \"{}\". Keep the subject, or set \
-             ssl.allow.dn.changes=true in the broker's properties file",
+            "the subject of the certificate would change from \"{}\" to \"{}\". Keep the subject, \
+             or set ssl.allow.dn.changes=true in the broker's properties file",
             old_subject.escape_debug(),
             new_subject.escape_debug()
         ));
@@ -118,8 +126,8 @@ fn check_names(old: &Stores, new: &Stores, allowed: AllowedChanges) -> Result<()
         .find(|name| !kept.contains(name));
     match lost {
         Some(name) if !allowed.alternative_names => Err(format!(
-            "the new certificate lacks the subject alternative name {name}. Keep all names, or set ssl.allow.san.changes=true in the \
-             broker's properties file"
+            "the new certificate lacks the subject alternative name {name}. Keep all names, or \
+             set ssl.allow.san.changes=true in the broker's properties file"
         )),
         _ => Ok(()),
     }

@@ -51,7 +51,8 @@ pub(super) fn offered(config: &TlsConfig) -> EnabledProtocols {
     }
 }
 
-/// The roles in which other nodes verify this node's certificate, on a listener that it both opens and connects to.
+/// The roles in which other nodes verify this node's certificate, on a listener that it both opens
+/// and connects to.
 pub(super) fn node_roles(config: &TlsConfig) -> &'static [Role] {
     if verifies_clients(config) {
         &[Role::Server, Role::Client]
@@ -91,8 +92,9 @@ fn build(config: &TlsConfig, stores: &Stores) -> Result<TlsConfigs, String> {
     })
 }
 
-/// Rejects a certificate with which nodes could not connect to each other. Revocation is not checked: a list that revokes this
-/// node's certificate must still take effect for all other certificates.
+/// Rejects a certificate with which nodes could not connect to each other. Revocation is not
+/// checked: a list that revokes this node's certificate must still take effect for all other
+/// certificates.
 fn check_node_certificate(config: &TlsConfig, stores: &Stores) -> Result<(), String> {
     let is_between_nodes = config.uses.accepts && config.uses.connects;
     let Some(identity) = stores.identity.as_ref().filter(|_| is_between_nodes) else {
@@ -100,6 +102,13 @@ fn check_node_certificate(config: &TlsConfig, stores: &Stores) -> Result<(), Str
     };
     node_roles(config)
         .iter()
-        .try_for_each(|&role| tls::check_own_certificate(identity, stores.trusted.clone(), role, UnixTime::now()))
-        .map_err(|reason| format!("nodes connect to each other on this listener, and would reject the certificate in its key store: {reason}"))
+        .try_for_each(|&role| {
+            tls::check_own_certificate(identity, stores.trusted.clone(), role, UnixTime::now())
+        })
+        .map_err(|reason| {
+            format!(
+                "nodes connect to each other on this listener, and would reject the certificate \
+                 in its key store: {reason}"
+            )
+        })
 }

@@ -28,7 +28,8 @@ impl Store {
     pub(super) const RELOAD_ORDER: [Self; 3] = [Self::Trust, Self::RevocationLists, Self::Keys];
 }
 
-/// The modification time and length of a file; `None` if it is missing, or if the store is not a file.
+/// The modification time and length of a file; `None` if it is missing, or if the store is not a
+/// file.
 type Version = Option<(SystemTime, u64)>;
 
 /// The contents of the stores of a listener.
@@ -100,7 +101,8 @@ fn revocation_lists(config: &TlsConfig) -> Result<Option<Arc<RevocationLists>>, 
     let lists = trust::revocation_lists(path)?;
     for issuer in lists.expired_issuers(UnixTime::now()) {
         tracing::warn!(
-            "the revocation list of {issuer} in {} has expired. Certificates of that CA are rejected until the file is updated",
+            "the revocation list of {issuer} in {} has expired. Certificates of that CA are \
+             rejected until the file is updated",
             path.display()
         );
     }
@@ -156,7 +158,10 @@ fn read_store_file<T>(
     let shown = path.display();
     let bytes = fs::read(path);
     let bytes = bytes.map_err(|error| {
-        format!("{settings}.location={shown} cannot be read: {error}. Name a file that this user may read")
+        format!(
+            "{settings}.location={shown} cannot be read: {error}. Name a file that this user may \
+             read"
+        )
     })?;
     read(&bytes).map_err(|reason| {
         let remedy = match reason {

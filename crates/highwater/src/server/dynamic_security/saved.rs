@@ -15,7 +15,8 @@ const VERSION: u64 = 1;
 /// The file and its content. The file exists only while there are settings.
 pub(crate) struct SavedSettings {
     pub(super) path: PathBuf,
-    /// The values by listener, as they were in the metadata: references are unresolved, and passwords from ZooKeeper are encrypted.
+    /// The values by listener, as they were in the metadata: references are unresolved, and
+    /// passwords from ZooKeeper are encrypted.
     pub(super) listeners: BTreeMap<String, SecurityValues>,
 }
 
@@ -26,10 +27,19 @@ impl SavedSettings {
         let is_voter = config.roles.controller && config.zookeeper.is_none();
         let mut listeners = match fs::read(&path) {
             Ok(content) => parse(&content).ok_or_else(|| {
-                format!("{shown} is corrupt. To start with the TLS and SASL settings of the properties file, delete it")
+                format!(
+                    "{shown} is corrupt. To start with the TLS and SASL settings of the \
+                     properties file, delete it"
+                )
             })?,
-            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => BTreeMap::new(),
-            Err(error) if is_voter && path.exists() => return Err(format!("cannot read {shown}: {error}")),
+            Err(error)
+                if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) =>
+            {
+                BTreeMap::new()
+            }
+            Err(error) if is_voter && path.exists() => {
+                return Err(format!("cannot read {shown}: {error}"));
+            }
             // A broker may start with a failed log directory. Its listeners wait for the metadata.
             Err(error) => {
                 tracing::warn!("cannot read {shown}: {error}");

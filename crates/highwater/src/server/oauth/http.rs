@@ -98,7 +98,8 @@ pub(super) fn post(
         .header("Authorization", &credentials.0);
     match request.send_form(form.iter().copied()) {
         Err(ureq::Error::Timeout(ureq::Timeout::Connect)) => Err(format!(
-            "the server accepted no connection within {} ms: check its address, or raise sasl.login.connect.timeout.ms",
+            "the server accepted no connection within {} ms: check its address, or raise \
+             sasl.login.connect.timeout.ms",
             agent
                 .config()
                 .timeouts()

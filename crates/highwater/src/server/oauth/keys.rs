@@ -1,4 +1,5 @@
-//! The public keys that verify OAuth tokens: one cached key set for each server or file, refreshed by its own thread.
+//! The public keys that verify OAuth tokens: one cached key set for each server or file, refreshed
+//! by its own thread.
 
 use std::path::Path;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
@@ -76,7 +77,8 @@ impl Entry {
         let thread = thread::Builder::new().name("token keys".to_owned());
         if let Err(error) = thread.spawn(move || refresher.run(delay, &requests)) {
             tracing::error!(
-                "cannot start the thread that refreshes the keys of sasl.oauthbearer.jwks.endpoint.url: {error}"
+                "cannot start the thread that refreshes the keys of \
+                 sasl.oauthbearer.jwks.endpoint.url: {error}"
             );
         }
         Self {

@@ -38,7 +38,8 @@ fn server(responses: Vec<(&'static str, String)>) -> (String, JoinHandle<Vec<Str
             let length = body.len();
             write!(
                 stream,
-                "HTTP/1.1 {status}\r\nContent-Length: {length}\r\nConnection: close\r\nLocation: /other\r\n\r\n{body}"
+                "HTTP/1.1 {status}\r\nContent-Length: {length}\r\nConnection: close\r\nLocation: \
+                 /other\r\n\r\n{body}"
             )
             .expect("sent");
             request
@@ -66,9 +67,11 @@ fn config_with(keys: &str, tokens: &str, more: &str) -> BrokerConfig {
          listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=\
          org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;\n\
          sasl.oauthbearer.client.credentials.client.id=node 1\n\
-         sasl.oauthbearer.client.credentials.client.secret=hunter2\nsasl.oauthbearer.scope=kafka all\n\
+         sasl.oauthbearer.client.credentials.client.secret=hunter2\n\
+         sasl.oauthbearer.scope=kafka all\n\
          sasl.login.retry.backoff.ms=7\nsasl.login.retry.backoff.max.ms=20\n\
-         sasl.oauthbearer.jwks.endpoint.refresh.ms=70000\nsasl.oauthbearer.jwks.endpoint.retry.backoff.ms=3\n\
+         sasl.oauthbearer.jwks.endpoint.refresh.ms=70000\n\
+         sasl.oauthbearer.jwks.endpoint.retry.backoff.ms=3\n\
          sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms=5\n{more}"
     );
     let properties = Properties::parse(&text).expect("properties");

@@ -98,7 +98,8 @@ pub(crate) fn check_token_keys(tokens: &TokenConfig) -> Option<String> {
     let reason = keys.err()?;
     let shown = path.display();
     Some(format!(
-        "sasl.oauthbearer.jwks.endpoint.url names {shown}, which cannot be used: {reason}. Name a JSON Web Key Set"
+        "sasl.oauthbearer.jwks.endpoint.url names {shown}, which cannot be used: {reason}. Name a \
+         JSON Web Key Set"
     ))
 }
 

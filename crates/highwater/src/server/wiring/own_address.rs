@@ -37,8 +37,8 @@ pub(super) fn check_listeners(config: &BrokerConfig) -> Vec<String> {
         let problem = bind_problem(host)?;
         let address = settings::format_address(host, port);
         Some(format!(
-            "{key}={name}{address}: {host} {problem}. Set {key} to an address of this machine, or to {name}0.0.0.0:{port} for \
-             all of them"
+            "{key}={name}{address}: {host} {problem}. Set {key} to an address of this machine, or \
+             to {name}0.0.0.0:{port} for all of them"
         ))
     };
     listeners.chain(metrics).filter_map(refused).collect()
@@ -90,13 +90,14 @@ fn check(
     };
     if continues {
         return Ok(Some(format!(
-            "{BOOTSTRAP}={host}:{port} {reason}, and this controller is the only one of its cluster: set {BOOTSTRAP} to the \
-             controller listener of this node"
+            "{BOOTSTRAP}={host}:{port} {reason}, and this controller is the only one of its \
+             cluster: set {BOOTSTRAP} to the controller listener of this node"
         )));
     }
     Err(format!(
-        "{BOOTSTRAP}={host}:{port} {reason}, and {VOTERS} is not set. To join a cluster, name all its controllers in {VOTERS}, each \
-         as id@host:port; to begin a new cluster, set {BOOTSTRAP} to the controller listener of this node"
+        "{BOOTSTRAP}={host}:{port} {reason}, and {VOTERS} is not set. To join a cluster, name all \
+         its controllers in {VOTERS}, each as id@host:port; to begin a new cluster, set \
+         {BOOTSTRAP} to the controller listener of this node"
     ))
 }
 
@@ -153,9 +154,9 @@ mod tests {
 
     fn check_host(host: &str, directory: &Path, voters: &str) -> Result<(), String> {
         let text = format!(
-            "process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
-             controller.listener.names=CONTROLLER\nlog.dirs={}\ncontroller.quorum.voters={voters}\n\
-             controller.quorum.bootstrap.servers={host}:9093\n",
+            "process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://:9092,CONTROLLER://\
+             :9093\ncontroller.listener.names=CONTROLLER\nlog.dirs={}\ncontroller.quorum.\
+             voters={voters}\ncontroller.quorum.bootstrap.servers={host}:9093\n",
             directory.display()
         );
         let properties = Properties::parse(&text).expect("well formed");

@@ -76,8 +76,9 @@ impl Connector {
         }
         match phase {
             Phase::Connect => warn!(
-                "cannot connect to node {endpoint}: {cause}. If that node is running, check its address in advertised.listeners or \
-                 controller.quorum.voters, the name servers and the firewall"
+                "cannot connect to node {endpoint}: {cause}. If that node is running, check its \
+                 address in advertised.listeners or controller.quorum.voters, the name servers \
+                 and the firewall"
             ),
             Phase::Tls => warn!("cannot connect to node {endpoint} over TLS: {cause}"),
             Phase::Login => warn!("cannot log in at node {endpoint}: {cause}"),

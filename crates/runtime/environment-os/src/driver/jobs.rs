@@ -99,7 +99,7 @@ fn warn_out_of_descriptors() {
     *warned = Some(Instant::now());
     let limit = descriptors::limit();
     warn!(
-        "flushes of log files wait: this process has too many open files, and may have {limit}. Raise the limit (ulimit -n, \
-         LimitNOFILE of systemd), or close connections"
+        "flushes of log files wait: this process has too many open files, and may have {limit}. \
+         Raise the limit (ulimit -n, LimitNOFILE of systemd), or close connections"
     );
 }

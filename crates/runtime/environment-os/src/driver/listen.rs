@@ -270,8 +270,8 @@ fn warn_cannot_accept(info: &ListenerInfo, warned: &mut Option<Instant>, why: &d
     *warned = Some(Instant::now());
     let limit = descriptors::limit();
     warn!(
-        "new connections to listener {} wait: {why}. This process may have {limit} open files. Raise the limit (ulimit -n, \
-         LimitNOFILE of systemd), or close connections",
+        "new connections to listener {} wait: {why}. This process may have {limit} open files. \
+         Raise the limit (ulimit -n, LimitNOFILE of systemd), or close connections",
         info.name
     );
 }

@@ -59,7 +59,8 @@ pub struct DriverSettings {
     pub listen_backlog: u32,
     /// Limits for each outgoing connection.
     pub peer_limits: peers::Limits,
-    /// Host names to resolve at startup, so that a failover to one of them does not wait for a name server.
+    /// Host names to resolve at startup, so that a failover to one of them does not wait for a name
+    /// server.
     pub prefetched_hosts: Vec<String>,
     /// `highwater.flush.parallelism`: the maximum number of concurrent flushes per disk.
     pub flush_parallelism: usize,

@@ -292,7 +292,8 @@ impl Future for PeerTask {
                     this.shared
                         .connector()
                         .on_closed(&this.key.endpoint, &error);
-                    debug!(peer = %this.key.peer, host = %this.key.endpoint.host, %error, "connection ended");
+                    debug!(peer = %this.key.peer, host = %this.key.endpoint.host, %error,
+                        "connection ended");
                     this.stream = None;
                     this.machine.on_disconnected();
                     true

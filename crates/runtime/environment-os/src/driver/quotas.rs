@@ -166,8 +166,9 @@ impl Quotas {
                     }
                     Err(error) => {
                         warn!(
-                            "the limit for {host} in max.connections.per.ip.overrides has no effect, because the host name does not \
-                             resolve: {error}. Use an address"
+                            "the limit for {host} in max.connections.per.ip.overrides has no \
+                             effect, because the host name does not resolve: {error}. Use an \
+                             address"
                         );
                     }
                 }
@@ -246,7 +247,8 @@ impl Quotas {
             if let Some(left_out) = counts.waiting_log.try_log(now) {
                 warn!(
                     %listener, suppressed = left_out,
-                    "new connections wait: {limit} are open, the limit of max.connections. Raise it, or close connections"
+                    "new connections wait: {limit} are open, the limit of max.connections. Raise \
+                     it, or close connections"
                 );
             }
             return SlotResult::Full;
@@ -259,8 +261,8 @@ impl Quotas {
             if let Some(left_out) = counts.rejection_log.try_log(now) {
                 warn!(
                     %listener, suppressed = left_out,
-                    "connection refused: {address} has {open} open connections, the limit of max.connections.per.ip or its \
-                     overrides. Raise it, or close connections"
+                    "connection refused: {address} has {open} open connections, the limit of \
+                     max.connections.per.ip or its overrides. Raise it, or close connections"
                 );
             }
             return SlotResult::Rejected;

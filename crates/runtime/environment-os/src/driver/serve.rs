@@ -121,7 +121,8 @@ fn initial_authentication_state(stream: &Stream, has_sasl: bool) -> Authenticati
     }
 }
 
-/// Whether anyone could have opened this connection. The log lines of such connections are rate limited.
+/// Whether anyone could have opened this connection. The log lines of such connections are rate
+/// limited.
 fn is_unauthenticated(info: &ConnectionInfo) -> bool {
     match info.login {
         AuthenticationState::Pending => true,
@@ -272,7 +273,8 @@ impl ConnectionTask {
             if !is_due && self.machine.deadline() < self.sleeps_until {
                 let now = self.shared.now().instant;
                 let wait = self.machine.deadline().since(now).min(SLEEP_MAX);
-                // Not later than a deadline in the past, which would reset the timer on every wakeup.
+                // Not later than a deadline in the past, which would reset the timer on every
+                // wakeup.
                 self.sleeps_until = self.machine.deadline().min(now + wait);
                 self.sleep
                     .as_mut()

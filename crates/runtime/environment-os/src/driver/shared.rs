@@ -76,7 +76,8 @@ impl HostedNode {
         let entered = panic::catch_unwind(AssertUnwindSafe(|| call(&*self.node)));
         if entered.is_err() {
             error!(
-                "{operation} caused a panic in the {}, which keeps running. This is a defect in Highwater: please report it with the panic message above",
+                "{operation} caused a panic in the {}, which keeps running. This is a defect in \
+                 Highwater: please report it with the panic message above",
                 self.name
             );
         }

@@ -375,7 +375,8 @@ fn failed_authentication_fails_calls_and_reports_reason() {
 const SECOND: Duration = Duration::from_secs(1);
 const LARGE_BYTES: usize = 80 << 10;
 
-/// Sends a call with a timeout of one second, and delivers a large response at `bytes_per_step` every 500 ms.
+/// Sends a call with a timeout of one second, and delivers a large response at `bytes_per_step`
+/// every 500 ms.
 fn receive_slowly(lane: Lane, bytes_per_step: usize) -> (Peer, Instant) {
     let call = Call {
         lane,

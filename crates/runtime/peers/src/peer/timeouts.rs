@@ -1,20 +1,23 @@
 //! Timeouts of calls, connection attempts and idle connections.
 //!
-//! A call's timeout measures lack of progress. It restarts when the connection is established, when the request is sent, and
-//! whenever another [`PROGRESS_BYTES`] have been transferred.
+//! A call's timeout measures lack of progress. It restarts when the connection is established, when
+//! the request is sent, and whenever another [`PROGRESS_BYTES`] have been transferred.
 
 use environment::CallError;
 use types::Instant;
 
 use super::{Peer, State};
 
-/// Number of transferred bytes that count as progress. A peer that transfers fewer within a call's timeout is considered stalled.
+/// Number of transferred bytes that count as progress. A peer that transfers fewer within a call's
+/// timeout is considered stalled.
 const PROGRESS_BYTES: u64 = 8 << 10;
 
 impl Peer {
-    /// Records transferred bytes, and restarts the timeouts of the calls in flight if they amount to progress.
+    /// Records transferred bytes, and restarts the timeouts of the calls in flight if they amount
+    /// to progress.
     ///
-    /// Transfers never extend a call on a control lane, so a slow peer cannot delay an election or a heartbeat.
+    /// Transfers never extend a call on a control lane, so a slow peer cannot delay an election or
+    /// a heartbeat.
     pub(super) fn record_transfer(&mut self, now: Instant, bytes: u64) {
         self.transferred += bytes;
         if self.transferred < PROGRESS_BYTES {

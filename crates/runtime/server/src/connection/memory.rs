@@ -51,7 +51,8 @@ impl Connection {
     }
 
     /// Returns the class and the missing bytes of the request being received, if it may use an
-    /// overdraft. It may not while earlier requests are in flight: their responses will free memory.
+    /// overdraft. It may not while earlier requests are in flight: their responses will free
+    /// memory.
     fn overdraft_candidate(&self) -> Option<(Traffic, usize)> {
         let (received, missing) = self.reader.partial_frame()?;
         self.slots

@@ -371,7 +371,8 @@ fn large_request_of(api: ApiKey) -> Vec<u8> {
     bytes
 }
 
-/// Sends a large request on a new connection. Returns the connection and whether the request was read.
+/// Sends a large request on a new connection. Returns the connection and whether the request was
+/// read.
 fn send_large(budget: &Arc<Budget>, api: ApiKey, privileged: bool) -> (Connection, bool) {
     let info = ConnectionInfo::anonymous(ConnectionId(1), "L".into(), privileged, "h".into());
     let mut connection = Connection::new(info, Arc::default(), budget.clone(), NOW);
@@ -380,7 +381,8 @@ fn send_large(budget: &Arc<Budget>, api: ApiKey, privileged: bool) -> (Connectio
     (connection, !requests.is_empty())
 }
 
-/// Returns a budget and the connections whose waiting requests hold all of it and the clients' overdraft.
+/// Returns a budget and the connections whose waiting requests hold all of it and the clients'
+/// overdraft.
 fn exhausted_budget() -> (Arc<Budget>, Vec<Connection>) {
     let budget = Arc::new(Budget::new(5 * LARGE as u64));
     let producers = (0..6).map(|_| send_large(&budget, ApiKey::Produce, true).0);

@@ -130,7 +130,8 @@ impl<'a> Scanner<'a> {
         Ok(negated_if(is_negated, set))
     }
 
-    /// Also accepts `[:alpha:]` and the like, which Java lacks but earlier releases of Highwater support.
+    /// Also accepts `[:alpha:]` and the like, which Java lacks but earlier releases of Highwater
+    /// support.
     fn nested_class(&mut self, depth: usize) -> Result<ClassUnicode, String> {
         let is_next = |name: &&str| self.eat(&format!(":{}:]", name.to_lowercase()));
         match POSIX.into_iter().find(is_next) {
@@ -265,7 +266,8 @@ pub(super) fn render(set: &ClassUnicode) -> String {
     if set.ranges().is_empty() {
         return r"[^\x{0}-\x{10ffff}]".to_owned();
     }
-    // `fancy_regex` unescapes a hyphen inside a class, where it is only a literal in the last position.
+    // `fancy_regex` unescapes a hyphen inside a class, where it is only a literal in the last
+    // position.
     let mut others = set.clone();
     others.difference(&ClassUnicode::new([ClassUnicodeRange::new('-', '-')]));
     let hyphen = if others == *set { "" } else { "-" };

@@ -1,4 +1,5 @@
-//! `ssl.principal.mapping.rules`: maps the subject of a certificate to a user name, as Kafka's `SslPrincipalMapper` does.
+//! `ssl.principal.mapping.rules`: maps the subject of a certificate to a user name, as Kafka's
+//! `SslPrincipalMapper` does.
 
 mod character_set;
 mod pattern;
@@ -7,7 +8,8 @@ mod replacement;
 pub use pattern::JavaPattern;
 use replacement::Replacement;
 
-/// Longest subject that a pattern is matched against. Together with the backtracking limit, this bounds the matching time.
+/// Longest subject that a pattern is matched against. Together with the backtracking limit, this
+/// bounds the matching time.
 const SUBJECT_BYTES_MAX: usize = 4096;
 
 /// Mapping rules, which are tried in order.
@@ -151,14 +153,16 @@ impl Rule {
         };
         if subject.len() > SUBJECT_BYTES_MAX {
             return Err(NameRulesError(format!(
-                "the subject of the client's certificate has {} bytes, and ssl.principal.mapping.rules supports at most \
-                 {SUBJECT_BYTES_MAX}. Issue a certificate with a shorter subject",
+                "the subject of the client's certificate has {} bytes, and \
+                 ssl.principal.mapping.rules supports at most {SUBJECT_BYTES_MAX}. Issue a \
+                 certificate with a shorter subject",
                 subject.len()
             )));
         }
         let name = pattern.replace(subject, replacement).map_err(|error| {
             NameRulesError(format!(
-                "matching the client's certificate against ssl.principal.mapping.rules failed: {error}. Simplify the pattern"
+                "matching the client's certificate against ssl.principal.mapping.rules failed: \
+                 {error}. Simplify the pattern"
             ))
         })?;
         Ok(name.map(|name| match case {

@@ -1,7 +1,8 @@
 //! Java's regular expressions, translated for `fancy_regex`.
 //!
-//! The same text often means something else there: `\w` and `(?i)` cover Unicode, and character classes have other operators. So every
-//! character set is written out as ranges, and constructs without a translation are rejected.
+//! The same text often means something else there: `\w` and `(?i)` cover Unicode, and character
+//! classes have other operators. So every character set is written out as ranges, and constructs
+//! without a translation are rejected.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,8 @@ use fancy_regex::{Regex, RegexBuilder};
 use super::character_set::{self as set, Flags, Scanner};
 use super::replacement::Replacement;
 
-/// Maximum number of backtracking steps of one search. Patterns without look-around and backreferences run in linear time.
+/// Maximum number of backtracking steps of one search. Patterns without look-around and
+/// backreferences run in linear time.
 const BACKTRACKING_STEPS_MAX: usize = 100_000;
 
 /// A regular expression in the syntax of `java.util.regex`.
@@ -36,7 +38,8 @@ impl Groups {
     }
 }
 
-/// Splits a group number from `text`. Digits after the first belong to it only while it is at most `count`.
+/// Splits a group number from `text`. Digits after the first belong to it only while it is at most
+/// `count`.
 pub(super) fn take_group_number(text: &str, count: usize) -> Option<(usize, &str)> {
     let mut digits = text.chars().map_while(|digit| digit.to_digit(10));
     let (mut number, mut length) = (digits.next()? as usize, 1);
@@ -88,13 +91,15 @@ impl JavaPattern {
         })
     }
 
-    /// Returns whether the whole text matches. Exceeding the backtracking limit counts as a mismatch.
+    /// Returns whether the whole text matches. Exceeding the backtracking limit counts as a
+    /// mismatch.
     #[must_use]
     pub fn matches(&self, text: &str) -> bool {
         self.anchored.is_match(text).unwrap_or(false)
     }
 
-    /// Returns `None` unless the whole subject matches. Otherwise replaces every match, as Java's `replaceAll` does.
+    /// Returns `None` unless the whole subject matches. Otherwise replaces every match, as Java's
+    /// `replaceAll` does.
     pub(super) fn replace(
         &self,
         subject: &str,

@@ -14,8 +14,8 @@ enum Part {
 }
 
 impl Replacement {
-    /// Parses `$1`, `${name}` and backslash escapes. As in Kafka, a group number that `pattern` lacks is literal text, unless the
-    /// pattern has no groups at all.
+    /// Parses `$1`, `${name}` and backslash escapes. As in Kafka, a group number that `pattern`
+    /// lacks is literal text, unless the pattern has no groups at all.
     pub(super) fn parse(text: &str, pattern: &JavaPattern) -> Result<Self, String> {
         let mut parts = Vec::new();
         let mut rest = text.chars();

@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// Lines of rules, a subject and Kafka's result, separated by tabs. `¶` stands for a line feed in a subject or a result.
+/// Lines of rules, a subject and Kafka's result, separated by tabs. `¶` stands for a line feed in a
+/// subject or a result.
 const KAFKA: &str = include_str!("kafka-3.9.1.txt");
 
 #[test]

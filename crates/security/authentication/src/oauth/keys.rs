@@ -100,7 +100,8 @@ impl KeySet {
 }
 
 impl Key {
-    /// Returns `None` for a key that is malformed, has an unsupported type, or is not meant for signatures.
+    /// Returns `None` for a key that is malformed, has an unsupported type, or is not meant for
+    /// signatures.
     fn from_json(key: &Value) -> Option<Self> {
         let text = |name: &str| key.get(name).and_then(Value::as_str);
         let is_signing = |operation: &Value| operation == "verify" || operation == "sign";
@@ -111,7 +112,8 @@ impl Key {
             return None;
         }
         let bytes = |name: &str| decode_any_base64(text(name)?);
-        // Providers that use Java's `BigInteger` add a zero byte for the sign, and omit other leading zeros.
+        // Providers that use Java's `BigInteger` add a zero byte for the sign, and omit other
+        // leading zeros.
         let integer = |name: &str| {
             Some(
                 bytes(name)?
@@ -183,7 +185,8 @@ fn verify_p521(point: &[u8], message: &[u8], signed: &[u8]) -> Result<(), p521::
     p521::ecdsa::VerifyingKey::from_sec1_bytes(point)?.verify(message, &signature)
 }
 
-/// Decodes either Base64 alphabet, with or without padding and line breaks. The standard allows only unpadded Base64url.
+/// Decodes either Base64 alphabet, with or without padding and line breaks. The standard allows
+/// only unpadded Base64url.
 fn decode_any_base64(text: &str) -> Option<Vec<u8>> {
     let normalized = text.chars().filter_map(|character| match character {
         '+' => Some('-'),

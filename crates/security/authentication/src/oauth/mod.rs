@@ -41,8 +41,8 @@ impl OauthServer {
             ),
             Ok(bearer) => {
                 let refusal = AuthenticationFailure::public(&format!(
-                    "Authentication failed: Client requested an authorization id ({}) \
-                     that is different from the token's principal name ({})",
+                    "Authentication failed: Client requested an authorization id ({}) that is \
+                     different from the token's principal name ({})",
                     ClientText::new(act_as),
                     ClientText::new(&bearer.name)
                 ));

@@ -115,7 +115,8 @@ fn token_without_valid_signature_is_rejected() {
     }
 }
 
-/// Keys in the forms that identity providers publish, with one token for each. OpenSSL generated the keys and signatures.
+/// Keys in the forms that identity providers publish, with one token for each. OpenSSL generated
+/// the keys and signatures.
 #[test]
 fn published_key_forms_verify_their_tokens_except_for_encryption_keys() {
     let keys = KeySet::parse(include_bytes!("published-keys.json")).expect("a key set");

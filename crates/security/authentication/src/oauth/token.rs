@@ -70,7 +70,8 @@ impl TokenRules {
             if let Some(bits) = keys.unsupported_rsa_bits(text("kid")) {
                 let (min, max) = (RSA_BITS.start(), RSA_BITS.end());
                 return Err(format!(
-                    "the RSA signing key has {bits} bits, and only {min} to {max} are supported: replace the key on the authorization server"
+                    "the RSA signing key has {bits} bits, and only {min} to {max} are supported: \
+                     replace the key on the authorization server"
                 ));
             }
             let algorithm = ClientText::new(algorithm);

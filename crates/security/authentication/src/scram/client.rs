@@ -79,7 +79,8 @@ impl ScramClient {
         let iterations = NonZeroU32::new(server.iterations);
         let Some(iterations) = iterations.filter(|count| allowed.contains(&count.get())) else {
             return Err(SaslClientError(format!(
-                "the server requires {} iterations, but only {ITERATIONS_MIN} to {SERVER_ITERATIONS_MAX} are allowed",
+                "the server requires {} iterations, but only {ITERATIONS_MIN} to \
+                 {SERVER_ITERATIONS_MAX} are allowed",
                 server.iterations
             )));
         };

@@ -91,12 +91,14 @@ impl ScramServer {
         };
         if !first.authorization_id.is_empty() && first.authorization_id != user {
             return Err(reject(AuthenticationFailure::public(
-                "Authentication failed: Client requested an authorization id that is different from username",
+                "Authentication failed: Client requested an authorization id that is different \
+                 from username",
             )));
         }
         if keys.iterations < ITERATIONS_MIN {
             return Err(reject(invalid_credentials(&format!(
-                "the credentials of {shown} have {} iterations, and {ITERATIONS_MIN} are the minimum",
+                "the credentials of {shown} have {} iterations, and {ITERATIONS_MIN} are the \
+                 minimum",
                 keys.iterations
             ))));
         }
@@ -151,7 +153,8 @@ impl Challenge {
     fn verify(&self, hash: Hash, message: &str) -> Result<Step, String> {
         let shown = ClientText::new(&self.user);
         let last = ClientFinal::read(message).ok_or("the final SCRAM message is malformed")?;
-        // librdkafka before 2.6.1 repeats its own nonce, which Kafka 3.9 accepts. The proof still covers the server's nonce.
+        // librdkafka before 2.6.1 repeats its own nonce, which Kafka 3.9 accepts. The proof still
+        // covers the server's nonce.
         let prefix = last.nonce.strip_suffix(&self.nonce);
         if !prefix.is_some_and(|prefix| prefix.is_empty() || prefix == self.client_nonce) {
             return Err(format!(

@@ -103,7 +103,8 @@ fn messages_match_rfc_7677_example() {
         .expect("a proof");
     assert_eq!(
         said(&last),
-        "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
+        "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,\
+         p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
     );
     let Step::Done(answer, proven) = server.evaluate_response(&last, &users) else {
         panic!("refused");

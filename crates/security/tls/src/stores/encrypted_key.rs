@@ -1,4 +1,5 @@
-//! Decrypts PKCS#8 private keys: PBES2, and the PKCS#12 scheme PBE-SHA1-3DES that Kafka's documentation uses.
+//! Decrypts PKCS#8 private keys: PBES2, and the PKCS#12 scheme PBE-SHA1-3DES that Kafka's
+//! documentation uses.
 
 use cbc::cipher::block_padding::Pkcs7;
 use cbc::cipher::{BlockModeDecrypt as _, KeyIvInit as _};
@@ -78,6 +79,7 @@ fn corrupt(error: impl std::fmt::Display) -> StoreError {
 
 pub(super) fn unsupported(encryption: &str) -> StoreError {
     StoreError::Unsupported(format!(
-        "the encryption of its private key is not supported: {encryption}. Convert the key with openssl pkcs8 -topk8 -v2 aes256"
+        "the encryption of its private key is not supported: {encryption}. Convert the key with \
+         openssl pkcs8 -topk8 -v2 aes256"
     ))
 }

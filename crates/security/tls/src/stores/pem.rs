@@ -59,8 +59,8 @@ pub(crate) fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>,
     // The attributes can restrict or distrust the certificate, so they must not be ignored.
     if found.iter().any(has_trust_attributes) {
         return Err(StoreError::Unsupported(
-            "it has a TRUSTED CERTIFICATE with OpenSSL trust attributes, which are not supported. Convert each certificate that you \
-             trust with openssl x509 -in FILE"
+            "it has a TRUSTED CERTIFICATE with OpenSSL trust attributes, which are not supported. \
+             Convert each certificate that you trust with openssl x509 -in FILE"
                 .to_owned(),
         ));
     }

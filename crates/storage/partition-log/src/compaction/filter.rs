@@ -124,8 +124,8 @@ impl BatchFilter {
         is_last || end == self.below || end == group.end || self.borders_an_epoch(header)
     }
 
-    /// A new replica learns the leader epochs from the batches. If it learned a later start, then as a leader it would let followers
-    /// keep records that were never committed.
+    /// A new replica learns the leader epochs from the batches. If it learned a later start, then
+    /// as a leader it would let followers keep records that were never committed.
     fn borders_an_epoch(&self, header: &BatchHeader) -> bool {
         let is_boundary = |offset| self.epoch_boundaries.binary_search(&offset).is_ok();
         is_boundary(header.base_offset) || is_boundary(header.next_offset())

@@ -41,7 +41,8 @@ impl Identity {
         let Some(content) = read_if_present(disk, &path.join(FILE))? else {
             if has_partitions {
                 return Err(LogError::Inconsistent(format!(
-                    "{} holds partitions but no {FILE}, so their cluster and node are unknown: restore the file, or set log.dirs to an empty directory",
+                    "{} holds partitions but no {FILE}, so their cluster and node are unknown: \
+                     restore the file, or set log.dirs to an empty directory",
                     path.display()
                 )));
             }
@@ -162,12 +163,12 @@ fn check(key: Key, path: &Path, stored: Option<&str>, wanted: &str) -> Result<()
     let path = path.display();
     Err(LogError::Inconsistent(match key {
         Key::NodeId => format!(
-            "{path} belongs to node.id={stored}, but node.id here is {wanted}. Set log.dirs to the directories of this node, or \
-             correct node.id"
+            "{path} belongs to node.id={stored}, but node.id here is {wanted}. Set log.dirs to \
+             the directories of this node, or correct node.id"
         ),
         Key::ClusterId => format!(
-            "{path} belongs to cluster.id={stored}, but this node belongs to cluster.id={wanted}. Set log.dirs to directories of \
-             the same cluster"
+            "{path} belongs to cluster.id={stored}, but this node belongs to cluster.id={wanted}. \
+             Set log.dirs to directories of the same cluster"
         ),
     }))
 }

@@ -15,7 +15,8 @@ use crate::scan::{BatchScan, InvalidBytes};
 const CONFIRMING_BATCHES: usize = 2;
 
 impl PartitionLog {
-    /// Returns `batch` unless its surroundings contradict its header. `scan` is positioned after it.
+    /// Returns `batch` unless its surroundings contradict its header. `scan` is positioned after
+    /// it.
     pub(super) fn check_header(
         &self,
         index: usize,
@@ -89,7 +90,8 @@ impl PartitionLog {
         // The leader epoch checkpoint is flushed together with the batches.
         let contradicts_file = header.base_offset < self.recovery_point
             && written.last().is_some_and(|entry| entry.epoch < epoch);
-        // After a machine crash, truncated batches of an older epoch can reappear above the recovery point.
+        // After a machine crash, truncated batches of an older epoch can reappear above the
+        // recovery point.
         if !warm && header.next_offset() >= self.recovery_point {
             return Ok(contradicts_file);
         }

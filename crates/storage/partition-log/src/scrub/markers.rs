@@ -72,8 +72,8 @@ impl Markers {
 }
 
 impl PartitionLog {
-    /// Rebuilds the transaction index of a segment if it contradicts the markers in `offsets`. A log
-    /// with corrupt ranges is skipped: a replay would miss their markers.
+    /// Rebuilds the transaction index of a segment if it contradicts the markers in `offsets`. A
+    /// log with corrupt ranges is skipped: a replay would miss their markers.
     pub(super) fn verify_transaction_index(
         &mut self,
         segment: Offset,

@@ -122,7 +122,8 @@ fn repair_rejects_batches_that_differ_from_original() {
     let mut longer = batch(
         range.start.0,
         &[
-            "longer than what was there, by far and some more, and more still, so that it cannot fit",
+            "longer than what was there, by far and some more, and more still, so that it cannot \
+             fit",
             "second",
         ],
         1_000_000,

@@ -79,17 +79,11 @@ fn control(architecture: &str, tree: &Path) -> Result<String, String> {
     let size = run(Run::new("du").args(["-sk"]).args([tree]))?;
     let size = size.split_whitespace().next().unwrap_or("0");
     Ok(format!(
-        "Package: highwater\n\
-         Version: {VERSION}\n\
-         Architecture: {architecture}\n\
-         Maintainer: Highwater contributors\n\
-         Depends: libc6 (>= {glibc}), libgcc-s1, passwd\n\
-         Installed-Size: {size}\n\
-         Section: net\n\
-         Priority: optional\n\
-         Description: replicated, partitioned log that speaks Kafka's protocol\n \
-         Broker, controller and command line in one binary, without Java.\n \
-         Kafka's clients, tools and server.properties work unchanged.\n"
+        "Package: highwater\nVersion: {VERSION}\nArchitecture: {architecture}\nMaintainer: \
+         Highwater contributors\nDepends: libc6 (>= {glibc}), libgcc-s1, passwd\nInstalled-Size: \
+         {size}\nSection: net\nPriority: optional\nDescription: replicated, partitioned log that \
+         speaks Kafka's protocol\n Broker, controller and command line in one binary, without \
+         Java.\n Kafka's clients, tools and server.properties work unchanged.\n"
     ))
 }
 

@@ -212,7 +212,8 @@ mod tests {
         let Ok(mut network) = Network::create(1) else {
             return;
         };
-        let program = "import socket\ns=socket.create_server(('0.0.0.0',9092))\nwhile True:\n c,_=s.accept()\n c.send(b'x')";
+        let program = "import socket\ns=socket.create_server(('0.0.0.0',9092))\nwhile True:\n \
+                       c,_=s.accept()\n c.send(b'x')";
         let folder = std::env::temp_dir().join(format!("{}-log", network.name));
         let Ok(_server) = Run::new("ip")
             .args([

@@ -48,8 +48,8 @@ impl Security {
         };
         let (tls, _) = create_certificate(folder, hosts)?;
         Ok(format!(
-            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,{LISTENER}:{protocols}\n\
-             inter.broker.listener.name={replication}\n{tls}{logins}"
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,{LISTENER}:{protocols}\ninter.\
+             broker.listener.name={replication}\n{tls}{logins}"
         ))
     }
 
@@ -91,8 +91,8 @@ pub(crate) fn create_certificate(
         .and_then(|()| std::fs::write(&keystore, generated.signing_key.serialize_pem() + &pem))
         .map_err(|error| format!("{}: {error}", dir.display()))?;
     let settings = format!(
-        "ssl.keystore.type=PEM\nssl.keystore.location={}\n\
-         ssl.truststore.type=PEM\nssl.truststore.location={}\n",
+        "ssl.keystore.type=PEM\nssl.keystore.location={}\nssl.truststore.type=PEM\nssl.truststore.\
+         location={}\n",
         keystore.display(),
         truststore.display()
     );
@@ -102,9 +102,8 @@ pub(crate) fn create_certificate(
 /// Returns the settings that enable SCRAM and PLAIN, and select the mechanism between nodes.
 pub(crate) fn mechanism_settings(between_nodes: &str) -> String {
     format!(
-        "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\n\
-         sasl.mechanism.inter.broker.protocol={between_nodes}\n\
-         sasl.mechanism.controller.protocol={between_nodes}\n"
+        "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\nsasl.mechanism.inter.broker.\
+         protocol={between_nodes}\nsasl.mechanism.controller.protocol={between_nodes}\n"
     )
 }
 
@@ -114,7 +113,8 @@ pub(crate) fn jaas_settings(listener: &str, node_user: &str, plain_users: &[&str
     let prefix = format!("listener.name.{}", listener.to_lowercase());
     let login = format!("username=\"{node_user}\" password=\"{node_user}-secret\"");
     let mut settings = format!(
-        "{prefix}.scram-sha-512.sasl.jaas.config={MODULES}.scram.ScramLoginModule required {login};\n"
+        "{prefix}.scram-sha-512.sasl.jaas.config={MODULES}.scram.ScramLoginModule required \
+         {login};\n"
     );
     if !plain_users.is_empty() {
         // A node needs its own PLAIN login only if it is one of the users.
@@ -124,7 +124,8 @@ pub(crate) fn jaas_settings(listener: &str, node_user: &str, plain_users: &[&str
             .map(|user| format!("user_{user}=\"{user}-secret\""));
         let options = login.into_iter().chain(users).collect::<Vec<_>>().join(" ");
         settings += &format!(
-            "{prefix}.plain.sasl.jaas.config={MODULES}.plain.PlainLoginModule required {options};\n"
+            "{prefix}.plain.sasl.jaas.config={MODULES}.plain.PlainLoginModule required \
+             {options};\n"
         );
     }
     settings

@@ -226,8 +226,8 @@ fn reassign(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failur
     let directory = cluster.node(1)?.data().display().to_string();
     let file = cluster.dir().join("reassign.json");
     let text = format!(
-        "{{\"version\":1,\"partitions\":[{{\"topic\":\"{unique}\",\"partition\":0,\"replicas\":[1],\
-         \"log_dirs\":[\"{directory}\"]}}]}}"
+        "{{\"version\":1,\"partitions\":[{{\"topic\":\"{unique}\",\"partition\":0,\"replicas\":\
+         [1],\"log_dirs\":[\"{directory}\"]}}]}}"
     );
     std::fs::write(&file, text).map_err(|error| error.to_string())?;
     let tool = |word: &str| {

@@ -75,8 +75,8 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
 
 fn start(template: &Broker, server: &AuthorizationServer) -> Result<Broker, Failure> {
     let plain = format!(
-        "listener.name.plaintext.plain.sasl.jaas.config={PLAIN} username=\"admin\" password=\"admin-secret\" \
-         user_admin=\"admin-secret\" user_{USER}=\"{PASSWORD}\";"
+        "listener.name.plaintext.plain.sasl.jaas.config={PLAIN} username=\"admin\" \
+         password=\"admin-secret\" user_admin=\"admin-secret\" user_{USER}=\"{PASSWORD}\";"
     );
     let of_scram =
         |hash: &str| format!("listener.name.plaintext.scram-sha-{hash}.sasl.jaas.config={SCRAM};");
@@ -84,8 +84,8 @@ fn start(template: &Broker, server: &AuthorizationServer) -> Result<Broker, Fail
         of_scram("256"),
         of_scram("512"),
         format!("listener.name.plaintext.oauthbearer.sasl.jaas.config={OAUTH};"),
-        "listener.name.plaintext.oauthbearer.sasl.server.callback.handler.class=\
-         org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
+        "listener.name.plaintext.oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.\
+         common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
             .to_owned(),
         format!("sasl.oauthbearer.jwks.endpoint.url={}", server.jwks_url),
         format!("{ALLOW_LIST_PROPERTY}.urls={}", server.jwks_url),

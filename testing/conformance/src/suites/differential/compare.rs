@@ -250,7 +250,8 @@ mod tests {
         assert_eq!(found.len(), 1);
         assert_eq!(
             found[0].to_string(),
-            "Produce v9, partitions.error_code: Kafka 0, Highwater 3\n  in {index: 0, error_code: 0}"
+            "Produce v9, partitions.error_code: Kafka 0, Highwater 3\n  in {index: 0, error_code: \
+             0}"
         );
     }
 

@@ -199,7 +199,8 @@ fn check_covered(offered: &[i16]) -> Result<(), Failure> {
     match missing.is_empty() {
         true => Ok(()),
         false => Err(format!(
-            "Highwater supports the APIs {missing:?}, which no random request uses: add them to testing/conformance/src/suites/differential/generator"
+            "Highwater supports the APIs {missing:?}, which no random request uses: add them to \
+             testing/conformance/src/suites/differential/generator"
         )),
     }
 }

@@ -228,7 +228,10 @@ fn is_foreign(item: &Value, context: &RunContext) -> bool {
     // In multi-broker clusters, the internal topics reached their assignment through different
     // histories.
     const INTERNAL_TOPICS: [&str; 2] = ["\"__consumer_offsets\"", "\"__transaction_state\""];
-    let is_theirs = |(_, value): &(String, Value)| matches!(value, Value::Leaf(text) if INTERNAL_TOPICS.contains(&text.as_str()));
+    let is_theirs = |(_, value): &(String, Value)| {
+        matches!(value,
+        Value::Leaf(text) if INTERNAL_TOPICS.contains(&text.as_str()))
+    };
     if context.ports.len() > 1 && fields.iter().any(is_theirs) {
         return true;
     }
@@ -297,7 +300,8 @@ mod tests {
         };
         let parts = Value::List(vec![part("a", 2), part("b", 0), part("a", 1)]);
         let found = normalize(parts, &known()).to_string();
-        let wanted = "[{topic: a, partitions: [{index: 1}, {index: 2}]}, {topic: b, partitions: [{index: 0}]}]";
+        let wanted = "[{topic: a, partitions: [{index: 1}, {index: 2}]}, {topic: b, partitions: \
+                      [{index: 0}]}]";
         assert_eq!(found, wanted);
     }
 

@@ -16,9 +16,9 @@ use crate::tools;
 
 const GROUP: Group = Group {
     name: "bulk",
-    description: "An idempotent kcat producer sends 220 MB of text, and a broker is killed halfway. \
-        Kafka's console consumer and franz-go must read the same lines, and the log must contain \
-        nothing else.",
+    description: "An idempotent kcat producer sends 220 MB of text, and a broker is killed \
+                  halfway. Kafka's console consumer and franz-go must read the same lines, and \
+                  the log must contain nothing else.",
     is_benchmark: false,
     supports_security: false,
 };

@@ -1,7 +1,7 @@
 //! The table of all fault cases.
 //!
-//! In plan names, `leader` and `follower` refer to the test topic, and the suffix `controller` means
-//! that the affected node is also the active controller.
+//! In plan names, `leader` and `follower` refer to the test topic, and the suffix `controller`
+//! means that the affected node is also the active controller.
 
 use super::plan::Fault::*;
 use super::plan::Role::{Follower, Leader, Other};
@@ -28,10 +28,12 @@ const CHAOS: &[Plan] = &[
     ]).on(Flushed).outage(),
     plan("kill-leader-flushed", Leader, &[now(Leader, Kill)]).on(Flushed),
     plan("restart-leader-thrice", Other, &[
-        now(Leader, KillAndRestart), at(2500, Leader, KillAndRestart), at(5000, Leader, KillAndRestart),
+        now(Leader, KillAndRestart), at(2500, Leader, KillAndRestart),
+        at(5000, Leader, KillAndRestart),
     ]).outage(),
     plan("restart-all-in-a-row", Other, &[
-        now(Leader, KillAndRestart), at(2500, Follower, KillAndRestart), at(5000, Other, KillAndRestart),
+        now(Leader, KillAndRestart), at(2500, Follower, KillAndRestart),
+        at(5000, Other, KillAndRestart),
     ]).outage(),
     plan("stop-leader", Other, &[now(Leader, Stop)]),
     plan("stop-leader-controller", Leader, &[now(Leader, Stop)]),
@@ -217,7 +219,8 @@ const FAILOVER: &[Failover] = &[
         .times([20, 5], [3, 1]).without_errors(),
     Failover::new(plan("rolling-restart", Other, &[now(Leader, RollingRestart)]), 100, 100)
         .times([5, 2], [1, 0]).without_errors(),
-    Failover::new(plan("zk-kill-ensemble-leader", Other, &[now(Leader, KillZookeeperLeader)]), 100, 100)
+    Failover::new(plan("zk-kill-ensemble-leader", Other, &[now(Leader, KillZookeeperLeader)]), 100,
+        100)
         .times([5, 1], [1, 1]).without_errors(),
 ];
 

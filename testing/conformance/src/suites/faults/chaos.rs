@@ -1,5 +1,5 @@
-//! The chaos workload: several clients record their histories during faults, and the `history` crate
-//! checks them for lost, duplicated and reordered records.
+//! The chaos workload: several clients record their histories during faults, and the `history`
+//! crate checks them for lost, duplicated and reordered records.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -25,10 +25,11 @@ use crate::{Failure, target};
 pub(super) const GROUP: Group = Group {
     name: "chaos",
     description: "franz-go, Java and librdkafka write 1,000-byte records with `acks=all` to three \
-        partitions and read them back, and a group of two commits offsets. Faults last eight seconds. \
-        The histories must have no anomaly, every send must be acknowledged, and all replicas must \
-        become identical. Each second must deliver 95 % of the offered load, except for five seconds \
-        after a fault starts or ends, and for the whole fault in an *outage*. Needs root.",
+                  partitions and read them back, and a group of two commits offsets. Faults last \
+                  eight seconds. The histories must have no anomaly, every send must be \
+                  acknowledged, and all replicas must become identical. Each second must deliver \
+                  95 % of the offered load, except for five seconds after a fault starts or ends, \
+                  and for the whole fault in an *outage*. Needs root.",
     is_benchmark: false,
     supports_security: false,
 };

@@ -16,10 +16,11 @@ use crate::{Failure, target};
 
 const GROUP: Group = Group {
     name: "endurance",
-    description: "An idempotent franz-go producer streams numbered lines of text with `acks=all`. No \
-        error may reach the application, no kill may stall writes for more than 1 s, and every \
-        second that is not close to a fault must deliver 95 % of the offered load. All replicas must \
-        be identical, and each must serve exactly the lines that were sent.",
+    description: "An idempotent franz-go producer streams numbered lines of text with `acks=all`. \
+                  No error may reach the application, no kill may stall writes for more than 1 s, \
+                  and every second that is not close to a fault must deliver 95 % of the offered \
+                  load. All replicas must be identical, and each must serve exactly the lines \
+                  that were sent.",
     is_benchmark: true,
     supports_security: true,
 };
@@ -88,7 +89,8 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
         problems.push(format!("the log ends at offset {end_offset}"));
     }
     let summary = format!(
-        "{} faults at {} kB/s; {throughput}; longest gap after a kill {} ms (0 if under 200); sent {}",
+        "{} faults at {} kB/s; {throughput}; longest gap after a kill {} ms (0 if under 200); \
+         sent {}",
         incidents.len(),
         rate / 1000,
         gap_us / 1000,
@@ -253,8 +255,8 @@ mod tests {
 
     #[test]
     fn slow_seconds_and_gaps_are_attributed_to_faults() {
-        let output = "S 1 10 10\nS 2 10 10\nS 50 10 10\nS 60 10 1\nS 80 10 9\n\
-                      G 58000000 60500000\nDONE 3 9 ff\n";
+        let output = "S 1 10 10\nS 2 10 10\nS 50 10 10\nS 60 10 1\nS 80 10 9\nG 58000000 \
+                      60500000\nDONE 3 9 ff\n";
         let log = StreamLog::parse(output);
         let incident = |fault, recovered: u64| {
             [Incident {

@@ -171,7 +171,8 @@ impl Fixture {
             Setup::FakeClocks => topic
                 .with("segment.bytes", "1048576")
                 .with("retention.ms", "3600000")
-                // By default, timestamps an hour ahead of the leader's clock are rejected (KIP-937).
+                // By default, timestamps an hour ahead of the leader's clock are rejected
+                // (KIP-937).
                 .with("message.timestamp.after.max.ms", "9223372036854775807"),
         };
         self.cluster.admin().create(&topic)
@@ -369,7 +370,8 @@ fn is_flush_fault(fault: Fault) -> bool {
     )
 }
 
-/// Waits until all replicas of an idle topic are in sync and identical. Returns their size in bytes.
+/// Waits until all replicas of an idle topic are in sync and identical. Returns their size in
+/// bytes.
 pub(super) fn wait_for_identical_replicas(
     cluster: &mut Cluster,
     topic: &str,
@@ -402,7 +404,8 @@ pub(super) fn compare_replicas(cluster: &mut Cluster, topic: &str) -> Result<u64
             let chunks = chunks.map_err(|error| error.to_string())?;
             if let Some(index) = chunks.iter().position(|chunk| *chunk != chunks[0]) {
                 return Err(format!(
-                    "replica {} of {topic}-{} differs from replica {} in the MiB after byte {position}",
+                    "replica {} of {topic}-{} differs from replica {} in the MiB after byte \
+                     {position}",
                     view.replicas[index], view.partition, view.replicas[0]
                 ));
             }

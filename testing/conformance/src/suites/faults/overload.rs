@@ -17,8 +17,9 @@ use crate::suites::programs::http;
 
 const GROUP: Group = Group {
     name: "overload",
-    description: "Three unthrottled producers, two busy threads per CPU and a disk writer run beside \
-        a healthy cluster with default timeouts. There must be no election and no ISR shrink.",
+    description: "Three unthrottled producers, two busy threads per CPU and a disk writer run \
+                  beside a healthy cluster with default timeouts. There must be no election and \
+                  no ISR shrink.",
     is_benchmark: true,
     supports_security: false,
 };
@@ -110,8 +111,8 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
     }
     let events = Events::scrape(&listeners)?.since(before);
     let summary = format!(
-        "{} controller elections, {} leader elections, {} ISR shrinks; \
-         {} MiB produced, {written_mib} MiB of other disk writes",
+        "{} controller elections, {} leader elections, {} ISR shrinks; {} MiB produced, \
+         {written_mib} MiB of other disk writes",
         events.controller_elections,
         events.leader_elections,
         events.isr_shrinks,

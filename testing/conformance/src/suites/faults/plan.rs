@@ -55,7 +55,8 @@ pub(super) enum Fault {
     HangFlushes,
     /// Flips a bit in the middle of the oldest segment of each partition.
     CorruptLog,
-    /// Shifts the wall clock by an offset in libfaketime's format. The monotonic clock is unchanged.
+    /// Shifts the wall clock by an offset in libfaketime's format. The monotonic clock is
+    /// unchanged.
     ShiftClock(&'static str),
     KillZookeeperLeader,
     KillZookeeperFollower,

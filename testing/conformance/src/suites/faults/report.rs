@@ -118,9 +118,8 @@ impl Report {
                     current_group = case.group.name;
                     let _ = write!(
                         text,
-                        "\n## {current_group}\n\n{}\n\n\
-                         | case | description | cluster | goal | Highwater | Kafka |\n\
-                         |---|---|---|---|---|---|\n",
+                        "\n## {current_group}\n\n{}\n\n| case | description | cluster | goal | \
+                         Highwater | Kafka |\n|---|---|---|---|---|---|\n",
                         case.group.description
                     );
                 }

@@ -148,7 +148,8 @@ pub(super) fn longest_gap_ms(entries: &[Entry]) -> u64 {
         / 1_000_000
 }
 
-/// Returns acknowledgements per second, starting `warm_up_seconds` after the slowest client's first.
+/// Returns acknowledgements per second, starting `warm_up_seconds` after the slowest client's
+/// first.
 pub(super) fn rate(entries: &[Entry], warm_up_seconds: u64) -> u64 {
     let mut first: BTreeMap<&str, u64> = BTreeMap::new();
     for entry in acknowledgements(entries) {

@@ -14,7 +14,8 @@ use crate::harness::cluster::{Cluster, Layout};
 const GROUP: Group = Group {
     name: "transfers",
     description: "Java, franz-go and librdkafka consume transfer orders and write both account \
-        entries in a transaction. After each round, every order must have taken effect exactly once.",
+                  entries in a transaction. After each round, every order must have taken effect \
+                  exactly once.",
     is_benchmark: false,
     supports_security: false,
 };
@@ -155,8 +156,8 @@ fn check_entries(entries: &str, rounds: usize) -> Result<(), Imbalance> {
     if complete != ORDERS_PER_ROUND {
         let example = orders.iter().find(|(_, order)| **order != (expected, 0));
         return Err(Imbalance::Incomplete(format!(
-            "{complete} of {ORDERS_PER_ROUND} orders have {expected} entries that sum to 0; \
-             first exception: {example:?}"
+            "{complete} of {ORDERS_PER_ROUND} orders have {expected} entries that sum to 0; first \
+             exception: {example:?}"
         )));
     }
     Ok(())

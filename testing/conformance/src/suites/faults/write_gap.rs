@@ -18,8 +18,8 @@ use crate::tools;
 
 pub(super) const FAILOVER: Group = Group {
     name: "failover",
-    description: "Median and worst write gap of a franz-go producer with short timeouts (`eager` in \
-        `testing/conformance/go/ride.go`) that writes a record every 2 ms.",
+    description: "Median and worst write gap of a franz-go producer with short timeouts (`eager` \
+                  in `testing/conformance/go/ride.go`) that writes a record every 2 ms.",
     is_benchmark: true,
     supports_security: true,
 };
@@ -32,18 +32,19 @@ pub(super) const FAILOVER_UNTUNED: Group = Group {
 
 pub(super) const PARTIAL_FAILURES: Group = Group {
     name: "partial",
-    description: "Longest write gap of a franz-go producer with the manual's fast-failover settings \
-        that writes a record every 10 ms. Writes must resume during the fault, within 10 s and no \
-        later than on Kafka, and no acknowledged record may be lost. Needs root.",
+    description: "Longest write gap of a franz-go producer with the manual's fast-failover \
+                  settings that writes a record every 10 ms. Writes must resume during the fault, \
+                  within 10 s and no later than on Kafka, and no acknowledged record may be lost. \
+                  Needs root.",
     is_benchmark: true,
     supports_security: false,
 };
 
 pub(super) const CLIENTS: Group = Group {
     name: "clients",
-    description: "Each client library is configured to retry, writes a record every 5 ms and reads \
-        it back in a group. No error may reach the application, the client must read every \
-        acknowledged record, and the log must contain it once and in order.",
+    description: "Each client library is configured to retry, writes a record every 5 ms and \
+                  reads it back in a group. No error may reach the application, the client must \
+                  read every acknowledged record, and the log must contain it once and in order.",
     is_benchmark: false,
     supports_security: false,
 };

@@ -20,8 +20,9 @@ pub(crate) const PAGE: &str = "docs/secure-a-cluster.md";
 /// Timeout for each step. It is generous so that the test passes on an overloaded machine.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The procedures that run under load, in order. Replacing the CA includes renewing the certificates,
-/// and the restarts of the last procedure make all nodes and clients use the new ones.
+/// The procedures that run under load, in order. Replacing the CA includes renewing the
+/// certificates, and the restarts of the last procedure make all nodes and clients use the new
+/// ones.
 const UNDER_LOAD: [&str; 4] = [
     "Secure a running cluster",
     "Replace the CA",
@@ -111,7 +112,8 @@ fn running_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
     for credentials in REVOKED {
         let (user, _) = credentials.split_once(' ').unwrap_or_default();
         let script = format!(
-            "sh client-file.sh {credentials}; highwater -b host1:9094 --command-config {user}.properties topic list"
+            "sh client-file.sh {credentials}; highwater -b host1:9094 --command-config \
+             {user}.properties topic list"
         );
         runner.expect_rejection(&script, "Authentication failed")?;
     }
@@ -161,7 +163,8 @@ impl Runner<'_> {
     /// Checks that every record was written exactly once, and that the cluster enforces its ACLs.
     fn verify(&mut self) -> Result<(), Failure> {
         let output = self.fixture.shell(
-            "highwater -b host1:9094 --command-config billing.properties consume orders --from-beginning --exit-at-end",
+            "highwater -b host1:9094 --command-config billing.properties consume orders \
+             --from-beginning --exit-at-end",
         )?;
         let mut read: Vec<&str> = output.lines().collect();
         read.sort_unstable();

@@ -74,9 +74,10 @@ fn block_step(language: &str, block: &[&str], store: Store) -> Result<Option<Ste
 mod tests {
     use super::*;
 
-    const PAGE: &str = "# Page\n\n## First\n\n```sh\ntrue\n```\n\n## Second\n\n1. Step\n   \
-        <!-- test: section First -->\n   ```properties\n   # server.properties, with ZooKeeper\n   a=1\n   ```\n   \
-        <!-- test: start -->\n\n## Third\n\n```yaml\na: 1\n```\n";
+    const PAGE: &str = "# Page\n\n## First\n\n```sh\ntrue\n```\n\n## Second\n\n1. Step\n   <!-- \
+                        test: section First -->\n   ```properties\n   # server.properties, with \
+                        ZooKeeper\n   a=1\n   ```\n   <!-- test: start -->\n\n## \
+                        Third\n\n```yaml\na: 1\n```\n";
 
     #[test]
     fn section_includes_referenced_sections_and_filters_by_store() {

@@ -32,7 +32,8 @@ pub(super) struct Producer {
 }
 
 impl Producer {
-    /// Starts a producer, as the user `shop` if its client file exists, and waits for its first record.
+    /// Starts a producer, as the user `shop` if its client file exists, and waits for its first
+    /// record.
     pub(super) fn start(java: &Java, fixture: &Fixture, name: String) -> Result<Self, Failure> {
         let is_secure = fixture.dir.join("shop.properties").exists();
         let port = if is_secure { 9094 } else { 9092 };

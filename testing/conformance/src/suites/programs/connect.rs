@@ -49,10 +49,14 @@ impl Workers {
         let string = "org.apache.kafka.connect.storage.StringConverter";
         let settings = format!(
             "bootstrap.servers={bootstrap}\nlisteners=http://{serve}\ngroup.id=connect\n\
-             config.storage.topic=connect-configs\noffset.storage.topic=connect-offsets\nstatus.storage.topic=connect-status\n\
-             config.storage.replication.factor=3\noffset.storage.replication.factor=3\nstatus.storage.replication.factor=3\n\
-             key.converter={string}\nvalue.converter={string}\nplugin.discovery=service_load\noffset.flush.interval.ms=1000\n\
-             session.timeout.ms=6000\nheartbeat.interval.ms=2000\nscheduled.rebalance.max.delay.ms=1000\n\
+             config.storage.topic=connect-configs\noffset.storage.topic=connect-offsets\n\
+             status.storage.topic=connect-status\n\
+             config.storage.replication.factor=3\noffset.storage.replication.factor=3\n\
+             status.storage.replication.factor=3\n\
+             key.converter={string}\nvalue.converter={string}\nplugin.discovery=service_load\n\
+             offset.flush.interval.ms=1000\n\
+             session.timeout.ms=6000\nheartbeat.interval.ms=2000\n\
+             scheduled.rebalance.max.delay.ms=1000\n\
              exactly.once.source.support={exactly_once}\n"
         );
         let file = fixture.path(&format!("worker-{number}.properties"));
@@ -115,12 +119,14 @@ impl Pipeline for Files {
         let files = [0, 1, 2, 3].map(|partition| format!("{INPUT}-{partition}"));
         self.0.create(
             "sink",
-            &json!({"connector.class": "LinesSink", "tasks.max": "2", "topics": INPUT, "folder": folder}),
+            &json!({"connector.class": "LinesSink", "tasks.max": "2", "topics": INPUT,
+                "folder": folder}),
         )?;
         self.0.create(
             "source",
             &json!({
-                "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT, "folder": folder, "files": files.join(","),
+                "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT,
+                "folder": folder, "files": files.join(","),
             }),
         )
     }
@@ -158,8 +164,10 @@ impl Pipeline for ExactFiles {
         self.0.create(
             "source",
             &json!({
-                "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT, "folder": fixture.path("files"),
-                "files": "lines-0,lines-1", "exactly.once.support": "required", "transaction.boundary": "poll",
+                "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT,
+                "folder": fixture.path("files"),
+                "files": "lines-0,lines-1", "exactly.once.support": "required",
+                "transaction.boundary": "poll",
             }),
         )
     }

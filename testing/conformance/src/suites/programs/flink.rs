@@ -1,4 +1,5 @@
-//! Flink: a job manager and two task managers run the job of `testing/conformance/java/flink`, with a checkpoint every second.
+//! Flink: a job manager and two task managers run the job of `testing/conformance/java/flink`, with
+//! a checkpoint every second.
 
 use std::cell::Cell;
 
@@ -14,11 +15,13 @@ const CONNECTOR: [&str; 3] = ["org.apache.flink", "flink-connector-kafka", "5.0.
 /// The `--add-opens` flags from Flink's own scripts, and a longer startup timeout for busy
 /// machines, which Flink's corresponding setting does not control.
 const OPTIONS: &str = "-Dpekko.remote.classic.startup-timeout=60s \
-    --add-opens=java.base/java.lang=ALL-UNNAMED --add-opens=java.base/java.net=ALL-UNNAMED \
-    --add-opens=java.base/java.io=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED \
-    --add-opens=java.base/sun.nio.ch=ALL-UNNAMED --add-opens=java.base/java.lang.reflect=ALL-UNNAMED \
-    --add-opens=java.base/java.text=ALL-UNNAMED --add-opens=java.base/java.time=ALL-UNNAMED \
-    --add-opens=java.base/java.util=ALL-UNNAMED --add-opens=java.base/java.util.concurrent=ALL-UNNAMED";
+     --add-opens=java.base/java.lang=ALL-UNNAMED --add-opens=java.base/java.net=ALL-UNNAMED \
+     --add-opens=java.base/java.io=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED \
+     --add-opens=java.base/sun.nio.ch=ALL-UNNAMED \
+     --add-opens=java.base/java.lang.reflect=ALL-UNNAMED \
+     --add-opens=java.base/java.text=ALL-UNNAMED --add-opens=java.base/java.time=ALL-UNNAMED \
+     --add-opens=java.base/java.util=ALL-UNNAMED \
+     --add-opens=java.base/java.util.concurrent=ALL-UNNAMED";
 
 struct Flink {
     program: JavaProgram,

@@ -1,4 +1,5 @@
-//! kafkajs: `testing/conformance/node/program.js` writes records, and two consumers of a group read them.
+//! kafkajs: `testing/conformance/node/program.js` writes records, and two consumers of a group read
+//! them.
 
 use super::{Fixture, INPUT, InstalledProgram, Pipeline};
 use crate::Failure;

@@ -204,7 +204,8 @@ fn rules() -> Result<String, Failure> {
     for (place, question) in panel_queries().enumerate() {
         let _ = write!(
             text,
-            "      - record: answered\n        expr: '{}'\n        labels: {{place: \"{place}\"}}\n",
+            "      - record: answered\n        expr: '{}'\n        labels: {{place: \
+             \"{place}\"}}\n",
             question.expression()
         );
     }
@@ -240,8 +241,9 @@ fn settings(kind: &Kind, addresses: &[String]) -> Result<String, Failure> {
         .map(|line| format!("    {line}\n"))
         .collect();
     Ok(format!(
-        "global: {{scrape_interval: {seconds}s, scrape_timeout: {seconds}s, evaluation_interval: 1s}}\n\
-         rule_files: [rules.yml]\nscrape_configs:\n  - job_name: {PLAIN}\n{targets}  - job_name: {RENAMED}\n{targets}{renaming}"
+        "global: {{scrape_interval: {seconds}s, scrape_timeout: {seconds}s, evaluation_interval: \
+         1s}}\nrule_files: [rules.yml]\nscrape_configs:\n  - job_name: {PLAIN}\n{targets}  - \
+         job_name: {RENAMED}\n{targets}{renaming}"
     ))
 }
 

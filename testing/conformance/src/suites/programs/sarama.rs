@@ -1,4 +1,5 @@
-//! sarama: `testing/conformance/go/sarama.go` writes records, and two consumers of a group read them.
+//! sarama: `testing/conformance/go/sarama.go` writes records, and two consumers of a group read
+//! them.
 
 use super::{Fixture, INPUT, InstalledProgram, Pipeline};
 use crate::Failure;

@@ -9,9 +9,11 @@ use crate::report::CheckStatus;
 #[must_use]
 pub fn document(made: &str, rows: &[Row]) -> String {
     let mut text = format!(
-        "# Programs\n\nWritten by `cargo xtask conformance programs`. Each program runs on a cluster of three brokers. During the run a worker \
-         is killed (`kill -9`) and replaced, and so is a broker. Every acknowledged record must arrive at least once, and in order per key if the program guarantees that.\n\n{made}\n\n\
-         | program | version | work | Highwater | Kafka |\n|---|---|---|---|---|\n"
+        "# Programs\n\nWritten by `cargo xtask conformance programs`. Each program runs on a \
+         cluster of three brokers. During the run a worker is killed (`kill -9`) and replaced, \
+         and so is a broker. Every acknowledged record must arrive at least once, and in order \
+         per key if the program guarantees that.\n\n{made}\n\n| program | version | work | \
+         Highwater | Kafka |\n|---|---|---|---|---|\n"
     );
     for row in rows {
         let _ = writeln!(

@@ -225,8 +225,12 @@ fn check_offset(history: &History, found: &CommittedOffset) -> Option<String> {
                 .iter()
                 .all(|write| write.operation != operation)
     });
-    (*offset != expected && !is_possible)
-        .then(|| format!("node {node} returns offset {offset} instead of {expected} for partition {partition} of group {group}"))
+    (*offset != expected && !is_possible).then(|| {
+        format!(
+            "node {node} returns offset {offset} instead of {expected} for partition {partition} \
+             of group {group}"
+        )
+    })
 }
 
 #[cfg(test)]

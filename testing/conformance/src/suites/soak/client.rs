@@ -74,8 +74,8 @@ pub(super) fn single<T>(elements: impl IntoIterator<Item = T>) -> Result<T, Erro
 
 /// The newest leader epoch that a client has seen for each partition.
 ///
-/// Kafka's clients ignore metadata with an older epoch (KIP-320). A broker that was paused can still
-/// name itself as the leader, and would check sequence numbers against its outdated log.
+/// Kafka's clients ignore metadata with an older epoch (KIP-320). A broker that was paused can
+/// still name itself as the leader, and would check sequence numbers against its outdated log.
 #[derive(Default)]
 struct LeaderEpochs(BTreeMap<Partition, i32>);
 

@@ -120,7 +120,8 @@ fn read_stable(
             .map_err(|error| error.to_string())?;
         if log.position < log.high_watermark.max(acknowledged_end) {
             return Err(format!(
-                "the last stable offset is {}, the high watermark is {}, and acknowledged records end at {acknowledged_end}",
+                "the last stable offset is {}, the high watermark is {}, and acknowledged records \
+                 end at {acknowledged_end}",
                 log.position, log.high_watermark
             ));
         }

@@ -1,4 +1,5 @@
-//! Starts the cluster of the soak test: short background intervals, TLS, SASL and least-privilege ACLs.
+//! Starts the cluster of the soak test: short background intervals, TLS, SASL and least-privilege
+//! ACLs.
 
 use std::sync::Arc;
 

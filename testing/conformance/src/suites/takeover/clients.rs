@@ -37,7 +37,8 @@ const STEPS: [Step; 4] = [
         direct_zookeeper_changes_apply,
     ),
     (
-        "Kafka's tools change ACLs, users and quotas through Highwater, which rejects names that ZooKeeper cannot store",
+        "Kafka's tools change ACLs, users and quotas through Highwater, which rejects names that \
+         ZooKeeper cannot store",
         changes_through_highwater_apply,
     ),
     (
@@ -155,8 +156,8 @@ impl Fixture<'_> {
     /// Lists the topics that a user can see. Fails if authentication fails.
     fn topics_of(&mut self, user: &str, password: &str) -> Result<String, Failure> {
         let text = format!(
-            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n\
-             sasl.jaas.config={MODULE} username=\"{user}\" password=\"{password}\";\n"
+            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\nsasl.jaas.\
+             config={MODULE} username=\"{user}\" password=\"{password}\";\n"
         );
         let path: PathBuf = self.cluster.dir().join("client.properties");
         std::fs::write(&path, text).map_err(|error| error.to_string())?;

@@ -149,7 +149,8 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     let mut fixture = Fixture::begin(ours, shell, &logins)?;
     let compared = fixture.compare(&theirs);
     let name = format!(
-        "zookeeper.set.acl with SASL: {} znodes have the same ACLs as in Kafka, Highwater's own are protected too, and other clients cannot change them",
+        "zookeeper.set.acl with SASL: {} znodes have the same ACLs as in Kafka, Highwater's own \
+         are protected too, and other clients cannot change them",
         theirs.len()
     );
     Ok(vec![
@@ -159,7 +160,8 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
             fixture.reconnect(),
         ),
         Outcome::of(
-            "a broker with a wrong password, or whose servers lack SASL, exits with the reason, the settings and the remedy",
+            "a broker with a wrong password, or whose servers lack SASL, exits with the reason, \
+             the settings and the remedy",
             fixture.check_authentication_failures(),
         ),
     ])

@@ -152,7 +152,8 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     for (name, all) in kinds {
         let count = all.len();
         let name = format!(
-            "{name}, {count} cases: no controller is elected, the log names the znode and the remedy, nothing changes, and the broker resumes after a repair"
+            "{name}, {count} cases: no controller is elected, the log names the znode and the \
+             remedy, nothing changes, and the broker resumes after a repair"
         );
         outcomes.push(Outcome::of(name, fixture.corrupt(all)));
     }

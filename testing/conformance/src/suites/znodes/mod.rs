@@ -29,14 +29,16 @@ pub const INTENDED_DIFFERENCES: [IntendedDifference; 5] = [
         path: "/config/changes/*",
         field: "",
         allows: |_, ours| ours.is_null(),
-        reason: "Kafka writes config change notifications and removes them after 15 minutes; Highwater reads the configs directly",
+        reason: "Kafka writes config change notifications and removes them after 15 minutes; \
+                 Highwater reads the configs directly",
     },
     IntendedDifference {
         step: "",
         path: "/config/brokers/<default>",
         field: "config.min.insync.replicas",
         allows: |kafka, ours| kafka.is_null() && ours == "1",
-        reason: "with eligible leaders (KIP-966) the setting must be cluster-wide, and is recorded when the cluster is created",
+        reason: "with eligible leaders (KIP-966) the setting must be cluster-wide, and is \
+                 recorded when the cluster is created",
     },
     IntendedDifference {
         step: "",
@@ -45,7 +47,8 @@ pub const INTENDED_DIFFERENCES: [IntendedDifference; 5] = [
         allows: |kafka, ours| {
             (0..kafka.as_i64().unwrap_or(0)).contains(&ours.as_i64().unwrap_or(-1))
         },
-        reason: "removing or moving a follower does not bump the leader epoch, as in Kafka 4; Kafka 3.9 on ZooKeeper bumps it",
+        reason: "removing or moving a follower does not bump the leader epoch, as in Kafka 4; \
+                 Kafka 3.9 on ZooKeeper bumps it",
     },
     IntendedDifference {
         step: LAST_STEP,
@@ -55,7 +58,8 @@ pub const INTENDED_DIFFERENCES: [IntendedDifference; 5] = [
             let count = |value: &serde_json::Value| value.as_array().map(Vec::len);
             count(kafka) == Some(1) && count(ours) == Some(0)
         },
-        reason: "the last replica to shut down cleanly moves to the ELR (KIP-966), which is stored under /highwater",
+        reason: "the last replica to shut down cleanly moves to the ELR (KIP-966), which is \
+                 stored under /highwater",
     },
     IntendedDifference {
         step: LAST_STEP,

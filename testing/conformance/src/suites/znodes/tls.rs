@@ -52,8 +52,8 @@ impl Certificates {
 
     fn create_ca(&self, name: &str) -> Result<(), Failure> {
         self.openssl(&format!(
-            "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj /CN={name} -keyout {name}.key \
-             -out {name}.pem"
+            "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj \
+             /CN={name} -keyout {name}.key -out {name}.pem"
         ))
     }
 
@@ -64,11 +64,12 @@ impl Certificates {
         };
         write("extensions", format!("{extension}\n").as_bytes())?;
         self.openssl(&format!(
-            "req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={name} -keyout {name}.key -out {name}.csr"
+            "req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={name} -keyout \
+             {name}.key -out {name}.csr"
         ))?;
         self.openssl(&format!(
-            "x509 -req -in {name}.csr -CA authority.pem -CAkey authority.key -CAcreateserial -days 30 -extfile extensions \
-             -out {name}.crt"
+            "x509 -req -in {name}.csr -CA authority.pem -CAkey authority.key -CAcreateserial \
+             -days 30 -extfile extensions -out {name}.crt"
         ))?;
         let read = |end: &str| {
             std::fs::read(self.path(&format!("{name}.{end}"))).map_err(|error| error.to_string())
@@ -132,11 +133,13 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
             fixture.reconnect(),
         ),
         Outcome::of(
-            "an unknown CA, a wrong host name or a missing truststore: the broker exits with the reason, the setting and the remedy",
+            "an unknown CA, a wrong host name or a missing truststore: the broker exits with the \
+             reason, the setting and the remedy",
             fixture.check_untrusted_servers(),
         ),
         Outcome::of(
-            "without an endpoint.identification.algorithm a certificate for another host is accepted",
+            "without an endpoint.identification.algorithm a certificate for another host is \
+             accepted",
             fixture.check_without_hostname_verification(),
         ),
     ])

@@ -80,8 +80,8 @@ impl RetentionChecker {
             let end = member.log_end_offset(&name, &member.batches(&name));
             if end < leads.log_start.0 {
                 violations.push(format!(
-                    "only committed records are deleted: {name} starts at {} on its leader {}, and ends at {end} on broker {}, \
-                     which is in sync",
+                    "only committed records are deleted: {name} starts at {} on its leader {}, \
+                     and ends at {end} on broker {}, which is in sync",
                     leads.log_start, known.leader.0, member.id.0
                 ));
             }
@@ -139,8 +139,9 @@ impl RetentionChecker {
         let left: u64 = self.batches.range(start..).map(|(_, it)| it.bytes).sum();
         if is_young && left < retention.bytes_max {
             violations.push(format!(
-                "retention respects its limits: {name} now starts at {start} instead of {}. The latest of the deleted records is \
-                 {age} ms old, {left} bytes are left, and the limits are {retention:?}",
+                "retention respects its limits: {name} now starts at {start} instead of {}. The \
+                 latest of the deleted records is {age} ms old, {left} bytes are left, and the \
+                 limits are {retention:?}",
                 self.start
             ));
         }

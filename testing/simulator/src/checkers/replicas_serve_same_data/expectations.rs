@@ -164,7 +164,8 @@ impl Outcomes {
             if is_unread || committed.is_none() || !checked.insert(key) {
                 continue;
             }
-            // A follower may have copied the log after its leader had removed the superseded record.
+            // A follower may have copied the log after its leader had removed the superseded
+            // record.
             if superseded.contains(&key) && scan.entries.iter().all(|it| it.offset != offset) {
                 continue;
             }
@@ -176,7 +177,8 @@ impl Outcomes {
                         "updated"
                     };
                     return Err(format!(
-                        "serves offset {served} for key {key}, which was {change} at offset {offset}"
+                        "serves offset {served} for key {key}, which was {change} at offset \
+                         {offset}"
                     ));
                 }
                 None if !may_be_absent.contains(&key) => {

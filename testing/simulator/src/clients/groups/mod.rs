@@ -519,7 +519,8 @@ impl GroupWorkload {
             RequestKind::LateCommit { generation, now } => {
                 if requests::decode_commit(response).is_ok() {
                     state.report_violation(format!(
-                        "generation {now} had formed, but a commit of generation {generation} was accepted"
+                        "generation {now} had formed, but a commit of generation {generation} was \
+                         accepted"
                     ));
                 }
             }

@@ -41,7 +41,8 @@ impl CommittedReads {
             }
             if *offset < reported {
                 behind.push(format!(
-                    "partition {partition}: {reported} was acknowledged, and {offset} read from broker {}",
+                    "partition {partition}: {reported} was acknowledged, and {offset} read from \
+                     broker {}",
                     from.0
                 ));
             }

@@ -28,7 +28,8 @@ impl Ledger {
             let expected = newest.get(number).copied().flatten();
             if *offset != expected {
                 violations.push(format!(
-                    "offsets commit with the writes: the group of producer {number} is at {offset:?}, but its last committed transaction has {expected:?}"
+                    "offsets commit with the writes: the group of producer {number} is at \
+                     {offset:?}, but its last committed transaction has {expected:?}"
                 ));
             }
         }
@@ -76,7 +77,8 @@ impl Ledger {
                 .find(|(offset, value)| last.get(offset) != Some(value));
             if let Some((offset, value)) = gone {
                 violations.push(format!(
-                    "read_committed: {LEDGER}-{partition} delivered {value:?} at offset {offset}, which is not committed"
+                    "read_committed: {LEDGER}-{partition} delivered {value:?} at offset {offset}, \
+                     which is not committed"
                 ));
             }
         }

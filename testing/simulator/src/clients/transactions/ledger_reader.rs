@@ -52,7 +52,8 @@ impl LedgerReader {
         let end = fetched.end.unwrap_or(0);
         if fetched.last_stable > fetched.high_watermark || end > fetched.last_stable.max(0) {
             context.shared.report_violation(format!(
-                "read_committed: {LEDGER}-{partition} returned records up to {end}, with the last stable offset {} and the high watermark {}",
+                "read_committed: {LEDGER}-{partition} returned records up to {end}, with the last \
+                 stable offset {} and the high watermark {}",
                 fetched.last_stable, fetched.high_watermark
             ));
         }
@@ -61,7 +62,8 @@ impl LedgerReader {
             && fetched.last_stable < stable
         {
             context.shared.report_violation(format!(
-                "the last stable offset never goes back: {LEDGER}-{partition} had {stable} at {asked:?}, and has {} now",
+                "the last stable offset never goes back: {LEDGER}-{partition} had {stable} at \
+                 {asked:?}, and has {} now",
                 fetched.last_stable
             ));
         }

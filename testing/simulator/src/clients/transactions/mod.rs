@@ -79,7 +79,8 @@ impl Ledger {
             && before != value
         {
             self.contradictions.push(format!(
-                "read_committed: {LEDGER}-{partition} had {before:?} at offset {offset}, and has {value:?} later"
+                "read_committed: {LEDGER}-{partition} had {before:?} at offset {offset}, and has \
+                 {value:?} later"
             ));
         }
     }

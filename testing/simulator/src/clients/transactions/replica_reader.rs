@@ -109,7 +109,8 @@ impl Task for ReplicaReader {
             Ok(true) => return Duration::ZERO,
             Ok(false) => {}
             Err(failure) => tracing::debug!(
-                broker = %self.settings.broker, partition = ?self.settings.partitions[0], self.position, ?failure,
+                broker = %self.settings.broker, partition = ?self.settings.partitions[0],
+                self.position, ?failure,
                 "a scan failed"
             ),
         }

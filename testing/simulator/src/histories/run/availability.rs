@@ -18,7 +18,8 @@ const NO_MAJORITY: &str = "lasting fault skipped: it would leave no healthy majo
 const SLOW_LEADER: &str =
     "lasting fault skipped: a leader's links would be too slow for its writes";
 
-/// How long the faults of an episode last after the last one has begun. This also reveals a wait that begins late.
+/// How long the faults of an episode last after the last one has begun. This also reveals a wait
+/// that begins late.
 const FAULT_DURATION: Duration = Duration::from_secs(20);
 /// The number of the first fast-failover producer.
 const FIRST_PRODUCER: u32 = 4000;

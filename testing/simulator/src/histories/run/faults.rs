@@ -326,7 +326,8 @@ impl Run {
         !self.data_losses.is_empty() && broker.is_none_or(|broker| !broker.is_registered())
     }
 
-    /// Returns whether the plan allows a node to lose its page cache now, and if so records the loss.
+    /// Returns whether the plan allows a node to lose its page cache now, and if so records the
+    /// loss.
     pub(super) fn admit_page_cache_loss(&mut self, member: usize) -> bool {
         // In-sync replicas have flushed every committed record; an uncleanly elected leader may not
         // have. A corrupt marker above the recovery point would be truncated like a torn write.

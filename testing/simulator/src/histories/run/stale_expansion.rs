@@ -42,7 +42,8 @@ impl Run {
         true
     }
 
-    /// Returns the leader and an in-sync follower of some partition, neither of which is `excluded`.
+    /// Returns the leader and an in-sync follower of some partition, neither of which is
+    /// `excluded`.
     fn leader_and_follower_other_than(&self, excluded: usize) -> Option<(usize, usize)> {
         let view = self.view();
         let member = |id: BrokerId| {

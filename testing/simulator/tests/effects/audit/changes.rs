@@ -186,7 +186,8 @@ fn delete_offsets(fixture: &mut Fixture) {
 }
 
 fn acls(fixture: &mut Fixture) {
-    let details = "TOPIC invoices acl_host=* acl_principal=User:bob operation=READ pattern=LITERAL permission=ALLOW";
+    let details = "TOPIC invoices acl_host=* acl_principal=User:bob operation=READ \
+                   pattern=LITERAL permission=ALLOW";
     let creations = vec![
         acl((2, "invoices"), "User:bob", 3, 3),
         acl((2, "invalid"), "bob", 3, 3),

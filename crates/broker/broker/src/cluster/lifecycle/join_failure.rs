@@ -141,15 +141,16 @@ fn describe_missing_controller(shared: &Shared) -> String {
     let asked = asked.join(", ");
     let needed = match (&shared.config.zookeeper, shared.cluster_id()) {
         (Some(_), _) => {
-            "Check that ZooKeeper (zookeeper.connect) is running, and that this broker can connect to the controller"
+            "Check that ZooKeeper (zookeeper.connect) is running, and that this broker can connect \
+             to the controller"
         }
         (None, Some(_)) => {
-            "Check that a majority of controller.quorum.voters is running, and that this broker can connect to it. The first \
-                 election of a new cluster needs all of them"
+            "Check that a majority of controller.quorum.voters is running, and that this broker \
+             can connect to it. The first election of a new cluster needs all of them"
         }
         (None, None) => {
-            "Check that all nodes of controller.quorum.voters are running, and that this broker can connect to them. The first \
-                 election of a new cluster needs all of them"
+            "Check that all nodes of controller.quorum.voters are running, and that this broker \
+             can connect to them. The first election of a new cluster needs all of them"
         }
     };
     format!("no active controller found (tried: {asked}). {needed}")
@@ -157,26 +158,30 @@ fn describe_missing_controller(shared: &Shared) -> String {
 
 fn describe_rejection(shared: &Shared, error: ErrorCode) -> String {
     match error {
-            ErrorCode::DuplicateBrokerRegistration => {
-                let image = shared.image.load();
-                let registered = image.broker(shared.id);
-                let endpoint = registered.and_then(|registered| registered.endpoints.first());
-                let place = endpoint.map_or_else(String::new, |endpoint| {
-                    format!(" at {}", settings::format_address(&endpoint.host, endpoint.port))
-                });
+        ErrorCode::DuplicateBrokerRegistration => {
+            let image = shared.image.load();
+            let registered = image.broker(shared.id);
+            let endpoint = registered.and_then(|registered| registered.endpoints.first());
+            let place = endpoint.map_or_else(String::new, |endpoint| {
                 format!(
-                    "another process is registered with node.id={}{place}. If it was an earlier process of this broker, its session \
-                     ends within broker.session.timeout.ms. If it is another broker, give this one another node.id",
-                    shared.id
+                    " at {}",
+                    settings::format_address(&endpoint.host, endpoint.port)
                 )
-            }
-            ErrorCode::UnsupportedVersion => describe_unsupported_features(shared),
-            ErrorCode::BrokerNotAvailable => {
-                "the controller does not see this broker's ZooKeeper session yet. Check that both have the same zookeeper.connect"
-                    .to_owned()
-            }
-            _ => "see the log of that controller for the reason".to_owned(),
+            });
+            format!(
+                "another process is registered with node.id={}{place}. If it was an earlier \
+                 process of this broker, its session ends within broker.session.timeout.ms. If it \
+                 is another broker, give this one another node.id",
+                shared.id
+            )
         }
+        ErrorCode::UnsupportedVersion => describe_unsupported_features(shared),
+        ErrorCode::BrokerNotAvailable => "the controller does not see this broker's ZooKeeper \
+                                          session yet. Check that both have the same \
+                                          zookeeper.connect"
+            .to_owned(),
+        _ => "see the log of that controller for the reason".to_owned(),
+    }
 }
 
 /// Describes the finalized feature levels in the metadata image that this broker does not support.
@@ -185,10 +190,9 @@ fn describe_unsupported_features(shared: &Shared) -> String {
     let supported = supported.map(|(name, range)| (name.into(), range));
     match UnsupportedLevels::find(&shared.image.load(), &supported.collect()) {
         Some(levels) => levels.to_string(),
-        None => {
-            "the cluster uses features that this broker does not support; the log of that controller names them"
-                .to_owned()
-        }
+        None => "the cluster uses features that this broker does not support; the log of that \
+                 controller names them"
+            .to_owned(),
     }
 }
 

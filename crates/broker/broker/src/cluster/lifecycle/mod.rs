@@ -184,7 +184,8 @@ impl Lifecycle {
         }
         if self.session_expired_during_shutdown(cx.now) {
             tracing::warn!(
-                "no controller has answered within broker.session.timeout.ms: stopping without transferring leadership"
+                "no controller has answered within broker.session.timeout.ms: stopping without \
+                 transferring leadership"
             );
             return self.finish_shutdown(listener, cx);
         }
@@ -449,12 +450,13 @@ fn log_fenced(lacks_metadata: bool) {
     if lacks_metadata {
         tracing::warn!(
             name: "a broker without metadata is fenced",
-            "the controller fenced this broker, whose metadata fetches fail. Check its link to the controller, also with \
-             large packets (MTU)"
+            "the controller fenced this broker, whose metadata fetches fail. Check its link to the \
+             controller, also with large packets (MTU)"
         );
     } else {
         tracing::info!(
-            "the controller fenced this broker: its partitions have other leaders until it is unfenced"
+            "the controller fenced this broker: its partitions have other leaders until it is \
+             unfenced"
         );
     }
 }

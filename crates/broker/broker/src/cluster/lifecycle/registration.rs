@@ -104,7 +104,8 @@ impl Lifecycle {
             {
                 tracing::warn!(
                     %error,
-                    "cannot save a registration: if this broker restarts before the controller responds, the restart counts as unclean"
+                    "cannot save a registration: if this broker restarts before the controller \
+                     responds, the restart counts as unclean"
                 );
             }
         }
@@ -183,8 +184,8 @@ impl Lifecycle {
             }
             (Ok(Some(ErrorCode::InconsistentClusterId)), _) => {
                 let why = format!(
-                    "controller {controller} belongs to another cluster than the log directories, which belong to \
-                     cluster {}: check {} and log.dirs",
+                    "controller {controller} belongs to another cluster than the log directories, \
+                     which belong to cluster {}: check {} and log.dirs",
                     self.shared.cluster_id().unwrap_or_default(),
                     controller_address_setting(&self.shared.config)
                 );

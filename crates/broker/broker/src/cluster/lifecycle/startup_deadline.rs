@@ -18,7 +18,8 @@ impl Lifecycle {
         };
         if let Some(obstacle) = gives_up {
             return Some(format!(
-                "broker {} is not registered after initial.broker.registration.timeout.ms={}: {}. Then start the broker again",
+                "broker {} is not registered after initial.broker.registration.timeout.ms={}: {}. \
+                 Then start the broker again",
                 self.shared.id,
                 self.initial_registration_timeout.as_millis(),
                 join_failure::describe_join_failure(&self.shared, obstacle)
@@ -31,8 +32,9 @@ impl Lifecycle {
             .failed_at(state.directories_reported)?;
         (now.instant >= unreported + self.directory_failure_timeout).then(|| {
             format!(
-                "a log directory has failed, and no controller has acknowledged that within log.dir.failure.timeout.ms={}, so its \
-                 partitions may have no leader: replace the disk, or remove the directory from log.dirs, and restart this broker",
+                "a log directory has failed, and no controller has acknowledged that within \
+                 log.dir.failure.timeout.ms={}, so its partitions may have no leader: replace the \
+                 disk, or remove the directory from log.dirs, and restart this broker",
                 self.directory_failure_timeout.as_millis()
             )
         })

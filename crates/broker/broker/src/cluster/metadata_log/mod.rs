@@ -66,7 +66,8 @@ struct State {
     requests_sent: u64,
     not_before: Instant,
     snapshot: Option<Snapshot>,
-    /// Whether a request has failed since the last response that made progress or had no new records.
+    /// Whether a request has failed since the last response that made progress or had no new
+    /// records.
     is_stalled: bool,
     /// Whether the image has reached this process's registration. Earlier changes are not acted on,
     /// because replaying them one by one would make the broker lead partitions in obsolete epochs.
@@ -236,7 +237,8 @@ impl MetadataFetcher {
     /// Builds a fetch whose response reports the end of the committed log. See [`metadata_end`].
     pub(crate) fn end_offset_request(&self) -> FetchRequest {
         let position = locked(&self.state).position;
-        // Only the high watermark is needed, and a large response would delay the heartbeats on this connection.
+        // Only the high watermark is needed, and a large response would delay the heartbeats on
+        // this connection.
         metadata_fetch(&self.shared, position, Duration::ZERO, 1)
     }
 
@@ -291,7 +293,8 @@ impl MetadataFetcher {
             // quorum.
             return exit_with_metadata_error(
                 &self.shared,
-                "the controller's metadata log does not contain the records that this broker has applied",
+                "the controller's metadata log does not contain the records that this broker has \
+                 applied",
                 cx.out,
             );
         } else if let Some(records) = partition.records
@@ -416,7 +419,8 @@ impl MetadataFetcher {
         };
         tracing::info!(
             name: "a broker loads a snapshot", %epoch, %end_offset,
-            "the controller no longer has the next records of the metadata log: loading its snapshot"
+            "the controller no longer has the next records of the metadata log: loading its \
+             snapshot"
         );
         let image = Image::from_snapshot(position, all).map_err(|error| error.to_string())?;
         let delta = Delta::between(&self.shared.image.load(), &image);
@@ -496,8 +500,9 @@ impl MetadataFetcher {
 
 fn exit_with_metadata_error(shared: &Shared, why: &str, out: &mut Vec<Output>) {
     out.push(Output::Exit(format!(
-            "broker {} cannot replicate the cluster's metadata: {why}. Check that {} names the controllers of this cluster",
-            shared.id,
-            controller_address_setting(&shared.config)
-        )));
+        "broker {} cannot replicate the cluster's metadata: {why}. Check that {} names the \
+         controllers of this cluster",
+        shared.id,
+        controller_address_setting(&shared.config)
+    )));
 }

@@ -168,7 +168,8 @@ fn on_topics_created(
         let origin = state.in_flight.remove(&name);
         match ErrorCode::from_code(topic.error_code) {
             Some(ErrorCode::None) => {
-                // The controller attributes the creation to this broker; only the broker knows the client.
+                // The controller attributes the creation to this broker; only the broker knows the
+                // client.
                 if let Some(origin) = origin {
                     let created = Resource::topic(name.as_str());
                     origin.record_changes([Change::of("auto_create_topic", created)]);

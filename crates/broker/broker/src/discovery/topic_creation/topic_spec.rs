@@ -44,8 +44,9 @@ pub(super) fn creatable_topic(
     let replication_factor = internal.replication_factor.min(most);
     if replication_factor < internal.replication_factor {
         tracing::warn!(
-            "creating topic {name} with a replication factor of {replication_factor} instead of {}={}, because no more brokers are \
-             registered: add replicas with `highwater topic reassign` when more have joined",
+            "creating topic {name} with a replication factor of {replication_factor} instead of \
+             {}={}, because no more brokers are registered: add replicas with `highwater topic \
+             reassign` when more have joined",
             internal.factor_key,
             internal.replication_factor
         );
@@ -158,8 +159,8 @@ mod tests {
     #[test]
     fn internal_topic_uses_coordinator_settings() {
         let config = config(
-            "offsets.topic.num.partitions=5\ntransaction.state.log.num.partitions=6\n\
-             share.coordinator.state.topic.num.partitions=7\nnum.partitions=3",
+            "offsets.topic.num.partitions=5\ntransaction.state.log.num.partitions=6\nshare.\
+             coordinator.state.topic.num.partitions=7\nnum.partitions=3",
         );
         for (name, partitions, policy) in [
             ("__consumer_offsets", 5, "compact"),

@@ -99,7 +99,8 @@ impl FetchHandler {
             && !is_for_brokers(&self.shared, request.from)
         {
             return Reply::Close(format!(
-                "broker {id} fetches through listener {}, which is not the inter.broker.listener.name of any broker",
+                "broker {id} fetches through listener {}, which is not the \
+                 inter.broker.listener.name of any broker",
                 request.from.listener
             ));
         }

@@ -399,10 +399,11 @@ pub(crate) fn expire(shared: &Shared, pending: &Weak<PendingProduce>, out: &mut 
         return;
     };
     let answer = pending.expire(|result| {
-            let why = "the in-sync replicas did not replicate the record within the request's timeout; it may still be committed";
-            shared.counters.failed_produce_requests.increment();
-            mark_failed(result, ErrorCode::RequestTimedOut, Some(why.to_owned()));
-        });
+        let why = "the in-sync replicas did not replicate the record within the request's \
+                   timeout; it may still be committed";
+        shared.counters.failed_produce_requests.increment();
+        mark_failed(result, ErrorCode::RequestTimedOut, Some(why.to_owned()));
+    });
     if let Some(response) = answer {
         let response = with_leaders(shared, &pending, response);
         pending.to.send(&response, out);

@@ -268,7 +268,8 @@ fn to_produce_error(error: ErrorCode, support: ClientSupport) -> (ErrorCode, Str
         _ if may_pass => (
             ErrorCode::NotEnoughReplicas,
             format!(
-                "the transaction coordinator could not verify that the partition is in the transaction ({name}): send the batch again"
+                "the transaction coordinator could not verify that the partition is in the \
+                 transaction ({name}): send the batch again"
             ),
         ),
         ErrorCode::InvalidTxnState => (

@@ -35,7 +35,8 @@ pub(super) fn single_batch(
     let invalid = |why: &str| (ErrorCode::InvalidRecord, why.to_owned());
     let Some(bytes) = record_bytes(data).filter(|bytes| !bytes.is_empty()) else {
         return Err(invalid(
-            "a produce request must contain exactly one record batch for each partition, this has none",
+            "a produce request must contain exactly one record batch for each partition, this has \
+             none",
         ));
     };
     // As in Kafka, a trailing partial batch is ignored.
@@ -49,14 +50,16 @@ pub(super) fn single_batch(
     match batches.next() {
         None if version < ZSTD_VERSION && first.header().compression() == Ok(Compression::Zstd) => {
             let why = format!(
-                "zstd needs version {ZSTD_VERSION} or later of Produce, but the request has version {version}"
+                "zstd needs version {ZSTD_VERSION} or later of Produce, but the request has \
+                 version {version}"
             );
             Err((ErrorCode::UnsupportedCompressionType, why))
         }
         None => Ok(first),
         Some(Err(error)) => Err(to_code(error)),
         Some(Ok(_)) => Err(invalid(
-            "a produce request must contain exactly one record batch for each partition, this has more",
+            "a produce request must contain exactly one record batch for each partition, this has \
+             more",
         )),
     }
 }

@@ -36,8 +36,9 @@ pub(super) fn check_node_login(
     };
     if rejects(new, login) && !rejects(previous, previous.node_user.as_ref()) {
         return Err(
-            "The PLAIN users do not include the user and password with which the nodes authenticate. To change them, add a second \
-             user on all brokers, switch username and password to it on all brokers, and then remove the first"
+            "The PLAIN users do not include the user and password with which the nodes \
+             authenticate. To change them, add a second user on all brokers, switch username and \
+             password to it on all brokers, and then remove the first"
                 .to_owned(),
         );
     }

@@ -1,6 +1,7 @@
 //! Tracks changes of security settings between their validation and their commit.
 //!
-//! Two changes that are valid alone may be invalid together, so a change is also validated on top of those in flight.
+//! Two changes that are valid alone may be invalid together, so a change is also validated on top
+//! of those in flight.
 
 use std::sync::Arc;
 
@@ -10,18 +11,20 @@ use replicas::locked;
 use replicas::runtime::sync::Mutex;
 use types::Instant;
 
-/// The validated changes that are not in the metadata yet, oldest first, each with the time at which its request expires.
-/// A leaf lock.
+/// The validated changes that are not in the metadata yet, oldest first, each with the time at
+/// which its request expires. A leaf lock.
 #[derive(Default)]
 pub(crate) struct InFlightChanges(Mutex<Vec<(NewValues, Instant)>>);
 
 impl InFlightChanges {
-    /// Returns the settings that a new change may be applied to: `committed`, and the result of each change in flight.
+    /// Returns the settings that a new change may be applied to: `committed`, and the result of
+    /// each change in flight.
     pub(crate) fn possible_settings(&self, committed: &Config, now: Instant) -> Vec<Config> {
         let mut changes = locked(&self.0);
         let is_committed =
             |(change, _): &(NewValues, _)| with_change(committed, change) == *committed;
-        // The controller handles the changes in order, so earlier ones have been committed or rejected.
+        // The controller handles the changes in order, so earlier ones have been committed or
+        // rejected.
         if let Some(last) = changes.iter().rposition(is_committed) {
             changes.drain(..=last);
         }

@@ -67,7 +67,8 @@ impl ActiveSettings {
             "keeps its previous settings"
         };
         format!(
-            "listener {listener} {effect} until its dynamic settings are corrected or deleted: {reason}"
+            "listener {listener} {effect} until its dynamic settings are corrected or deleted: \
+             {reason}"
         )
     }
 }
@@ -122,7 +123,8 @@ impl ListenerSecurity {
         Arc::clone(&self.active.load().config)
     }
 
-    /// Returns the SASL settings for a new authentication, or `None` if the listener must reject it.
+    /// Returns the SASL settings for a new authentication, or `None` if the listener must reject
+    /// it.
     #[must_use]
     pub fn sasl(&self, listener: &str) -> Option<SaslConfig> {
         let active = self.active.load();
@@ -171,7 +173,8 @@ impl ListenerSecurity {
         }
     }
 
-    /// Checks that the listeners affected by the `changed` keys would work if `proposed` were stored.
+    /// Checks that the listeners affected by the `changed` keys would work if `proposed` were
+    /// stored.
     pub(crate) fn validate(
         &self,
         proposed: &SecurityValues,
@@ -202,8 +205,8 @@ impl ListenerSecurity {
         let at_startup = at_startup.and_then(|it| it.token_endpoint.as_ref());
         if token_endpoint.is_some() && token_endpoint != at_startup {
             return Err(
-                "The settings with which a broker requests its own OAuth tokens cannot change dynamically. \
-                 Set them in the broker's properties file and restart the broker"
+                "The settings with which a broker requests its own OAuth tokens cannot change \
+                 dynamically. Set them in the broker's properties file and restart the broker"
                     .to_owned(),
             );
         }
@@ -215,7 +218,8 @@ impl ListenerSecurity {
         stored_listener_settings(&self.config, listener, values, self.platform.sources())
     }
 
-    /// Applies committed settings. Listeners affected by the `changed` keys reload their stores even if no value differs.
+    /// Applies committed settings. Listeners affected by the `changed` keys reload their stores
+    /// even if no value differs.
     fn apply(&self, stored: SecurityValues, changed: &[&str]) {
         let mut state = locked(&self.state);
         state.stored = stored;

@@ -1,6 +1,7 @@
 //! Encrypts and decrypts dynamic passwords in the format that Kafka 3.9 stores in ZooKeeper.
 //!
-//! A value is a comma-separated list of `name:value` fields. It carries all parameters except the secret.
+//! A value is a comma-separated list of `name:value` fields. It carries all parameters except the
+//! secret.
 
 use std::num::NonZeroU32;
 
@@ -57,7 +58,8 @@ impl Scheme {
             "PBKDF2WITHHMACSHA512" => pbkdf2::PBKDF2_HMAC_SHA512,
             _ => {
                 return Err(format!(
-                    "the key factory {key_factory} is not supported: use PBKDF2WithHmacSHA512, SHA384, SHA256 or SHA1"
+                    "the key factory {key_factory} is not supported: use PBKDF2WithHmacSHA512, \
+                     SHA384, SHA256 or SHA1"
                 ));
             }
         };
@@ -66,7 +68,8 @@ impl Scheme {
             "AES/GCM/NOPADDING" => Mode::Gcm,
             _ => {
                 return Err(format!(
-                    "the cipher {cipher} is not supported: use AES/CBC/PKCS5Padding or AES/GCM/NoPadding"
+                    "the cipher {cipher} is not supported: use AES/CBC/PKCS5Padding or \
+                     AES/GCM/NoPadding"
                 ));
             }
         };
@@ -81,7 +84,8 @@ impl Scheme {
         })
     }
 
-    /// Returns `None` if the initialization vector, the padding or the authentication tag is invalid.
+    /// Returns `None` if the initialization vector, the padding or the authentication tag is
+    /// invalid.
     fn run(
         &self,
         direction: Direction,
@@ -168,7 +172,8 @@ pub(super) fn encode(
     entropy: &dyn Entropy,
 ) -> Result<String, String> {
     let secret = config.secret.as_ref().ok_or(
-        "password.encoder.secret is not configured. Set it in the broker's properties file and restart the broker",
+        "password.encoder.secret is not configured. Set it in the broker's properties file and \
+         restart the broker",
     )?;
     let PasswordEncoderConfig {
         key_factory,
@@ -189,8 +194,9 @@ pub(super) fn encode(
         .run(Direction::Encrypt, secret, &salt, &iv, password.as_bytes())
         .ok_or("the cipher rejected the password")?;
     Ok(format!(
-        "keyFactoryAlgorithm:{key_factory},cipherAlgorithm:{cipher},keyLength:{key_bits},iterations:{iterations},\
-         salt:{},initializationVector:{}{tag_field},passwordLength:{},encryptedPassword:{}",
+        "keyFactoryAlgorithm:{key_factory},cipherAlgorithm:{cipher},keyLength:{key_bits},\
+         iterations:{iterations},salt:{},initializationVector:{}{tag_field},passwordLength:{},\
+         encryptedPassword:{}",
         Base64::encode_string(&salt),
         Base64::encode_string(&iv),
         java_length(password),
@@ -227,7 +233,8 @@ fn decrypt(stored: &str, secret: Option<&Secret>) -> Result<Option<String>, Stri
         .filter(|password| java_length(password) == length))
 }
 
-/// Returns the password in a stored value, trying the current secret and then the old one. `config` is `None` in KRaft mode.
+/// Returns the password in a stored value, trying the current secret and then the old one. `config`
+/// is `None` in KRaft mode.
 pub(super) fn decode(
     config: Option<&PasswordEncoderConfig>,
     stored: &str,
@@ -241,7 +248,11 @@ pub(super) fn decode(
             return Ok(password);
         }
     }
-    Err("neither password.encoder.secret nor password.encoder.old.secret is the secret that encrypted it".to_owned())
+    Err(
+        "neither password.encoder.secret nor password.encoder.old.secret is the secret that \
+         encrypted it"
+            .to_owned(),
+    )
 }
 
 /// Re-encrypts a stored value with the current secret. Returns `None` unless it was encrypted with

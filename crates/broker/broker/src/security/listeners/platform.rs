@@ -34,7 +34,8 @@ pub trait SecurityPlatform: Send + Sync {
     /// Rejects TLS connections to the listener until [`SecurityPlatform::install_tls`] succeeds.
     fn close_tls(&self, listener: &str);
 
-    /// Saves the dynamic settings that `listener` has applied. The next start needs them before it can fetch the metadata.
+    /// Saves the dynamic settings that `listener` has applied. The next start needs them before it
+    /// can fetch the metadata.
     fn save(&self, listener: &str, applied: SecurityValues);
 }
 

@@ -52,7 +52,8 @@ impl ListenerSettingsUpdater {
         }
     }
 
-    /// Applies the settings of the first image that contains this process's registration. Earlier images may be outdated.
+    /// Applies the settings of the first image that contains this process's registration. Earlier
+    /// images may be outdated.
     pub(crate) fn initialize(&self, cx: &mut Context<'_>, image: &Image) {
         let own = image.config(&ConfigResource::broker(self.shared.id));
         let stored = security_values(image, own);
@@ -60,7 +61,8 @@ impl ListenerSettingsUpdater {
             for (key, value) in &stored {
                 if is_security_password(key) && !password_encoder::is_encrypted(value) {
                     tracing::warn!(
-                        "{key} is stored unencrypted in ZooKeeper: configure password.encoder.secret and set it again for this broker"
+                        "{key} is stored unencrypted in ZooKeeper: configure \
+                         password.encoder.secret and set it again for this broker"
                     );
                 }
             }
@@ -124,7 +126,8 @@ impl ListenerSettingsUpdater {
         let Some(request_data) = frame.ok().and_then(|frame| frame.into_bytes().ok()) else {
             return log_reencryption(Err("an encrypted value is too long".to_owned()));
         };
-        // Without a client's principal and address, the controller authorizes the request as the broker's own.
+        // Without a client's principal and address, the controller authorizes the request as the
+        // broker's own.
         let envelope = EnvelopeRequest {
             request_data,
             request_principal: None,
@@ -163,7 +166,8 @@ fn log_reencryption(outcome: Result<(), String>) {
             "re-encrypted the passwords in ZooKeeper: password.encoder.old.secret can be removed"
         ),
         Err(reason) => tracing::warn!(
-            "cannot re-encrypt the passwords in ZooKeeper: {reason}. Keep password.encoder.old.secret; the next start tries again"
+            "cannot re-encrypt the passwords in ZooKeeper: {reason}. Keep \
+             password.encoder.old.secret; the next start tries again"
         ),
     }
 }

@@ -92,9 +92,11 @@ impl State {
             && self.warned_about != Some(without)
         {
             tracing::warn!(
-                "transactions are open while broker {without} runs a release without them, and cannot end in the partitions that it \
-                 leads: consumers with isolation.level=read_committed wait there. Upgrade it, or end all transactions before you go \
-                 back to that release: `highwater transaction list --open` shows them"
+                "transactions are open while broker {without} runs a release without them, and \
+                 cannot end in the partitions that it leads: consumers with \
+                 isolation.level=read_committed wait there. Upgrade it, or end all transactions \
+                 before you go back to that release: `highwater transaction list --open` shows \
+                 them"
             );
         }
         self.warned_about = without;
@@ -342,7 +344,8 @@ impl HangingTransactions {
                 committed,
             };
             let groups = &self.group_coordinator;
-            // The group coordinator is the only writer, so its lock makes the check and the marker atomic.
+            // The group coordinator is the only writer, so its lock makes the check and the marker
+            // atomic.
             groups.write_to_partition(cx, hosted.name.partition, |_, step| {
                 ended = hosted.open_transactions_if_leader().contains(transaction);
                 if ended {
@@ -362,8 +365,10 @@ impl HangingTransactions {
         }
         if ended {
             tracing::warn!(
-                partition = %hosted.name, producer_id = %transaction.producer_id, first_offset = %transaction.first_offset, committed,
-                "ended a transaction that no coordinator knows to be open: its marker may have been lost in an unclean election"
+                partition = %hosted.name, producer_id = %transaction.producer_id,
+                first_offset = %transaction.first_offset, committed,
+                "ended a transaction that no coordinator knows to be open: its marker may have \
+                 been lost in an unclean election"
             );
         }
     }

@@ -151,7 +151,8 @@ fn ok_or_collect<T>(
 }
 
 fn missing_znode(path: &str) -> ImportBlocker {
-    let why = "it is missing, so this is not a Kafka cluster: correct zookeeper.connect (with its chroot)";
+    let why = "it is missing, so this is not a Kafka cluster: correct zookeeper.connect (with its \
+               chroot)";
     ImportBlocker::new(path, why)
 }
 
@@ -192,8 +193,8 @@ fn child_names(tree: &ZnodeTree, parent: &str) -> Vec<String> {
 fn check_cluster_stopped(tree: &ZnodeTree, obstacles: &mut Vec<ImportBlocker>) {
     for broker in child_names(tree, paths::BROKER_IDS) {
         let why = format!(
-            "broker {broker} is running: stop every broker first. The znode of a killed broker disappears when its session ends \
-             (zookeeper.session.timeout.ms)"
+            "broker {broker} is running: stop every broker first. The znode of a killed broker \
+             disappears when its session ends (zookeeper.session.timeout.ms)"
         );
         obstacles.push(ImportBlocker::new(
             format!("{}/{broker}", paths::BROKER_IDS),
@@ -209,7 +210,8 @@ fn check_cluster_stopped(tree: &ZnodeTree, obstacles: &mut Vec<ImportBlocker>) {
         obstacles.push(ImportBlocker::new(paths::CONTROLLER, why));
     }
     if tree.contains_key(MIGRATION) {
-        let why = "the cluster has begun to migrate to KRaft: finish or revert that with Kafka's tools first";
+        let why = "the cluster has begun to migrate to KRaft: finish or revert that with Kafka's \
+                   tools first";
         obstacles.push(ImportBlocker::new(MIGRATION, why));
     }
     for path in [paths::BROKER_IDS, paths::TOPICS] {
@@ -262,7 +264,8 @@ const SKIPPED_PATHS: [(&str, &str); 4] = [
     ),
     (
         "/consumers",
-        "consumers that keep their offsets in ZooKeeper are older than Kafka 0.9 and are not supported",
+        "consumers that keep their offsets in ZooKeeper are older than Kafka 0.9 and are not \
+         supported",
     ),
     (
         "/admin/reassign_partitions",

@@ -118,8 +118,9 @@ impl ResourcePattern {
         let name = &self.name;
         if !is_valid_znode_name(name) {
             return Err(format!(
-                "ZooKeeper cannot store an ACL for the resource name \"{}\": it contains a slash or a character that the name of a \
-                 znode cannot have. Use a prefixed ACL that ends before it",
+                "ZooKeeper cannot store an ACL for the resource name \"{}\": it contains a slash \
+                 or a character that the name of a znode cannot have. Use a prefixed ACL that \
+                 ends before it",
                 name.escape_debug()
             ));
         }
@@ -141,7 +142,8 @@ impl ResourcePattern {
             }
             PatternType::Prefixed => {
                 let pattern_type = self.pattern_type.name();
-                let event = json!({"version": 1, "resourceType": kind, "name": name, "patternType": pattern_type});
+                let event = json!({"version": 1, "resourceType": kind, "name": name,
+                    "patternType": pattern_type});
                 (
                     format!("{EXTENDED_ACL_CHANGES}/acl_changes_"),
                     content::json_bytes(&event),

@@ -239,8 +239,8 @@ pub(crate) type Assignments = BTreeMap<i32, Assignment>;
 pub(crate) fn read_topic(data: &[u8]) -> ParseResult<(TopicId, Assignments)> {
     let object = parse_versioned(data, 3)?;
     let Ok(topic_id) = string_field(&object, "topic_id") else {
-        let reason = "it has no \"topic_id\": a release of Kafka before 2.8 wrote it last. Start the cluster once with Kafka 2.8 or \
-                   later, which gives every topic an id";
+        let reason = "it has no \"topic_id\": a release of Kafka before 2.8 wrote it last. Start \
+                      the cluster once with Kafka 2.8 or later, which gives every topic an id";
         return Err(reason.to_owned());
     };
     let topic_id = parse_uuid(topic_id)?;

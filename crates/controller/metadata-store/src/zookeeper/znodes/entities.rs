@@ -91,7 +91,8 @@ impl Entity {
                 let kinds: Vec<_> = other.iter().map(|(kind, _)| *kind).collect();
                 let kinds = kinds.join(" and ");
                 return Err(format!(
-                    "ZooKeeper has no znode for quotas of {kinds}: use user, client-id, both, or ip."
+                    "ZooKeeper has no znode for quotas of {kinds}: use user, client-id, both, or \
+                     ip."
                 ));
             }
         })

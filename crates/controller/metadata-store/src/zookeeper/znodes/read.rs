@@ -370,15 +370,15 @@ fn non_replica_error(state: &content::PartitionState, replicas: &[BrokerId]) -> 
     if let Some(stranger) = state.in_sync.iter().find(|id| is_stranger(id)) {
         let in_sync = numbers(&state.in_sync);
         return Some(format!(
-            "\"isr\" is [{in_sync}] and names broker {stranger}, which is not a replica: write only brokers of [{assigned}] there, the \
-             replicas in the topic's znode"
+            "\"isr\" is [{in_sync}] and names broker {stranger}, which is not a replica: write \
+             only brokers of [{assigned}] there, the replicas in the topic's znode"
         ));
     }
     let is_wrong = leader.0 >= 0 && is_stranger(&leader);
     is_wrong.then(|| {
         format!(
-            "\"leader\" is broker {leader}, which is not a replica: write one of [{assigned}] there, the replicas in the topic's znode, \
-             or -1"
+            "\"leader\" is broker {leader}, which is not a replica: write one of [{assigned}] \
+             there, the replicas in the topic's znode, or -1"
         )
     })
 }

@@ -271,8 +271,8 @@ pub(crate) fn rejection_reason(
         let bytes = node.data.len();
         if adds && bytes > ACLS_BYTES_MAX {
             return Some(format!(
-                "The znode {path} has {bytes} bytes, and ZooKeeper takes at most 1 MB (jute.maxbuffer): replace some of its ACLs by \
-                 prefixed ones."
+                "The znode {path} has {bytes} bytes, and ZooKeeper takes at most 1 MB \
+                 (jute.maxbuffer): replace some of its ACLs by prefixed ones."
             ));
         }
         let checked = subject.check(&path, node);

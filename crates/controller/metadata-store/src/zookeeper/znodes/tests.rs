@@ -195,7 +195,8 @@ fn topic_znodes_use_kafka_json_format() {
     );
     assert_eq!(
         json("/brokers/topics/orders/partitions/0/state"),
-        serde_json::json!({"version": 1, "leader": 1, "leader_epoch": 0, "controller_epoch": 3, "isr": [1, 2, 3]})
+        serde_json::json!({"version": 1, "leader": 1, "leader_epoch": 0, "controller_epoch": 3,
+            "isr": [1, 2, 3]})
     );
     assert_eq!(
         json("/config/topics/orders"),

@@ -1,7 +1,8 @@
 //! Opens the outgoing TCP connections of a process, both to other nodes and to ZooKeeper.
 //!
-//! Every dial looks up the host name, but uses the cached addresses if the lookup is slow or fails. A cached address may belong to
-//! another host by now. Its refusal therefore proves nothing, and a connection to it lasts only until a lookup contradicts it.
+//! Every dial looks up the host name, but uses the cached addresses if the lookup is slow or fails.
+//! A cached address may belong to another host by now. Its refusal therefore proves nothing, and a
+//! connection to it lasts only until a lookup contradicts it.
 
 mod race;
 mod resolver;
@@ -26,10 +27,12 @@ use tokio::time::{sleep, timeout_at};
 use race::{Failures, Race, interleave_families};
 use resolver::{Lookup, LookupFn, Resolver, format_ips, system_lookup};
 
-/// Pause between lookups while a dial gets no response, or while a connection uses an unconfirmed address.
+/// Pause between lookups while a dial gets no response, or while a connection uses an unconfirmed
+/// address.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Completes if a connection turns out to use an address that its host no longer has. The connection must then be closed.
+/// Completes if a connection turns out to use an address that its host no longer has. The
+/// connection must then be closed.
 pub(super) type AddressChange = Pin<Box<dyn Future<Output = io::Error> + Send>>;
 
 /// An established connection.
@@ -52,10 +55,12 @@ pub(super) enum DialError {
 }
 
 impl DialError {
-    /// Returns whether every current address of the host refused the connection, which shows that no process listens there.
+    /// Returns whether every current address of the host refused the connection, which shows that
+    /// no process listens there.
     pub(super) fn is_refused(&self) -> bool {
         let is_refusal = |error: &io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
-        matches!(self, Self::Unreachable { failures, is_cached: false } if failures.values().all(is_refusal))
+        matches!(self, Self::Unreachable { failures,
+            is_cached: false } if failures.values().all(is_refusal))
     }
 }
 
@@ -84,7 +89,8 @@ pub(super) struct Dialer {
 }
 
 impl Dialer {
-    /// Creates a dialer that uses the resolver of the operating system, and runs its lookups on `runtime`.
+    /// Creates a dialer that uses the resolver of the operating system, and runs its lookups on
+    /// `runtime`.
     pub(super) fn new(runtime: &Handle) -> Self {
         Self::with_lookup(Arc::new(system_lookup), runtime)
     }
@@ -101,8 +107,9 @@ impl Dialer {
 
     /// Connects to `endpoint`. The caller must apply a timeout.
     ///
-    /// `failed_dials` is the number of the caller's consecutive dials that did not yield a working connection. It selects the first
-    /// address, so that one that accepts connections without serving them does not hide the others.
+    /// `failed_dials` is the number of the caller's consecutive dials that did not yield a working
+    /// connection. It selects the first address, so that one that accepts connections without
+    /// serving them does not hide the others.
     pub(super) async fn dial(
         &self,
         endpoint: &Endpoint,

@@ -12,7 +12,8 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 /// Head start of one address over the next.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
-/// Lifetime of a repeated attempt, which bounds the number of sockets. The first attempt to an address has no limit.
+/// Lifetime of a repeated attempt, which bounds the number of sockets. The first attempt to an
+/// address has no limit.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The error of each address.
@@ -20,8 +21,9 @@ pub(super) type Failures = BTreeMap<SocketAddr, io::Error>;
 
 /// Connection attempts in progress. Dropping the race cancels them.
 ///
-/// An address that does not respond is tried again on a new socket. The kernel's own retransmissions back off exponentially, so
-/// they would notice the end of a network partition several seconds late.
+/// An address that does not respond is tried again on a new socket. The kernel's own
+/// retransmissions back off exponentially, so they would notice the end of a network partition
+/// several seconds late.
 pub(super) struct Race {
     /// The addresses that have not failed, in the order in which to try them.
     candidates: VecDeque<SocketAddr>,
@@ -43,7 +45,8 @@ impl Race {
         }
     }
 
-    /// Returns the first connection that is established, or the errors once every address has failed. Cancel safe.
+    /// Returns the first connection that is established, or the errors once every address has
+    /// failed. Cancel safe.
     pub(super) async fn finish(&mut self) -> Result<TcpStream, Failures> {
         while let Some(&next) = self.candidates.front() {
             if self.next_attempt_at <= Instant::now() {
@@ -93,7 +96,8 @@ impl Race {
     }
 }
 
-/// Alternates between the address families, starting with that of the first address, and removes duplicates.
+/// Alternates between the address families, starting with that of the first address, and removes
+/// duplicates.
 pub(super) fn interleave_families(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
     let is_ipv4_first = addresses.first().is_some_and(SocketAddr::is_ipv4);
     let mut seen = BTreeSet::new();
@@ -113,7 +117,8 @@ pub(super) fn interleave_families(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
 
 async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
     let stream = TcpStream::connect(address).await?;
-    // If the port is unused on this machine, the kernel may assign it to this socket, which then connects to itself.
+    // If the port is unused on this machine, the kernel may assign it to this socket, which then
+    // connects to itself.
     if stream.local_addr()? == stream.peer_addr()? {
         return Err(io::ErrorKind::ConnectionRefused.into());
     }

@@ -111,7 +111,8 @@ impl Resolver {
         self.join_or_spawn(host, entry)
     }
 
-    /// Refreshes the names one at a time, so that the other permits remain available for connection attempts.
+    /// Refreshes the names one at a time, so that the other permits remain available for connection
+    /// attempts.
     pub(super) async fn refresh_all(self: &Arc<Self>) {
         let hosts: Vec<String> = {
             let mut entries = lock(&self.entries);
@@ -170,8 +171,8 @@ impl Resolver {
                 let addresses = format_ips(&entry.addresses);
                 drop(entries);
                 warn!(
-                    "host name {host} no longer resolves: {error}. Using its last known address ({addresses}). If that host is \
-                     running, check the name servers"
+                    "host name {host} no longer resolves: {error}. Using its last known address \
+                     ({addresses}). If that host is running, check the name servers"
                 );
             }
             Err(_) => {}

@@ -120,7 +120,8 @@ impl Connection {
         }
     }
 
-    /// Starts or resumes a session. Returns its credentials and timeout in milliseconds, or `None` if it has expired.
+    /// Starts or resumes a session. Returns its credentials and timeout in milliseconds, or `None`
+    /// if it has expired.
     pub(super) async fn request_session(
         &mut self,
         credentials: &Credentials,
@@ -155,9 +156,10 @@ impl Connection {
         let refused = |error: DigestError| {
             let user = &login.user;
             let why = format!(
-                "ZooKeeper does not accept this node as \"{user}\": {error}. Check highwater.zookeeper.sasl.username and \
-                 highwater.zookeeper.sasl.password or the section Client of the JAAS file, and the section Server of the file that \
-                 the servers' java.security.auth.login.config names"
+                "ZooKeeper does not accept this node as \"{user}\": {error}. Check \
+                 highwater.zookeeper.sasl.username and highwater.zookeeper.sasl.password or the \
+                 section Client of the JAAS file, and the section Server of the file that the \
+                 servers' java.security.auth.login.config names"
             );
             ConnectError::Rejected(why)
         };

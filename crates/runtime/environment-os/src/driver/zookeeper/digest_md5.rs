@@ -103,8 +103,8 @@ impl Challenge {
         let realm = realm.map_or(String::new(), |realm| format!("realm={realm},"));
         let (name, nonce) = (quoted(&login.user), quoted(nonce));
         let token = format!(
-            "charset=utf-8,username={name},{realm}nonce={nonce},nc={NONCE_COUNT},cnonce=\"{client_nonce}\",\
-             digest-uri=\"{uri}\",response={response},qop=auth"
+            "charset=utf-8,username={name},{realm}nonce={nonce},nc={NONCE_COUNT},cnonce=\"\
+             {client_nonce}\",digest-uri=\"{uri}\",response={response},qop=auth"
         );
         Proof {
             token: token.into_bytes(),

@@ -150,8 +150,9 @@ impl Session {
                         .is_some_and(|by| TokioInstant::now() >= by) =>
                 {
                     let why = format!(
-                        "no server of zookeeper.connect has answered within {} ms: {error}. Check that the ensemble is running and can be \
-                         reached from here; a higher zookeeper.connection.timeout.ms makes this node wait longer",
+                        "no server of zookeeper.connect has answered within {} ms: {error}. Check \
+                         that the ensemble is running and can be reached from here; a higher \
+                         zookeeper.connection.timeout.ms makes this node wait longer",
                         self.settings.connection_timeout.as_millis()
                     );
                     self.report_state(SessionState::Failed(why));
@@ -193,7 +194,8 @@ impl Session {
             tokio::select! {
                 () = &mut until => return false,
                 command = self.commands.recv() => match command {
-                    Some(SessionCommand::Submit(id, _)) => self.deliver(ZookeeperEvent::Done(id, Err(ZookeeperError::Disconnected))),
+                    Some(SessionCommand::Submit(id, _)) => self.deliver(ZookeeperEvent::Done(id,
+                        Err(ZookeeperError::Disconnected))),
                     Some(SessionCommand::Close) | None => return true,
                 },
             }
@@ -234,7 +236,8 @@ impl Session {
         Err(last)
     }
 
-    /// Tries to resume the session on one server within `share`. Returns `None` if the session has expired.
+    /// Tries to resume the session on one server within `share`. Returns `None` if the session has
+    /// expired.
     async fn try_server(
         &mut self,
         server: &Endpoint,
@@ -293,10 +296,12 @@ impl Session {
         Ok(Some(connection))
     }
 
-    /// Returns whether the session is overdue and `server` has lost transactions that the session has seen.
+    /// Returns whether the session is overdue and `server` has lost transactions that the session
+    /// has seen.
     ///
-    /// Such a server closes the connection without a response, as does one that has no quorum. Only in the latter case can the
-    /// session be resumed later, so a temporary session reads the server's last transaction id to tell the two apart.
+    /// Such a server closes the connection without a response, as does one that has no quorum. Only
+    /// in the latter case can the session be resumed later, so a temporary session reads the
+    /// server's last transaction id to tell the two apart.
     async fn was_restored(&mut self, server: &Endpoint) -> bool {
         if self.zxid == 0 || self.shared.now().instant < self.last_heard + self.timeout {
             return false;
@@ -307,8 +312,9 @@ impl Session {
         };
         if last < seen {
             tracing::warn!(
-                "ZooKeeper server {server} is at transaction {last:#x}, but this node has seen {seen:#x}: the ensemble was restored \
-                 from an older backup or has lost its data. Abandoning the session"
+                "ZooKeeper server {server} is at transaction {last:#x}, but this node has seen \
+                 {seen:#x}: the ensemble was restored from an older backup or has lost its data. \
+                 Abandoning the session"
             );
         }
         last < seen

@@ -46,7 +46,9 @@ pub(super) fn connector(tls: &ZookeeperClientTls) -> Result<TlsConnector, String
 
 fn describe_unusable_file(setting: &str, path: &Path, why: &str) -> String {
     format!(
-        "{setting}={} cannot be used: {why}. Name a PEM file: {TRUSTSTORE} needs the CA certificates of the servers, and {KEYSTORE} needs this node's certificate chain and its unencrypted private key",
+        "{setting}={} cannot be used: {why}. Name a PEM file: {TRUSTSTORE} needs the CA \
+         certificates of the servers, and {KEYSTORE} needs this node's certificate chain and its \
+         unencrypted private key",
         path.display()
     )
 }
@@ -80,7 +82,8 @@ fn classify_error(error: io::Error) -> ConnectError {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
     if let Some(tls::rustls::Error::InvalidCertificate(_)) = cause {
         return ConnectError::Rejected(format!(
-            "TLS: {error}. Check {TRUSTSTORE}. If the server's name in zookeeper.connect differs from its certificate, also check zookeeper.ssl.endpoint.identification.algorithm"
+            "TLS: {error}. Check {TRUSTSTORE}. If the server's name in zookeeper.connect differs \
+             from its certificate, also check zookeeper.ssl.endpoint.identification.algorithm"
         ));
     }
     let why = format!("TLS: {error}; is this a secureClientPort of ZooKeeper?");

@@ -24,7 +24,8 @@ pub(super) fn cases() -> Vec<Case> {
         .sabotage(EARLY_COMMIT),
         scenario(
             "redelivery-async",
-            "With asynchronous commits, no record is skipped after a consumer and its coordinator die",
+            "With asynchronous commits, no record is skipped after a consumer and its coordinator \
+             die",
             |context| redelivery(context, "async"),
         )
         .sabotage(EARLY_COMMIT),
@@ -213,8 +214,8 @@ fn backlog(context: &Context<'_>) -> Result<String, Failure> {
     })?;
     let moved = measure_rate(&consumers);
     let summary = format!(
-        "records per second: {single:.0} with one consumer, {scaled:.0} with four, \
-         {moving:.0} during the reassignment, {moved:.0} after it"
+        "records per second: {single:.0} with one consumer, {scaled:.0} with four, {moving:.0} \
+         during the reassignment, {moved:.0} after it"
     );
     ensure(
         scaled >= 2.5 * single && moving >= single && moved >= 2.5 * single,

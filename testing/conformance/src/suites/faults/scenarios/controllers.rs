@@ -75,8 +75,8 @@ fn number_after(mut line: &str, markers: &[&str]) -> Option<i32> {
         .ok()
 }
 
-/// Checks that no epoch was skipped without an election. In a quorum, every epoch needs a candidate;
-/// on ZooKeeper, the controller that increments the epoch has already won.
+/// Checks that no epoch was skipped without an election. In a quorum, every epoch needs a
+/// candidate; on ZooKeeper, the controller that increments the epoch has already won.
 fn check_epochs(
     context: &Context<'_>,
     cluster: &mut Cluster,
@@ -130,7 +130,8 @@ fn controller_paused(context: &Context<'_>) -> Result<String, Failure> {
         cluster.node(before.leader)?.pause()?;
         after = wait_for_successor(&cluster, &before)?;
     }
-    // The request waits in the socket. The old controller reads it before it learns of the new epoch.
+    // The request waits in the socket. The old controller reads it before it learns of the new
+    // epoch.
     send_create_topic(&mut connection, context.store, "late")?;
     // A Kafka broker waits 30 s for the paused controller.
     until(
@@ -188,7 +189,8 @@ fn send_create_topic(connection: &mut Connection, store: Store, name: &str) -> R
     if store == Store::Quorum {
         return connection.send(7, &request);
     }
-    // The listener is shared with a broker, which would forward a plain request to the new controller.
+    // The listener is shared with a broker, which would forward a plain request to the new
+    // controller.
     let frame =
         encode_request(7, 1, Some("conformance"), &request).map_err(|error| error.to_string())?;
     let envelope = EnvelopeRequest {

@@ -14,7 +14,8 @@ pub(super) fn cases() -> Vec<Case> {
         .sabotage("unclean.leader.election.enable=true"),
         scenario(
             "power-loss",
-            "After all replicas lose power, elections wait for the last leader, and its loss is reported",
+            "After all replicas lose power, elections wait for the last leader, and its loss is \
+             reported",
             power_loss,
         )
         .sabotage("the brokers shut down cleanly"),

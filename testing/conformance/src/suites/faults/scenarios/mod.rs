@@ -19,8 +19,8 @@ use crate::harness::process::{Output, Run};
 
 const GROUP: Group = Group {
     name: "guarantees",
-    description: "Each scenario checks one guarantee. It then runs again with a deliberate defect, \
-        and must fail.",
+    description: "Each scenario checks one guarantee. It then runs again with a deliberate \
+                  defect, and must fail.",
     is_benchmark: false,
     supports_security: false,
 };

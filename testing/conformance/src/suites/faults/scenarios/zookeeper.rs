@@ -29,7 +29,8 @@ pub(super) fn cases() -> Vec<Case> {
         .sabotage("the leader is not killed"),
         scenario(
             "zk-session-expires",
-            "A broker is fenced when its ZooKeeper session expires, long before its heartbeats time out",
+            "A broker is fenced when its ZooKeeper session expires, long before its heartbeats \
+             time out",
             session_expires,
         )
         .sabotage("the session does not expire"),

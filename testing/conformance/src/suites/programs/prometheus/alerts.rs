@@ -29,8 +29,9 @@ pub(super) fn run(kind: &Kind, tool: &Prometheus) -> Result<usize, Failure> {
 
     write(&folder.join("rules.yml"), &without_delays(&rules))?;
     let settings = format!(
-        "global: {{scrape_interval: 1s, evaluation_interval: 1s}}\nrule_files: [rules.yml]\n\
-         scrape_configs: [{{job_name: highwater, static_configs: [{{targets: ['{}']}}]}}]\n",
+        "global: {{scrape_interval: 1s, evaluation_interval: 1s}}\nrule_files: \
+         [rules.yml]\nscrape_configs: [{{job_name: highwater, static_configs: [{{targets: \
+         ['{}']}}]}}]\n",
         addresses.join("', '")
     );
     write(&folder.join("prometheus.yml"), &settings)?;

@@ -111,11 +111,13 @@ fn is_time(word: &str) -> bool {
 mod tests {
     use super::*;
 
-    const SHOWN: &str = "cluster lpTzuLcCRCXc2Jj9pUTZEQ: 1 topic\n\nBROKER  SINCE\n1       2026-11-23T10:20:30.123Z\n";
+    const SHOWN: &str = "cluster lpTzuLcCRCXc2Jj9pUTZEQ: 1 topic\n\nBROKER  SINCE\n1       \
+                         2026-11-23T10:20:30.123Z\n";
 
     #[test]
     fn ids_times_and_column_widths_are_ignored() {
-        let printed = "cluster aaTzuLcCRCXc2Jj9pUTZE-: 1 topic\n\nBROKER     SINCE\n1          2027-01-02T00:00:00.001Z  \n\n";
+        let printed = "cluster aaTzuLcCRCXc2Jj9pUTZE-: 1 topic\n\nBROKER     SINCE\n1          \
+                       2027-01-02T00:00:00.001Z  \n\n";
         assert_eq!(difference(SHOWN, printed), None);
         assert_eq!(difference("as process 17", "as process 4711"), None);
     }

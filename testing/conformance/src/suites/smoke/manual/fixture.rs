@@ -16,11 +16,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(30);
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A `highwater` wrapper on the `PATH` that connects to the page's cluster unless `-b` is given.
-const HIGHWATER: &str = "#!/bin/sh\n\
-    case \" $* \" in\n\
-    *\" -b \"*) exec \"$MANUAL_PROGRAM\" \"$@\" ;;\n\
-    *) exec \"$MANUAL_PROGRAM\" -b \"$MANUAL_BROKERS\" \"$@\" ;;\n\
-    esac\n";
+const HIGHWATER: &str = "#!/bin/sh\ncase \" $* \" in\n*\" -b \"*) exec \"$MANUAL_PROGRAM\" \"$@\" \
+                         ;;\n*) exec \"$MANUAL_PROGRAM\" -b \"$MANUAL_BROKERS\" \"$@\" ;;\nesac\n";
 
 /// The Kafka scripts that pages use, with their main classes.
 const SCRIPTS: [(&str, &str); 3] = [

@@ -297,15 +297,10 @@ fn with_actual_output(page: &str, mistakes: &[Mistake]) -> String {
 }
 
 /// A page with known mistakes on lines 2, 9 and 13.
-const WRONG: &str = "```sh\n\
-    highwater topic create orders --partitions 2\n\
-    seq 3 | highwater produce orders\n\
-    highwater consume orders --from-beginning --exit-at-end | wc -l\n\
-    ```\n\
-    ```text\n4\n```\n\
-    See `highwater topic describe --healthy`.\n\n\
-    <!-- exit code: 3 -->\n\
-    ```sh\nhighwater topic delete orders\n```\n";
+const WRONG: &str = "```sh\nhighwater topic create orders --partitions 2\nseq 3 | highwater \
+                     produce orders\nhighwater consume orders --from-beginning --exit-at-end | wc \
+                     -l\n```\n```text\n4\n```\nSee `highwater topic describe --healthy`.\n\n<!-- \
+                     exit code: 3 -->\n```sh\nhighwater topic delete orders\n```\n";
 
 /// Checks that the runner detects wrong output, an unknown option and a wrong exit code.
 fn finds_mistakes(kind: &Kind) -> Result<(), Failure> {

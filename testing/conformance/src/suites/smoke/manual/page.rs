@@ -162,7 +162,8 @@ fn add_comment(steps: &mut Vec<Step>, line: usize, comment: &str, wishes: &mut D
         "cluster" => add(Action::Cluster(rest.trim().to_owned())),
         "not run" if !rest.trim().is_empty() => wishes.is_not_run = true,
         _ => add(Action::Mistake(format!(
-            "unknown comment `{word}`: there are `run: COMMANDS`, `exit code: N`, `cluster: KIND` and `not run: REASON`"
+            "unknown comment `{word}`: there are `run: COMMANDS`, `exit code: N`, `cluster: KIND` \
+             and `not run: REASON`"
         ))),
     }
 }
@@ -269,11 +270,11 @@ mod tests {
 
     #[test]
     fn page_is_parsed_into_steps() {
-        let page = "Look at `highwater cluster health`, or `highwater\nexplain`.\n\n\
-                    <!-- run:\nhighwater topic create a\n-->\n<!-- exit code: 1 -->\n\
-                    1. Try\n\n   ```sh\n   # all of it\n   seq 3 | highwater produce a\n   highwater consume a \\\n     -e\n   ```\n\n\
-                    \x20  ```text\n   1\n     2\n   ```\n\
-                    ```\n# a.properties\nnode.id=1\n```\n";
+        let page = "Look at `highwater cluster health`, or `highwater\nexplain`.\n\n<!-- \
+                    run:\nhighwater topic create a\n-->\n<!-- exit code: 1 -->\n1. Try\n\n   \
+                    ```sh\n   # all of it\n   seq 3 | highwater produce a\n   highwater consume a \
+                    \\\n     -e\n   ```\n\n\x20  ```text\n   1\n     2\n   ```\n```\n# \
+                    a.properties\nnode.id=1\n```\n";
         let steps = steps(page);
         let what: Vec<&Action> = steps.iter().map(|step| &step.action).collect();
         let shown = ExpectedOutput {
@@ -316,7 +317,8 @@ mod tests {
 
     #[test]
     fn metric_names_are_found_in_prose_and_code() {
-        let page = "See kafka_a_total. And `.kafka_b`.\n```yaml\nexpr: sum(highwater_b{c=\"kafka\"}) > 0\n```\n";
+        let page = "See kafka_a_total. And `.kafka_b`.\n```yaml\nexpr: \
+                    sum(highwater_b{c=\"kafka\"}) > 0\n```\n";
         assert_eq!(metrics(page), [(1, "kafka_a_total"), (3, "highwater_b")]);
     }
 

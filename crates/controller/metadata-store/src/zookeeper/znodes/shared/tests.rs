@@ -13,7 +13,8 @@ use super::*;
 const EPOCH: ControllerEpoch = ControllerEpoch(3);
 /// A SCRAM credential as `kafka-configs.sh` writes it.
 const CREDENTIAL: &str = "salt=MWx2NHBmbnBsZ2VnbXpsZGU5NGZ4dWJyaw==,\
-    stored_key=dGhlIHN0b3JlZCBrZXk=,server_key=dGhlIHNlcnZlciBrZXk=,iterations=4096";
+                          stored_key=dGhlIHN0b3JlZCBrZXk=,server_key=dGhlIHNlcnZlciBrZXk=,\
+                          iterations=4096";
 
 fn cache_of(nodes: &[(&str, &str)]) -> ZnodeCache {
     let stat = Stat {
@@ -126,7 +127,8 @@ fn acls_written_by_kafka_are_read() {
 
 #[test]
 fn acls_are_written_in_kafka_format_with_notification() {
-    let one = json!({"principal": "User:a", "permissionType": "Allow", "operation": "Describe", "host": "10.0.0.1"});
+    let one = json!({"principal": "User:a", "permissionType": "Allow", "operation": "Describe",
+        "host": "10.0.0.1"});
     let content = json!({"version": 1, "acls": [one]});
     let records = [
         acl("bill", 4, "User:a").into(),
@@ -134,7 +136,8 @@ fn acls_are_written_in_kafka_format_with_notification() {
     ];
     let records = records.map(|record: Record| vec![record]);
     let [prefixed, literal] = records.map(|records| planned_writes(&ZnodeCache::new(), &records));
-    let event = json!({"version": 1, "resourceType": "TRANSACTIONAL_ID", "name": "bill", "patternType": "PREFIXED"});
+    let event = json!({"version": 1, "resourceType": "TRANSACTIONAL_ID", "name": "bill",
+        "patternType": "PREFIXED"});
     assert_eq!(
         prefixed.expect("records can be stored"),
         [
@@ -184,7 +187,8 @@ fn malformed_znode_is_not_overwritten() {
 
 #[test]
 fn user_znode_holds_credentials_and_quotas_and_keeps_unknown_keys() {
-    let data = json!({"version": 1, "config": {"SCRAM-SHA-256": CREDENTIAL, "producer_byte_rate": "1024", "other": "x"}});
+    let data = json!({"version": 1,
+        "config": {"SCRAM-SHA-256": CREDENTIAL, "producer_byte_rate": "1024", "other": "x"}});
     let kafkas = cache_of(&[("/config/users/CN%3Da", &data.to_string())]);
     let records = read_records(&kafkas, EPOCH).expect("readable");
     let [
