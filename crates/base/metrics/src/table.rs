@@ -131,18 +131,22 @@ metrics! {
         "Records appended by producers", "";
     BYTES_OUT: Counter "kafka_server_brokertopicmetrics_bytesout_total" ["topic"]
         "Bytes fetched by consumers", "";
-    REPLICATION_BYTES_IN: Counter "kafka_server_brokertopicmetrics_replicationbytesin_total" ["topic"]
+    REPLICATION_BYTES_IN: Counter
+        "kafka_server_brokertopicmetrics_replicationbytesin_total" ["topic"]
         "Bytes that this broker fetched from leaders", "";
-    REPLICATION_BYTES_OUT: Counter "kafka_server_brokertopicmetrics_replicationbytesout_total" ["topic"]
+    REPLICATION_BYTES_OUT: Counter
+        "kafka_server_brokertopicmetrics_replicationbytesout_total" ["topic"]
         "Bytes that followers fetched from this broker", "";
     PRODUCE_REQUESTS: Counter "kafka_server_brokertopicmetrics_totalproducerequests_total" ["topic"]
         "Produce requests, counted once per partition", "";
-    FAILED_PRODUCE_REQUESTS: Counter "kafka_server_brokertopicmetrics_failedproducerequests_total" ["topic"]
+    FAILED_PRODUCE_REQUESTS: Counter
+        "kafka_server_brokertopicmetrics_failedproducerequests_total" ["topic"]
         "Failed produce requests, counted once per partition",
         "a sustained fraction of totalproducerequests";
     FETCH_REQUESTS: Counter "kafka_server_brokertopicmetrics_totalfetchrequests_total" ["topic"]
         "Consumer fetch responses, counted once per partition", "";
-    FAILED_FETCH_REQUESTS: Counter "kafka_server_brokertopicmetrics_failedfetchrequests_total" ["topic"]
+    FAILED_FETCH_REQUESTS: Counter
+        "kafka_server_brokertopicmetrics_failedfetchrequests_total" ["topic"]
         "Failed consumer and follower fetches, counted once per partition",
         "a sustained fraction of totalfetchrequests";
     REQUESTS: Counter "kafka_network_requestmetrics_requests_total" ["request"]
@@ -160,7 +164,8 @@ metrics! {
         "the 0.99 quantile of Produce is far above normal: check the followers";
     FETCH_SESSIONS: Gauge "kafka_server_fetchsessioncache_numincrementalfetchsessions" []
         "Number of consumer and follower fetch sessions", "";
-    FETCH_SESSION_EVICTIONS: Counter "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total" []
+    FETCH_SESSION_EVICTIONS: Counter
+        "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total" []
         "Consumer fetch sessions evicted to make room for another consumer",
         "steadily increasing: raise max.incremental.fetch.session.cache.slots";
     NETWORK_IDLE: Gauge "kafka_network_socketserver_networkprocessoravgidle_percent" []
@@ -192,17 +197,20 @@ metrics! {
     REQUEST_THROTTLE_TIME: Gauge "kafka_server_request_throttle_time" ["user", "client_id"]
         "Current throttle time under the request quota, in milliseconds",
         "above 0 for a client that should not be throttled: raise its request_percentage";
-    CONNECTIONS_BEGUN: Gauge "kafka_server_socket_server_metrics_connection_creation_rate" ["listener"]
+    CONNECTIONS_BEGUN: Gauge
+        "kafka_server_socket_server_metrics_connection_creation_rate" ["listener"]
         "Connections opened per second over the last few minutes",
         "far above normal: clients may be reconnecting for every request";
     CONNECTIONS_ENDED: Gauge "kafka_server_socket_server_metrics_connection_close_rate" ["listener"]
         "Connections closed per second over the last few minutes", "";
     GROUPS: Gauge "kafka_coordinator_group_groupmetadatamanager_numgroups" []
         "Number of groups that this broker coordinates", "";
-    GROUPS_PREPARING: Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupspreparingrebalance" []
+    GROUPS_PREPARING: Gauge
+        "kafka_coordinator_group_groupmetadatamanager_numgroupspreparingrebalance" []
         "Number of groups waiting for members to join (PreparingRebalance)",
         "above 0 for several minutes";
-    GROUPS_COMPLETING: Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupscompletingrebalance" []
+    GROUPS_COMPLETING: Gauge
+        "kafka_coordinator_group_groupmetadatamanager_numgroupscompletingrebalance" []
         "Number of groups waiting for their assignment (CompletingRebalance)",
         "above 0 for several minutes";
     GROUPS_STABLE: Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupsstable" []
@@ -217,10 +225,13 @@ metrics! {
         "Start time of the oldest open transaction, as Unix time in seconds. It blocks consumers \
          with isolation.level=read_committed",
         "several minutes old: see `highwater transaction list --open`";
-    MARKERS_WITHOUT_LEADER: Gauge "kafka_coordinator_transaction_transactionmarkerchannelmanager_unknowndestinationqueuesize" []
+    MARKERS_WITHOUT_LEADER: Gauge
+        "kafka_coordinator_transaction_transactionmarkerchannelmanager_unknowndestinationqueuesize"
+        []
         "Number of transaction markers that partition leaders have not been able to write yet",
         "above 0 for several minutes";
-    MARKERS_UNRECORDED: Gauge "kafka_coordinator_transaction_transactionmarkerchannelmanager_logappendretryqueuesize" []
+    MARKERS_UNRECORDED: Gauge
+        "kafka_coordinator_transaction_transactionmarkerchannelmanager_logappendretryqueuesize" []
         "Number of transactions whose markers are all written, but whose completion the \
          coordinator has not been able to log yet",
         "above 0 for several minutes";
@@ -230,7 +241,8 @@ metrics! {
         "above 0 for several minutes: see `highwater transaction list --open`";
     BROKER_STATE: Gauge "kafka_server_kafkaserver_brokerstate" []
         "Broker state: 1 starting, 3 running, 6 shutting down", "not 3 for several minutes";
-    BROKER_METADATA_OFFSET: Gauge "kafka_server_broker_metadata_metrics_last_applied_record_offset" []
+    BROKER_METADATA_OFFSET: Gauge
+        "kafka_server_broker_metadata_metrics_last_applied_record_offset" []
         "Offset of the last metadata record that this broker has applied",
         "constant while the controllers' offset increases";
     ACTIVE_CONTROLLERS: Gauge "kafka_controller_kafkacontroller_activecontrollercount" []
@@ -262,12 +274,14 @@ metrics! {
         "above 3";
     LEADER_ELECTIONS: Counter "highwater_controller_leaderelections_total" []
         "Partition leader changes that this controller has replayed", "";
-    ELR_ELECTIONS: Counter "kafka_controller_controllerstats_electionfromeligibleleaderreplicas_total" []
+    ELR_ELECTIONS: Counter
+        "kafka_controller_controllerstats_electionfromeligibleleaderreplicas_total" []
         "Elections of an eligible leader replica, which is outside the ISR but has all committed \
          records (KIP-966)", "";
     UNCLEAN_ELECTIONS: Counter "kafka_controller_controllerstats_uncleanleaderelections_total" []
         "Unclean leader elections, which may have lost acknowledged records", "any increase";
-    FAILED_AUTHENTICATIONS: Counter "kafka_server_socket_server_metrics_failed_authentication_total" ["listener"]
+    FAILED_AUTHENTICATIONS: Counter
+        "kafka_server_socket_server_metrics_failed_authentication_total" ["listener"]
         "Failed SASL authentications. Failed TLS handshakes are not counted", "steadily increasing";
     CERTIFICATE_DAYS: Gauge "highwater_certificate_remaining_days" ["listener"]
         "Whole days until this listener's certificate expires", "below 30";

@@ -14,6 +14,13 @@ mod framing;
 mod image;
 pub mod internal_topics;
 mod level;
+#[allow(
+    unused_imports,
+    unused_variables,
+    unused_mut,
+    clippy::all,
+    reason = "all generated messages share one set of imports and arguments"
+)]
 pub mod records;
 mod replay;
 mod snapshot;

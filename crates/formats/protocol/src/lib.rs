@@ -9,6 +9,13 @@ mod api_versions;
 mod coordinator;
 mod error_code;
 mod framing;
+#[allow(
+    unused_imports,
+    unused_variables,
+    unused_mut,
+    clippy::all,
+    reason = "all generated messages share one set of imports and arguments"
+)]
 mod generated;
 mod principal;
 mod throttle_time;

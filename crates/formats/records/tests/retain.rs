@@ -59,7 +59,11 @@ proptest! {
         wants_all: bool,
     ) {
         let codec = Compression::from_id(codec).expect("known");
-        let stamped = if is_stamped { TimestampType::LogAppendTime } else { TimestampType::CreateTime };
+        let stamped = if is_stamped {
+            TimestampType::LogAppendTime
+        } else {
+            TimestampType::CreateTime
+        };
         let batch = build(codec, stamped, &drawn);
         let all = records_of(&batch);
         let mut place = 0;

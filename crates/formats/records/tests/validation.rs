@@ -443,7 +443,8 @@ proptest! {
         }
         let batch = Batch::first(&builder.build()).expect("whole");
         prop_assert!(batch.verify_crc().is_ok());
-        let read: Vec<_> = batch.records(1 << 20).expect("inflates").map(|record| record.expect("whole")).collect();
+        let read = batch.records(1 << 20).expect("valid compression");
+        let read: Vec<_> = read.map(|record| record.expect("a valid record")).collect();
         prop_assert_eq!(read.len(), records.len());
         for (place, (record, (time, key, value))) in read.iter().zip(&records).enumerate() {
             prop_assert_eq!(record.offset, Offset(base + i64::try_from(place).expect("small")));

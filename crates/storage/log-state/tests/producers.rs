@@ -122,7 +122,8 @@ proptest! {
                 log_end += i64::from(count);
             }
             if turn % restart_every == 0 {
-                let mut again = Producers::decode_snapshot(&producers.encode_snapshot()).expect("valid file");
+                let snapshot = producers.encode_snapshot();
+                let mut again = Producers::decode_snapshot(&snapshot).expect("valid file");
                 again.restore_windows(&producers.encode_windows()).expect("valid file");
                 prop_assert_eq!(&again, &producers);
             }

@@ -20,10 +20,6 @@ pub(crate) const GENERATED_DIRECTORIES: [&str; 2] = [
 
 const IMPORTS: &str = "use bytes::Bytes;\nuse codec::{DecodeError, EncodeError, Message, Problem, \
                        Reader, Records, Struct, Text, Writer, required};\nuse types::Uuid;\n\n";
-const ALLOW: &str = "#![allow(unused_imports, unused_variables, unused_mut, clippy::all, reason = \
-                     \"one set of imports and arguments for all generated messages\")]
-
-";
 const GENERATED_MOD: &str = "//! All messages and records, and the table of API keys.
 
 pub(crate) mod api_key;
@@ -147,7 +143,7 @@ fn file_with_modules(doc: &str, modules: &[(String, &Message)]) -> Result<String
     for (module, message) in modules {
         let _ = write!(
             code,
-            "\npub mod {module} {{\n{ALLOW}{IMPORTS}{}}}\n",
+            "\npub mod {module} {{\n{IMPORTS}{}}}\n",
             emit::generate_message(message)?
         );
     }

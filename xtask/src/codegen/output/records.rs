@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use super::{ALLOW, Files, IMPORTS, Message, emit, file_with_modules, protocol_path, stem};
+use super::{Files, IMPORTS, Message, emit, file_with_modules, protocol_path, stem};
 
 /// Replacement text for each `@placeholder@` in a template.
 #[derive(Default)]
@@ -119,7 +119,7 @@ pub(super) fn add_metadata_files(files: &mut Files, messages: &[Message]) -> Res
         let kind = message.key.ok_or("a record without a type")?;
         let short = name.strip_suffix("Record").unwrap_or(name);
         let module = emit::snake_case(short);
-        let head = format!("//! Metadata record {kind}, `{name}`.\n\n{ALLOW}{IMPORTS}");
+        let head = format!("//! Metadata record {kind}, `{name}`.\n\n{IMPORTS}");
         let path = format!("crates/formats/metadata/src/records/{module}.rs");
         files.insert(path, head + &emit::generate_message(message)?);
         let mut exported = emit::struct_names(message);

@@ -20,6 +20,7 @@ use protocol::messages::alter_partition_reassignments::{
 };
 use protocol::messages::elect_leaders::response::{PartitionResult, ReplicaElectionResult};
 use protocol::messages::elect_leaders::{ElectLeadersRequest, ElectLeadersResponse};
+use protocol::messages::list_partition_reassignments::request::ListPartitionReassignmentsTopics;
 use protocol::messages::list_partition_reassignments::response::{
     OngoingPartitionReassignment, OngoingTopicReassignment,
 };
@@ -297,13 +298,14 @@ impl Decide for ListPartitionReassignmentsRequest {
         _version: i16,
         context: &DecisionContext<'_>,
     ) -> Outcome<ListPartitionReassignmentsResponse> {
-        let asked: Option<Vec<(String, Vec<PartitionIndex>)>> = self.topics.as_ref().map(|topics| {
-            let indexes = |topic: &[i32]| topic.iter().copied().map(PartitionIndex).collect();
-            let topic = |it: &protocol::messages::list_partition_reassignments::request::ListPartitionReassignmentsTopics| {
-                (it.name.as_str().to_owned(), indexes(&it.partition_indexes))
-            };
-            topics.iter().map(topic).collect()
-        });
+        let asked: Option<Vec<(String, Vec<PartitionIndex>)>> =
+            self.topics.as_ref().map(|topics| {
+                let indexes = |topic: &[i32]| topic.iter().copied().map(PartitionIndex).collect();
+                let topic = |it: &ListPartitionReassignmentsTopics| {
+                    (it.name.as_str().to_owned(), indexes(&it.partition_indexes))
+                };
+                topics.iter().map(topic).collect()
+            });
         let mut topics: Vec<OngoingTopicReassignment> = Vec::new();
         for ongoing in list_reassignments(context.cluster(), asked.as_deref()) {
             let partition = OngoingPartitionReassignment {

@@ -1,13 +1,5 @@
 //! Metadata record 21, `ZkMigrationStateRecord`.
 
-#![allow(
-    unused_imports,
-    unused_variables,
-    unused_mut,
-    clippy::all,
-    reason = "one set of imports and arguments for all generated messages"
-)]
-
 use bytes::Bytes;
 use codec::{
     DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,

@@ -4,14 +4,6 @@ pub use request::ApiVersionsRequest;
 pub use response::{ApiVersion, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey};
 
 pub mod request {
-    #![allow(
-        unused_imports,
-        unused_variables,
-        unused_mut,
-        clippy::all,
-        reason = "one set of imports and arguments for all generated messages"
-    )]
-
     use bytes::Bytes;
     use codec::{
         DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
@@ -108,14 +100,6 @@ pub mod request {
 }
 
 pub mod response {
-    #![allow(
-        unused_imports,
-        unused_variables,
-        unused_mut,
-        clippy::all,
-        reason = "one set of imports and arguments for all generated messages"
-    )]
-
     use bytes::Bytes;
     use codec::{
         DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,

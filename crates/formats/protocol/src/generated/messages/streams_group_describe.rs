@@ -8,14 +8,6 @@ pub use response::{
 };
 
 pub mod request {
-    #![allow(
-        unused_imports,
-        unused_variables,
-        unused_mut,
-        clippy::all,
-        reason = "one set of imports and arguments for all generated messages"
-    )]
-
     use bytes::Bytes;
     use codec::{
         DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
@@ -75,14 +67,6 @@ pub mod request {
 }
 
 pub mod response {
-    #![allow(
-        unused_imports,
-        unused_variables,
-        unused_mut,
-        clippy::all,
-        reason = "one set of imports and arguments for all generated messages"
-    )]
-
     use bytes::Bytes;
     use codec::{
         DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,

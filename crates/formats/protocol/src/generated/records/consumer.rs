@@ -4,14 +4,6 @@ pub use consumer_protocol_assignment::ConsumerProtocolAssignment;
 pub use consumer_protocol_subscription::ConsumerProtocolSubscription;
 
 pub mod consumer_protocol_subscription {
-    #![allow(
-        unused_imports,
-        unused_variables,
-        unused_mut,
-        clippy::all,
-        reason = "one set of imports and arguments for all generated messages"
-    )]
-
     use bytes::Bytes;
     use codec::{
         DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
@@ -130,14 +122,6 @@ pub mod consumer_protocol_subscription {
 }
 
 pub mod consumer_protocol_assignment {
-    #![allow(
-        unused_imports,
-        unused_variables,
-        unused_mut,
-        clippy::all,
-        reason = "one set of imports and arguments for all generated messages"
-    )]
-
     use bytes::Bytes;
     use codec::{
         DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,

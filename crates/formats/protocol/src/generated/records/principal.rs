@@ -3,14 +3,6 @@
 pub use default_principal_data::DefaultPrincipalData;
 
 pub mod default_principal_data {
-    #![allow(
-        unused_imports,
-        unused_variables,
-        unused_mut,
-        clippy::all,
-        reason = "one set of imports and arguments for all generated messages"
-    )]
-
     use bytes::Bytes;
     use codec::{
         DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,

@@ -4,14 +4,6 @@ pub use key::ConsumerGroupPartitionMetadataKey;
 pub use value::{ConsumerGroupPartitionMetadataValue, PartitionMetadata, TopicMetadata};
 
 pub mod key {
-    #![allow(
-        unused_imports,
-        unused_variables,
-        unused_mut,
-        clippy::all,
-        reason = "one set of imports and arguments for all generated messages"
-    )]
-
     use bytes::Bytes;
     use codec::{
         DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
@@ -50,14 +42,6 @@ pub mod key {
 }
 
 pub mod value {
-    #![allow(
-        unused_imports,
-        unused_variables,
-        unused_mut,
-        clippy::all,
-        reason = "one set of imports and arguments for all generated messages"
-    )]
-
     use bytes::Bytes;
     use codec::{
         DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
