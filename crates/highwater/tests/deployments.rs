@@ -133,9 +133,9 @@ fn node_and_commands_use_the_jaas_file_and_the_jvm_trust_store() {
         )
     };
     let provider = format!(
-        "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.\
-         EnvVarConfigProvider\nsasl.jaas.config={PLAIN} username=\"alice\" \
-         password=\"${{env:PASSWORD}}\";"
+        "config.providers=env\n\
+         config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
+         sasl.jaas.config={PLAIN} username=\"alice\" password=\"${{env:PASSWORD}}\";"
     );
     for accepted in ["", &provider] {
         let (succeeded, error) = list_topics(accepted);

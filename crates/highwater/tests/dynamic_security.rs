@@ -48,8 +48,9 @@ fn fixed_port() -> String {
 /// `inside`.
 fn two_listeners(protocol: &str, inside: u16) -> String {
     format!(
-        "listeners=CLIENTS://127.0.0.1:{},INSIDE://127.0.0.1:{inside}\ninter.broker.listener.\
-         name=INSIDE\nlistener.security.protocol.map=CLIENTS:{protocol},INSIDE:PLAINTEXT\n",
+        "listeners=CLIENTS://127.0.0.1:{},INSIDE://127.0.0.1:{inside}\n\
+         inter.broker.listener.name=INSIDE\n\
+         listener.security.protocol.map=CLIENTS:{protocol},INSIDE:PLAINTEXT\n",
         free_port()
     )
 }
@@ -112,16 +113,18 @@ fn connections_wait_for_stored_settings_after_restart() {
     let (server, trusted, stranger) = (ca("Server"), ca("Trusted"), ca("Stranger"));
     let port = free_port();
     let quorum = format!(
-        "controller.quorum.voters=2@127.0.0.1:{port}\ncontroller.listener.names=CONTROLLER\\
-         nlistener.security.protocol.map=CLIENTS:SSL,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT\n"
+        "controller.quorum.voters=2@127.0.0.1:{port}\n\
+         controller.listener.names=CONTROLLER\n\
+         listener.security.protocol.map=CLIENTS:SSL,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT\n"
     );
     let controller = format!(
         "{quorum}node.id=2\nprocess.roles=controller\nlisteners=CONTROLLER://127.0.0.1:{port}"
     );
     let mut controller = Node::spawn("", &controller);
     let broker = format!(
-        "{quorum}process.roles=broker\ninter.broker.listener.name=INSIDE\nlisteners=CLIENTS://127.\
-         0.0.1:{},INSIDE://127.0.0.1:0\n",
+        "{quorum}process.roles=broker\n\
+         inter.broker.listener.name=INSIDE\n\
+         listeners=CLIENTS://127.0.0.1:{},INSIDE://127.0.0.1:0\n",
         free_port()
     );
     let mut broker = Node::start(&node_key(&server), &broker);
@@ -217,10 +220,13 @@ fn node_listeners_use_file_if_stored_settings_were_never_applied() {
     let trust = tempfile::NamedTempFile::new().expect("a file");
     fs::write(trust.path(), ca.pem()).expect("written");
     let file = format!(
-        "process.roles=broker,controller\ncontroller.quorum.voters=1@127.0.0.1:{controller}\\
-         ncontroller.listener.names=CONTROLLER\nlisteners=CLIENTS://127.0.0.1:{clients},\
-         CONTROLLER://127.0.0.1:{controller}\ninter.broker.listener.name=CLIENTS\nlistener.\
-         security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\nssl.truststore.location={}\n",
+        "process.roles=broker,controller\n\
+         controller.quorum.voters=1@127.0.0.1:{controller}\n\
+         controller.listener.names=CONTROLLER\n\
+         listeners=CLIENTS://127.0.0.1:{clients},CONTROLLER://127.0.0.1:{controller}\n\
+         inter.broker.listener.name=CLIENTS\n\
+         listener.security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\n\
+         ssl.truststore.location={}\n",
         trust.path().display()
     );
     let mut node = Node::start(&node_key(&ca), &file);
@@ -271,9 +277,11 @@ fn controller_connections_use_stored_settings_after_restart() {
     fs::write(trust.path(), known.pem()).expect("written");
     let port = free_port();
     let quorum = format!(
-        "controller.quorum.voters=2@127.0.0.1:{port}\ncontroller.listener.names=CONTROLLER\\
-         nlistener.security.protocol.map=CLIENTS:PLAINTEXT,CONTROLLER:SSL\nssl.client.\
-         auth=required\nssl.truststore.location={}\n",
+        "controller.quorum.voters=2@127.0.0.1:{port}\n\
+         controller.listener.names=CONTROLLER\n\
+         listener.security.protocol.map=CLIENTS:PLAINTEXT,CONTROLLER:SSL\n\
+         ssl.client.auth=required\n\
+         ssl.truststore.location={}\n",
         trust.path().display()
     );
     let controller = format!(
@@ -306,17 +314,20 @@ fn controller_connections_use_stored_settings_after_restart() {
 
 fn plain_client(user: &str, password: &str) -> String {
     format!(
-        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={PLAIN} \
-         username=\"{user}\" password=\"{password}\";\n"
+        "security.protocol=SASL_PLAINTEXT\n\
+         sasl.mechanism=PLAIN\n\
+         sasl.jaas.config={PLAIN} username=\"{user}\" password=\"{password}\";\n"
     )
 }
 
 #[test]
 fn provider_reference_is_resolved_and_never_revealed() {
     let file = format!(
-        "{}sasl.enabled.mechanisms=PLAIN\n{JAAS}={PLAIN} user_alice=\"a\" \
-         user_bob=\"b\";\nconnection.failed.authentication.delay.ms=1\nconfig.providers=file\\
-         nconfig.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n",
+        "{}sasl.enabled.mechanisms=PLAIN\n\
+         {JAAS}={PLAIN} user_alice=\"a\" user_bob=\"b\";\n\
+         connection.failed.authentication.delay.ms=1\n\
+         config.providers=file\n\
+         config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n",
         two_listeners("SASL_PLAINTEXT", 0)
     );
     let mut node = Node::start("", &file);

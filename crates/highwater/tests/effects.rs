@@ -194,9 +194,13 @@ fn zookeeper_client_offers_only_enabled_tls_versions() {
         std::fs::write(&trust, CA_CERTIFICATE).expect("written");
         let file = directory.path().join("server.properties");
         let text = format!(
-            "broker.id=1\nzookeeper.connect={address}\nzookeeper.ssl.client.enable=true\\
-             nzookeeper.ssl.truststore.location={}\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.\
-             dirs={}\n{line}\n",
+            "broker.id=1\n\
+             zookeeper.connect={address}\n\
+             zookeeper.ssl.client.enable=true\n\
+             zookeeper.ssl.truststore.location={}\n\
+             listeners=PLAINTEXT://127.0.0.1:0\n\
+             log.dirs={}\n\
+             {line}\n",
             trust.display(),
             directory.path().join("logs").display()
         );

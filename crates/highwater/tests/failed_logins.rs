@@ -24,8 +24,8 @@ fn send_garbage(node: &Node, host: u8) {
 #[test]
 fn flood_of_failures_is_suppressed_and_another_host_is_still_logged() {
     let certificate = signed(&ca("Known"), &["127.0.0.1"], 2100);
-    let sasl = "listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT\nsasl.enabled.\
-                mechanisms=SCRAM-SHA-256";
+    let sasl = "listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT\n\
+                sasl.enabled.mechanisms=SCRAM-SHA-256";
     for settings in ["", sasl] {
         let mut node = Node::start(&certificate, settings);
         (0..100).for_each(|_| send_garbage(&node, 1));
@@ -41,8 +41,9 @@ fn line_break_in_a_rejected_certificate_stays_on_its_log_line() {
     let trust = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(trust.path(), known.pem()).expect("written");
     let settings = format!(
-        "ssl.client.auth=required\nssl.truststore.location={}\nssl.principal.mapping.rules=RULE:\
-         ^CN=alice$/alice/",
+        "ssl.client.auth=required\n\
+         ssl.truststore.location={}\n\
+         ssl.principal.mapping.rules=RULE:^CN=alice$/alice/",
         trust.path().display()
     );
     let mut node = Node::start(&signed(&known, &["127.0.0.1"], 2100), &settings);

@@ -84,8 +84,11 @@ fn dead_controllers_are_reported() {
         .collect();
     let start = |id: i32, role: &str, listener: &str| {
         let settings = format!(
-            "node.id={id}\nprocess.roles={role}\nlisteners={listener}\ncontroller.listener.\
-             names=CONTROLLER\ncontroller.quorum.voters={}",
+            "node.id={id}\n\
+             process.roles={role}\n\
+             listeners={listener}\n\
+             controller.listener.names=CONTROLLER\n\
+             controller.quorum.voters={}",
             voters.join(",")
         );
         spawn_node(&settings, &data.path().join(id.to_string()))

@@ -47,8 +47,12 @@ fn node_with_partitions() -> Node {
     let dir = tempfile::tempdir().expect("a directory");
     let address = format!("127.0.0.1:{}", free_port());
     let settings = format!(
-        "node.id=1\nlisteners=PLAINTEXT://{address}\nlog.dirs={}/data\nhighwater.open.files.\
-         max=64\nnum.io.threads=2\nsocket.send.buffer.bytes=32768\n",
+        "node.id=1\n\
+         listeners=PLAINTEXT://{address}\n\
+         log.dirs={}/data\n\
+         highwater.open.files.max=64\n\
+         num.io.threads=2\n\
+         socket.send.buffer.bytes=32768\n",
         dir.path().display()
     );
     std::fs::write(dir.path().join("server.properties"), settings).expect("written");

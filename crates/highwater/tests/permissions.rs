@@ -61,10 +61,16 @@ impl Node {
             write("node.pem", &signed(&ca, "node")),
         );
         let text = format!(
-            "node.id=1\nlisteners=CLIENTS://127.0.0.1:0\nlistener.security.protocol.map=CLIENTS:\
-             SSL\nlog.dirs={}/data\nssl.keystore.location={own}\nssl.truststore.location={trust}\\
-             nssl.client.auth=required\nauthorizer.class.name=org.apache.kafka.metadata.\
-             authorizer.StandardAuthorizer\nhighwater.audit.log={}/audit.log\n{more}\n",
+            "node.id=1\n\
+             listeners=CLIENTS://127.0.0.1:0\n\
+             listener.security.protocol.map=CLIENTS:SSL\n\
+             log.dirs={}/data\n\
+             ssl.keystore.location={own}\n\
+             ssl.truststore.location={trust}\n\
+             ssl.client.auth=required\n\
+             authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+             highwater.audit.log={}/audit.log\n\
+             {more}\n",
             dir.path().display(),
             dir.path().display(),
         );

@@ -167,8 +167,8 @@ const CASES: &[Case] = &[
         2,
         |fixture| {
             fixture.configure(
-                "listeners=PLAINTEXT://:9092,CONTROLLER://:9092\ncontroller.listener.\
-                 names=CONTROLLER",
+                "listeners=PLAINTEXT://:9092,CONTROLLER://:9092\n\
+                 controller.listener.names=CONTROLLER",
             )
         },
         &["CONTROLLER://:9092", "different port"],

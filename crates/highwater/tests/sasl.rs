@@ -32,10 +32,13 @@ fn login(encryption: &str, mechanism: &str, password: &str) -> String {
 fn plain_accepts_only_valid_credentials() {
     let known = ca("Known");
     let users = format!(
-        "listener.security.protocol.map=CLIENTS:SASL_SSL\nsasl.enabled.mechanisms=PLAIN\nlistener.\
-         name.clients.plain.sasl.jaas.config={PLAIN} user_alice=\"hunter2\" \
-         user_bob=\"x\";\nsasl.server.max.receive.size=2000\nconnection.failed.authentication.\
-         delay.ms=1\nconnections.max.reauth.ms=600000"
+        "listener.security.protocol.map=CLIENTS:SASL_SSL\n\
+         sasl.enabled.mechanisms=PLAIN\n\
+         listener.name.clients.plain.sasl.jaas.config={PLAIN} user_alice=\"hunter2\" \
+         user_bob=\"x\";\n\
+         sasl.server.max.receive.size=2000\n\
+         connection.failed.authentication.delay.ms=1\n\
+         connections.max.reauth.ms=600000"
     );
     let mut node = Node::start(&signed(&known, &["127.0.0.1"], 2100), &users);
     let trusts = trusting(&node, "known.pem", &known.pem());
@@ -65,14 +68,19 @@ fn nodes_authenticate_to_each_other_with_scram() {
     let node = |id: u16, roles: &str, listener: &str, password: &str| {
         let user = format!("{SCRAM} username=\"node\" password=\"{password}\";");
         format!(
-            "node.id={id}\nprocess.roles={roles}\ncontroller.quorum.voters=1@127.0.0.1:\
-             {controller}\ncontroller.listener.names=CONTROLLER\nlisteners=CLIENTS://127.0.0.1:\
-             {}{listener}\nlistener.security.protocol.map=CLIENTS:SASL_SSL,CONTROLLER:SASL_SSL\\
-             ninter.broker.listener.name=CLIENTS\nsasl.enabled.mechanisms=SCRAM-SHA-256\nsasl.\
-             mechanism.inter.broker.protocol=SCRAM-SHA-256\nsasl.mechanism.controller.\
-             protocol=SCRAM-SHA-256\nlistener.name.clients.scram-sha-256.sasl.jaas.config={user}\\
-             nlistener.name.controller.scram-sha-256.sasl.jaas.config={user}\nssl.truststore.\
-             location={}\n",
+            "node.id={id}\n\
+             process.roles={roles}\n\
+             controller.quorum.voters=1@127.0.0.1:{controller}\n\
+             controller.listener.names=CONTROLLER\n\
+             listeners=CLIENTS://127.0.0.1:{}{listener}\n\
+             listener.security.protocol.map=CLIENTS:SASL_SSL,CONTROLLER:SASL_SSL\n\
+             inter.broker.listener.name=CLIENTS\n\
+             sasl.enabled.mechanisms=SCRAM-SHA-256\n\
+             sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n\
+             sasl.mechanism.controller.protocol=SCRAM-SHA-256\n\
+             listener.name.clients.scram-sha-256.sasl.jaas.config={user}\n\
+             listener.name.controller.scram-sha-256.sasl.jaas.config={user}\n\
+             ssl.truststore.location={}\n",
             free_port(),
             trust.path().display()
         )
@@ -101,9 +109,11 @@ fn principal_mapping_rules_and_config_providers_are_applied() {
     let secrets = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(secrets.path(), "trust=none.pem\n").expect("written");
     let settings = format!(
-        "ssl.client.auth=required\nssl.truststore.location=${{secrets:{}:trust}}\nssl.principal.\
-         mapping.rules=RULE:^CN=alice$/$0/\nconfig.providers=secrets\nconfig.providers.secrets.\
-         class=org.apache.kafka.common.config.provider.FileConfigProvider",
+        "ssl.client.auth=required\n\
+         ssl.truststore.location=${{secrets:{}:trust}}\n\
+         ssl.principal.mapping.rules=RULE:^CN=alice$/$0/\n\
+         config.providers=secrets\n\
+         config.providers.secrets.class=org.apache.kafka.common.config.provider.FileConfigProvider",
         secrets.path().display()
     );
     let own = signed(&known, &["127.0.0.1"], 2100);
@@ -177,9 +187,10 @@ fn call<R: Request>(stream: &mut TcpStream, version: i16, request: &R) -> R::Res
 #[test]
 fn clients_of_every_version_create_and_describe_delegation_tokens() {
     let settings = format!(
-        "listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT\nsasl.enabled.mechanisms=PLAIN\\
-         nlistener.name.clients.plain.sasl.jaas.config={PLAIN} \
-         user_alice=\"hunter2\";\ndelegation.token.secret.key=secret"
+        "listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT\n\
+         sasl.enabled.mechanisms=PLAIN\n\
+         listener.name.clients.plain.sasl.jaas.config={PLAIN} user_alice=\"hunter2\";\n\
+         delegation.token.secret.key=secret"
     );
     let node = Node::start("", &settings);
     let stream = &mut TcpStream::connect(&node.address).expect("connected");

@@ -84,8 +84,9 @@ fn required_client_auth_accepts_only_trusted_certificates() {
     fs::write(trust.path(), known.pem()).expect("written");
     // The listener-specific setting overrides the global one.
     let required = format!(
-        "ssl.client.auth=none\nlistener.name.clients.ssl.client.auth=required\nssl.truststore.\
-         location={}\n",
+        "ssl.client.auth=none\n\
+         listener.name.clients.ssl.client.auth=required\n\
+         ssl.truststore.location={}\n",
         trust.path().display()
     );
     let mut node = Node::start(&own, &required);
@@ -113,10 +114,15 @@ fn nodes_connect_to_each_other_over_tls() {
     // Every listener requires a client certificate from the nodes' CA.
     let node = |id: u16, roles: &str, listener: &str| {
         format!(
-            "node.id={id}\nprocess.roles={roles}\ncontroller.quorum.voters=1@127.0.0.1:\
-             {controller}\ncontroller.listener.names=CONTROLLER\nlisteners=CLIENTS://127.0.0.1:\
-             {}{listener}\nlistener.security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\ninter.\
-             broker.listener.name=CLIENTS\nssl.client.auth=required\nssl.truststore.location={}\n",
+            "node.id={id}\n\
+             process.roles={roles}\n\
+             controller.quorum.voters=1@127.0.0.1:{controller}\n\
+             controller.listener.names=CONTROLLER\n\
+             listeners=CLIENTS://127.0.0.1:{}{listener}\n\
+             listener.security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\n\
+             inter.broker.listener.name=CLIENTS\n\
+             ssl.client.auth=required\n\
+             ssl.truststore.location={}\n",
             free_port(),
             trust.path().display()
         )
@@ -219,10 +225,16 @@ fn cluster_node(own: &str, more: &str) -> tempfile::TempDir {
     let dir = tempfile::tempdir().expect("a directory");
     let port = free_port();
     let text = format!(
-        "node.id=1\nprocess.roles=broker,controller\ncontroller.quorum.voters=1@127.0.0.1:{port}\\
-         ncontroller.listener.names=CONTROLLER\nlisteners=CLIENTS://127.0.0.1:{},CONTROLLER://127.\
-         0.0.1:{port}\nlistener.security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\ninter.broker.\
-         listener.name=CLIENTS\nlog.dirs={}\nssl.keystore.location={}\n{more}\n",
+        "node.id=1\n\
+         process.roles=broker,controller\n\
+         controller.quorum.voters=1@127.0.0.1:{port}\n\
+         controller.listener.names=CONTROLLER\n\
+         listeners=CLIENTS://127.0.0.1:{},CONTROLLER://127.0.0.1:{port}\n\
+         listener.security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\n\
+         inter.broker.listener.name=CLIENTS\n\
+         log.dirs={}\n\
+         ssl.keystore.location={}\n\
+         {more}\n",
         free_port(),
         dir.path().join("data").display(),
         write(dir.path(), "node.pem", own),
@@ -300,9 +312,11 @@ impl Cluster {
         let dir = tempfile::tempdir().expect("a directory");
         let port = free_port();
         let shared = format!(
-            "controller.quorum.voters=2@127.0.0.1:{port}\ncontroller.listener.names=CONTROLLER\\
-             nlistener.security.protocol.map=CLIENTS:PLAINTEXT,INSIDE:SSL,CONTROLLER:SSL\nssl.\
-             client.auth=required\nssl.truststore.location={}\n",
+            "controller.quorum.voters=2@127.0.0.1:{port}\n\
+             controller.listener.names=CONTROLLER\n\
+             listener.security.protocol.map=CLIENTS:PLAINTEXT,INSIDE:SSL,CONTROLLER:SSL\n\
+             ssl.client.auth=required\n\
+             ssl.truststore.location={}\n",
             write(dir.path(), "ca.pem", &ca.pem())
         );
         let controller = format!(
@@ -310,8 +324,10 @@ impl Cluster {
         );
         let controller = Node::spawn(&issue(&ca, |_| ()), &controller);
         let broker = format!(
-            "{shared}process.roles=broker\ninter.broker.listener.name=INSIDE\nlisteners=CLIENTS://\
-             127.0.0.1:0,INSIDE://127.0.0.1:0\n{broker_settings}"
+            "{shared}process.roles=broker\n\
+             inter.broker.listener.name=INSIDE\n\
+             listeners=CLIENTS://127.0.0.1:0,INSIDE://127.0.0.1:0\n\
+             {broker_settings}"
         );
         Self {
             broker: Node::start(&issue(&ca, |_| ()), &broker),

@@ -60,11 +60,14 @@ fn start(kind: &Kind, batch: &Bytes) -> Result<f64, Failure> {
     std::fs::create_dir_all(&directory).map_err(|error| error.to_string())?;
     let properties = directory.join("server.properties");
     let text = format!(
-        "process.roles=broker,controller\nnode.id=0\nlisteners=PLAINTEXT://127.0.0.1:{port},\
-         CONTROLLER://127.0.0.1:{controller}\nadvertised.listeners=PLAINTEXT://127.0.0.1:{port},\
-         CONTROLLER://127.0.0.1:{controller}\ncontroller.listener.names=CONTROLLER\nlistener.\
-         security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\ncontroller.quorum.\
-         bootstrap.servers=127.0.0.1:{controller}\nlog.dirs={}\n",
+        "process.roles=broker,controller\n\
+         node.id=0\n\
+         listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}\n\
+         advertised.listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}\n\
+         controller.listener.names=CONTROLLER\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+         controller.quorum.bootstrap.servers=127.0.0.1:{controller}\n\
+         log.dirs={}\n",
         directory.join("data").display()
     );
     std::fs::write(&properties, text).map_err(|error| error.to_string())?;

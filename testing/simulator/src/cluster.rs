@@ -102,9 +102,15 @@ fn format_properties(
     settings: &ClusterSettings,
 ) -> String {
     format!(
-        "node.id={}\nprocess.roles={roles}\nlisteners=PLAINTEXT://{}:{PORT}{listener}\ncontroller.\
-         listener.names=CONTROLLER\ninter.broker.listener.name=PLAINTEXT\ncontroller.quorum.\
-         voters={voters}\nlog.dirs={DATA}\nbroker.rack={}\n{}",
+        "node.id={}\n\
+         process.roles={roles}\n\
+         listeners=PLAINTEXT://{}:{PORT}{listener}\n\
+         controller.listener.names=CONTROLLER\n\
+         inter.broker.listener.name=PLAINTEXT\n\
+         controller.quorum.voters={voters}\n\
+         log.dirs={DATA}\n\
+         broker.rack={}\n\
+         {}",
         member + 1,
         host(member),
         rack(member),
@@ -228,8 +234,12 @@ impl Cluster {
         for (member, known) in cluster.members.iter_mut().enumerate() {
             let name = host(member);
             known.properties = format!(
-                "broker.id={}\nlisteners=PLAINTEXT://{name}:{PORT}\nzookeeper.connect=zk:2181\\
-                 nlog.dirs={DATA}\nbroker.rack={}\n{}",
+                "broker.id={}\n\
+                 listeners=PLAINTEXT://{name}:{PORT}\n\
+                 zookeeper.connect=zk:2181\n\
+                 log.dirs={DATA}\n\
+                 broker.rack={}\n\
+                 {}",
                 member + 1,
                 rack(member),
                 settings.properties

@@ -383,8 +383,8 @@ mod tests {
     #[test]
     fn schema_round_trips_through_parse_and_print() {
         let text = concat!(
-            "# head\n\nrequest AbcRequest key=3 versions=1-4 flexible=2+ listeners=broker \
-             latest-unstable\n",
+            "# head\n\n\
+             request AbcRequest key=3 versions=1-4 flexible=2+ listeners=broker latest-unstable\n",
             "  A []B 0+ null=2+\n    C string 1-2 default=x ignorable\n  D int32 3+ tag=0@3+\n",
             "  struct E 0+\n    F uuid 0+\n",
         );

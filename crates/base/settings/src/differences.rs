@@ -65,10 +65,14 @@ mod tests {
 
     #[test]
     fn only_effective_non_default_settings_are_listed() {
-        let text = "num.partitions=6\nlog.retention.hours= 168 \
-                    \nauto.create.topics.enable=TRUE\nno.such.key=1\nlog.preallocate=true\nssl.\
-                    key.password=secret\nhighwater.zookeeper.sasl.password=secret\nlog.dirs=/data\\
-                    n";
+        let text = "num.partitions=6\n\
+                    log.retention.hours= 168 \n\
+                    auto.create.topics.enable=TRUE\n\
+                    no.such.key=1\n\
+                    log.preallocate=true\n\
+                    ssl.key.password=secret\n\
+                    highwater.zookeeper.sasl.password=secret\n\
+                    log.dirs=/data\n";
         let properties = Properties::parse(text).expect("well formed");
         let found = format_differences(&from_defaults(&properties));
         assert!(

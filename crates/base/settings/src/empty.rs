@@ -111,20 +111,26 @@ mod tests {
 
     #[test]
     fn empty_value_is_accepted_if_optional_or_redundant() {
-        let quorum = "process.roles=broker,controller\ncontroller.listener.names=CONTROLLER\\
-                      nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n";
+        let quorum = "process.roles=broker,controller\n\
+                      controller.listener.names=CONTROLLER\n\
+                      listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n";
         let accepted = [
             "controller.quorum.voters=\ncontroller.quorum.bootstrap.servers=localhost:9093",
             "controller.quorum.voters=1@localhost:9093\ncontroller.quorum.bootstrap.servers=",
             "zookeeper.connect=",
-            "broker.rack=\nreplica.selector.class=\nhighwater.metrics.listener=\nlog.cleanup.\
-             policy=",
+            "broker.rack=\n\
+             replica.selector.class=\n\
+             highwater.metrics.listener=\n\
+             log.cleanup.policy=",
         ];
         for text in accepted {
             assert_eq!(errors(&format!("{quorum}{text}")), [""; 0], "{text}");
         }
-        let zookeeper = "broker.id=1\nzookeeper.connect=localhost\nprocess.roles=\ncontroller.\
-                         quorum.voters=\ncontroller.listener.names=";
+        let zookeeper = "broker.id=1\n\
+                         zookeeper.connect=localhost\n\
+                         process.roles=\n\
+                         controller.quorum.voters=\n\
+                         controller.listener.names=";
         assert_eq!(errors(zookeeper), [""; 0]);
     }
 }

@@ -94,8 +94,10 @@ mod tests {
                 9000,
             ),
             (
-                "broker.heartbeat.interval.ms=2000\nprocess.roles=broker\nnode.id=2\ncontroller.\
-                 quorum.voters=1@a:1",
+                "broker.heartbeat.interval.ms=2000\n\
+                 process.roles=broker\n\
+                 node.id=2\n\
+                 controller.quorum.voters=1@a:1",
                 1500,
                 3000,
             ),

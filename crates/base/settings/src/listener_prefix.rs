@@ -86,9 +86,11 @@ mod tests {
 
     const CRL: &str = "highwater.ssl.crl.location";
     /// The part of a file that brokers and controllers share.
-    const SHARED: &str = "node.id=1\ncontroller.listener.names=CONTROLLER\ninter.broker.listener.\
-                          name=INSIDE\nssl.keystore.location=a\nlistener.security.protocol.\
-                          map=CLIENT:SSL,INSIDE:SSL,CONTROLLER:SSL,SSL:SSL\n";
+    const SHARED: &str = "node.id=1\n\
+                          controller.listener.names=CONTROLLER\n\
+                          inter.broker.listener.name=INSIDE\n\
+                          ssl.keystore.location=a\n\
+                          listener.security.protocol.map=CLIENT:SSL,INSIDE:SSL,CONTROLLER:SSL,SSL:SSL\n";
     const BROKER: &str =
         "process.roles=broker\ncontroller.quorum.voters=2@a:3\nlisteners=CLIENT://:1,INSIDE://:2";
     const CONTROLLER: &str =

@@ -146,8 +146,15 @@ mod tests {
 
     #[test]
     fn separators_comments_escapes_and_continuations_are_parsed() {
-        let text = "# c\n! c\na=1\n b : 2 \nc 3\nd\n\ne==x\nf=\\\n   long\\\n  \
-                    er\ng\\:h=\\u0041\\n\\\\\na=9\n#x\\\nk=v";
+        let text = "# c\n\
+                    ! c\n\
+                    a=1\n b : 2 \n\
+                    c 3\n\
+                    d\n\n\
+                    e==x\n\
+                    f=\\\n   long\\\n  er\n\
+                    g\\:h=\\u0041\\n\\\\\na=9\n\
+                    #x\\\nk=v";
         let expected = [
             ("a", "9"),
             ("b", "2 "),

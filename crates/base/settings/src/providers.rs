@@ -253,11 +253,11 @@ mod tests {
         }
     }
 
-    const DEFINED: &str = "config.providers=file,dir,env\nconfig.providers.file.class=org.apache.\
-                           kafka.common.config.provider.FileConfigProvider\nconfig.providers.file.\
-                           param.allowed.paths=/etc\nconfig.providers.dir.class=org.apache.kafka.\
-                           common.config.provider.DirectoryConfigProvider\nconfig.providers.env.\
-                           class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n";
+    const DEFINED: &str = "config.providers=file,dir,env\n\
+                           config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
+                           config.providers.file.param.allowed.paths=/etc\n\
+                           config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n\
+                           config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n";
 
     fn resolved(text: &str) -> Result<Properties, Vec<String>> {
         let properties = Properties::parse(text).expect("properties");
@@ -268,8 +268,9 @@ mod tests {
     #[test]
     fn references_resolve_from_files_directories_and_environment() {
         let text = format!(
-            "{DEFINED}a=${{file:/etc/secrets.properties:password}}\nb=<${{dir:/run/secrets:\
-             key}}|${{env:PASSWORD}}>\nc=${{other:x}} ${{\n"
+            "{DEFINED}a=${{file:/etc/secrets.properties:password}}\n\
+             b=<${{dir:/run/secrets:key}}|${{env:PASSWORD}}>\n\
+             c=${{other:x}} ${{\n"
         );
         let found = resolved(&text).expect("all are there");
         assert_eq!(found.get("a"), Some("hunter2"));
@@ -306,8 +307,9 @@ mod tests {
             ("/volume", "dir:/mount:a", true),
         ] {
             let result = resolved(&format!(
-                "{DEFINED}config.providers.file.param.allowed.paths={allowed}\nconfig.providers.\
-                 dir.param.allowed.paths={allowed}\na=${{{reference}}}"
+                "{DEFINED}config.providers.file.param.allowed.paths={allowed}\n\
+                 config.providers.dir.param.allowed.paths={allowed}\n\
+                 a=${{{reference}}}"
             ));
             assert_eq!(result.is_ok(), is_allowed, "{allowed} {reference}");
             assert!(
@@ -347,8 +349,10 @@ mod tests {
         ] {
             let with = |pattern: &str| {
                 resolved(&format!(
-                    "config.providers=env\nconfig.providers.env.class={class}\nconfig.providers.\
-                     env.param.allowlist.pattern={pattern}\na=${{env:PASSWORD}}"
+                    "config.providers=env\n\
+                     config.providers.env.class={class}\n\
+                     config.providers.env.param.allowlist.pattern={pattern}\n\
+                     a=${{env:PASSWORD}}"
                 ))
             };
             for pattern in [".*", "^PASS.*", "USER|PASSWORD"] {

@@ -187,8 +187,10 @@ mod tests {
 
     #[test]
     fn broker_needs_only_controller_bootstrap_addresses() {
-        let text = "node.id=4\nprocess.roles=broker\ncontroller.listener.names=CONTROLLER\\
-                    ncontroller.quorum.bootstrap.servers=one:9093, two:9094\n";
+        let text = "node.id=4\n\
+                    process.roles=broker\n\
+                    controller.listener.names=CONTROLLER\n\
+                    controller.quorum.bootstrap.servers=one:9093, two:9094\n";
         let properties = Properties::parse(text).expect("well formed");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("accepted");
         let controllers = config.quorum.voters.iter();
@@ -204,8 +206,11 @@ mod tests {
             _ => "PLAINTEXT://:9092,",
         };
         let text = format!(
-            "node.id=2\nprocess.roles={roles}\nlisteners={of_broker}CONTROLLER://{listener}\\
-             ncontroller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers={server}\n"
+            "node.id=2\n\
+             process.roles={roles}\n\
+             listeners={of_broker}CONTROLLER://{listener}\n\
+             controller.listener.names=CONTROLLER\n\
+             controller.quorum.bootstrap.servers={server}\n"
         );
         let properties = Properties::parse(&text).expect("well formed");
         match BrokerConfig::from_properties(&properties, "box") {

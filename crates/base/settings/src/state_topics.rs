@@ -50,8 +50,9 @@ mod tests {
 
     #[test]
     fn state_topic_settings_come_from_file_or_defaults() {
-        let text = "transaction.state.log.num.partitions=7\nshare.coordinator.state.topic.min.\
-                    isr=1\nshare.coordinator.state.topic.segment.bytes=100";
+        let text = "transaction.state.log.num.partitions=7\n\
+                    share.coordinator.state.topic.min.isr=1\n\
+                    share.coordinator.state.topic.segment.bytes=100";
         let properties = Properties::parse(text).expect("well formed");
         let config = BrokerConfig::from_properties(&properties, "box");
         let (config, _) = config.expect("accepted");

@@ -25,14 +25,22 @@ fn expect_errors(text: &str) -> String {
         .join("\n")
 }
 
-const COMBINED: &str = "process.roles=broker,controller\nnode.id=7\n\
-     controller.quorum.bootstrap.servers=localhost:\
-     9093\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\ninter.broker.listener.name=PLAINTEXT\\
-     nadvertised.listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093\ncontroller.\
-     listener.names=CONTROLLER\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:\
-     PLAINTEXT,SSL:SSL\nnum.network.threads=3\nnum.io.threads=8\nsocket.send.buffer.bytes=102400\\
-     nnum.partitions=4\nlog.dirs=/tmp/a,/tmp/b\noffsets.topic.replication.factor=1\ntransaction.\
-     state.log.min.isr=1\nlog.retention.hours=168\n";
+const COMBINED: &str = "process.roles=broker,controller\n\
+     node.id=7\n\
+     controller.quorum.bootstrap.servers=localhost:9093\n\
+     listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
+     inter.broker.listener.name=PLAINTEXT\n\
+     advertised.listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093\n\
+     controller.listener.names=CONTROLLER\n\
+     listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL\n\
+     num.network.threads=3\n\
+     num.io.threads=8\n\
+     socket.send.buffer.bytes=102400\n\
+     num.partitions=4\n\
+     log.dirs=/tmp/a,/tmp/b\n\
+     offsets.topic.replication.factor=1\n\
+     transaction.state.log.min.isr=1\n\
+     log.retention.hours=168\n";
 
 #[test]
 fn kafka_sample_file_configures_combined_node() {
@@ -156,15 +164,20 @@ fn unsupported_configuration_is_rejected_with_remedy() {
             "zookeeper.ssl.truststore.location is missing",
         ),
         (
-            "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.client.enable=true\nzookeeper.ssl.\
-             truststore.location=/a.jks",
+            "broker.id=1\n\
+             zookeeper.connect=zk\n\
+             zookeeper.ssl.client.enable=true\n\
+             zookeeper.ssl.truststore.location=/a.jks",
             "name the PEM file in zookeeper.ssl.truststore.location and set \
              zookeeper.ssl.truststore.type=PEM",
         ),
         (
-            "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.client.enable=true\nzookeeper.ssl.\
-             truststore.location=/a.pem\nzookeeper.ssl.keystore.location=/b.pem\nzookeeper.ssl.\
-             keystore.type=JKS",
+            "broker.id=1\n\
+             zookeeper.connect=zk\n\
+             zookeeper.ssl.client.enable=true\n\
+             zookeeper.ssl.truststore.location=/a.pem\n\
+             zookeeper.ssl.keystore.location=/b.pem\n\
+             zookeeper.ssl.keystore.type=JKS",
             "Invalid value JKS for configuration zookeeper.ssl.keystore.type: Only PEM files are \
              served",
         ),
@@ -401,10 +414,16 @@ fn metrics_listener_is_parsed_and_off_by_default() {
 
 #[test]
 fn kafka_3_sample_file_configures_zookeeper_mode() {
-    let text = "broker.id=0\nnum.network.threads=3\nnum.io.threads=8\nsocket.send.buffer.\
-                bytes=102400\nlog.dirs=/tmp/kafka-logs\nnum.partitions=1\noffsets.topic.\
-                replication.factor=1\nzookeeper.connect=localhost:2181\nzookeeper.connection.\
-                timeout.ms=18000\ngroup.initial.rebalance.delay.ms=0\n";
+    let text = "broker.id=0\n\
+                num.network.threads=3\n\
+                num.io.threads=8\n\
+                socket.send.buffer.bytes=102400\n\
+                log.dirs=/tmp/kafka-logs\n\
+                num.partitions=1\n\
+                offsets.topic.replication.factor=1\n\
+                zookeeper.connect=localhost:2181\n\
+                zookeeper.connection.timeout.ms=18000\n\
+                group.initial.rebalance.delay.ms=0\n";
     let (config, _) = expect_valid(text);
     assert_eq!(config.node_id, BrokerId(0));
     let zookeeper = config.zookeeper.expect("kept in ZooKeeper");
@@ -437,8 +456,11 @@ fn zookeeper_connect_is_parsed_into_servers_and_chroot() {
 
 #[test]
 fn zookeeper_credentials_are_read_and_password_is_hidden() {
-    let text = "broker.id=1\nzookeeper.connect=zk\nzookeeper.set.acl=true\nhighwater.zookeeper.\
-                sasl.username=kafka\nhighwater.zookeeper.sasl.password=hunter2";
+    let text = "broker.id=1\n\
+                zookeeper.connect=zk\n\
+                zookeeper.set.acl=true\n\
+                highwater.zookeeper.sasl.username=kafka\n\
+                highwater.zookeeper.sasl.password=hunter2";
     let zookeeper = expect_valid(text).0.zookeeper.expect("kept in ZooKeeper");
     assert!(zookeeper.set_acl);
     let login = zookeeper.login.as_ref().expect("a name");
@@ -451,8 +473,10 @@ fn zookeeper_credentials_are_read_and_password_is_hidden() {
 
 #[test]
 fn zookeeper_tls_is_configured_by_kafka_settings() {
-    let begin = "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.client.enable=true\nzookeeper.\
-                 ssl.truststore.location=/trust.pem\n";
+    let begin = "broker.id=1\n\
+                 zookeeper.connect=zk\n\
+                 zookeeper.ssl.client.enable=true\n\
+                 zookeeper.ssl.truststore.location=/trust.pem\n";
     let tls = |more: &str| {
         let zookeeper = expect_valid(&format!("{begin}{more}")).0.zookeeper;
         zookeeper.and_then(|it| it.tls).expect("encrypted")
@@ -461,11 +485,11 @@ fn zookeeper_tls_is_configured_by_kafka_settings() {
     assert_eq!(plain.trust.to_str(), Some("/trust.pem"));
     assert_eq!(plain.identity, None);
     assert!(plain.verifies_host && plain.allows_1_2 && plain.allows_1_3);
-    let more = tls(
-        "zookeeper.ssl.keystore.location=/key\nzookeeper.ssl.keystore.type=PEM\nzookeeper.set.\
-         acl=true\nzookeeper.ssl.endpoint.identification.algorithm=\nzookeeper.ssl.enabled.\
-         protocols=TLSv1.3",
-    );
+    let more = tls("zookeeper.ssl.keystore.location=/key\n\
+         zookeeper.ssl.keystore.type=PEM\n\
+         zookeeper.set.acl=true\n\
+         zookeeper.ssl.endpoint.identification.algorithm=\n\
+         zookeeper.ssl.enabled.protocols=TLSv1.3");
     assert_eq!(more.identity.as_deref(), Some(std::path::Path::new("/key")));
     assert!(!more.verifies_host && !more.allows_1_2 && more.allows_1_3);
 }
@@ -480,8 +504,11 @@ fn zookeeper_store_without_pem_extension_needs_pem_type() {
         ),
     ] {
         let text = format!(
-            "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.client.enable=true\n{other}\n{key}.\
-             location=/file"
+            "broker.id=1\n\
+             zookeeper.connect=zk\n\
+             zookeeper.ssl.client.enable=true\n\
+             {other}\n\
+             {key}.location=/file"
         );
         let refused = expect_errors(&text);
         assert!(refused.contains(&format!("{key}.type=PEM")), "{refused}");

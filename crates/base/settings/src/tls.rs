@@ -314,8 +314,9 @@ mod tests {
     use crate::broker::dynamic_security::tests::with_security;
     use crate::{BrokerConfig, Properties};
 
-    const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\nlistener.security.protocol.\
-                        map=CLIENTS:SSL,INSIDE:PLAINTEXT\ninter.broker.listener.name=INSIDE\n";
+    const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
+                        listener.security.protocol.map=CLIENTS:SSL,INSIDE:PLAINTEXT\n\
+                        inter.broker.listener.name=INSIDE\n";
 
     fn check(more: &str) -> Result<BrokerConfig, Vec<ConfigError>> {
         let properties = Properties::parse(&format!("{NODE}{more}")).expect("properties");
@@ -456,10 +457,14 @@ mod tests {
 
     #[test]
     fn inter_node_tls_works_with_or_without_trust_store() {
-        let file = "process.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@a:9093\\
-                    ncontroller.listener.names=CONTROLLER\nlisteners=INSIDE://:9092\nlistener.\
-                    security.protocol.map=INSIDE:SSL,CONTROLLER:SSL\ninter.broker.listener.\
-                    name=INSIDE\nssl.keystore.location=a\n";
+        let file = "process.roles=broker\n\
+                    node.id=2\n\
+                    controller.quorum.voters=1@a:9093\n\
+                    controller.listener.names=CONTROLLER\n\
+                    listeners=INSIDE://:9092\n\
+                    listener.security.protocol.map=INSIDE:SSL,CONTROLLER:SSL\n\
+                    inter.broker.listener.name=INSIDE\n\
+                    ssl.keystore.location=a\n";
         let check = |more: &str| {
             let properties = Properties::parse(&format!("{file}{more}")).expect("properties");
             BrokerConfig::from_properties(&properties, "box").map(|(config, _)| config)

@@ -32,11 +32,13 @@ const GLOBAL_OPTIONS: &str = "Global options";
     propagate_version = true,
     arg_required_else_help = true
 )]
-#[command(after_help = "\
-    Exit codes: 0 success, 1 failure, 2 usage error, 3 rejected by the cluster,\n4 partial \
-                        success.\n\nExamples:\n  highwater dev\n  highwater topic create orders \
-                        --partitions 6\n  seq 1000 | highwater produce orders\n  highwater \
-                        consume orders --from-beginning --exit-at-end")]
+#[command(
+    after_help = "Exit codes: 0 success, 1 failure, 2 usage error, 3 rejected by the \
+    cluster,\n\
+    4 partial success.\n\n\
+    Examples:\n  highwater dev\n  highwater topic create orders --partitions 6\n  seq 1000 | \
+    highwater produce orders\n  highwater consume orders --from-beginning --exit-at-end"
+)]
 pub(crate) struct Arguments {
     /// Bootstrap brokers, as a comma-separated list of HOST:PORT.
     #[arg(
@@ -317,13 +319,15 @@ pub(crate) enum Codec {
 }
 
 #[derive(Args, Debug)]
-#[command(after_help = "\
-    Format placeholders: %s value, %k key, %o offset, %p partition, %t topic, %T\ntimestamp in ms, \
-                        %h headers, %S value length, %K key length, %% percent sign.\nEscapes: \
-                        \\n newline, \\t tab.\n\nExamples:\n  highwater consume orders \
-                        --from-beginning --exit-at-end\n  highwater consume orders --group \
-                        billing --format '%p %o %k %s\\n'\n  highwater consume orders --offset \
-                        -10 --max 10 -o json")]
+#[command(
+    after_help = "Format placeholders: %s value, %k key, %o offset, %p partition, %t topic, \
+    %T\n\
+    timestamp in ms, %h headers, %S value length, %K key length, %% percent sign.\n\
+    Escapes: \\n newline, \\t tab.\n\n\
+    Examples:\n  highwater consume orders --from-beginning --exit-at-end\n  highwater consume \
+    orders --group billing --format '%p %o %k %s\\n'\n  highwater consume orders --offset -10 \
+    --max 10 -o json"
+)]
 pub(crate) struct ConsumeCommand {
     /// Topic to read from.
     pub(crate) topic: String,

@@ -72,8 +72,8 @@ fn plan(
     if let Some(file) = &command.plan {
         let shown = file.display();
         let advice = "Kafka's format is \
-                      {\"version\":1,\"partitions\":[{\"topic\":\"orders\",\"partition\":0,\"\
-                      replicas\":[1,2,3]}]}; --dry-run writes one.";
+                      {\"version\":1,\"partitions\":[{\"topic\":\"orders\",\"partition\":0,\"replicas\":[1,2,3]}]}; \
+                      --dry-run writes one.";
         let text = read_text(file).map_err(|error| {
             Failure::new(USAGE, format!("cannot read {shown}: {error}"), advice)
         })?;

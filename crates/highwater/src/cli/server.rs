@@ -196,9 +196,10 @@ mod tests {
         let volume = volume.display();
         for (link, is_allowed) in [("inside", true), ("outside", false)] {
             let text = format!(
-                "config.providers=file\nconfig.providers.file.class=org.apache.kafka.common.\
-                 config.provider.FileConfigProvider\nconfig.providers.file.param.allowed.\
-                 paths={volume}\nssl.key.password=${{file:{volume}/{link}:key}}"
+                "config.providers=file\n\
+                 config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
+                 config.providers.file.param.allowed.paths={volume}\n\
+                 ssl.key.password=${{file:{volume}/{link}:key}}"
             );
             let properties = Properties::parse(&text).expect("well formed");
             assert_eq!(
@@ -211,9 +212,9 @@ mod tests {
 
     #[test]
     fn missing_secret_fails_node_but_not_read_only_command() {
-        let text = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.\
-                    config.provider.EnvVarConfigProvider\nssl.key.password=${env:\
-                    HIGHWATER_TEST_UNSET}";
+        let text = "config.providers=env\n\
+                    config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
+                    ssl.key.password=${env:HIGHWATER_TEST_UNSET}";
         let properties = Properties::parse(text).expect("well formed");
         resolve(&properties, "file").expect_err("the variable is not set");
         resolve_if_possible(&properties, "file").expect("accepted");

@@ -386,9 +386,12 @@ mod tests {
 
     #[test]
     fn network_settings_are_passed_to_driver() {
-        let text = "socket.send.buffer.bytes=30000\nsocket.receive.buffer.bytes=40000\nsocket.\
-                    listen.backlog.size=7\nsocket.connection.setup.timeout.ms=2500\nqueued.max.\
-                    request.bytes=200000000\nhighwater.flush.parallelism=3\n";
+        let text = "socket.send.buffer.bytes=30000\n\
+                    socket.receive.buffer.bytes=40000\n\
+                    socket.listen.backlog.size=7\n\
+                    socket.connection.setup.timeout.ms=2500\n\
+                    queued.max.request.bytes=200000000\n\
+                    highwater.flush.parallelism=3\n";
         let properties = Properties::parse(text).expect("properties");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");
         let settings = driver_settings(&config);

@@ -82,8 +82,12 @@ impl Node {
         };
         let keys = write("node.pem", key_store);
         let text = format!(
-            "node.id=1\nlisteners=CLIENTS://127.0.0.1:0\nlistener.security.protocol.map=CLIENTS:\
-             SSL\nlog.dirs={}\nssl.keystore.location={}\n{}\n",
+            "node.id=1\n\
+             listeners=CLIENTS://127.0.0.1:0\n\
+             listener.security.protocol.map=CLIENTS:SSL\n\
+             log.dirs={}\n\
+             ssl.keystore.location={}\n\
+             {}\n",
             dir.path().join("data").display(),
             keys.display(),
             more.replace("DIR", &dir.path().display().to_string()),

@@ -195,15 +195,23 @@ impl Broker {
         let controller = free_address()?;
         std::fs::create_dir_all(&self.dir).map_err(|error| error.to_string())?;
         let mut text = format!(
-            "process.roles=broker,controller\nnode.id=0\nlisteners=PLAINTEXT://{0},CONTROLLER://\
-             {controller}\nadvertised.listeners=PLAINTEXT://{0},CONTROLLER://{controller}\\
-             ncontroller.listener.names=CONTROLLER\nlistener.security.protocol.map=PLAINTEXT:\
-             PLAINTEXT,CONTROLLER:PLAINTEXT\ncontroller.quorum.bootstrap.servers={controller}\\
-             nlog.dirs={1}\nnum.partitions=4\noffsets.topic.replication.factor=1\noffsets.topic.\
-             num.partitions=4\ntransaction.state.log.replication.factor=1\ntransaction.state.log.\
-             min.isr=1\ntransaction.state.log.num.partitions=4\nshare.coordinator.state.topic.\
-             replication.factor=1\nshare.coordinator.state.topic.min.isr=1\ngroup.initial.\
-             rebalance.delay.ms=100\n",
+            "process.roles=broker,controller\n\
+             node.id=0\n\
+             listeners=PLAINTEXT://{0},CONTROLLER://{controller}\n\
+             advertised.listeners=PLAINTEXT://{0},CONTROLLER://{controller}\n\
+             controller.listener.names=CONTROLLER\n\
+             listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+             controller.quorum.bootstrap.servers={controller}\n\
+             log.dirs={1}\n\
+             num.partitions=4\n\
+             offsets.topic.replication.factor=1\n\
+             offsets.topic.num.partitions=4\n\
+             transaction.state.log.replication.factor=1\n\
+             transaction.state.log.min.isr=1\n\
+             transaction.state.log.num.partitions=4\n\
+             share.coordinator.state.topic.replication.factor=1\n\
+             share.coordinator.state.topic.min.isr=1\n\
+             group.initial.rebalance.delay.ms=100\n",
             self.bootstrap,
             self.data().display()
         );

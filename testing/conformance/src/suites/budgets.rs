@@ -187,9 +187,11 @@ mod tests {
 
     #[test]
     fn trace_counts_resumed_call_once_and_ignores_sendfile_bytes() {
-        let trace = "7 recvfrom(9,  <unfinished ...>\n8 sendfile(9, 4, [0] => [50], 50) = 50\n7 \
-                     <... recvfrom resumed>\"\"..., 99) = 30\n7 read(3, 0x1, 8) = -1 EAGAIN (try \
-                     again)\n8 pwritev(4, [...], 2, 0) = 12\n";
+        let trace = "7 recvfrom(9,  <unfinished ...>\n\
+                     8 sendfile(9, 4, [0] => [50], 50) = 50\n\
+                     7 <... recvfrom resumed>\"\"..., 99) = 30\n\
+                     7 read(3, 0x1, 8) = -1 EAGAIN (try again)\n\
+                     8 pwritev(4, [...], 2, 0) = 12\n";
         assert_eq!(parse_trace(trace), (4, 42));
     }
 }

@@ -48,8 +48,10 @@ pub fn run_cases(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
 /// Writes a Java client properties file for `user` and returns its path.
 fn write_client_config(broker: &Broker, user: &str) -> Result<String, Failure> {
     let text = format!(
-        "bootstrap.servers={}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.\
-         config={MODULE} username=\"{user}\" password=\"{user}-secret\";\n",
+        "bootstrap.servers={}\n\
+         security.protocol=SASL_PLAINTEXT\n\
+         sasl.mechanism=PLAIN\n\
+         sasl.jaas.config={MODULE} username=\"{user}\" password=\"{user}-secret\";\n",
         broker.bootstrap()
     );
     let path = broker

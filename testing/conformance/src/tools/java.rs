@@ -54,10 +54,11 @@ const KAFKA_3: Release = Release {
     logger: ["org.slf4j", "slf4j-reload4j", "1.7.36"],
     logging: (
         "log4j.properties",
-        "log4j.rootLogger=ERROR, \
-         C\nlog4j.appender.C=org.apache.log4j.ConsoleAppender\nlog4j.appender.C.target=System.err\\
-         nlog4j.appender.C.layout=org.apache.log4j.PatternLayout\nlog4j.appender.C.layout.\
-         ConversionPattern=%d %p %m%n\n",
+        "log4j.rootLogger=ERROR, C\n\
+         log4j.appender.C=org.apache.log4j.ConsoleAppender\n\
+         log4j.appender.C.target=System.err\n\
+         log4j.appender.C.layout=org.apache.log4j.PatternLayout\n\
+         log4j.appender.C.layout.ConversionPattern=%d %p %m%n\n",
         "-Dlog4j.configuration=file:",
     ),
 };

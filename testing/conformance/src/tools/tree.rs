@@ -98,8 +98,11 @@ mod tests {
     fn shell_output_is_parsed_into_znodes() {
         let stat = |version: i32, owner: &str| {
             format!(
-                "cZxid = 0x44\nmtime = Fri\ndataVersion = {version}\nephemeralOwner = \
-                 {owner}\nnumChildren = 1\n"
+                "cZxid = 0x44\n\
+                 mtime = Fri\n\
+                 dataVersion = {version}\n\
+                 ephemeralOwner = {owner}\n\
+                 numChildren = 1\n"
             )
         };
         let printed = format!(

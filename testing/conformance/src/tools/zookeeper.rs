@@ -137,10 +137,20 @@ impl Zookeeper {
                 false => String::new(),
             };
             let settings = format!(
-                "tickTime=500\ninitLimit=20\nsyncLimit=10\nminSessionTimeout=1000\\
-                 nmaxSessionTimeout=60000\nmaxClientCnxns=0\nadmin.enableServer=false\\
-                 nforceSync=no\nautopurge.purgeInterval=0\nclientPortAddress={address}\n4lw.\
-                 commands.whitelist=srvr\ndataDir={}\nclientPort={port}\n{members}{tls}{}\n",
+                "tickTime=500\n\
+                 initLimit=20\n\
+                 syncLimit=10\n\
+                 minSessionTimeout=1000\n\
+                 maxSessionTimeout=60000\n\
+                 maxClientCnxns=0\n\
+                 admin.enableServer=false\n\
+                 forceSync=no\n\
+                 autopurge.purgeInterval=0\n\
+                 clientPortAddress={address}\n\
+                 4lw.commands.whitelist=srvr\n\
+                 dataDir={}\n\
+                 clientPort={port}\n\
+                 {members}{tls}{}\n",
                 data.display(),
                 options.settings.join("\n")
             );
@@ -166,8 +176,9 @@ impl Zookeeper {
 /// Returns the `zoo.cfg` lines that add a TLS port.
 fn tls_settings(address: IpAddr, port: u16) -> String {
     format!(
-        "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\\
-         nsecureClientPort={port}\nsecureClientPortAddress={address}\n"
+        "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n\
+         secureClientPort={port}\n\
+         secureClientPortAddress={address}\n"
     )
 }
 

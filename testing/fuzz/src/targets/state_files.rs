@@ -73,15 +73,21 @@ pub(super) const PROPERTIES: Target = Target {
 };
 
 fn generate_properties(random: &mut Random) -> Vec<u8> {
-    let mut bytes = b"process.roles=broker,controller\nnode.id=1\n\
+    let mut bytes = b"process.roles=broker,controller\n\
+         node.id=1\n\
          listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
-        controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@localhost:9093\n\
-        log.dirs=/a,/b\n\
-        log.retention.hours=168\nlog.segment.bytes=1073741824\nnum.partitions=3\n\
-        message.max.bytes=1048588\n\
-        advertised.listeners=PLAINTEXT://localhost:9092\n\
-        listener.security.protocol.map=PLAINTEXT:PLAINTEXT\n\
-        unclean.leader.election.enable=false\ncompression.type=zstd\n# a comment\n"
+         controller.listener.names=CONTROLLER\n\
+         controller.quorum.voters=1@localhost:9093\n\
+         log.dirs=/a,/b\n\
+         log.retention.hours=168\n\
+         log.segment.bytes=1073741824\n\
+         num.partitions=3\n\
+         message.max.bytes=1048588\n\
+         advertised.listeners=PLAINTEXT://localhost:9092\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT\n\
+         unclean.leader.election.enable=false\n\
+         compression.type=zstd\n\
+         # a comment\n"
         .to_vec();
     mutate(random, &mut bytes);
     bytes

@@ -29,22 +29,20 @@ const SASL_SETTINGS: [&str; 10] = [
     "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256",
     "sasl.mechanism.controller.protocol=SCRAM-SHA-256",
     "connections.max.reauth.ms=20000",
-    "listener.name.plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.\
-     scram.ScramLoginModule required username=\"node\" password=\"secret\";",
-    "listener.name.controller.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.\
-     scram.ScramLoginModule required username=\"node\" password=\"secret\";",
-    "listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.\
-     PlainLoginModule required username=\"node\" password=\"secret\" user_node=\"secret\" \
-     user_client=\"secret\";",
-    "listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.\
-     PlainLoginModule required username=\"node\" password=\"secret\" user_node=\"secret\";",
+    "listener.name.plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+     required username=\"node\" password=\"secret\";",
+    "listener.name.controller.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+     required username=\"node\" password=\"secret\";",
+    "listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+     required username=\"node\" password=\"secret\" user_node=\"secret\" user_client=\"secret\";",
+    "listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+     required username=\"node\" password=\"secret\" user_node=\"secret\";",
 ];
 
 /// Brokers authenticate to each other as a user of their own. The controller listener keeps the
 /// super user, because a quorum has to form before any ACL is known.
-const BROKER_LOGIN: &str = "listener.name.plaintext.scram-sha-256.sasl.jaas.config=org.apache.\
-                            kafka.common.security.scram.ScramLoginModule required \
-                            username=\"broker\" password=\"secret\";";
+const BROKER_LOGIN: &str = "listener.name.plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+                            required username=\"broker\" password=\"secret\";";
 
 impl Plan {
     /// Leaves the brokers with `ClusterAction` only, in half of the plans with authentication.

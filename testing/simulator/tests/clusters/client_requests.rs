@@ -45,9 +45,9 @@ fn cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
     for member in 0..nodes {
         let host = format!("n{}", member + 1);
         let lines = format!(
-            "listeners=CLIENTS://{host}:{CLIENT_PORT},BROKERS://{host}:{INTER_BROKER_PORT},\
-             CONTROLLER://{host}:9093\nlistener.security.protocol.map=CLIENTS:PLAINTEXT,BROKERS:\
-             PLAINTEXT,CONTROLLER:PLAINTEXT\ninter.broker.listener.name=BROKERS\n"
+            "listeners=CLIENTS://{host}:{CLIENT_PORT},BROKERS://{host}:{INTER_BROKER_PORT},CONTROLLER://{host}:9093\n\
+             listener.security.protocol.map=CLIENTS:PLAINTEXT,BROKERS:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+             inter.broker.listener.name=BROKERS\n"
         );
         cluster.configure(member, &lines);
         cluster.start(member).expect("the node starts");

@@ -14,8 +14,8 @@ use crate::one_partition::{
 };
 use crate::test_client::send_request;
 
-const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.\
-                          StandardAuthorizer\nallow.everyone.if.no.acl.found=true\n";
+const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+                          allow.everyone.if.no.acl.found=true\n";
 
 #[test]
 fn tombstone_is_kept_until_offline_replica_has_it() {
@@ -274,8 +274,10 @@ fn idle_partition_removes_deleted_value_and_tombstone() {
 fn replica_without_current_metadata_keeps_tombstones() {
     let settings = ClusterSettings {
         nodes: 4,
-        properties: "log.cleaner.backoff.ms=100\nlog.initial.task.delay.ms=100\nbroker.session.\
-                     timeout.ms=60000\nreplica.lag.time.max.ms=2000\n"
+        properties: "log.cleaner.backoff.ms=100\n\
+                     log.initial.task.delay.ms=100\n\
+                     broker.session.timeout.ms=60000\n\
+                     replica.lag.time.max.ms=2000\n"
             .into(),
         simulation: SimulationSettings::default(),
     };

@@ -54,8 +54,10 @@ fn log_start(cluster: &mut Cluster) -> i64 {
 #[test]
 fn retention_keeps_running_with_short_check_interval() {
     let (mut cluster, workload) = start_with_workload(
-        "log.retention.ms=100\nlog.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\\
-         nlog.roll.ms=100\n",
+        "log.retention.ms=100\n\
+         log.retention.check.interval.ms=100\n\
+         log.initial.task.delay.ms=100\n\
+         log.roll.ms=100\n",
     );
     let mut before = 0;
     // From the first pass on, a deleted segment is always awaiting removal.

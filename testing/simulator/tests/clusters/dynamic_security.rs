@@ -42,8 +42,9 @@ fn start(store: Store) -> Cluster {
     let settings = ClusterSettings {
         nodes: NODES,
         properties: format!(
-            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:\
-             SASL_PLAINTEXT\nsasl.enabled.mechanisms=PLAIN\n{JAAS}={}\n",
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT\n\
+             sasl.enabled.mechanisms=PLAIN\n\
+             {JAAS}={}\n",
             module("file")
         ),
         simulation: SimulationSettings::default(),
@@ -295,9 +296,10 @@ fn denied_change_is_not_validated() {
 #[test]
 fn zookeeper_passwords_are_encrypted_with_per_broker_secret() {
     let cluster = &mut start(Store::Zookeeper);
-    let algorithms = "password.encoder.cipher.algorithm=AES/GCM/NoPadding\npassword.encoder.key.\
-                      length=256\npassword.encoder.keyfactory.algorithm=PBKDF2WithHmacSHA256\\
-                      npassword.encoder.iterations=1024";
+    let algorithms = "password.encoder.cipher.algorithm=AES/GCM/NoPadding\n\
+                      password.encoder.key.length=256\n\
+                      password.encoder.keyfactory.algorithm=PBKDF2WithHmacSHA256\n\
+                      password.encoder.iterations=1024";
     restart(cluster, algorithms);
     for (member, fields) in [
         "PBKDF2WithHmacSHA512,cipherAlgorithm:AES/CBC/PKCS5Padding,keyLength:128,iterations:4096,",

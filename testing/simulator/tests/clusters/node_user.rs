@@ -14,14 +14,14 @@ use crate::test_client::send_request;
 use crate::workload_fixture::{NODES, WorkloadFixture};
 
 /// Clients use the plaintext listener. Nodes authenticate on the controller listener.
-const SECURED: &str = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:\
-                       SASL_PLAINTEXT\nsasl.enabled.mechanisms=SCRAM-SHA-256\nsasl.mechanism.\
-                       controller.protocol=SCRAM-SHA-256\n";
+const SECURED: &str = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
+                       sasl.enabled.mechanisms=SCRAM-SHA-256\n\
+                       sasl.mechanism.controller.protocol=SCRAM-SHA-256\n";
 
 fn login(listener: &str, user: &str, password: &str) -> String {
     format!(
-        "listener.name.{listener}.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.\
-         scram.ScramLoginModule required username=\"{user}\" password=\"{password}\";\n"
+        "listener.name.{listener}.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+         required username=\"{user}\" password=\"{password}\";\n"
     )
 }
 

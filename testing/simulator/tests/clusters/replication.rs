@@ -126,9 +126,9 @@ fn same_seed_produces_same_trace() {
 fn listeners(member: usize, (clients, brokers): (u16, u16), between_brokers: &str) -> String {
     let host = format!("n{}", member + 1);
     format!(
-        "listeners=PLAINTEXT://{host}:{clients},BROKER://{host}:{brokers},CONTROLLER://{host}:\
-         9093\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,BROKER:PLAINTEXT,CONTROLLER:\
-         PLAINTEXT\ninter.broker.listener.name={between_brokers}\n"
+        "listeners=PLAINTEXT://{host}:{clients},BROKER://{host}:{brokers},CONTROLLER://{host}:9093\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+         inter.broker.listener.name={between_brokers}\n"
     )
 }
 

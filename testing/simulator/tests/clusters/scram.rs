@@ -4,15 +4,15 @@ use crate::workload_fixture::WorkloadFixture;
 use environment_sim::{Crash, NetworkSettings};
 
 /// All nodes and clients share one user, and reauthenticate every few seconds.
-const SCRAM: &str = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:\
-                     SASL_PLAINTEXT\nsasl.enabled.mechanisms=SCRAM-SHA-256\nsasl.mechanism.inter.\
-                     broker.protocol=SCRAM-SHA-256\nsasl.mechanism.controller.\
-                     protocol=SCRAM-SHA-256\nconnections.max.reauth.ms=3000\nlistener.name.\
-                     plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.\
-                     scram.ScramLoginModule required username=\"node\" \
-                     password=\"secret\";\nlistener.name.controller.scram-sha-256.sasl.jaas.\
-                     config=org.apache.kafka.common.security.scram.ScramLoginModule required \
-                     username=\"node\" password=\"secret\";\n";
+const SCRAM: &str = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
+                     sasl.enabled.mechanisms=SCRAM-SHA-256\n\
+                     sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n\
+                     sasl.mechanism.controller.protocol=SCRAM-SHA-256\n\
+                     connections.max.reauth.ms=3000\n\
+                     listener.name.plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+                     required username=\"node\" password=\"secret\";\n\
+                     listener.name.controller.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+                     required username=\"node\" password=\"secret\";\n";
 
 #[test]
 fn scram_cluster_survives_loss_of_each_node() {

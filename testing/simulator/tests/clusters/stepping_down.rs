@@ -58,8 +58,12 @@ impl Fixture {
             .collect();
         for id in 1..=controllers {
             let properties = format!(
-                "node.id={id}\nprocess.roles=controller\nlisteners=CONTROLLER://n{id}:9093\nlog.\
-                 dirs=/data\ncontroller.listener.names=CONTROLLER\ncontroller.quorum.voters={}\n",
+                "node.id={id}\n\
+                 process.roles=controller\n\
+                 listeners=CONTROLLER://n{id}:9093\n\
+                 log.dirs=/data\n\
+                 controller.listener.names=CONTROLLER\n\
+                 controller.quorum.voters={}\n",
                 voters.join(",")
             );
             cluster.replace_properties(id - 1, &properties);

@@ -48,8 +48,9 @@ fn cluster_survives_crash_of_each_broker() {
 fn listeners(member: usize, between_brokers: &str) -> String {
     let host = format!("n{}", member + 1);
     format!(
-        "listeners=PLAINTEXT://{host}:9092,BROKER://{host}:9094\nlistener.security.protocol.\
-         map=PLAINTEXT:PLAINTEXT,BROKER:PLAINTEXT\ninter.broker.listener.name={between_brokers}\n"
+        "listeners=PLAINTEXT://{host}:9092,BROKER://{host}:9094\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,BROKER:PLAINTEXT\n\
+         inter.broker.listener.name={between_brokers}\n"
     )
 }
 

@@ -9,8 +9,10 @@ use crate::fixture::{ConfigSource, Fixture, START_TIME_MS, TOPIC};
 
 /// Enables compaction, and rolls a segment for each record that is a day newer than the previous
 /// one.
-const BASE: &str = "log.cleanup.policy=compact\nlog.roll.hours=23\nlog.initial.task.delay.ms=100\\
-                    nlog.flush.scheduler.interval.ms=100\n";
+const BASE: &str = "log.cleanup.policy=compact\n\
+                    log.roll.hours=23\n\
+                    log.initial.task.delay.ms=100\n\
+                    log.flush.scheduler.interval.ms=100\n";
 const SHORT_BACKOFF: &str = "log.cleaner.backoff.ms=100\n";
 const DAY_MS: i64 = 24 * 3_600_000;
 

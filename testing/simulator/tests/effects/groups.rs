@@ -219,8 +219,10 @@ fn coordinator_loads_offsets_in_chunks_of_load_buffer_size() {
 #[test]
 fn offset_commit_times_out_waiting_for_replicas() {
     // The paused follower stays in the ISR, so the high watermark cannot advance.
-    let long_timeouts = "broker.session.timeout.ms=60000\nreplica.lag.time.max.ms=60000\\
-                         ncontrolled.shutdown.enable=false\noffsets.topic.replication.factor=2\n";
+    let long_timeouts = "broker.session.timeout.ms=60000\n\
+                         replica.lag.time.max.ms=60000\n\
+                         controlled.shutdown.enable=false\n\
+                         offsets.topic.replication.factor=2\n";
     for (line, limit_ms) in [("", 5000), ("offsets.commit.timeout.ms=1500\n", 1500)] {
         let properties = format!("{OFFSETS}{long_timeouts}{line}");
         let mut fixture = Fixture::running(Layout::Separate(2), &properties);

@@ -21,9 +21,9 @@ use crate::transactions::{
 };
 
 /// Verification is disabled, so that a test can open a transaction without its coordinator.
-const PROPERTIES: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.\
-                          StandardAuthorizer\nallow.everyone.if.no.acl.found=true\ntransaction.\
-                          partition.verification.enable=false\n";
+const PROPERTIES: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+                          allow.everyone.if.no.acl.found=true\n\
+                          transaction.partition.verification.enable=false\n";
 const OTHER_TOPIC: &str = "other";
 const TIMEOUT_MS: i32 = 600_000;
 /// Long enough for the leader to query the coordinator several times.

@@ -24,8 +24,9 @@ fn request_metadata(fixture: &mut Fixture, port: u16) -> MetadataResponse {
     pending.wait::<MetadataRequest>(&mut fixture.cluster)
 }
 
-const LISTENERS: &str = "log.dirs=/data\nlisteners=PLAINTEXT://n1:9092,CONTROLLER://n1:9093\\
-                         ncontroller.listener.names=CONTROLLER\n";
+const LISTENERS: &str = "log.dirs=/data\n\
+                         listeners=PLAINTEXT://n1:9092,CONTROLLER://n1:9093\n\
+                         controller.listener.names=CONTROLLER\n";
 
 #[test]
 fn broker_uses_configured_id_and_rack() {
@@ -52,11 +53,12 @@ fn node_runs_configured_roles() {
 
 #[test]
 fn metadata_advertises_address_of_request_listener() {
-    let lines = "log.dirs=/data\ncontroller.listener.names=CONTROLLER\nlisteners=CLIENTS://n1:\
-                 9092,BROKERS://n1:9094,CONTROLLER://n1:9093\nlistener.security.protocol.\
-                 map=CLIENTS:PLAINTEXT,BROKERS:PLAINTEXT,CONTROLLER:PLAINTEXT\ninter.broker.\
-                 listener.name=BROKERS\nadvertised.listeners=CLIENTS://example.com:19092,BROKERS:/\
-                 /n1:9094\n";
+    let lines = "log.dirs=/data\n\
+                 controller.listener.names=CONTROLLER\n\
+                 listeners=CLIENTS://n1:9092,BROKERS://n1:9094,CONTROLLER://n1:9093\n\
+                 listener.security.protocol.map=CLIENTS:PLAINTEXT,BROKERS:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+                 inter.broker.listener.name=BROKERS\n\
+                 advertised.listeners=CLIENTS://example.com:19092,BROKERS://n1:9094\n";
     let mut fixture = start_single_node(lines);
     for (port, host, advertised) in [(9092, "example.com", 19092), (9094, "n1", 9094)] {
         let response = request_metadata(&mut fixture, port);
@@ -70,10 +72,14 @@ fn replication_uses_configured_inter_broker_listener() {
     let file = |member: usize, line: &str| {
         let id = member + 1;
         format!(
-            "process.roles=broker\nnode.id={id}\nlog.dirs=/data\ncontroller.listener.\
-             names=CONTROLLER\ncontroller.quorum.voters=1@n1:9093\nlisteners=PLAINTEXT://n{id}:\
-             9092,SSL://n{id}:9094\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:\
-             PLAINTEXT,CONTROLLER:PLAINTEXT\n{line}"
+            "process.roles=broker\n\
+             node.id={id}\n\
+             log.dirs=/data\n\
+             controller.listener.names=CONTROLLER\n\
+             controller.quorum.voters=1@n1:9093\n\
+             listeners=PLAINTEXT://n{id}:9092,SSL://n{id}:9094\n\
+             listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+             {line}"
         )
     };
     for (line, port) in [
@@ -101,10 +107,12 @@ fn replication_uses_configured_inter_broker_listener() {
 #[test]
 fn quorum_consists_of_configured_voters() {
     // The listener name and voter IDs differ from the defaults of the other tests.
-    let names = "controller.listener.names=QUORUM\nlistener.security.protocol.map=QUORUM:\
-                 PLAINTEXT,PLAINTEXT:PLAINTEXT\n";
-    let own = "log.dirs=/data\nprocess.roles=broker,controller\nnode.id=5\nlisteners=PLAINTEXT://\
-               n1:9092,QUORUM://n1:9093\n";
+    let names = "controller.listener.names=QUORUM\n\
+                 listener.security.protocol.map=QUORUM:PLAINTEXT,PLAINTEXT:PLAINTEXT\n";
+    let own = "log.dirs=/data\n\
+               process.roles=broker,controller\n\
+               node.id=5\n\
+               listeners=PLAINTEXT://n1:9092,QUORUM://n1:9093\n";
     for quorum in [
         "controller.quorum.voters=5@n1:9093\n",
         "controller.quorum.bootstrap.servers=n1:9093\n",
@@ -122,8 +130,8 @@ fn quorum_consists_of_configured_voters() {
 
 #[test]
 fn logs_and_metadata_are_stored_in_configured_directories() {
-    let listener = "listeners=PLAINTEXT://n1:9092,CONTROLLER://n1:9093\ncontroller.listener.\
-                    names=CONTROLLER\n";
+    let listener = "listeners=PLAINTEXT://n1:9092,CONTROLLER://n1:9093\n\
+                    controller.listener.names=CONTROLLER\n";
     for (lines, logs, metadata) in [
         ("log.dir=/one\n", "/one", "/one"),
         ("log.dir=/one\nlog.dirs=/two\n", "/two", "/two"),

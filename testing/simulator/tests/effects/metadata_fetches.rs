@@ -29,8 +29,9 @@ fn metadata_fetches_use_configured_max_bytes() {
 
 #[test]
 fn snapshot_fetches_use_configured_max_bytes() {
-    let properties = "controller.quorum.fetch.snapshot.max.bytes=400\nmetadata.log.max.record.\
-                      bytes.between.snapshots=1000\nmetadata.log.segment.ms=500\n";
+    let properties = "controller.quorum.fetch.snapshot.max.bytes=400\n\
+                      metadata.log.max.record.bytes.between.snapshots=1000\n\
+                      metadata.log.segment.ms=500\n";
     let mut fixture = Fixture::running(Layout::Combined(3), properties);
     let late = if fixture.active_controller() == Some(2) {
         1

@@ -114,12 +114,17 @@ fn topic_config_value(fixture: &mut Fixture, topic: &str, key: &str) -> Option<T
 
 #[test]
 fn internal_topics_use_configured_settings() {
-    let lines = "offsets.topic.num.partitions=2\noffsets.topic.replication.factor=1\noffsets.\
-                 topic.segment.bytes=2000000\ntransaction.state.log.num.partitions=3\ntransaction.\
-                 state.log.replication.factor=1\ntransaction.state.log.segment.bytes=3000000\\
-                 ntransaction.state.log.min.isr=1\nshare.coordinator.state.topic.num.partitions=4\\
-                 nshare.coordinator.state.topic.replication.factor=1\nshare.coordinator.state.\
-                 topic.segment.bytes=4000000\nshare.coordinator.state.topic.min.isr=1\n";
+    let lines = "offsets.topic.num.partitions=2\n\
+                 offsets.topic.replication.factor=1\n\
+                 offsets.topic.segment.bytes=2000000\n\
+                 transaction.state.log.num.partitions=3\n\
+                 transaction.state.log.replication.factor=1\n\
+                 transaction.state.log.segment.bytes=3000000\n\
+                 transaction.state.log.min.isr=1\n\
+                 share.coordinator.state.topic.num.partitions=4\n\
+                 share.coordinator.state.topic.replication.factor=1\n\
+                 share.coordinator.state.topic.segment.bytes=4000000\n\
+                 share.coordinator.state.topic.min.isr=1\n";
     let of_file = [
         ("__consumer_offsets", (2, 1), "2000000"),
         ("__transaction_state", (3, 1), "3000000"),

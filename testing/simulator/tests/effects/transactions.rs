@@ -258,8 +258,8 @@ fn leader_retries_add_partitions_with_configured_backoff() {
     let by_default = count_requests("");
     let longer = count_requests("add.partitions.to.txn.retry.backoff.max.ms=1000\n");
     let seldom = count_requests(
-        "add.partitions.to.txn.retry.backoff.max.ms=1000\nadd.partitions.to.txn.retry.backoff.\
-         ms=400\n",
+        "add.partitions.to.txn.retry.backoff.max.ms=1000\n\
+         add.partitions.to.txn.retry.backoff.ms=400\n",
     );
     assert!(
         by_default < seldom + 1 && seldom + 3 < longer,

@@ -70,8 +70,11 @@ fn unresponsive_controller_is_replaced_after_session_timeout() {
 fn connection_timeout_and_tls_protocols_reach_driver() {
     let opened = |lines: &str| {
         let text = format!(
-            "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.client.enable=true\nzookeeper.ssl.\
-             truststore.location=/trust.pem\n{lines}"
+            "broker.id=1\n\
+             zookeeper.connect=zk\n\
+             zookeeper.ssl.client.enable=true\n\
+             zookeeper.ssl.truststore.location=/trust.pem\n\
+             {lines}"
         );
         let properties = Properties::parse(&text).expect("well formed");
         let config = BrokerConfig::from_properties(&properties, "box");

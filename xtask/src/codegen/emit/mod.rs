@@ -339,8 +339,11 @@ impl<'a> Emitter<'a> {
         let Versions { min, max } = message.versions;
         let _ = write!(
             code,
-            "impl Message for {name} {{\nconst NAME: &'static str = \"{name}\";\nconst \
-             LOWEST_VERSION: i16 = {min};\nconst HIGHEST_VERSION: i16 = {max};\n}}\n\n",
+            "impl Message for {name} {{\n\
+             const NAME: &'static str = \"{name}\";\n\
+             const LOWEST_VERSION: i16 = {min};\n\
+             const HIGHEST_VERSION: i16 = {max};\n\
+             }}\n\n",
             name = message.name,
         );
     }

@@ -131,8 +131,12 @@ impl Emitter<'_> {
             format!("reader.skip_tags(\"{name}\")?;")
         } else {
             format!(
-                "let mut tags = reader.tags(\"{name}\")?;\nwhile let Some(tag) = \
-                 tags.next(reader)? {{\nmatch tag {{\n{arms}_ => tags.skip(reader)?,\n}}\n}}"
+                "let mut tags = reader.tags(\"{name}\")?;\n\
+                 while let Some(tag) = tags.next(reader)? {{\n\
+                 match tag {{\n\
+                 {arms}_ => tags.skip(reader)?,\n\
+                 }}\n\
+                 }}"
             )
         };
         match flexible {

@@ -130,8 +130,9 @@ mod tests {
 
     #[test]
     fn zookeeper_mode_accepts_acl_authorizer_on_same_ensemble() {
-        let of_kafka = "broker.id=1\nzookeeper.connect=zk/a\nauthorizer.class.name=kafka.security.\
-                        authorizer.AclAuthorizer\n";
+        let of_kafka = "broker.id=1\n\
+                        zookeeper.connect=zk/a\n\
+                        authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n";
         for more in ["", "authorizer.zookeeper.url=zk/a"] {
             let config = check(&format!("{of_kafka}{more}")).expect("accepted");
             assert!(config.authorizer.is_some());

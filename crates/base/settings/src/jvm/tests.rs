@@ -15,13 +15,18 @@ const KERBEROS: &str =
 const JAAS_OPTION: &str = "-Djava.security.auth.login.config=/file";
 const REVOCATION: &str = "-Dcom.sun.net.ssl.checkRevocation=true";
 
-const TLS: &str = "listeners=A://:1,B://:2\nlistener.security.protocol.map=A:SSL,B:SSL\ninter.\
-                   broker.listener.name=B\nssl.keystore.location=/keys\n";
+const TLS: &str = "listeners=A://:1,B://:2\n\
+                   listener.security.protocol.map=A:SSL,B:SSL\n\
+                   inter.broker.listener.name=B\n\
+                   ssl.keystore.location=/keys\n";
 /// Brokers authenticate to each other on listener B.
-const SASL: &str = "broker.id=1\nzookeeper.connect=zk\nlisteners=A://:1,B://:2\ninter.broker.\
-                    listener.name=B\nlistener.security.protocol.map=A:SASL_PLAINTEXT,B:\
-                    SASL_PLAINTEXT\nsasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.\
-                    protocol=PLAIN\n";
+const SASL: &str = "broker.id=1\n\
+                    zookeeper.connect=zk\n\
+                    listeners=A://:1,B://:2\n\
+                    inter.broker.listener.name=B\n\
+                    listener.security.protocol.map=A:SASL_PLAINTEXT,B:SASL_PLAINTEXT\n\
+                    sasl.enabled.mechanisms=PLAIN\n\
+                    sasl.mechanism.inter.broker.protocol=PLAIN\n";
 const ZOOKEEPER: &str = "broker.id=1\nzookeeper.connect=zk\n";
 
 /// Environment variables, and the content of `/file`.
@@ -243,10 +248,11 @@ fn default_trust_store_applies_if_no_other_is_set() {
     let properties = client("security.protocol=SSL", options, "").expect("accepted");
     assert_eq!(properties.get("ssl.truststore.location"), Some("/jvm"));
 
-    let oauth = "listeners=SASL_PLAINTEXT://:1\nsasl.enabled.mechanisms=OAUTHBEARER\n\
+    let oauth = "listeners=SASL_PLAINTEXT://:1\n\
+         sasl.enabled.mechanisms=OAUTHBEARER\n\
          sasl.oauthbearer.expected.audience=a\n\
-                 sasl.oauthbearer.expected.issuer=i\n\
-                 sasl.oauthbearer.jwks.endpoint.url=https://login/keys";
+         sasl.oauthbearer.expected.issuer=i\n\
+         sasl.oauthbearer.jwks.endpoint.url=https://login/keys";
     let options =
         format!("{options} -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=https://login/keys");
     let config = start(oauth, &options, "").expect("accepted");
@@ -297,8 +303,10 @@ fn zookeeper_tls_options_become_settings() {
 fn setting_overrides_listener_section_which_overrides_kafka_server() {
     let file = format!(
         "\u{feff}/* all\r\n listeners */ KafkaServer {{\r\n  {PLAIN} required // the node\r\n  \
-         username=\"node\" password=\"n\"\r\n  user_node=\"n\";\r\n}};\r\na.KafkaServer {{ \
-         {PLAIN} required user_alice=\"a\"; }};\r\nb.KafkaServer {{ }};\r\n"
+         username=\"node\" password=\"n\"\r\n  user_node=\"n\";\r\n\
+         }};\r\n\
+         a.KafkaServer {{ {PLAIN} required user_alice=\"a\"; }};\r\n\
+         b.KafkaServer {{ }};\r\n"
     );
     for option in [JAAS_OPTION, "-Djava.security.auth.login.config==file:/file"] {
         let config = start(SASL, option, &file).expect("accepted");
@@ -370,8 +378,10 @@ fn plain_uses_scram_module_credentials_but_not_its_users() {
 fn unusable_jaas_file_is_rejected_only_if_needed() {
     let module = format!("{PLAIN} required username=\"node\" password=\"n\" user_node=\"n\";");
     let complete = format!(
-        "{SASL}listener.name.a.plain.sasl.jaas.config={module}\nlistener.name.b.plain.sasl.jaas.\
-         config={module}\nhighwater.zookeeper.sasl.username=u\nhighwater.zookeeper.sasl.password=p"
+        "{SASL}listener.name.a.plain.sasl.jaas.config={module}\n\
+         listener.name.b.plain.sasl.jaas.config={module}\n\
+         highwater.zookeeper.sasl.username=u\n\
+         highwater.zookeeper.sasl.password=p"
     );
     for (option, file, expected) in [
         (

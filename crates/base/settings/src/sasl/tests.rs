@@ -6,19 +6,21 @@ use super::*;
 use crate::broker::dynamic_security::tests::with_security;
 use crate::{BrokerConfig, Properties, SigningKeys};
 
-const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\nlistener.security.protocol.\
-                    map=CLIENTS:SASL_PLAINTEXT,INSIDE:PLAINTEXT\ninter.broker.listener.\
-                    name=INSIDE\n";
-const PLAIN: &str = "sasl.enabled.mechanisms=PLAIN\nlistener.name.clients.plain.sasl.jaas.\
-                     config=org.apache.kafka.common.security.plain.PlainLoginModule required \
-                     user_alice=\"hunter2\";\n";
+const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
+                    listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,INSIDE:PLAINTEXT\n\
+                    inter.broker.listener.name=INSIDE\n";
+const PLAIN: &str = "sasl.enabled.mechanisms=PLAIN\n\
+                     listener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+                     required user_alice=\"hunter2\";\n";
 /// A broker whose inter-broker listener uses SASL.
-const INTER_BROKER: &str = "broker.id=1\nzookeeper.connect=zk:2181\nlisteners=SASL_PLAINTEXT://:\
-                            9092\nsecurity.inter.broker.protocol=SASL_PLAINTEXT\n";
-const SCRAM: &str = "sasl.enabled.mechanisms=SCRAM-SHA-512\nsasl.mechanism.inter.broker.\
-                     protocol=SCRAM-SHA-512\nlistener.name.sasl_plaintext.scram-sha-512.sasl.jaas.\
-                     config=org.apache.kafka.common.security.scram.ScramLoginModule required \
-                     username=\"node\" password=\"hunter2\";\n";
+const INTER_BROKER: &str = "broker.id=1\n\
+                            zookeeper.connect=zk:2181\n\
+                            listeners=SASL_PLAINTEXT://:9092\n\
+                            security.inter.broker.protocol=SASL_PLAINTEXT\n";
+const SCRAM: &str = "sasl.enabled.mechanisms=SCRAM-SHA-512\n\
+                     sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512\n\
+                     listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+                     required username=\"node\" password=\"hunter2\";\n";
 
 fn check(text: &str) -> Result<BrokerConfig, Vec<ConfigError>> {
     let properties = Properties::parse(text).expect("properties");
@@ -37,8 +39,8 @@ fn sasl_settings_apply_from_file_and_dynamically() {
     assert!(!format!("{config:?}").contains("hunter2"));
 
     let limited = format!(
-        "{NODE}{PLAIN}connections.max.reauth.ms=60000\nlistener.name.clients.plain.connections.\
-         max.reauth.ms=5000\n"
+        "{NODE}{PLAIN}connections.max.reauth.ms=60000\n\
+         listener.name.clients.plain.connections.max.reauth.ms=5000\n"
     );
     let config = check(&limited).expect("accepted");
     let limit = Duration::from_secs(5);
@@ -96,9 +98,9 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
         sasl.oauthbearer.jwks.endpoint.url=file:///etc/keys.json\n\
         listener.name.clients.oauthbearer.sasl.oauthbearer.expected.audience=kafka, other\n\
         listener.name.clients.sasl.oauthbearer.expected.issuer=https://login\n\
-        listener.name.clients.oauthbearer.sasl.server.callback.handler.class=\
-        org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler\n\
-        sasl.oauthbearer.clock.skew.seconds=5\nsasl.oauthbearer.sub.claim.name=client\n";
+        listener.name.clients.oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler\n\
+        sasl.oauthbearer.clock.skew.seconds=5\n\
+        sasl.oauthbearer.sub.claim.name=client\n";
     let config = check(&format!("{NODE}{tokens}")).expect("accepted");
     let known = config.sasl["CLIENTS"].tokens.as_ref().expect("tokens");
     assert_eq!(known.keys, SigningKeys::File("/etc/keys.json".into()));
@@ -152,9 +154,8 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
     let between =
         format!("{INTER_BROKER}{tokens}sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n");
     let between = between.replace("clients", "sasl_plaintext");
-    let module = "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=org.apache.kafka.\
-                  common.security.oauthbearer.OAuthBearerLoginModule required clientId=\"node\" \
-                  clientSecret=\"hunter2\";\n";
+    let module = "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule \
+                  required clientId=\"node\" clientSecret=\"hunter2\";\n";
     let tokens = "org.apache.kafka.sasl.oauthbearer.allowed.urls=https://login/token\n\
         sasl.oauthbearer.token.endpoint.url=https://login/token\n";
     for (more, why) in [
@@ -300,9 +301,10 @@ fn inter_broker_listener_error_is_reported_once() {
 
 #[test]
 fn kerberos_settings_are_ignored_unless_gssapi_is_enabled() {
-    let kerberos = "sasl.kerberos.service.name=kafka\nsasl.mechanism.inter.broker.protocol=GSSAPI\\
-                    nlistener.name.clients.gssapi.sasl.jaas.config=com.sun.security.auth.module.\
-                    Krb5LoginModule required useKeyTab=true;\n";
+    let kerberos = "sasl.kerberos.service.name=kafka\n\
+                    sasl.mechanism.inter.broker.protocol=GSSAPI\n\
+                    listener.name.clients.gssapi.sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule \
+                    required useKeyTab=true;\n";
     // GSSAPI is the default for all listeners.
     for for_all in ["", "sasl.enabled.mechanisms=GSSAPI\n"] {
         let own = format!("{NODE}{kerberos}{for_all}listener.name.clients.{PLAIN}");
@@ -322,7 +324,8 @@ fn kerberos_settings_are_ignored_unless_gssapi_is_enabled() {
 fn built_in_oauth_classes_cause_no_warning() {
     let tokens = "sasl.enabled.mechanisms=OAUTHBEARER\n\
          sasl.oauthbearer.jwks.endpoint.url=file:///keys.json\n\
-        sasl.oauthbearer.expected.audience=kafka\nsasl.oauthbearer.expected.issuer=login\n";
+         sasl.oauthbearer.expected.audience=kafka\n\
+         sasl.oauthbearer.expected.issuer=login\n";
     for prefix in ["", "listener.name.clients.oauthbearer."] {
         for (validator, login) in TOKEN_HANDLERS.into_iter().zip(LOGIN_HANDLERS) {
             let file = format!(

@@ -45,11 +45,16 @@ pub(super) const TOPIC_ID: Uuid = Uuid::from_u128(0x7000);
 const CONTROLLER: i32 = 9;
 const EPOCH: ControllerEpoch = ControllerEpoch(1);
 const DIRECTORY: Uuid = Uuid::from_u128(0x1_0000_0000);
-const SETTINGS: &str = "node.id=1\nprocess.roles=broker\nlisteners=PLAINTEXT://localhost:9092\\
-                        ncontroller.listener.names=CONTROLLER\ncontroller.quorum.voters=9@\
-                        localhost:9093\nlog.dirs=/data\ncontrolled.shutdown.enable=false\noffsets.\
-                        load.buffer.size=1\noffsets.topic.num.partitions=1\nlog.segment.delete.\
-                        delay.ms=0\n";
+const SETTINGS: &str = "node.id=1\n\
+                        process.roles=broker\n\
+                        listeners=PLAINTEXT://localhost:9092\n\
+                        controller.listener.names=CONTROLLER\n\
+                        controller.quorum.voters=9@localhost:9093\n\
+                        log.dirs=/data\n\
+                        controlled.shutdown.enable=false\n\
+                        offsets.load.buffer.size=1\n\
+                        offsets.topic.num.partitions=1\n\
+                        log.segment.delete.delay.ms=0\n";
 /// Elapsed time by which all request deadlines have passed.
 const AFTER_ALL_DEADLINES: Duration = Duration::from_secs(10);
 

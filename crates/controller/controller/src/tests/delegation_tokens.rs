@@ -7,9 +7,10 @@ use protocol::messages::renew_delegation_token::RenewDelegationTokenRequest;
 
 use super::*;
 
-const SETTINGS: &str = "delegation.token.secret.key=hunter2\ndelegation.token.max.lifetime.\
-                        ms=100000\ndelegation.token.expiry.time.ms=40000\ndelegation.token.expiry.\
-                        check.interval.ms=60000\n";
+const SETTINGS: &str = "delegation.token.secret.key=hunter2\n\
+                        delegation.token.max.lifetime.ms=100000\n\
+                        delegation.token.expiry.time.ms=40000\n\
+                        delegation.token.expiry.check.interval.ms=60000\n";
 
 impl Fixture {
     /// Sends a request as a broker would forward it for an authenticated user.

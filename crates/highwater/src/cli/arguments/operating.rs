@@ -141,13 +141,15 @@ pub(crate) struct ImportCommand {
 }
 
 #[derive(Args, Debug)]
-#[command(after_help = "\
-    An unclean election can choose a leader that is missing acknowledged records.\nThe other \
-                        replicas then truncate their logs to match it. Use it only if \
-                        no\ncomplete replica of the partition will ever return.\n\nExamples:\n  \
-                        highwater cluster elect-leaders --all\n  highwater cluster elect-leaders \
-                        orders payments-3 --dry-run\n  highwater cluster elect-leaders \
-                        payments-3 --type unclean --loss-max 100")]
+#[command(
+    after_help = "An unclean election can choose a leader that is missing acknowledged \
+    records.\n\
+    The other replicas then truncate their logs to match it. Use it only if no\n\
+    complete replica of the partition will ever return.\n\n\
+    Examples:\n  highwater cluster elect-leaders --all\n  highwater cluster elect-leaders orders \
+    payments-3 --dry-run\n  highwater cluster elect-leaders payments-3 --type unclean --loss-max \
+    100"
+)]
 pub(crate) struct ElectCommand {
     /// Topics, or individual partitions such as orders-3.
     #[arg(value_name = "TOPIC[-PARTITION]", required_unless_present = "all")]
@@ -181,10 +183,12 @@ pub(crate) enum ElectionKind {
 }
 
 #[derive(Args, Debug)]
-#[command(after_help = "\
-    The command queries each replica's broker for its log offsets. The offsets of\nbrokers that \
-                        are down are unknown.\n\nExamples:\n  highwater explain orders-3\n  \
-                        highwater explain orders-3 -o json")]
+#[command(
+    after_help = "The command queries each replica's broker for its log offsets. The offsets \
+    of\n\
+    brokers that are down are unknown.\n\n\
+    Examples:\n  highwater explain orders-3\n  highwater explain orders-3 -o json"
+)]
 pub(crate) struct ExplainCommand {
     /// Partition to explain, such as orders-3.
     #[arg(value_name = "TOPIC-PARTITION")]

@@ -5,18 +5,20 @@ use client::EntityPart;
 use quota_core::{CLIENT_ID, IP, QuotaType, USER};
 
 #[derive(Subcommand, Debug)]
-#[command(after_help = "\
-    An entity is user:NAME, client-id:NAME, user:NAME,client-id:NAME or ip:ADDRESS.\nThe name * \
-                        sets the default for entities that have no quota of their \
-                        own.\n\nQuotas:\n- producer_byte_rate        bytes per second produced \
-                        to each broker\n- consumer_byte_rate        bytes per second fetched \
-                        from each broker\n- request_percentage        request handling time, in \
-                        percent of one thread\n- controller_mutation_rate  partitions created or \
-                        deleted per second\n- connection_creation_rate  new connections per \
-                        second to each broker (ip only)\n\nExamples:\n  highwater quota set \
-                        user:alice producer_byte_rate=1048576 consumer_byte_rate=2097152\n  \
-                        highwater quota set 'client-id:*' request_percentage=50\n  highwater \
-                        quota list\n  highwater quota remove user:alice producer_byte_rate")]
+#[command(
+    after_help = "An entity is user:NAME, client-id:NAME, user:NAME,client-id:NAME or \
+    ip:ADDRESS.\n\
+    The name * sets the default for entities that have no quota of their own.\n\n\
+    Quotas:\n\
+    - producer_byte_rate        bytes per second produced to each broker\n\
+    - consumer_byte_rate        bytes per second fetched from each broker\n\
+    - request_percentage        request handling time, in percent of one thread\n\
+    - controller_mutation_rate  partitions created or deleted per second\n\
+    - connection_creation_rate  new connections per second to each broker (ip only)\n\n\
+    Examples:\n  highwater quota set user:alice producer_byte_rate=1048576 \
+    consumer_byte_rate=2097152\n  highwater quota set 'client-id:*' request_percentage=50\n  \
+    highwater quota list\n  highwater quota remove user:alice producer_byte_rate"
+)]
 pub(crate) enum QuotaCommand {
     /// List quotas.
     List,

@@ -52,25 +52,33 @@ impl SecurityFiles {
         let (of_client, of_nodes) = (password(), password());
         let authority = authority.display();
         let client = format!(
-            "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config=org.apache.kafka.\
-             common.security.plain.PlainLoginModule required username=\"{CLIENT_USER}\" \
-             password=\"{of_client}\";\nssl.truststore.type=PEM\nssl.truststore.\
-             location={authority}\n"
+            "security.protocol=SASL_SSL\n\
+             sasl.mechanism=PLAIN\n\
+             sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
+             username=\"{CLIENT_USER}\" password=\"{of_client}\";\n\
+             ssl.truststore.type=PEM\n\
+             ssl.truststore.location={authority}\n"
         );
         write(&made.client, &client)?;
         let scram = format!(
-            "scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.\
-             ScramLoginModule required username=\"{NODE_USER}\" password=\"{of_nodes}\";"
+            "scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+             required username=\"{NODE_USER}\" password=\"{of_nodes}\";"
         );
         let nodes = format!(
-            "listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL\nsecurity.inter.\
-             broker.protocol=SASL_SSL\nsasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\nlistener.name.\
-             controller.sasl.enabled.mechanisms=SCRAM-SHA-512\nsasl.mechanism.inter.broker.\
-             protocol=SCRAM-SHA-512\nsasl.mechanism.controller.protocol=SCRAM-SHA-512\nlistener.\
-             name.sasl_ssl.{scram}\nlistener.name.controller.{scram}\nlistener.name.sasl_ssl.\
-             plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
-             required user_{CLIENT_USER}=\"{of_client}\";\nssl.keystore.type=PEM\nssl.keystore.\
-             location={}\nssl.truststore.type=PEM\nssl.truststore.location={authority}\n",
+            "listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL\n\
+             security.inter.broker.protocol=SASL_SSL\n\
+             sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\n\
+             listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-512\n\
+             sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512\n\
+             sasl.mechanism.controller.protocol=SCRAM-SHA-512\n\
+             listener.name.sasl_ssl.{scram}\n\
+             listener.name.controller.{scram}\n\
+             listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+             required user_{CLIENT_USER}=\"{of_client}\";\n\
+             ssl.keystore.type=PEM\n\
+             ssl.keystore.location={}\n\
+             ssl.truststore.type=PEM\n\
+             ssl.truststore.location={authority}\n",
             node.display()
         );
         write(&made.nodes, &nodes)?;

@@ -73,9 +73,14 @@ impl Zookeeper {
         fs::create_dir_all(home.join("data"))?;
         let settings = home.join("zoo.cfg");
         let text = format!(
-            "tickTime=500\nminSessionTimeout=1000\nmaxSessionTimeout=60000\nmaxClientCnxns=0\\
-             nadmin.enableServer=false\nclientPortAddress=127.0.0.1\nclientPort={port}\\
-             ndataDir={}\n",
+            "tickTime=500\n\
+             minSessionTimeout=1000\n\
+             maxSessionTimeout=60000\n\
+             maxClientCnxns=0\n\
+             admin.enableServer=false\n\
+             clientPortAddress=127.0.0.1\n\
+             clientPort={port}\n\
+             dataDir={}\n",
             home.join("data").display()
         );
         fs::write(&settings, text)?;
@@ -193,8 +198,7 @@ fn fetch(dir: &Path) -> Result<(), String> {
             });
     let dependencies: String = dependencies.collect();
     let project = format!(
-        "<project><modelVersion>4.0.0</modelVersion><groupId>highwater</groupId><artifactId>jars</\
-         artifactId><version>1</version><dependencies>{dependencies}</dependencies></project>\n"
+        "<project><modelVersion>4.0.0</modelVersion><groupId>highwater</groupId><artifactId>jars</artifactId><version>1</version><dependencies>{dependencies}</dependencies></project>\n"
     );
     fs::write(dir.join("pom.xml"), project).map_err(text)?;
     // A failure to show progress must not fail the command.

@@ -235,29 +235,22 @@ fn text_output_has_all_sections_in_order() {
         shown,
         "orders-3: under min ISR\n\
          leader 2, epoch 7, in sync 2; min.insync.replicas=2, \
-         unclean.leader.election.enable=false\n\
-         \n\
+         unclean.leader.election.enable=false\n\n\
          BROKER  ROLE         STATE           START  END  LAG  COMMITTED  EPOCH  SIZE\n\
          1       out of sync  live            0      2    1    2          5      200 bytes\n\
          2       leader       live            0      3    0    3          7      300 bytes\n\
-         3       out of sync  fenced, silent  -      -    -    -          -      -\n\
-         \n\
-         reasons\n  \
-         Writes with acks=all are refused: only replica 2 is in sync, min.insync.replicas=2 asks \
-         for 2.\n  Replica 1 is not in sync: it is 1 record behind, at offset 2 of 3; it joins \
-         again when it has caught up.\n  Replica 3 is not in sync: fenced, and its address does \
-         not answer: nobody listens there.\n\
-         \n\
-         possible leaders\n  \
-         broker 2 is the leader\n  \
-         broker 1 requires an unclean election: offsets 2 to 2 of broker 2 would be lost (1 \
-         record, about 100 bytes, all committed), with timestamps up to \
-         1970-01-01T00:00:00.000Z\n  broker 3 is down and may lack records: the number of lost \
-         records is unknown\n\
-         \n\
-         what to do\n  \
-         Bring broker 3 back: it follows and rejoins without further ado. Of one that is gone for \
-         good, move the replicas: `highwater topic reassign orders-3 --brokers …`.\n"
+         3       out of sync  fenced, silent  -      -    -    -          -      -\n\n\
+         reasons\n  Writes with acks=all are refused: only replica 2 is in sync, \
+         min.insync.replicas=2 asks for 2.\n  Replica 1 is not in sync: it is 1 record behind, at \
+         offset 2 of 3; it joins again when it has caught up.\n  Replica 3 is not in sync: fenced, \
+         and its address does not answer: nobody listens there.\n\n\
+         possible leaders\n  broker 2 is the leader\n  broker 1 requires an unclean election: \
+         offsets 2 to 2 of broker 2 would be lost (1 record, about 100 bytes, all committed), with \
+         timestamps up to 1970-01-01T00:00:00.000Z\n  broker 3 is down and may lack records: the \
+         number of lost records is unknown\n\n\
+         what to do\n  Bring broker 3 back: it follows and rejoins without further ado. Of one \
+         that is gone for good, move the replicas: `highwater topic reassign orders-3 --brokers \
+         …`.\n"
     );
     let value = text::json(&facts, &explain(&facts));
     assert_eq!(value["candidates"][1]["loss"]["records"], 1);

@@ -165,8 +165,12 @@ mod tests {
     #[test]
     fn valid_file_is_described_without_creating_directories() {
         let (report, dir) = check(
-            "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs=DIR/data\nssl.provider=x\nmy.\
-             key=1\nbroker.heartbeat.interval.ms=2000\n",
+            "node.id=1\n\
+             listeners=PLAINTEXT://127.0.0.1:0\n\
+             log.dirs=DIR/data\n\
+             ssl.provider=x\n\
+             my.key=1\n\
+             broker.heartbeat.interval.ms=2000\n",
         );
         let value = report.as_json();
         assert_eq!(value["would_start"], true, "{value:#}");

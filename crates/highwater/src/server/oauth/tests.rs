@@ -57,22 +57,29 @@ fn config(keys: &str, tokens: &str) -> BrokerConfig {
 
 fn config_with(keys: &str, tokens: &str, more: &str) -> BrokerConfig {
     let text = format!(
-        "broker.id=1\nzookeeper.connect=zk:2181\nlisteners=SASL_PLAINTEXT://:9092\n\
-         security.inter.broker.protocol=SASL_PLAINTEXT\nsasl.enabled.mechanisms=OAUTHBEARER\n\
+        "broker.id=1\n\
+         zookeeper.connect=zk:2181\n\
+         listeners=SASL_PLAINTEXT://:9092\n\
+         security.inter.broker.protocol=SASL_PLAINTEXT\n\
+         sasl.enabled.mechanisms=OAUTHBEARER\n\
          sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n\
          org.apache.kafka.sasl.oauthbearer.allowed.urls={keys},{tokens}\n\
-         sasl.oauthbearer.jwks.endpoint.url={keys}\nsasl.oauthbearer.token.endpoint.url={tokens}\n\
-         sasl.oauthbearer.expected.audience=kafka\nsasl.oauthbearer.expected.issuer=https://login\n\
+         sasl.oauthbearer.jwks.endpoint.url={keys}\n\
+         sasl.oauthbearer.token.endpoint.url={tokens}\n\
+         sasl.oauthbearer.expected.audience=kafka\n\
+         sasl.oauthbearer.expected.issuer=https://login\n\
          sasl.oauthbearer.header.urlencode=true\n\
-         listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=\
-         org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;\n\
+         listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule \
+         required;\n\
          sasl.oauthbearer.client.credentials.client.id=node 1\n\
          sasl.oauthbearer.client.credentials.client.secret=hunter2\n\
          sasl.oauthbearer.scope=kafka all\n\
-         sasl.login.retry.backoff.ms=7\nsasl.login.retry.backoff.max.ms=20\n\
+         sasl.login.retry.backoff.ms=7\n\
+         sasl.login.retry.backoff.max.ms=20\n\
          sasl.oauthbearer.jwks.endpoint.refresh.ms=70000\n\
          sasl.oauthbearer.jwks.endpoint.retry.backoff.ms=3\n\
-         sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms=5\n{more}"
+         sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms=5\n\
+         {more}"
     );
     let properties = Properties::parse(&text).expect("properties");
     let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");

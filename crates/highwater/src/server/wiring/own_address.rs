@@ -154,9 +154,13 @@ mod tests {
 
     fn check_host(host: &str, directory: &Path, voters: &str) -> Result<(), String> {
         let text = format!(
-            "process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://:9092,CONTROLLER://\
-             :9093\ncontroller.listener.names=CONTROLLER\nlog.dirs={}\ncontroller.quorum.\
-             voters={voters}\ncontroller.quorum.bootstrap.servers={host}:9093\n",
+            "process.roles=broker,controller\n\
+             node.id=1\n\
+             listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
+             controller.listener.names=CONTROLLER\n\
+             log.dirs={}\n\
+             controller.quorum.voters={voters}\n\
+             controller.quorum.bootstrap.servers={host}:9093\n",
             directory.display()
         );
         let properties = Properties::parse(&text).expect("well formed");

@@ -8,13 +8,18 @@ pub(super) fn node(controller_listeners: &str) -> Fixture {
     let module = "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
                   required username=\"node\" password=\"secret\";";
     let settings = format!(
-        "node.id=1\nprocess.roles=broker,controller\ncontroller.quorum.voters=1@box:9093\\
-         nlisteners=CLIENTS://:9092,CONTROLLER://:9093,INSIDE://:9094\ninter.broker.listener.\
-         name=INSIDE\nlistener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT,\
-         INSIDE:PLAINTEXT\ncontroller.listener.names={controller_listeners}\nsasl.enabled.\
-         mechanisms=SCRAM-SHA-256,SCRAM-SHA-512\nsasl.mechanism.controller.protocol=SCRAM-SHA-256\\
-         nsasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\nlistener.name.clients.scram-sha-256.\
-         {module}\nlistener.name.clients.scram-sha-512.{module}\n"
+        "node.id=1\n\
+         process.roles=broker,controller\n\
+         controller.quorum.voters=1@box:9093\n\
+         listeners=CLIENTS://:9092,CONTROLLER://:9093,INSIDE://:9094\n\
+         inter.broker.listener.name=INSIDE\n\
+         listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT,INSIDE:PLAINTEXT\n\
+         controller.listener.names={controller_listeners}\n\
+         sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512\n\
+         sasl.mechanism.controller.protocol=SCRAM-SHA-256\n\
+         sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n\
+         listener.name.clients.scram-sha-256.{module}\n\
+         listener.name.clients.scram-sha-512.{module}\n"
     );
     Fixture::with_settings(&settings, Readiness::Immediate)
 }

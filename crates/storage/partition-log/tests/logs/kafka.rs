@@ -262,11 +262,15 @@ impl Broker {
         };
         let (port, controller) = (free(), free());
         let properties = format!(
-            "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:\
-             {controller}\nlisteners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:\
-             {controller}\ncontroller.listener.names=CONTROLLER\nlog.dirs={}\noffsets.topic.\
-             replication.factor=1\noffsets.topic.num.partitions=1\ngroup.initial.rebalance.delay.\
-             ms=0\n",
+            "process.roles=broker,controller\n\
+             node.id=1\n\
+             controller.quorum.voters=1@127.0.0.1:{controller}\n\
+             listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}\n\
+             controller.listener.names=CONTROLLER\n\
+             log.dirs={}\n\
+             offsets.topic.replication.factor=1\n\
+             offsets.topic.num.partitions=1\n\
+             group.initial.rebalance.delay.ms=0\n",
             root.display()
         );
         let file = kafka.home.join("server.properties");

@@ -484,19 +484,27 @@ impl NodeSpec {
         let who = match store.starts_with("zookeeper.") {
             true => format!("broker.id={id}\n"),
             false => format!(
-                "process.roles={roles}\nnode.id={id}\ncontroller.listener.names=CONTROLLER\\
-                 nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n"
+                "process.roles={roles}\n\
+                 node.id={id}\n\
+                 controller.listener.names=CONTROLLER\n\
+                 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n"
             ),
         };
         let copies = brokers.min(3);
         let mut text = String::new();
         let _ = write!(
             text,
-            "{who}{store}listeners={}\nlog.dirs={data}\nnum.partitions=4\ndefault.replication.\
-             factor={copies}\noffsets.topic.replication.factor={copies}\noffsets.topic.num.\
-             partitions=4\ntransaction.state.log.replication.factor={copies}\ntransaction.state.\
-             log.num.partitions=4\nshare.coordinator.state.topic.replication.factor={copies}\\
-             nshare.coordinator.state.topic.min.isr=1\ngroup.initial.rebalance.delay.ms=100\n",
+            "{who}{store}listeners={}\n\
+             log.dirs={data}\n\
+             num.partitions=4\n\
+             default.replication.factor={copies}\n\
+             offsets.topic.replication.factor={copies}\n\
+             offsets.topic.num.partitions=4\n\
+             transaction.state.log.replication.factor={copies}\n\
+             transaction.state.log.num.partitions=4\n\
+             share.coordinator.state.topic.replication.factor={copies}\n\
+             share.coordinator.state.topic.min.isr=1\n\
+             group.initial.rebalance.delay.ms=100\n",
             listed.join(","),
         );
         text

@@ -48,8 +48,9 @@ impl Security {
         };
         let (tls, _) = create_certificate(folder, hosts)?;
         Ok(format!(
-            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,{LISTENER}:{protocols}\ninter.\
-             broker.listener.name={replication}\n{tls}{logins}"
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,{LISTENER}:{protocols}\n\
+             inter.broker.listener.name={replication}\n\
+             {tls}{logins}"
         ))
     }
 
@@ -91,8 +92,10 @@ pub(crate) fn create_certificate(
         .and_then(|()| std::fs::write(&keystore, generated.signing_key.serialize_pem() + &pem))
         .map_err(|error| format!("{}: {error}", dir.display()))?;
     let settings = format!(
-        "ssl.keystore.type=PEM\nssl.keystore.location={}\nssl.truststore.type=PEM\nssl.truststore.\
-         location={}\n",
+        "ssl.keystore.type=PEM\n\
+         ssl.keystore.location={}\n\
+         ssl.truststore.type=PEM\n\
+         ssl.truststore.location={}\n",
         keystore.display(),
         truststore.display()
     );
@@ -102,8 +105,9 @@ pub(crate) fn create_certificate(
 /// Returns the settings that enable SCRAM and PLAIN, and select the mechanism between nodes.
 pub(crate) fn mechanism_settings(between_nodes: &str) -> String {
     format!(
-        "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\nsasl.mechanism.inter.broker.\
-         protocol={between_nodes}\nsasl.mechanism.controller.protocol={between_nodes}\n"
+        "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\n\
+         sasl.mechanism.inter.broker.protocol={between_nodes}\n\
+         sasl.mechanism.controller.protocol={between_nodes}\n"
     )
 }
 

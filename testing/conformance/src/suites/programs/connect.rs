@@ -48,14 +48,21 @@ impl Workers {
         let exactly_once = self.exactly_once;
         let string = "org.apache.kafka.connect.storage.StringConverter";
         let settings = format!(
-            "bootstrap.servers={bootstrap}\nlisteners=http://{serve}\ngroup.id=connect\n\
-             config.storage.topic=connect-configs\noffset.storage.topic=connect-offsets\n\
+            "bootstrap.servers={bootstrap}\n\
+             listeners=http://{serve}\n\
+             group.id=connect\n\
+             config.storage.topic=connect-configs\n\
+             offset.storage.topic=connect-offsets\n\
              status.storage.topic=connect-status\n\
-             config.storage.replication.factor=3\noffset.storage.replication.factor=3\n\
+             config.storage.replication.factor=3\n\
+             offset.storage.replication.factor=3\n\
              status.storage.replication.factor=3\n\
-             key.converter={string}\nvalue.converter={string}\nplugin.discovery=service_load\n\
+             key.converter={string}\n\
+             value.converter={string}\n\
+             plugin.discovery=service_load\n\
              offset.flush.interval.ms=1000\n\
-             session.timeout.ms=6000\nheartbeat.interval.ms=2000\n\
+             session.timeout.ms=6000\n\
+             heartbeat.interval.ms=2000\n\
              scheduled.rebalance.max.delay.ms=1000\n\
              exactly.once.source.support={exactly_once}\n"
         );

@@ -62,17 +62,19 @@ impl SaslListener {
         let node = cluster.node(0)?;
         node.add_listener("SASL", &address)?;
         node.set(&format!(
-            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL:\
-             SASL_PLAINTEXT\nsasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512\nlistener.\
-             name.sasl.plain.sasl.jaas.config={MODULES}.plain.PlainLoginModule required \
-             user_alice=\"plain-secret\";\nauthorizer.class.name={authorizer}\nsuper.users=User:\
-             ANONYMOUS"
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL:SASL_PLAINTEXT\n\
+             sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512\n\
+             listener.name.sasl.plain.sasl.jaas.config={MODULES}.plain.PlainLoginModule required \
+             user_alice=\"plain-secret\";\n\
+             authorizer.class.name={authorizer}\n\
+             super.users=User:ANONYMOUS"
         ))?;
         let has_tokens = !in_zookeeper;
         if has_tokens {
             node.set(&format!(
-                "delegation.token.secret.key=token-secret\ndelegation.token.expiry.time.\
-                 ms={CENTURY_MS}\ndelegation.token.max.lifetime.ms={CENTURY_MS}"
+                "delegation.token.secret.key=token-secret\n\
+                 delegation.token.expiry.time.ms={CENTURY_MS}\n\
+                 delegation.token.max.lifetime.ms={CENTURY_MS}"
             ))?;
         }
         Ok(Self {
@@ -154,8 +156,9 @@ impl SaslListener {
     ) -> Result<Value, Failure> {
         let file = cluster.dir().join("client.properties");
         let properties = format!(
-            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\nsasl.jaas.\
-             config={MODULES}.scram.ScramLoginModule required {options};\n"
+            "security.protocol=SASL_PLAINTEXT\n\
+             sasl.mechanism={mechanism}\n\
+             sasl.jaas.config={MODULES}.scram.ScramLoginModule required {options};\n"
         );
         write(&file, &properties)?;
         let run = Run::new(program(cluster)?)

@@ -17,9 +17,10 @@ pub(super) const CONSUMER: &str = "consumer";
 pub(super) fn prepare(folder: &Path) -> Result<(String, Arc<ClientConfig>), Failure> {
     let (tls, certificate) = create_certificate(folder, vec!["127.0.0.1".to_owned()])?;
     let settings = format!(
-        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL,SASL:SASL_SSL\\
-         ninter.broker.listener.name=SASL\nlistener.name.controller.sasl.enabled.\
-         mechanisms=SCRAM-SHA-512\n{tls}{}{}{}",
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL,SASL:SASL_SSL\n\
+         inter.broker.listener.name=SASL\n\
+         listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-512\n\
+         {tls}{}{}{}",
         mechanism_settings("SCRAM-SHA-512"),
         jaas_settings("CONTROLLER", "controller", &[]),
         jaas_settings("SASL", "node", &[PRODUCER, CONSUMER]),

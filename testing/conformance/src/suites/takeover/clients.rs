@@ -156,8 +156,9 @@ impl Fixture<'_> {
     /// Lists the topics that a user can see. Fails if authentication fails.
     fn topics_of(&mut self, user: &str, password: &str) -> Result<String, Failure> {
         let text = format!(
-            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\nsasl.jaas.\
-             config={MODULE} username=\"{user}\" password=\"{password}\";\n"
+            "security.protocol=SASL_PLAINTEXT\n\
+             sasl.mechanism=SCRAM-SHA-256\n\
+             sasl.jaas.config={MODULE} username=\"{user}\" password=\"{password}\";\n"
         );
         let path: PathBuf = self.cluster.dir().join("client.properties");
         std::fs::write(&path, text).map_err(|error| error.to_string())?;

@@ -471,8 +471,9 @@ fn internal_topic_is_created_by_node_principal_without_acl() {
 
 #[test]
 fn group_deletion_is_unconfirmed_if_its_commit_times_out() {
-    let properties = "offsets.topic.num.partitions=1\noffsets.topic.replication.factor=2\noffsets.\
-                      commit.timeout.ms=100\n";
+    let properties = "offsets.topic.num.partitions=1\n\
+                      offsets.topic.replication.factor=2\n\
+                      offsets.commit.timeout.ms=100\n";
     let mut fixture = Fixture::running(Layout::Separate(2), properties);
     fixture.create_topic(TOPIC, 1, &[]);
     requests::commit_offset(&mut fixture, "billing");

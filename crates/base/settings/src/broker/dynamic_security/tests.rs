@@ -40,11 +40,15 @@ pub(crate) fn with_security(
 
 fn config(more: &str) -> BrokerConfig {
     let text = format!(
-        "listeners=CLIENTS://:9092,INSIDE://:9094\nlistener.security.protocol.map=CLIENTS:\
-         SASL_SSL,INSIDE:PLAINTEXT\ninter.broker.listener.name=INSIDE\nssl.keystore.location=a\\
-         nsasl.enabled.mechanisms=PLAIN\n{JAAS}={PLAIN} \
-         user_a=\"x\";\nconfig.providers=env\nconfig.providers.env.class=org.apache.kafka.common.\
-         config.provider.EnvVarConfigProvider\n{more}"
+        "listeners=CLIENTS://:9092,INSIDE://:9094\n\
+         listener.security.protocol.map=CLIENTS:SASL_SSL,INSIDE:PLAINTEXT\n\
+         inter.broker.listener.name=INSIDE\n\
+         ssl.keystore.location=a\n\
+         sasl.enabled.mechanisms=PLAIN\n\
+         {JAAS}={PLAIN} user_a=\"x\";\n\
+         config.providers=env\n\
+         config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
+         {more}"
     );
     let properties = Properties::parse(&text).expect("properties");
     let config = BrokerConfig::from_properties(&properties, "box");

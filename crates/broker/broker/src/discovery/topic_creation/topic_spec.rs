@@ -159,8 +159,10 @@ mod tests {
     #[test]
     fn internal_topic_uses_coordinator_settings() {
         let config = config(
-            "offsets.topic.num.partitions=5\ntransaction.state.log.num.partitions=6\nshare.\
-             coordinator.state.topic.num.partitions=7\nnum.partitions=3",
+            "offsets.topic.num.partitions=5\n\
+             transaction.state.log.num.partitions=6\n\
+             share.coordinator.state.topic.num.partitions=7\n\
+             num.partitions=3",
         );
         for (name, partitions, policy) in [
             ("__consumer_offsets", 5, "compact"),
