@@ -41,5 +41,5 @@ fn follower_serves_only_committed_records() {
 fn leader_serves_all_racks_without_replica_selector() {
     let mut fixture = WorkloadFixture::start_in_rack(1, NetworkSettings::default(), "", &[], "r2");
     fixture.wait_for_acks(100, "at first");
-    assert_eq!(fixture.finish().observed.redirects, 0);
+    assert_eq!(fixture.finish_without_violations().observed.redirects, 0);
 }

@@ -45,7 +45,7 @@ fn lagging_follower_leaves_and_rejoins_isr() {
             it.in_sync.len() == NODES
         });
         fixture.wait_for_acks(30, "in the end");
-        assert_eq!(fixture.finish().violations, [""; 0], "seed {seed}");
+        fixture.finish_without_violations();
     }
 }
 
@@ -81,6 +81,6 @@ fn partition_below_min_isr_accepts_and_exposes_no_new_records() {
         assert!(before.1.errors.get(rejected) < after.1.errors.get(rejected));
         fixture.restart(2);
         fixture.wait_for_acks(60, "after the restart");
-        assert_eq!(fixture.finish().violations, [""; 0], "seed {seed}");
+        fixture.finish_without_violations();
     }
 }

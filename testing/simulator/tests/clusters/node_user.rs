@@ -92,7 +92,7 @@ fn node_user_can_be_deleted_only_after_rolling_rotation() {
         }
     }
     assert_eq!(alter(&mut fixture, &deletion("node")), [0]);
-    fixture.finish();
+    fixture.finish_without_violations();
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn new_configured_user_recovers_cluster_from_lost_password() {
     }
     fixture.wait_for_acks(100, "with the new user");
     assert_eq!(alter(&mut fixture, &deletion("node")), [0]);
-    fixture.finish();
+    fixture.finish_without_violations();
 }
 
 /// Stores `users` and waits for a snapshot that contains them. No node writes another snapshot
@@ -196,5 +196,5 @@ fn mistyped_node_password_keeps_quorum_and_can_be_corrected() {
     }
     fixture.wait_for_acks(100, "with the mistyped password");
     assert_eq!(alter(&mut fixture, &upsertion("node", "old")), [0]);
-    fixture.finish();
+    fixture.finish_without_violations();
 }

@@ -155,6 +155,6 @@ fn inter_broker_listener_can_change_in_rolling_restart() {
             fixture.restart(member);
             fixture.wait_for_acks(60, &format!("node {member} is changed"));
         }
-        assert_eq!(fixture.finish().violations, [""; 0], "seed {seed}");
+        fixture.finish_without_violations();
     }
 }

@@ -30,5 +30,6 @@ fn scram_cluster_survives_loss_of_each_node() {
                 .run_for(std::time::Duration::from_secs(5));
             fixture.wait_for_acks(200, "with all nodes again");
         }
+        fixture.finish_without_violations();
     }
 }

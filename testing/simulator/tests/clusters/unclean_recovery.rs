@@ -96,8 +96,7 @@ fn start_followers(fixture: &mut WorkloadFixture, [_, complete, other]: [usize; 
 fn assert_nothing_lost(mut fixture: WorkloadFixture) {
     wait_for_full_isr(&mut fixture);
     fixture.wait_for_acks(50, "after the recovery");
-    let seed = fixture.seed;
-    assert_eq!(fixture.finish().violations, [""; 0], "seed {seed}");
+    fixture.finish_without_violations();
 }
 
 fn on_both_stores(test: impl Fn(WorkloadFixture)) {

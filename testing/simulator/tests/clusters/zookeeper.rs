@@ -20,12 +20,6 @@ fn start_cluster(seed: u64) -> WorkloadFixture {
     fixture
 }
 
-fn assert_no_violations(fixture: WorkloadFixture) {
-    let seed = fixture.seed;
-    let history = fixture.finish();
-    assert_eq!(history.violations, Vec::<String>::new(), "seed {seed}");
-}
-
 #[test]
 fn cluster_survives_crash_of_each_broker() {
     for seed in seeds(3) {
@@ -40,7 +34,7 @@ fn cluster_survives_crash_of_each_broker() {
             fixture.restart(victim);
             fixture.wait_for_partition("a full ISR again", 0, |it| it.in_sync.len() == NODES);
         }
-        assert_no_violations(fixture);
+        fixture.finish_without_violations();
     }
 }
 
@@ -74,7 +68,7 @@ fn inter_broker_listener_can_change_in_rolling_restart() {
         fixture.restart(member);
         fixture.wait_for_partition("a full ISR again", 0, |it| it.in_sync.len() == NODES);
     }
-    assert_no_violations(fixture);
+    fixture.finish_without_violations();
 }
 
 #[test]
@@ -92,7 +86,7 @@ fn killed_controller_is_replaced_long_before_session_expires() {
         // Connection probes, an election, a snapshot and one commit.
         assert!(took < Duration::from_millis(200), "seed {seed}: {took:?}");
         fixture.restart(victim);
-        assert_no_violations(fixture);
+        fixture.finish_without_violations();
     }
 }
 
@@ -123,7 +117,7 @@ fn paused_controller_is_replaced_after_session_expires() {
         let took = fixture.cluster.simulation.now().since(began);
         // The session timeout, one ZooKeeper tick and the failover itself.
         assert!(took < Duration::from_millis(8_300), "seed {seed}: {took:?}");
-        assert_no_violations(fixture);
+        fixture.finish_without_violations();
     }
 }
 
@@ -148,7 +142,7 @@ fn writes_continue_without_controller_while_zookeeper_has_no_quorum() {
             .simulation
             .with_zookeeper(|ensemble, now| ensemble.set_majority(now, true));
         fixture.wait_for_partition("a full ISR", 0, |it| it.in_sync.len() == NODES);
-        assert_no_violations(fixture);
+        fixture.finish_without_violations();
     }
 }
 
@@ -184,6 +178,6 @@ fn restored_zookeeper_has_no_controller_until_epoch_is_raised() {
         write_epoch(&mut fixture, "1");
         fixture.wait_for_partition("a full ISR", 0, |it| it.in_sync.len() == NODES);
         fixture.wait_for_acks(50, "after accepting the restored state");
-        assert_no_violations(fixture);
+        fixture.finish_without_violations();
     }
 }

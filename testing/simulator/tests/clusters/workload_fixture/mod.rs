@@ -147,6 +147,7 @@ impl WorkloadFixture {
     }
 
     /// Reads all records back, waits for the replicas to converge, and checks the invariants.
+    #[must_use = "the history contains the invariant violations"]
     pub(crate) fn finish(mut self) -> History {
         self.workload.read_back();
         let workload = self.workload.clone();
@@ -178,6 +179,15 @@ impl WorkloadFixture {
             lines: trace.lines().to_vec(),
             digest: trace.digest(),
         }
+    }
+
+    /// Like [`Self::finish`], but panics if an invariant was violated.
+    #[track_caller]
+    pub(crate) fn finish_without_violations(self) -> History {
+        let seed = self.seed;
+        let history = self.finish();
+        assert_eq!(history.violations, [""; 0], "seed {seed}");
+        history
     }
 }
 
