@@ -65,8 +65,8 @@ pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
     let pairs = comparison::run(ROUNDS)?;
     let goals = goals(&pairs, &starts, memory.0, &load_before);
     let mut text = format!(
-        "Written by `cargo xtask bench one-broker` on {date}.\n\nMachine: {}. The machine was \
-         shared, with load averages of {load_before} before and {} after. The clients ran on the \
+        "Written by `cargo xtask bench one-broker` on {date}.\n\nMachine: {}. Load averages: \
+         {load_before} before and {} after. The clients ran on the \
          same CPUs.\n\nCPU time is the user and system time of the broker's process, without \
          kernel writeback threads. The floor is a minimal server that makes the same system calls \
          as a broker: receive, checksum, append to a preallocated file, respond; `sendfile` for \

@@ -83,8 +83,8 @@ fn goals(costs: &Costs, idle: IdleUsage, dev: &[f64]) -> Vec<Goal> {
 
 fn format_report(date: &str, load_before: &str, costs: &Costs, goals: &[Goal]) -> String {
     let mut text = format!(
-        "Written by `cargo xtask bench cluster` on {date}.\n\nMachine: {}. The machine was \
-         shared, with load averages of {load_before} before and {} after. Brokers and clients ran \
+        "Written by `cargo xtask bench cluster` on {date}.\n\nMachine: {}. Load averages: \
+         {load_before} before and {} after. Brokers and clients ran \
          on the same CPUs.\n\nCPU time is the sum over three processes. The floor consists of \
          three minimal servers. The leader receives, checksums and writes each request, and sends \
          it with `sendfile` to two followers, which checksum and write it. The leader responds \
