@@ -47,6 +47,12 @@ pub(crate) fn ignored(steps: &mut Steps) {
         Ok(_) => run(steps, name, MOUNT_TARGETS, &[]),
         Err(reason) => steps.extend(vec![Outcome::skipped(name, reason)]),
     }
+    let name = "tests that need root";
+    let probe = "--net ip link add type veth";
+    match stdout_of(Command::new("unshare").args(probe.split(' '))) {
+        Ok(_) => run(steps, name, &format!("{TOOL_TARGETS} -- --ignored"), &[]),
+        Err(reason) => steps.extend(vec![Outcome::skipped(name, reason)]),
+    }
 }
 
 fn run(steps: &mut Steps, name: &str, targets: &str, variables: &[(&str, &str)]) {

@@ -206,16 +206,14 @@ mod tests {
 
     use super::*;
 
-    /// Passes without checking anything if root or network namespaces are unavailable.
     #[test]
+    #[ignore = "needs root"]
     fn isolated_node_is_unreachable_until_healed() {
-        let Ok(mut network) = Network::create(1) else {
-            return;
-        };
+        let mut network = Network::create(1).unwrap();
         let program = "import socket\ns=socket.create_server(('0.0.0.0',9092))\nwhile True:\n \
                        c,_=s.accept()\n c.send(b'x')";
         let folder = std::env::temp_dir().join(format!("{}-log", network.name));
-        let Ok(_server) = Run::new("ip")
+        let _server = Run::new("ip")
             .args([
                 "netns",
                 "exec",
@@ -225,9 +223,7 @@ mod tests {
                 program,
             ])
             .start(&folder)
-        else {
-            return;
-        };
+            .unwrap();
         let address = std::net::SocketAddr::new(network.address(0), 9092);
         let reach = |limit| {
             let mut stream = TcpStream::connect_timeout(&address, limit).ok()?;
