@@ -116,7 +116,8 @@ pub fn run(kind: &Kind) -> Result<Vec<Outcome>, Failure> {
     Ok(outcomes)
 }
 
-/// Checks that the broker returned an error code or closed the connection.
+/// Checks that the broker returned an error code or closed the connection. `result` must come from
+/// an established connection, because a failure to connect is not a rejection.
 fn expect_rejected(result: Result<i16, Failure>) -> Result<(), Failure> {
     match result {
         Ok(0) => Err("the request was accepted".to_owned()),
@@ -164,15 +165,6 @@ impl Fixture {
         }
     }
 
-    /// Sends a fetch request and returns the first error code in the response, or 0.
-    fn fetch_error_code(&self, address: &str, request: &FetchRequest) -> Result<i16, Failure> {
-        let answer = Connection::open_with_timeout(address, TIMEOUT)?.call(17, request)?;
-        let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
-        let errors = std::iter::once(answer.error_code)
-            .chain(partitions.map(|partition| partition.error_code));
-        Ok(errors.into_iter().find(|error| *error != 0).unwrap_or(0))
-    }
-
     fn shrink_isr_request(&self, broker_epoch: i64) -> AlterPartitionRequest {
         let alone = BrokerState {
             broker_id: 1,
@@ -193,9 +185,19 @@ impl Fixture {
     }
 }
 
+/// Sends a fetch request and returns the first error code in the response, or 0.
+fn fetch_error_code(connection: &mut Connection, request: &FetchRequest) -> Result<i16, Failure> {
+    let answer = connection.call(17, request)?;
+    let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+    let errors =
+        std::iter::once(answer.error_code).chain(partitions.map(|partition| partition.error_code));
+    Ok(errors.into_iter().find(|error| *error != 0).unwrap_or(0))
+}
+
 fn replica_fetch_on_client_listener(fixture: &mut Fixture) -> Result<(), Failure> {
     let request = fixture.fetch_request(1, fixture.view.leader_epoch);
-    expect_rejected(fixture.fetch_error_code(&fixture.client_address, &request))
+    let mut connection = Connection::open_with_timeout(&fixture.client_address, TIMEOUT)?;
+    expect_rejected(fetch_error_code(&mut connection, &request))
 }
 
 fn alter_partition_on_client_listener(fixture: &mut Fixture) -> Result<(), Failure> {
@@ -226,13 +228,15 @@ fn fetch_with_epoch_delta(
                 .until_partition(TOPIC, TIMEOUT, "1 leads", |view| view.leader == 1)?;
         let leader = fixture.cluster.node(1)?.bootstrap();
         let request = fixture.fetch_request(-1, fixture.view.leader_epoch + epoch_delta);
-        return expect_error(fixture.fetch_error_code(&leader, &request), expected);
+        let mut connection = Connection::open_with_timeout(&leader, TIMEOUT)?;
+        return expect_error(fetch_error_code(&mut connection, &request), expected);
     }
     let address = match fixture.view.leader {
         0 => address,
         leader => fixture.cluster.node(leader)?.bootstrap(),
     };
-    expect_error(fixture.fetch_error_code(&address, &request), expected)
+    let mut connection = Connection::open_with_timeout(&address, TIMEOUT)?;
+    expect_error(fetch_error_code(&mut connection, &request), expected)
 }
 
 fn stale_alter_partition(fixture: &mut Fixture) -> Result<(), Failure> {
