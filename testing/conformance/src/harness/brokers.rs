@@ -168,15 +168,6 @@ impl Broker {
             );
             moved = moved.replace(key, older);
         }
-        // A single Highwater node is a fixed voter, and Kafka needs a setting for that.
-        let moved = if kind.is_highwater() {
-            moved
-        } else {
-            moved.replace(
-                "controller.quorum.bootstrap.servers=",
-                "controller.quorum.voters=0@",
-            )
-        };
         std::fs::write(&properties, moved).map_err(|error| error.to_string())?;
         let mut broker = Self {
             kind,
