@@ -1,6 +1,8 @@
 //! Style checks that the compiler does not cover: size limits, module comments, type names, markers
 //! of unfinished work, purity of the core crates, undocumented dependencies and broken links.
 
+mod line_scanner;
+
 use std::fs;
 use std::path::Path;
 
@@ -8,6 +10,7 @@ use devtools::root;
 use devtools::steps::git;
 
 use crate::codegen;
+use line_scanner::{LineScanner, LineSyntax};
 
 const FILE_LINES_MAX: usize = 600;
 const FUNCTION_LINES_MAX: usize = 70;
@@ -147,7 +150,9 @@ fn check_file(path: &str, text: &str) -> Vec<Violation> {
     if !text.starts_with("//!") {
         problems.push(problem("first line", "does not open with `//!`".into()));
     }
+    let mut scanner = LineScanner::default();
     for (number, line) in (1..).zip(text.lines()) {
+        let syntax = scanner.scan(line);
         if let Some(word) = UNFINISHED_MARKERS.iter().find(|word| line.contains(*word)) {
             problems.push(problem("leftover", format!("line {number} has {word}")));
         }
@@ -159,7 +164,7 @@ fn check_file(path: &str, text: &str) -> Vec<Violation> {
         }
         if line.chars().count() > LINE_CHARACTERS_MAX
             && !is_generated(path)
-            && !is_unbreakable(line)
+            && !is_unbreakable(line, &syntax)
         {
             problems.push(problem("line length", format!("line {number} is too long")));
         }
@@ -178,46 +183,48 @@ fn check_file(path: &str, text: &str) -> Vec<Violation> {
     if is_generated(path) || path.contains("/tests/") || path.ends_with("tests.rs") {
         return problems;
     }
+    problems.extend(check_sizes(path, text));
+    problems
+}
+
+/// Checks the length of a file and of its functions, excluding the test module.
+fn check_sizes(path: &str, text: &str) -> Vec<Violation> {
+    let violation = |rule, message| Violation {
+        path: path.to_owned(),
+        rule,
+        message,
+    };
+    let mut violations = Vec::new();
     let code: Vec<&str> = text
         .lines()
         .take_while(|line| *line != "#[cfg(test)]")
         .collect();
     if code.len() > FILE_LINES_MAX {
-        problems.push(problem(
-            "file size",
-            format!("{} lines, the limit is {FILE_LINES_MAX}", code.len()),
-        ));
+        let message = format!("{} lines, the limit is {FILE_LINES_MAX}", code.len());
+        violations.push(violation("file size", message));
     }
     for (name, lines) in function_lengths(&code) {
         if lines > FUNCTION_LINES_MAX {
-            let what = format!("{name} has {lines} lines, the limit is {FUNCTION_LINES_MAX}");
-            problems.push(problem("function size", what));
+            let message = format!("{name} has {lines} lines, the limit is {FUNCTION_LINES_MAX}");
+            violations.push(violation("function size", message));
         }
     }
-    problems
+    violations
 }
 
-/// Returns whether a line is exempt from the length limit because it cannot be wrapped: it has a
-/// URL, is a table row, or ends with a string literal that has no space to break at.
-fn is_unbreakable(line: &str) -> bool {
-    let line = line.trim();
-    if line.contains("http://") || line.contains("https://") {
+/// Returns whether a line is exempt from the length limit because it cannot be wrapped: it is
+/// [verbatim](LineSyntax::is_verbatim), ends with string text that has no space to break at, has a
+/// URL, or is a table row.
+fn is_unbreakable(line: &str, syntax: &LineSyntax<'_>) -> bool {
+    if syntax.is_verbatim || line.contains("http://") || line.contains("https://") {
         return true;
     }
-    if let Some(comment) = line.strip_prefix("//") {
+    if let Some(comment) = line.trim_start().strip_prefix("//") {
         return comment.trim_start_matches(['/', '!', ' ']).starts_with('|');
     }
-    // Skip the punctuation after the literal, and the escaped quotes inside it.
-    let code = line
-        .trim_end_matches([',', ';', ')', ']', '?'])
-        .replace("\\\"", "");
-    let literal = match code.strip_suffix("\"#") {
-        Some(rest) => rest.rsplit_once("r#\""),
-        None => code
-            .strip_suffix('"')
-            .and_then(|rest| rest.rsplit_once('"')),
-    };
-    literal.is_some_and(|(_, text)| !text.contains(' '))
+    syntax
+        .trailing_string
+        .is_some_and(|text| !text.contains(' '))
 }
 
 /// Returns the name of the type or trait declared on this line if it has a banned suffix.
@@ -408,6 +415,41 @@ mod tests {
         assert!(is_rejected(format!(r#"f("a \"{word}\"");"#)));
         assert!(is_rejected(format!(r#"f("a", {word});"#)));
         assert!(is_rejected(format!(r#"// See "{word}""#)));
+    }
+
+    /// Returns whether `source` is too long once each `@` is replaced with a very long word.
+    fn is_too_long(source: &str) -> bool {
+        let source = source.replace('@', &"x".repeat(LINE_CHARACTERS_MAX));
+        violated_rules(&format!("//! A.\n{source}\n")).contains(&"line length")
+    }
+
+    #[test]
+    fn raw_and_byte_strings_may_exceed_length_limit() {
+        assert!(!is_too_long("f(r\"a @\", b);"));
+        assert!(!is_too_long("f(b\"a @\");"));
+        assert!(!is_too_long("f(br#\"a \"b\"\nc @\nd @\"#);"));
+        assert!(is_too_long("f(r#\"a\nb\"#);\ng(a, @);"));
+        assert!(is_too_long("f(r\"a\\\");\ng(a, @);"));
+        assert!(is_too_long("f(\"a number\", \"a b\", \"a @\");"));
+        assert!(is_too_long("f(); // r\"\ng(a, @);"));
+        assert!(is_too_long("f(r#type, b'\"', '\\\"', \"r\");\ng(a, @);"));
+    }
+
+    #[test]
+    fn doc_code_blocks_may_exceed_length_limit() {
+        assert!(!is_too_long("/// ```text\n/// a @\n/// ```"));
+        assert!(!is_too_long("//! ```\n//! a @\n//! ```"));
+        assert!(is_too_long("/// ```\n/// a\n/// ```\n/// a @"));
+        assert!(is_too_long("/// ```\nfn f() {}\n/// a @"));
+        assert!(is_too_long("// ```\n// a @\n// ```"));
+    }
+
+    #[test]
+    fn continued_string_line_may_exceed_length_limit_only_without_space() {
+        assert!(!is_too_long("f(\"a \\\n    @ \\\n    b\");"));
+        assert!(!is_too_long("f(\"a \\\n    @\");"));
+        assert!(is_too_long("f(\"a \\\n    @ b\\\n    c\");"));
+        assert!(is_too_long("f(\"a \\\n    b\", @);"));
     }
 
     #[test]
