@@ -23,6 +23,7 @@ mod quorum;
 mod random;
 mod settings;
 mod timeouts;
+mod transitions;
 mod vote;
 
 pub use action::Action;

@@ -59,13 +59,7 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     let clock = OsClock::new();
     let RestoredSettings { saved, warnings } = dynamic_security::restore(&mut config)?;
     saved.log_use();
-    let found = check(&config);
-    for warning in warnings.iter().chain(&found.warnings) {
-        tracing::warn!("{warning}");
-    }
-    if !found.errors.is_empty() {
-        return Err(found.errors.join("\n       "));
-    }
+    validate_config(&config, &warnings)?;
     limit_open_logs(&mut config, raise_open_files_limit());
     let certificates = Arc::new(Certificates::open(&config)?);
     let tls = node_tls(&config, &certificates);
@@ -124,6 +118,18 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
         }
         ExitReason::Exit(reason) => Err(reason),
     }
+}
+
+/// Logs `warnings` and the configuration's own warnings. Fails if the configuration has errors.
+fn validate_config(config: &BrokerConfig, warnings: &[String]) -> Result<(), String> {
+    let found = check(config);
+    for warning in warnings.iter().chain(&found.warnings) {
+        tracing::warn!("{warning}");
+    }
+    if !found.errors.is_empty() {
+        return Err(found.errors.join("\n       "));
+    }
+    Ok(())
 }
 
 /// Supplies the credentials for outgoing connections. They follow the dynamic settings if the node

@@ -37,8 +37,9 @@ const SETTINGS: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
     inter.broker.listener.name=INSIDE\n\
     sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,OAUTHBEARER\n\
     listener.name.clients.plain.connections.max.reauth.ms=60000\n\
-    listener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
-    required user_alice=\"secret\" user_bob=\"secret\";\n\
+    listener.name.clients.plain.sasl.jaas.config=\
+    org.apache.kafka.common.security.plain.PlainLoginModule required \
+    user_alice=\"secret\" user_bob=\"secret\";\n\
     sasl.oauthbearer.jwks.endpoint.url=file:///keys.json\n\
     sasl.oauthbearer.expected.audience=kafka\n\
     sasl.oauthbearer.expected.issuer=https://login\n";

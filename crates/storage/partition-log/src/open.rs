@@ -92,11 +92,7 @@ impl PartitionLog {
         // is recorded.
         log.remove_orphans(&orphans)?;
         if has_lost_indexes {
-            match log.rebuild_malformed_indexes() {
-                // The first read that needs an index tries again.
-                Err(LogError::DiskFull { .. } | LogError::Corrupt { .. }) => {}
-                other => other?,
-            }
+            log.try_rebuild_indexes()?;
         }
         recovery.corrupt_ranges = log.corrupt_ranges();
         log.flush.startup_end_offset = log.log_end;
@@ -104,6 +100,15 @@ impl PartitionLog {
         log.assert_invariants();
         log.publish_state(LogState::Open);
         Ok((log, recovery))
+    }
+
+    /// Rebuilds malformed indexes. A full disk or a corrupt segment is not an error here, because
+    /// the first read that needs an index tries again.
+    fn try_rebuild_indexes(&mut self) -> Result<(), LogError> {
+        match self.rebuild_malformed_indexes() {
+            Err(LogError::DiskFull { .. } | LogError::Corrupt { .. }) => Ok(()),
+            other => other,
+        }
     }
 
     /// Cleans up operations that an earlier run did not finish. Returns `None` if the directory

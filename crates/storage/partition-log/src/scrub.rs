@@ -182,14 +182,7 @@ impl PartitionLog {
             return Ok(None);
         }
         let first = from.map_or(kept, |place| place.segment.max(kept));
-        let found = self
-            .segments
-            .partition_point(|segment| segment.base < first);
-        let Some(index) = (found..self.segments.len()).find(|&index| {
-            self.segments
-                .get(index)
-                .is_some_and(|segment| segment.size > 0)
-        }) else {
+        let Some(index) = self.first_non_empty_segment(first) else {
             return Ok(None);
         };
         let found = self.segments.get(index);
@@ -240,6 +233,16 @@ impl PartitionLog {
             outcome: Mutex::default(),
             markers: Mutex::default(),
         }))
+    }
+
+    /// Returns the index of the first non-empty segment whose base offset is at least `base`.
+    fn first_non_empty_segment(&self, base: Offset) -> Option<usize> {
+        let start = self.segments.partition_point(|segment| segment.base < base);
+        (start..self.segments.len()).find(|&index| {
+            self.segments
+                .get(index)
+                .is_some_and(|segment| segment.size > 0)
+        })
     }
 
     /// Applies the result of a scrub job. Corruption is recorded, so that reads stop before it, and

@@ -201,22 +201,7 @@ impl Partition {
                 report.add(AnomalyKind::PollSkip, PartitionName(key), evidence);
             }
         }
-        for pair in records.windows(2) {
-            let [ConsumedRecord(one, _), ConsumedRecord(other, _)] = pair else {
-                continue;
-            };
-            if other <= one {
-                let evidence = format!("{client} got {one} and then {other}");
-                report.add(
-                    AnomalyKind::InternalNonmonotonicPoll,
-                    PartitionName(key),
-                    evidence,
-                );
-            } else if *other > one + 1 {
-                let evidence = format!("{client} got {one} and then {other}");
-                report.add(AnomalyKind::InternalPollSkip, PartitionName(key), evidence);
-            }
-        }
+        check_consecutive_offsets(key, client, records, report);
         if let Some(ConsumedRecord(last, _)) = records.last() {
             seen.position = Some(last + 1);
             seen.end = seen.end.max(last + 1);
@@ -378,6 +363,31 @@ impl Partition {
                     }
                 }
             }
+        }
+    }
+}
+
+/// Checks that the records of one poll have consecutive offsets.
+fn check_consecutive_offsets(
+    key: &PartitionKey,
+    client: &str,
+    records: &[ConsumedRecord],
+    report: &mut Report,
+) {
+    for pair in records.windows(2) {
+        let [ConsumedRecord(one, _), ConsumedRecord(other, _)] = pair else {
+            continue;
+        };
+        if other <= one {
+            let evidence = format!("{client} got {one} and then {other}");
+            report.add(
+                AnomalyKind::InternalNonmonotonicPoll,
+                PartitionName(key),
+                evidence,
+            );
+        } else if *other > one + 1 {
+            let evidence = format!("{client} got {one} and then {other}");
+            report.add(AnomalyKind::InternalPollSkip, PartitionName(key), evidence);
         }
     }
 }

@@ -77,15 +77,9 @@ pub(crate) fn metadata_response(
         !broker.fenced || asks_for_topics && fenced.contains(broker, now.instant, limit)
     };
     let all = image.brokers().values();
-    let brokers = all.filter(|broker| is_listed(broker)).filter_map(|broker| {
-        let endpoint = broker.endpoint(listener)?;
-        Some(MetadataResponseBroker {
-            node_id: broker.id.0,
-            host: Text::from(&*endpoint.host),
-            port: i32::from(endpoint.port),
-            rack: broker.rack.as_deref().map(Text::from),
-        })
-    });
+    let brokers = all
+        .filter(|broker| is_listed(broker))
+        .filter_map(|broker| describe_broker(broker, listener));
     let creates =
         discovery.shared.config.replica.auto_create_topics && body.allow_auto_topic_creation;
     let mut topics = match &body.topics {
@@ -130,6 +124,17 @@ pub(crate) fn metadata_response(
         },
         ..MetadataResponse::default()
     }
+}
+
+/// Returns a broker's entry in the response, or `None` if the broker lacks the listener.
+fn describe_broker(broker: &BrokerRegistration, listener: &str) -> Option<MetadataResponseBroker> {
+    let endpoint = broker.endpoint(listener)?;
+    Some(MetadataResponseBroker {
+        node_id: broker.id.0,
+        host: Text::from(&*endpoint.host),
+        port: i32::from(endpoint.port),
+        rack: broker.rack.as_deref().map(Text::from),
+    })
 }
 
 /// Reports no leader for the partitions whose leadership this broker may have lost without knowing

@@ -45,6 +45,22 @@ fn creation_error(name: &Text, error: ErrorCode, why: Option<Text>) -> Creatable
     }
 }
 
+/// Returns the error for a topic name that is reserved or occurs more than once in the request.
+fn invalid_name_error(name: &Text, occurrences: usize) -> Option<CreatableTopicResult> {
+    let message = if occurrences > 1 {
+        "Duplicate topic name."
+    } else if name.as_str() == CLUSTER_METADATA {
+        "The topic name __cluster_metadata is reserved for the controllers: choose another name."
+    } else {
+        return None;
+    };
+    Some(creation_error(
+        name,
+        ErrorCode::InvalidRequest,
+        Some(message.into()),
+    ))
+}
+
 /// Builds the result for a created topic whose settings the client may not describe.
 fn created_without_configs(name: &Text, topic_id: TopicId) -> CreatableTopicResult {
     CreatableTopicResult {
@@ -181,21 +197,9 @@ impl Decide for CreateTopicsRequest {
                     Some(error.to_string().into()),
                 ),
             });
-        let refused = counts.iter().filter_map(|(name, count)| {
-            let why = if *count > 1 {
-                "Duplicate topic name."
-            } else if name.as_str() == CLUSTER_METADATA {
-                "The topic name __cluster_metadata is reserved for the controllers: choose another \
-                 name."
-            } else {
-                return None;
-            };
-            Some(creation_error(
-                name,
-                ErrorCode::InvalidRequest,
-                Some(why.into()),
-            ))
-        });
+        let refused = counts
+            .iter()
+            .filter_map(|(name, count)| invalid_name_error(name, *count));
         let denied = denied.into_iter().map(|topic| {
             let error = ErrorCode::TopicAuthorizationFailed;
             creation_error(&topic.name, error, Some("Authorization failed.".into()))

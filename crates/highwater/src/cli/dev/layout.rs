@@ -85,27 +85,7 @@ impl Layout {
         let usual = if brokers < VOTERS { 1 } else { VOTERS };
         let voters = there.voters.unwrap_or(usual);
         let mut free = PortAllocator::default();
-        let first = match command.port {
-            Some(0) => None,
-            Some(first) => Some(first),
-            None => free.are_free(DEFAULT_PORT, brokers).then_some(DEFAULT_PORT),
-        };
-        let mut places = Vec::new();
-        for id in 1..=brokers {
-            let port = match first {
-                Some(first) => first.checked_add(id - 1).ok_or_else(|| {
-                    Failure::usage(format!(
-                        "{brokers} ports starting at {first} would exceed 65535"
-                    ))
-                })?,
-                None => free.any()?,
-            };
-            places.push(BrokerLayout {
-                id,
-                port,
-                directory: directory.join(format!("broker-{id}")),
-            });
-        }
+        let places = lay_out_brokers(command, brokers, &directory, &mut free)?;
         let controllers = (0..voters)
             .map(|_| free.any())
             .collect::<Result<Vec<_>, _>>()?;
@@ -164,6 +144,39 @@ impl Layout {
             temporary.remove();
         }
     }
+}
+
+/// Chooses the port and directory of each broker.
+fn lay_out_brokers(
+    command: &DevCommand,
+    brokers: u16,
+    directory: &Path,
+    ports: &mut PortAllocator,
+) -> Result<Vec<BrokerLayout>, Failure> {
+    let first = match command.port {
+        Some(0) => None,
+        Some(first) => Some(first),
+        None => ports
+            .are_free(DEFAULT_PORT, brokers)
+            .then_some(DEFAULT_PORT),
+    };
+    let mut layouts = Vec::new();
+    for id in 1..=brokers {
+        let port = match first {
+            Some(first) => first.checked_add(id - 1).ok_or_else(|| {
+                Failure::usage(format!(
+                    "{brokers} ports starting at {first} would exceed 65535"
+                ))
+            })?,
+            None => ports.any()?,
+        };
+        layouts.push(BrokerLayout {
+            id,
+            port,
+            directory: directory.join(format!("broker-{id}")),
+        });
+    }
+    Ok(layouts)
 }
 
 /// Returns the directory's existing security files, or creates them if `--secure` is set.

@@ -95,26 +95,30 @@ impl Clients {
                 self.wait_for_join(&mut sent[0].connection, *first, is_new.then_some(before));
             if is_seen {
                 for other in &others {
-                    let again = Join {
-                        member: *other,
-                        session_timeout_ms: SESSION_TIMEOUT_MS,
-                        ..join.clone()
-                    };
-                    let id = self.context.member(*other).id;
-                    let mut connection = self.member_connection(*other)?;
-                    let request = requests::join(&again, &id, &self.context);
-                    connection.send_request(ApiKey::JoinGroup, join.version, &request)?;
-                    let who = *other;
-                    sent.push(PendingJoin {
-                        member: who,
-                        id,
-                        connection,
-                    });
+                    sent.push(self.send_rejoin(*other, join)?);
                 }
             }
         }
         self.complete_rebalance(join, sent, &mut exchanges)?;
         Ok(exchanges)
+    }
+
+    /// Sends the request with which an existing member takes part in the rebalance for `join`.
+    fn send_rejoin(&mut self, member: MemberRef, join: &Join) -> Result<PendingJoin, Failure> {
+        let rejoin = Join {
+            member,
+            session_timeout_ms: SESSION_TIMEOUT_MS,
+            ..join.clone()
+        };
+        let id = self.context.member(member).id;
+        let mut connection = self.member_connection(member)?;
+        let request = requests::join(&rejoin, &id, &self.context);
+        connection.send_request(ApiKey::JoinGroup, join.version, &request)?;
+        Ok(PendingJoin {
+            member,
+            id,
+            connection,
+        })
     }
 
     /// Reads the JoinGroup responses and syncs the members that joined, the leader last.

@@ -165,15 +165,7 @@ impl Run {
                 self.cut_pair(one, other, *time)
             }
             Fault::CutFollowers(time) => self.cut_followers(*time),
-            Fault::Unheard(target, time) => {
-                let (from, to) = (
-                    self.resolve_target(*target),
-                    self.resolve_target(Target::Controller),
-                );
-                let way = (self.cluster.process(from), self.cluster.process(to));
-                self.cut_links(vec![way], *time);
-                from != to
-            }
+            Fault::Unheard(target, time) => self.cut_link_to_controller(*target, *time),
             Fault::LateProposals => self.cluster.simulation.repeat_requests() > 0,
             Fault::StaleExpansion => self.delay_expansion(),
             Fault::Bridge(time) => self.partition_with_bridge(*time),
@@ -197,6 +189,17 @@ impl Run {
         if done {
             self.count(fault.class());
         }
+    }
+
+    /// Drops the traffic from `target` to the active controller, but not in the other direction.
+    fn cut_link_to_controller(&mut self, target: Target, time: Duration) -> bool {
+        let (from, to) = (
+            self.resolve_target(target),
+            self.resolve_target(Target::Controller),
+        );
+        let way = (self.cluster.process(from), self.cluster.process(to));
+        self.cut_links(vec![way], time);
+        from != to
     }
 
     /// Returns whether any node crashed.

@@ -110,13 +110,7 @@ impl FetchHandler {
             Err(error) => return PartitionRead::failed(key, error),
         };
         let Some(hosted) = self.replicas.partitions.get(topic.id, key.partition) else {
-            let known = topic.partition(key.partition).is_some();
-            let error = if known {
-                self.replicas.not_hosted_error(topic.id, key.partition)
-            } else {
-                ErrorCode::UnknownTopicOrPartition
-            };
-            return with_leader(&self.shared, topic.id, PartitionRead::failed(key, error));
+            return self.not_hosted(topic, key);
         };
         let watch = (requested.watched != hosted.serial).then_some((session, &key));
         if watch.is_some() {
@@ -167,6 +161,16 @@ impl FetchHandler {
             has_more: found.has_more && !held_back,
             ..found
         }
+    }
+
+    /// Returns the error result for a partition that has no replica on this broker.
+    fn not_hosted(&self, topic: &Topic, key: SessionKey) -> PartitionRead {
+        let error = if topic.partition(key.partition).is_some() {
+            self.replicas.not_hosted_error(topic.id, key.partition)
+        } else {
+            ErrorCode::UnknownTopicOrPartition
+        };
+        with_leader(&self.shared, topic.id, PartitionRead::failed(key, error))
     }
 }
 

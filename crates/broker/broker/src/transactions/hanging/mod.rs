@@ -124,13 +124,16 @@ struct Query {
 
 impl Query {
     /// Sends a request to the coordinator. If it fails, the lookup never completes.
-    fn send<R: Request + Debug + Send + Sync + 'static>(
+    fn send<R, F>(
         self,
         hanging_transactions: &HangingTransactions,
         cx: &mut Context<'_>,
         request: R,
-        on_response: impl FnOnce(&HangingTransactions, &mut Context<'_>, R::Response) + Send + 'static,
-    ) {
+        on_response: F,
+    ) where
+        R: Request + Debug + Send + Sync + 'static,
+        F: FnOnce(&HangingTransactions, &mut Context<'_>, R::Response) + Send + 'static,
+    {
         let (shared, timeout) = (&hanging_transactions.shared, CHECK_INTERVAL / 2);
         let image = shared.image.load();
         let target = shared.broker_target(&image, self.coordinator, LANE_TRANSACTIONS, timeout);

@@ -101,16 +101,7 @@ pub(super) fn request(
         TransactionRequest::End {
             producer: by,
             commit,
-        } => {
-            let own = producer(*by, context);
-            RequestKind::EndTxn(
-                EndTxnRequest::default()
-                    .with_transactional_id(transactional_id(by.id, context))
-                    .with_producer_id(own.id.into())
-                    .with_producer_epoch(own.epoch)
-                    .with_committed(*commit),
-            )
-        }
+        } => end_transaction(*by, *commit, context),
         TransactionRequest::WriteMarkers {
             producer,
             partitions,
@@ -128,6 +119,17 @@ pub(super) fn request(
             RequestKind::ListTransactions(request.with_state_filters(states.collect()))
         }
     }
+}
+
+fn end_transaction(producer_ref: ProducerRef, commit: bool, context: &RunContext) -> RequestKind {
+    let own = producer(producer_ref, context);
+    RequestKind::EndTxn(
+        EndTxnRequest::default()
+            .with_transactional_id(transactional_id(producer_ref.id, context))
+            .with_producer_id(own.id.into())
+            .with_producer_epoch(own.epoch)
+            .with_committed(commit),
+    )
 }
 
 fn write_markers(
