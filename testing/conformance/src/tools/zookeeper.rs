@@ -99,20 +99,7 @@ impl Zookeeper {
         options: &ServerOptions,
     ) -> Result<ZookeeperServers, String> {
         let address = address.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
-        let ports = |count: usize| -> Result<Vec<u16>, String> {
-            // Bind all ports at once, so that they are distinct.
-            let bound = (0..count).map(|_| TcpListener::bind(("127.0.0.1", 0)));
-            let bound: Vec<_> = bound
-                .collect::<Result<_, _>>()
-                .map_err(|error| error.to_string())?;
-            let port = |listener: &TcpListener| listener.local_addr().map(|address| address.port());
-            bound
-                .iter()
-                .map(port)
-                .collect::<Result<_, _>>()
-                .map_err(|error| error.to_string())
-        };
-        let all = ports(servers * 4)?;
+        let all = free_ports(servers * 4)?;
         let (clients, others) = all.split_at(servers);
         let (encrypted, peers) = others.split_at(servers);
         let members: String = peers
@@ -171,6 +158,21 @@ impl Zookeeper {
         }
         Ok(started)
     }
+}
+
+/// Returns `count` distinct loopback ports that are currently unused.
+fn free_ports(count: usize) -> Result<Vec<u16>, String> {
+    // Bind all ports at once, so that they are distinct.
+    let bound = (0..count).map(|_| TcpListener::bind(("127.0.0.1", 0)));
+    let bound: Vec<_> = bound
+        .collect::<Result<_, _>>()
+        .map_err(|error| error.to_string())?;
+    let port = |listener: &TcpListener| listener.local_addr().map(|address| address.port());
+    bound
+        .iter()
+        .map(port)
+        .collect::<Result<_, _>>()
+        .map_err(|error| error.to_string())
 }
 
 /// Returns the `zoo.cfg` lines that add a TLS port.
