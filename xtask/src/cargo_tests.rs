@@ -6,16 +6,16 @@
 
 use std::process::Command;
 
-use devtools::report::{Outcome, Tally};
+use devtools::report::{CheckStatus, Outcome, Tally};
 use devtools::steps::{Steps, cargo_with};
 use devtools::{Failure, build};
 
 use crate::CONFORMANCE;
 
 /// The `highwater` package contributes only its dependency features, since it has no library.
-const TOOL_TARGETS: &str = "-p highwater -p highwater-benches -p highwater-conformance -p \
-                            highwater-devtools -p highwater-fuzz -p xtask --lib --bin \
-                            highwater-benches --bin fuzz --bin xtask";
+const TOOL_TARGETS: &str = "-p highwater -p highwater-benches -p highwater-conformance \
+                            -p highwater-devtools -p highwater-fuzz -p xtask \
+                            --lib --bin highwater-benches --bin fuzz --bin xtask";
 const JAVA_TARGETS: &str = "--workspace --test logs --test zookeeper_store -- --ignored";
 const MOUNT_TARGETS: &str = "--workspace --test mounts --test refused_starts -- --ignored";
 
@@ -51,7 +51,11 @@ pub(crate) fn ignored(steps: &mut Steps) {
     let probe = "--net ip link add type veth";
     match stdout_of(Command::new("unshare").args(probe.split(' '))) {
         Ok(_) => run(steps, name, &format!("{TOOL_TARGETS} -- --ignored"), &[]),
-        Err(reason) => steps.extend(vec![Outcome::skipped(name, reason)]),
+        // CI does not have to run as root, so this skip never counts as a failure.
+        Err(reason) => steps.extend(vec![Outcome {
+            name: name.to_owned(),
+            status: CheckStatus::Skipped(reason),
+        }]),
     }
 }
 
