@@ -7,11 +7,12 @@ use crate::report::{CheckStatus, Outcome, Tally};
 use crate::suites::third_party::unsupported;
 use crate::today;
 
-/// Marks checks that run only on Kafka's log directory. Their Highwater counterpart has a different
-/// name.
+/// Text in the names of checks that apply only to Kafka's log directory. The equivalent checks for
+/// Highwater have different names.
 const KAFKA_ONLY_MARKER: &str = "Highwater opens";
 
-/// The results of one suite. A side is `None` if it was not run.
+/// The results of one suite for both products. A field is `None` if the suite did not run against
+/// that product.
 pub(super) struct Suite {
     pub(super) name: String,
     /// Number of brokers.
@@ -74,7 +75,7 @@ impl Suite {
         worse
     }
 
-    /// Summarizes the comparison as a goal.
+    /// Summarizes the comparison as one line of the report.
     pub(super) fn goal(&self) -> Goal {
         let tally = |made: &Option<SuiteResults>| {
             made.as_ref()
@@ -114,17 +115,19 @@ impl Suite {
     }
 }
 
+// RENAME ending find_status
 fn ending<'a>(outcomes: &'a [Outcome], name: &str) -> Option<&'a CheckStatus> {
     let found = outcomes.iter().find(|outcome| outcome.name == name);
     found.map(|outcome| &outcome.status)
 }
 
-/// Returns one side's totals over all suites.
+/// Returns the totals over all suites for the product that `side` selects.
 pub(super) fn tally(suites: &[Suite], side: fn(&Suite) -> Option<&SuiteResults>) -> Tally {
     suites.iter().filter_map(side).map(|made| made.tally).sum()
 }
 
 /// Renders the Markdown report, with one table of suites and one of checks.
+// RENAME document render_report
 pub(super) fn document(versions: &[String], suites: &[Suite]) -> String {
     let mut text = String::from(
         "# Conformance\n\nThe same checks with the same clients against Kafka and against \
@@ -161,6 +164,7 @@ pub(super) fn document(versions: &[String], suites: &[Suite]) -> String {
 }
 
 /// Renders a table of each check's result on both sides.
+// RENAME checks render_checks_table
 pub(super) fn checks(suites: &[Suite]) -> String {
     let mut text = "| check | Kafka | Highwater |\n|---|---|---|\n".to_owned();
     for suite in suites {
@@ -194,6 +198,7 @@ pub(super) fn checks(suites: &[Suite]) -> String {
 mod tests {
     use super::*;
 
+    // RENAME made suite_results
     fn made(of: &[(&str, CheckStatus)]) -> Option<SuiteResults> {
         let outcome = |(name, ending): &(&str, CheckStatus)| Outcome {
             name: (*name).to_owned(),
@@ -215,6 +220,7 @@ mod tests {
         }
     }
 
+    // RENAME worse regressions_of
     fn worse(kafka: &[(&str, CheckStatus)], ours: &[(&str, CheckStatus)]) -> Vec<String> {
         suite(kafka, ours).regressions()
     }
@@ -232,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn failure_shared_with_kafka_is_not_regression() {
+    fn check_that_also_fails_on_kafka_is_not_a_regression() {
         assert!(worse(&[("a", failed())], &[("a", failed())]).is_empty());
         assert!(worse(&[("a", failed())], &[("a", CheckStatus::Passed)]).is_empty());
         let skipped = CheckStatus::Skipped("no share groups".to_owned());
@@ -253,3 +259,14 @@ mod tests {
         assert!(worse(&[("disk: Highwater opens it", CheckStatus::Passed)], &[]).is_empty());
     }
 }
+// RENAME all made results
+// RENAME all ending status
+// RENAME all worse regressions
+// RENAME all same_there kafka_fails_too
+// RENAME all not_asked not_run
+// RENAME all asked was_run
+// RENAME all apart unsupported_count
+// RENAME all found matching
+// RENAME all what feature
+// RENAME all mine highwater
+// RENAME all of statuses

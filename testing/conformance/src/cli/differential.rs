@@ -50,6 +50,7 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
 
 /// Returns a layout's share of the time. The single broker gets only a quarter because it is faster
 /// than a three-broker cluster.
+// RENAME share time_for_topology
 fn share(time: Duration, shape: Topology, shapes: usize) -> Duration {
     match (shapes, shape) {
         (1, _) => time,
@@ -58,6 +59,7 @@ fn share(time: Duration, shape: Topology, shapes: usize) -> Duration {
     }
 }
 
+// RENAME print print_summary
 fn print(shape: Topology, seed: u64, summary: &Summary) {
     println!(
         "brokers {}, from seed {seed}: {} sequences, {} requests, {} kinds of unintended \
@@ -71,3 +73,6 @@ fn print(shape: Topology, seed: u64, summary: &Summary) {
         println!("  intended, {times} times: {reason}");
     }
 }
+// RENAME all shape topology
+// RENAME all shapes topologies
+// RENAME all choice run_options

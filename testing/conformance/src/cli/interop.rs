@@ -29,7 +29,8 @@ pub(super) fn run(selected: &[String]) -> Result<(), String> {
     }
     let mut missed = 0;
     for outcome in &outcomes {
-        // The reverse setup is reported but not supported, so it may fail.
+        // A Kafka broker under a Highwater controller is not supported, so that experiment may
+        // fail.
         let must = outcome.name.contains(REQUIRED_EXPERIMENT);
         let held = outcome.status == CheckStatus::Passed;
         missed += usize::from(must && !held);
@@ -79,6 +80,7 @@ fn run_experiments(
     Ok(outcomes)
 }
 
+// RENAME document render_report
 fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
     let mut text = format!(
         "# Among Kafka's nodes\n\nWritten by `cargo xtask conformance interop`. First, a \
@@ -111,3 +113,8 @@ fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
     );
     text
 }
+// RENAME all must is_required
+// RENAME all held passed
+// RENAME all made results
+// RENAME all said status
+// RENAME all why reason

@@ -171,7 +171,8 @@ enum Product {
     Kafka,
 }
 
-/// The brokers that a comparison runs against; `None` if `--only` excludes one.
+/// The two products that a comparison runs against. A field is `None` if `--only` excludes that
+/// product.
 struct Brokers {
     ours: Option<Kind>,
     kafka: Option<Kind>,

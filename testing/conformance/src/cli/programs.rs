@@ -59,3 +59,6 @@ fn print_verdicts(rows: &[Row]) -> Result<(), String> {
         _ => Err(format!("{missed} programs failed")),
     }
 }
+// RENAME all is_whole is_full_run
+// RENAME all worked result
+// RENAME all why reason

@@ -173,3 +173,4 @@ fn run_checks(
     }
     Ok(outcomes)
 }
+// RENAME all own built_in

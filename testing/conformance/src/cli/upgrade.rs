@@ -57,3 +57,5 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
     }
     steps.result()
 }
+// RENAME all today current
+// RENAME all is_wanted is_selected

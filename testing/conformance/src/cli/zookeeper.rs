@@ -59,3 +59,6 @@ fn print_verdicts(what: &str, outcomes: &[Outcome]) -> Result<(), String> {
         _ => Err(format!("{missed} of {} checks failed", outcomes.len())),
     }
 }
+// RENAME all what suite
+// RENAME all held passed
+// RENAME all said status

@@ -15,7 +15,7 @@ use crate::tools::GoClient;
 pub(crate) const TOPIC: &str = "chaos";
 /// Number of partitions in [`Workload::mixed`].
 pub(crate) const PARTITIONS: usize = 3;
-/// Name of the history of [`Load::read_to_end`].
+/// Name of the history file that [`Load::read_to_end`] writes.
 const FINAL_READ: &str = "last";
 
 /// A client that produces to all partitions and reads them back.
@@ -144,7 +144,8 @@ pub(crate) fn is_acknowledged(entry: &Entry) -> bool {
     matches!(entry.event, ClientEvent::Ok(Outcome::Sent { .. }))
 }
 
-/// Returns the time on the clock that histories use, unless the machine has been suspended.
+/// Returns the system uptime. It matches the monotonic clock used in histories unless the machine
+/// has been suspended.
 pub(crate) fn monotonic_nanos() -> u64 {
     let uptime = std::fs::read_to_string("/proc/uptime").unwrap_or_default();
     let seconds = uptime.split(' ').next().unwrap_or_default();

@@ -50,6 +50,7 @@ impl Clients {
     /// Returns each client's version, or the reason why it is missing.
     #[must_use]
     pub fn versions(&self) -> Vec<String> {
+        // RENAME one describe
         fn one<T>(tool: &Result<T, Missing>, version: impl Fn(&T) -> String) -> String {
             tool.as_ref().map_or_else(ToString::to_string, version)
         }

@@ -11,7 +11,9 @@ use crate::Failure;
 use crate::clients::wire::Connection;
 
 /// Request versions that identify topics by name and have all the fields needed here.
+// RENAME PRODUCE PRODUCE_VERSION
 const PRODUCE: i16 = 9;
+// RENAME FETCH FETCH_VERSION
 const FETCH: i16 = 12;
 /// Maximum size of a fetch response.
 const FETCH_BYTES: i32 = 4 << 20;
@@ -90,6 +92,7 @@ pub fn read(
     }
 }
 
+// RENAME request fetch_request
 fn request(topic: &str, from: Offset) -> FetchRequest {
     let partition = FetchPartition {
         fetch_offset: from.0,
@@ -110,3 +113,6 @@ fn request(topic: &str, from: Offset) -> FetchRequest {
         ..FetchRequest::default()
     }
 }
+// RENAME all what problem
+// RENAME all whole verified
+// RENAME all at with_context

@@ -1,5 +1,5 @@
-//! Drives the `ride` client programs, which produce sequence numbers to partition 0 at a fixed
-//! interval and print every acknowledgement, error and consumed record.
+//! Runs the client programs named `ride`. Each produces sequence numbers to partition 0 at a fixed
+//! interval, and prints every acknowledgement, error and consumed record.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -70,6 +70,7 @@ impl ProducerLog {
     }
 
     /// Returns the acknowledged records that are not in `consumed`.
+    // RENAME missing missing_records
     pub(crate) fn missing(&self, consumed: &[u64]) -> Vec<u64> {
         let consumed: BTreeSet<&u64> = consumed.iter().collect();
         let acknowledged = self.acks.iter().map(|ack| ack.sequence);

@@ -52,6 +52,7 @@ fn check_error_code(what: &str, code: i16) -> Result<(), Failure> {
 
 /// Returns the address of the coordinator for `id`, or the error code and message. The outer error
 /// means that the broker did not respond.
+// RENAME coordinator find_coordinator
 pub fn coordinator(bootstrap: &str, id: &str) -> Result<Result<String, (i16, String)>, Failure> {
     let request = FindCoordinatorRequest {
         key_type: TRANSACTION_KEY_TYPE,
@@ -157,6 +158,7 @@ impl Transactor {
     }
 
     /// Returns the address of the leader of partition 0.
+    // RENAME leader find_leader
     fn leader(&self, topic: &str) -> Result<String, Failure> {
         let request = MetadataRequest {
             topics: Some(vec![MetadataRequestTopic {
@@ -190,3 +192,7 @@ impl Transactor {
         })
     }
 }
+// RENAME all what api
+// RENAME all found coordinator
+// RENAME all said message
+// RENAME all begun producer

@@ -54,6 +54,7 @@ impl Connection {
         Ok(Self::over(StreamOwned::new(session, stream)))
     }
 
+    // RENAME over from_stream
     fn over(stream: impl Stream + 'static) -> Self {
         Self {
             stream: Box::new(stream),
@@ -192,3 +193,6 @@ mod tests {
         assert_eq!(transcript.text(), "x: [\"a-<0>\", \"b-<1>\", \"a-<0>\"]\n");
     }
 }
+// RENAME all say with_context
+// RENAME all said line
+// RENAME all limit timeout

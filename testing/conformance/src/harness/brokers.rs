@@ -13,11 +13,12 @@ use crate::{Failure, build, target};
 
 const START_TIMEOUT: Duration = Duration::from_secs(240);
 const STOP_TIMEOUT: Duration = Duration::from_secs(60);
-/// Timeout for each step of [`Broker::lead`].
+/// Timeout for each step of [`Broker::take_leadership`].
 const LEADERSHIP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The broker implementation under test.
 #[derive(Clone, Debug)]
+// RENAME Kind BrokerKind
 pub enum Kind {
     /// Highwater, with the path of its binary.
     Highwater(PathBuf),
@@ -54,10 +55,12 @@ pub fn highwater() -> Result<Kind, Failure> {
 
 /// Builds Highwater with the release profile, for measurements, unless `HIGHWATER_BINARY` specifies
 /// a binary.
+// RENAME released highwater_release
 pub fn released() -> Result<Kind, Failure> {
     built(build::release)
 }
 
+// RENAME built build_or_override
 fn built(build: fn(&str) -> Result<PathBuf, Failure>) -> Result<Kind, Failure> {
     let named = std::env::var_os("HIGHWATER_BINARY").map(PathBuf::from);
     named
@@ -150,6 +153,7 @@ impl Broker {
 
     /// Starts a broker on a copy of the log directory of `from`, which must be stopped. Tests
     /// whether each product can open the other's data.
+    // RENAME adopt start_from_copy
     pub fn adopt(kind: Kind, from: &Self) -> Result<Self, Failure> {
         let folder = from.dir.with_extension("adopted");
         drop(std::fs::remove_dir_all(&folder));
@@ -161,7 +165,8 @@ impl Broker {
             &folder.join("data").display().to_string(),
         );
         if matches!(kind, Kind::Kafka(_)) {
-            // Kafka reads its voters from its own format step or from this older setting.
+            // Kafka takes its voters either from its storage format tool or from this older
+            // setting.
             let (key, older) = (
                 "controller.quorum.bootstrap.servers=",
                 "controller.quorum.voters=0@",
@@ -273,6 +278,7 @@ impl Broker {
 
     /// Makes this broker the leader of all partitions of `topic`, for checks that talk to only one
     /// broker. Does nothing for a standalone broker.
+    // RENAME lead take_leadership
     pub fn lead(&self, topic: &str) -> Result<(), Failure> {
         let Some(cluster) = &self.cluster else {
             return Ok(());
@@ -406,6 +412,7 @@ impl Drop for Broker {
 
 /// Command prefix that runs [`MOUNT`] in unprivileged user and mount namespaces. The script's
 /// arguments are the size, the directory and the program to run.
+// RENAME SMALL_DISK UNSHARE_COMMAND
 const SMALL_DISK: [&str; 6] = [
     "unshare",
     "--user",
@@ -458,3 +465,9 @@ pub(crate) fn is_responding(address: SocketAddr) -> bool {
     };
     ask().is_ok_and(|correlation_id| correlation_id == 7)
 }
+// RENAME all named configured
+// RENAME all ask probe
+// RENAME all tried output
+// RENAME all why reason
+// RENAME all folder dir
+// RENAME all answer response

@@ -1,11 +1,11 @@
-//! A measured figure and its goal, printed as `GOAL figure | goal | measured | met | reason`.
+//! A measurement and its target value, printed as `GOAL figure | goal | measured | met | reason`.
 
 use std::fmt;
 
 const LINE_PREFIX: &str = "GOAL ";
 const FIELD_SEPARATOR: &str = " | ";
 
-/// Whether a goal was reached.
+/// Whether a measurement reached its target.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
     Met,
@@ -16,7 +16,7 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// Returns `Met` if `held` is true, and `Missed` otherwise.
+    /// Returns `Met` if `is_met` is true, and `Missed` otherwise.
     #[must_use]
     pub fn of(held: bool) -> Self {
         if held { Self::Met } else { Self::Missed }
@@ -33,7 +33,7 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// A goal and its measured result.
+/// One line of a report: a measurement, its target value and the verdict.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Goal {
     /// Name of the metric or check.
@@ -67,6 +67,7 @@ impl Goal {
 
     /// Sets the reason why the goal was missed.
     #[must_use]
+    // RENAME because with_reason
     pub fn because(mut self, reason: impl Into<String>) -> Self {
         self.reason = reason.into();
         self
@@ -111,3 +112,4 @@ mod tests {
         assert_eq!(goal.to_string(), "GOAL a/b | c | two lines | missing");
     }
 }
+// RENAME all held is_met

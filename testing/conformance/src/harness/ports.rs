@@ -11,6 +11,7 @@ use crate::Failure;
 
 /// Default port range. `HIGHWATER_PORTS=FIRST-LAST` overrides it.
 const PORTS: Range<u32> = 10_000..32_768;
+// RENAME VARIABLE PORTS_VARIABLE
 const VARIABLE: &str = "HIGHWATER_PORTS";
 /// Distance between the first ports of processes with consecutive PIDs.
 const PID_STRIDE: u32 = 61;

@@ -35,6 +35,7 @@ impl Output {
 
     /// Returns stdout followed by stderr, as text.
     #[must_use]
+    // RENAME all combined_text
     pub fn all(&self) -> String {
         self.text() + &String::from_utf8_lossy(&self.stderr)
     }
@@ -287,6 +288,7 @@ impl InteractiveProcess {
     }
 }
 
+// RENAME collect read_in_background
 fn collect(mut pipe: impl Read + Send + 'static) -> thread::JoinHandle<Vec<u8>> {
     thread::spawn(move || {
         let mut bytes = Vec::new();
@@ -313,6 +315,7 @@ fn wait(child: &mut Child, limit: Duration) -> Option<ExitStatus> {
 }
 
 /// Sends a signal with `kill -NAME ID`.
+// RENAME signal send_signal
 pub fn signal(id: u32, name: &str) -> Result<(), Failure> {
     let sent = Command::new("kill")
         .args([format!("-{name}"), id.to_string()])
@@ -369,3 +372,8 @@ impl Drop for BackgroundProcess {
         self.kill();
     }
 }
+// RENAME all limit timeout
+// RENAME all end deadline
+// RENAME all feed stdin_writer
+// RENAME all gather join_reader
+// RENAME all folder dir

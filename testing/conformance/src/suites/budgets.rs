@@ -29,8 +29,8 @@ const BATCHES: u64 = 20;
 
 const COST_NAMES: [&str; 4] = ["system calls", "allocations", "copied bytes", "requests"];
 type Counts = [u64; COST_NAMES.len()];
-/// Budgets per batch. Its bytes are copied twice: from the socket and into the file. Follower
-/// requests are counted on the leader.
+/// Maximum counts per batch, in the order of `COST_NAMES`. A batch is copied twice: from the socket
+/// and into the file. A follower's requests are counted on the leader.
 const BUDGETS: [(&str, Counts); 2] = [
     ("leader", [24, 130, 58_000, 5]),
     ("follower", [7, 45, 36_000, 0]),
@@ -108,7 +108,8 @@ fn measure(kind: &Kind, strace: &Strace, library: &Path) -> Result<[Counts; 2], 
     Ok(least)
 }
 
-/// The sources of one broker's counts.
+/// The files and the metrics endpoint from which one broker's counts are read.
+// RENAME Counter CostMeter
 struct Counter {
     calls: PathBuf,
     memory: PathBuf,
@@ -195,3 +196,8 @@ mod tests {
         assert_eq!(parse_trace(trace), (4, 42));
     }
 }
+// RENAME all what cost_name
+// RENAME all least minimum
+// RENAME all by_system copied_by_kernel
+// RENAME all once without_fetches
+// RENAME all why reason

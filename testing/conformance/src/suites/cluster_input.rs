@@ -36,8 +36,10 @@ struct Fixture {
     view: PartitionView,
 }
 
+// RENAME Forgery InvalidRequestCase
 type Forgery = (&'static str, fn(&mut Fixture) -> Result<(), Failure>);
 
+// RENAME FORGERIES CASES
 const FORGERIES: [Forgery; 9] = [
     (
         "a replica's fetch from a listener for clients",
@@ -275,6 +277,7 @@ fn register(fixture: &mut Fixture, cluster: &str, expected: ErrorCode) -> Result
     expect_error(answer.map(|answer| answer.error_code), expected)
 }
 
+// RENAME foreign_vote vote_with_wrong_cluster_id
 fn foreign_vote(fixture: &mut Fixture) -> Result<(), Failure> {
     let request = VoteRequest {
         cluster_id: Some(Text::from("another-cluster-of-theirs")),
@@ -312,3 +315,9 @@ fn stale_directory_assignment(fixture: &mut Fixture) -> Result<(), Failure> {
         ErrorCode::StaleBrokerEpoch,
     )
 }
+// RENAME all stage fixture
+// RENAME all said actual
+// RENAME all forge send
+// RENAME all alone sole_member
+// RENAME all why reason
+// RENAME all answer response

@@ -96,6 +96,7 @@ pub fn in_kafka_cluster(
 }
 
 /// Feature levels that disable the Kafka features that are unsupported in a mixed cluster.
+// RENAME UNSUPPORTED DISABLED_FEATURES
 pub const UNSUPPORTED: [&str; 4] = [
     "group.version=0",
     "share.version=0",
@@ -220,6 +221,7 @@ fn start_and_await_unfencing(fixture: &mut Fixture<'_>, id: i32) -> Result<(), F
     })
 }
 
+// RENAME registers highwater_broker_registers
 fn registers(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     start_and_await_unfencing(fixture, HIGHWATER_BROKER)
 }
@@ -228,6 +230,7 @@ fn java_broker_registers(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     start_and_await_unfencing(fixture, 1)
 }
 
+// RENAME follows follower_joins_isr
 fn follows(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let replicas = fixture.cluster.brokers();
     let topic = NewTopic::placed(TOPIC, &[&replicas]).with("min.insync.replicas", "2");
@@ -253,6 +256,7 @@ fn logs_are_identical(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     })
 }
 
+// RENAME leads highwater_leads
 fn leads(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.move_leadership(&[HIGHWATER_BROKER, 0, 1])?;
     fixture.write(500)?;
@@ -302,3 +306,8 @@ fn fails_over_to_java_broker(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.until_isr(&[0, 1, 2])?;
     logs_are_identical(fixture)
 }
+// RENAME all where_ prefix
+// RENAME all made result
+// RENAME all wanted expected
+// RENAME all what description
+// RENAME all own broker_admin

@@ -86,3 +86,6 @@ mod tests {
         assert_eq!(differences(&lines("a b"), &[]).len(), 2);
     }
 }
+// RENAME all answers results
+// RENAME all answer result_at
+// RENAME all said messages

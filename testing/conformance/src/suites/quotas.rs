@@ -101,6 +101,7 @@ pub fn measure_replication(kind: &Kind, java: &Java) -> Result<Measurements, Fai
 /// Returns the problems in `measured`: missing values, rates too far from their quota, a throttled
 /// client without a quota, and leftover throttles.
 #[must_use]
+// RENAME problems find_problems
 pub fn problems(measured: &Measurements) -> Vec<String> {
     let limits = [
         ("produced", CLIENT_LIMIT),
@@ -144,3 +145,6 @@ mod tests {
         assert_eq!(problems(&measured(&bad)).len(), 5);
     }
 }
+// RENAME all known already_copied
+// RENAME all begun start
+// RENAME all took elapsed_ms

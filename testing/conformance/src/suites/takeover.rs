@@ -124,6 +124,7 @@ fn lines(topic: &str, first: usize, count: usize) -> String {
 
 /// Creates topics with different producer settings, a deleted topic, and a group with a committed
 /// offset.
+// RENAME fill populate_cluster
 fn fill(cluster: &Cluster, kafka: &Java, kcat: &Kcat) -> Result<(), Failure> {
     let admin = cluster.admin();
     let bootstrap = cluster.bootstrap();
@@ -198,6 +199,7 @@ impl Takeover<'_> {
             .output()
     }
 
+    // RENAME tree dump_znodes
     fn tree(&mut self) -> Result<String, Failure> {
         let connect = self.cluster.zookeeper()?.connect();
         Ok(format!("{:?}", self.kafka.tree(&connect)?))
@@ -369,3 +371,8 @@ fn clients_resume(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
         )),
     }
 }
+// RENAME all ways scenarios
+// RENAME all goes_on passed
+// RENAME all refused output
+// RENAME all whole is_in_sync
+// RENAME all shown is_listed

@@ -59,6 +59,7 @@ const MULTI_BROKER_PREFIX: &str = "among several, ";
 
 /// Returns the unsupported feature that `test` needs on a cluster of `nodes` brokers, if any.
 #[must_use]
+// RENAME unsupported unsupported_feature
 pub fn unsupported(test: &str, nodes: usize) -> Option<&'static str> {
     let lines = UNSUPPORTED
         .lines()
@@ -215,3 +216,9 @@ mod tests {
         }
     }
 }
+// RENAME all found matching
+// RENAME all what feature
+// RENAME all ending status
+// RENAME all ended completion
+// RENAME all counted totals
+// RENAME all why reason

@@ -32,6 +32,7 @@ impl Kcat {
         self.bare().args(["-b", bootstrap])
     }
 
+    // RENAME bare base_command
     fn bare(&self) -> Run {
         Run::new(&self.program).env("LD_LIBRARY_PATH", &self.libraries)
     }
@@ -178,3 +179,6 @@ pub fn data_set() -> Result<Vec<PathBuf>, Missing> {
     files.sort();
     Ok(files)
 }
+// RENAME all says output
+// RENAME all why reason
+// RENAME all folder dir

@@ -30,6 +30,7 @@ pub fn debian() -> Result<PathBuf, Missing> {
 
 /// Returns the host's release name, so that the guest has the library versions that binaries are
 /// linked against.
+// RENAME suite host_release_name
 fn suite() -> String {
     let text = std::fs::read_to_string("/etc/os-release").unwrap_or_default();
     let name = text

@@ -64,3 +64,4 @@ pub fn go_client() -> Result<GoClient, Missing> {
     let version = format!("franz-go {}, {}", version_of("twmb/franz-go"), go.trim());
     Ok(GoClient { program, version })
 }
+// RENAME all why reason

@@ -96,6 +96,7 @@ impl Java {
 
     /// Returns a command that runs `class` with the maximum heap size `heap`.
     #[must_use]
+    // RENAME sized run_with_heap
     pub fn sized(&self, heap: &str, class: &str) -> Run {
         Run::new("java")
             .args([
@@ -134,6 +135,7 @@ impl Java {
     /// Returns a command that runs Kafka's broker with the maximum heap size `heap`, for brokers
     /// that share a machine.
     #[must_use]
+    // RENAME sized_broker broker_with_heap
     pub fn sized_broker(&self, heap: &str, class: &str) -> Run {
         Run::new("java").args([
             format!("-Xmx{heap}").as_str(),
@@ -247,6 +249,7 @@ pub fn kafka_3() -> Result<Java, Missing> {
     of_release(KAFKA_3)
 }
 
+// RENAME of_release install_release
 fn of_release(release: Release) -> Result<Java, Missing> {
     require("java")?;
     let (file, text, _) = release.logging;
@@ -272,3 +275,8 @@ fn of_release(release: Release) -> Result<Java, Missing> {
         version: says.split('"').nth(1).unwrap_or("?").to_owned(),
     })
 }
+// RENAME all says output
+// RENAME all found metadata
+// RENAME all age modified_at
+// RENAME all why reason
+// RENAME all folder dir

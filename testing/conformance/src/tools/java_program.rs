@@ -74,3 +74,6 @@ pub fn java_program(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgra
         version: version.to_owned(),
     })
 }
+// RENAME all named dir_name
+// RENAME all why reason
+// RENAME all folder dir

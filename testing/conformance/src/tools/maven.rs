@@ -10,6 +10,7 @@ pub(super) type Artifact<'a> = [&'a str; 3];
 
 /// Downloads the artifacts and their dependencies into `lib` under the tool directory `name`,
 /// unless that was done before. Also writes `files` to that directory.
+// RENAME jars download_jars
 pub(super) fn jars(
     name: &str,
     what: &str,
@@ -42,6 +43,7 @@ pub(super) fn jars(
     Ok(folder)
 }
 
+// RENAME project render_pom
 fn project(artifacts: &[Artifact<'_>]) -> String {
     let dependencies: String = artifacts
         .iter()
@@ -63,3 +65,6 @@ fn write(path: &Path, text: &str) -> Result<(), Missing> {
         .and_then(|()| std::fs::write(path, text))
         .map_err(|error| Missing(format!("{}: {error}", path.display())))
 }
+// RENAME all what description
+// RENAME all why reason
+// RENAME all folder dir

@@ -67,6 +67,9 @@ fn require(program: &str) -> Result<(), Missing> {
 }
 
 /// Prints a progress message before a slow download.
+// RENAME announce announce_download
 fn announce(what: &str) {
     eprintln!("fetching {what} …");
 }
+// RENAME all what description
+// RENAME all folder dir

@@ -62,3 +62,8 @@ pub fn node() -> Result<Node, Missing> {
     let version = format!("kafkajs {library}, Node.js {}", says.text().trim());
     Ok(Node { modules, version })
 }
+// RENAME all wanted lock_file
+// RENAME all fetched installed
+// RENAME all says output
+// RENAME all why reason
+// RENAME all folder dir

@@ -101,3 +101,8 @@ impl Postgres {
 fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
+// RENAME all named package
+// RENAME all found postgres
+// RENAME all says output
+// RENAME all given chowned
+// RENAME all folder dir

@@ -13,6 +13,7 @@ pub fn disk_faults() -> Result<PathBuf, Missing> {
 }
 
 /// Builds `testing/conformance/native/count.c`. Requires a C compiler.
+// RENAME counting counting_library
 pub fn counting() -> Result<PathBuf, Missing> {
     build_library("count")
 }
@@ -53,3 +54,5 @@ pub fn faketime() -> Result<PathBuf, Missing> {
         ))
     }
 }
+// RENAME all why reason
+// RENAME all folder dir

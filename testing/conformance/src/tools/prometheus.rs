@@ -75,3 +75,6 @@ pub fn java_exporter() -> Result<PathBuf, Missing> {
     let folder = jars("java-exporter", "the JMX exporter", &[artifact], &[])?;
     Ok(folder.join(format!("lib/{EXPORTER}-{EXPORTER_VERSION}.jar")))
 }
+// RENAME all question query
+// RENAME all says output
+// RENAME all folder dir

@@ -81,3 +81,7 @@ fn environment(name: &str, what: &str, packages: &[&str]) -> Result<Python, Miss
     let version = named.join(", ").replace("==", " ");
     Ok(Python { program, version })
 }
+// RENAME all what description
+// RENAME all named main_packages
+// RENAME all why reason
+// RENAME all folder dir

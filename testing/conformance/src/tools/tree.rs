@@ -23,6 +23,7 @@ pub type Tree = BTreeMap<String, ZnodeInfo>;
 impl Java {
     /// Reads all znodes under `connect`, which has the format of `zookeeper.connect`. Fails if
     /// znodes disappear during the read.
+    // RENAME tree read_znode_tree
     pub fn tree(&self, connect: &str) -> Result<Tree, Failure> {
         let listed = self.run_shell(connect, "ls -R /\n")?;
         let paths: Vec<&str> = listed
@@ -95,6 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
+    // RENAME local shown znode
     fn shell_output_is_parsed_into_znodes() {
         let stat = |version: i32, owner: &str| {
             format!(
@@ -122,3 +124,5 @@ mod tests {
         );
     }
 }
+// RENAME all shown znodes
+// RENAME all found line

@@ -274,7 +274,14 @@ impl ZookeeperServers {
 
     /// Returns a server's process ID, or `None` if it is not running.
     #[must_use]
+    // RENAME id process_id
     pub fn id(&self, server: usize) -> Option<u32> {
         self.running[server].as_ref().map(BackgroundProcess::id)
     }
 }
+// RENAME all place index
+// RENAME all said response
+// RENAME all folders dirs
+// RENAME all belongs has_joined
+// RENAME all why reason
+// RENAME all folder dir

@@ -123,6 +123,7 @@ impl Node for Instance {
 
 /// A plain ZooKeeper client that the test uses to inspect and change znodes.
 #[derive(Default)]
+// RENAME Operator PlainClient
 struct Operator {
     events: Mutex<Vec<ZookeeperEvent>>,
     notifier: Arc<Notifier>,
@@ -203,6 +204,7 @@ struct RealCluster {
     random: Random,
 }
 
+// RENAME hosted hosted_node_spec
 fn hosted(node: Arc<dyn Node>) -> HostedNodeSpec {
     HostedNodeSpec {
         name: "instance",
@@ -297,6 +299,7 @@ impl RealCluster {
         drop(self.operator.await_response(self.last_operation_id));
     }
 
+    // RENAME local news new_events
     fn take_reported(&mut self) {
         for (instance, reported) in self.instances.iter().zip(&mut self.reported) {
             let guard = instance.store.lock().expect("lock is not poisoned");
@@ -443,6 +446,7 @@ fn random_operation(random: &mut Random) -> Operation {
 }
 
 /// Normalizes the zxids and session IDs in a response, which differ between ensembles.
+// RENAME comparable normalize_response
 fn comparable(
     result: Result<OperationResponse, ZookeeperError>,
 ) -> Result<OperationResponse, ZookeeperError> {
@@ -531,3 +535,10 @@ fn simulated_zookeeper_responds_like_real_one() {
     assert!(seen > 40, "{seen} changes");
     assert_eq!(changes, really, "watch events must match, in order");
 }
+// RENAME all most timeout
+// RENAME all rings notifications
+// RENAME all news has_events
+// RENAME all bell notifier
+// RENAME all really real_changes
+// RENAME all folder dir
+// RENAME all answer response

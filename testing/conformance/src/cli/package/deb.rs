@@ -9,6 +9,7 @@ use crate::root;
 
 use super::release::{Release, VERSION, copy, write};
 
+// RENAME SETTINGS CONFIG_PATH
 const SETTINGS: &str = "etc/highwater/server.properties";
 const SCRIPTS: [&str; 3] = ["postinst", "prerm", "postrm"];
 
@@ -42,6 +43,7 @@ const INSTALL_PATHS: [(&str, &str); 9] = [
 
 impl Release {
     /// Builds the package and returns its path.
+    // RENAME deb build_deb
     pub(super) fn deb(&self) -> Result<PathBuf, String> {
         let tree = self.packages().join("deb");
         drop(fs::remove_dir_all(&tree));
@@ -73,6 +75,7 @@ impl Release {
     }
 }
 
+// RENAME control render_control_file
 fn control(architecture: &str, tree: &Path) -> Result<String, String> {
     let binary = fs::read(tree.join("usr/bin/highwater")).map_err(|error| error.to_string())?;
     let glibc = glibc(&binary).ok_or("the binary does not name the glibc that it needs")?;
@@ -88,6 +91,7 @@ fn control(architecture: &str, tree: &Path) -> Result<String, String> {
 }
 
 /// Returns the newest glibc symbol version that `binary` references.
+// RENAME glibc newest_glibc_version
 fn glibc(binary: &[u8]) -> Option<String> {
     let prefix = b"\0GLIBC_2.";
     let after = binary.windows(prefix.len()).enumerate();
@@ -104,6 +108,7 @@ fn glibc(binary: &[u8]) -> Option<String> {
     minor.max().map(|minor| format!("2.{minor}"))
 }
 
+// RENAME files list_files
 fn files(folder: &Path) -> Result<Vec<PathBuf>, String> {
     let listed = fs::read_dir(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     Ok(listed.flatten().map(|entry| entry.path()).collect())
@@ -126,3 +131,4 @@ mod tests {
         assert_eq!(glibc(b"static"), None);
     }
 }
+// RENAME all folder dir

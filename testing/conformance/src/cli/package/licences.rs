@@ -12,6 +12,7 @@ use crate::steps::cargo;
 const LICENCE_FILE_PREFIXES: [&str; 4] = ["LICENSE", "LICENCE", "COPYRIGHT", "NOTICE"];
 
 /// Returns a list of the crates and their licences, followed by each distinct licence text.
+// RENAME text render_licences
 pub(super) fn text() -> Result<String, String> {
     let host = format!("{}-unknown-linux-gnu", std::env::consts::ARCH);
     let metadata = cargo(&[
@@ -59,6 +60,7 @@ pub(super) fn text() -> Result<String, String> {
 
 /// Returns the IDs of the packages that `highwater` depends on, excluding build and dev
 /// dependencies.
+// RENAME linked linked_packages
 fn linked(metadata: &Value) -> BTreeSet<&str> {
     let nodes = metadata["resolve"]["nodes"].as_array();
     let nodes = nodes.into_iter().flatten();
@@ -105,3 +107,6 @@ fn licence_files(folder: &Path) -> Vec<PathBuf> {
     found.sort();
     found
 }
+// RENAME all waiting pending
+// RENAME all found files
+// RENAME all folder dir

@@ -15,8 +15,10 @@ use release::Release;
 
 /// Maximum size of the binary that `cargo install` builds. With debug information it would be 100
 /// MB.
+// RENAME BYTES_MAX BINARY_BYTES_MAX
 const BYTES_MAX: u64 = 16_000_000;
 
+// RENAME INSTALL INSTALL_CHECK_NAME
 const INSTALL: &str = "cargo install --git";
 
 /// Builds the packages.
@@ -72,3 +74,4 @@ fn install() -> Result<(), String> {
         )),
     }
 }
+// RENAME all folder dir

@@ -52,6 +52,7 @@ impl Release {
     }
 
     /// Creates a `tar.gz` archive and returns its path.
+    // RENAME archive build_archive
     pub(super) fn archive(&self) -> Result<PathBuf, String> {
         let archive = self.dir.with_added_extension("tar.gz");
         let name = self.dir.file_name().unwrap_or_default();
@@ -64,6 +65,7 @@ impl Release {
     }
 
     /// Returns the output directory for packages.
+    // RENAME packages packages_dir
     pub(super) fn packages(&self) -> &Path {
         self.dir.parent().unwrap_or(&self.dir)
     }
@@ -84,3 +86,4 @@ fn create_parent_dir(path: &Path) -> Result<(), String> {
     let folder = path.parent().unwrap_or(path);
     fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))
 }
+// RENAME all folder dir

@@ -41,7 +41,9 @@ const CONTROLLER_TIMEOUT_MS: i32 = 15_000;
 /// Timeout for a change to propagate to the brokers.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
 /// Config resource types.
+// RENAME TOPIC TOPIC_RESOURCE
 const TOPIC: i8 = 2;
+// RENAME BROKER BROKER_RESOURCE
 const BROKER: i8 = 4;
 
 /// An admin client that tries its brokers in turn until one responds.
@@ -122,8 +124,8 @@ impl Admin {
         }
     }
 
-    /// Directs further requests to the active controller if the brokers do not forward them (Kafka
-    /// 3).
+    /// Sends subsequent requests to the active controller. Only needed for Kafka 3, whose brokers
+    /// do not forward requests.
     fn prefer_controller(&self) -> Result<(), Failure> {
         if !self.is_kafka_3 {
             return Ok(());
@@ -152,6 +154,7 @@ impl Admin {
         Err(complaint)
     }
 
+    // RENAME quorum_of_one describe_quorum
     fn quorum_of_one(&self) -> Result<QuorumView, Failure> {
         let request = DescribeQuorumRequest {
             topics: vec![TopicData {
@@ -276,6 +279,7 @@ impl Admin {
     }
 
     /// Waits until the first partition of a topic satisfies a predicate.
+    // RENAME local found result
     pub fn until_partition(
         &self,
         topic: &str,
@@ -331,16 +335,19 @@ impl Admin {
     }
 
     /// Sets a topic config.
+    // RENAME set_topic set_topic_config
     pub fn set_topic(&self, topic: &str, name: &str, value: &str) -> Result<(), Failure> {
         self.set(TOPIC, topic, name, value)
     }
 
     /// Sets a cluster-wide broker config.
+    // RENAME set_cluster set_cluster_config
     pub fn set_cluster(&self, name: &str, value: &str) -> Result<(), Failure> {
         self.set(BROKER, "", name, value)
     }
 
     /// Sets a config of one broker.
+    // RENAME set_broker set_broker_config
     pub fn set_broker(&self, broker: i32, name: &str, value: &str) -> Result<(), Failure> {
         let address = self.addresses.get(usize::try_from(broker).unwrap_or(0));
         let address = address.ok_or("there is no such broker")?;
@@ -365,6 +372,7 @@ impl Admin {
     }
 
     /// Allocates a producer ID, retrying until the broker has one.
+    // RENAME producer_id allocate_producer_id
     pub fn producer_id(&self) -> Result<i64, Failure> {
         let request = InitProducerIdRequest {
             transactional_id: None,
@@ -380,6 +388,7 @@ impl Admin {
         })
     }
 
+    // RENAME set set_config
     fn set(&self, kind: i8, resource: &str, name: &str, value: &str) -> Result<(), Failure> {
         let config = AlterableConfig {
             name: text(name),
@@ -544,3 +553,18 @@ fn check_error(code: i16, message: Option<&Text>) -> Result<(), Failure> {
         .unwrap_or_default();
     Err(format!("error {code}{message}"))
 }
+// RENAME all complaint last_error
+// RENAME all place index
+// RENAME all known candidate
+// RENAME all what description
+// RENAME all wanted predicate
+// RENAME all ask try_create
+// RENAME all is_elsewhere wrong_controller
+// RENAME all made result
+// RENAME all led with_leader
+// RENAME all seen partitions
+// RENAME all found entry
+// RENAME all turn attempt
+// RENAME all limit timeout
+// RENAME all grown result
+// RENAME all why reason

@@ -79,7 +79,7 @@ impl Layout {
         }
     }
 
-    /// Adapts the layout to a store. On ZooKeeper every broker is a controller.
+    /// Adapts the layout to a metadata store. With ZooKeeper, any broker can become the controller.
     #[must_use]
     pub fn stored_in(mut self, store: Store) -> Self {
         if store == Store::Zookeeper {
@@ -108,6 +108,7 @@ impl Layout {
 
     /// Adds a line to every node's `server.properties`.
     #[must_use]
+    // RENAME with with_setting
     pub fn with(mut self, line: &str) -> Self {
         self.settings.push(line.to_owned());
         self

@@ -33,7 +33,7 @@ pub use views::{NewTopic, PartitionView, QuorumView, TopicView};
 const FORMATION_TIMEOUT: Duration = Duration::from_secs(300);
 /// Node ID of the first dedicated controller.
 pub const FIRST_CONTROLLER: i32 = 100;
-/// Port for clients and followers in a networked cluster.
+/// Port for clients and followers when each node has its own IP address.
 const CLIENT_PORT: u16 = 9092;
 /// Cluster ID used to format Kafka's storage.
 const CLUSTER_ID: &str = "aGlnaHdhdGVyLXRlc3RzMw";
@@ -81,7 +81,7 @@ impl Cluster {
             Controllers::Combined | Controllers::First(_) => 0,
         };
         let network = match layout.networked {
-            // One spare address lets a host be replaced.
+            // Reserve one spare address for tests that replace a host.
             true => Some(Network::create(layout.brokers + separate + 1)?),
             false => None,
         };
@@ -136,6 +136,7 @@ impl Cluster {
     }
 
     /// Returns the `server.properties` line that selects the metadata store.
+    // RENAME store store_setting
     fn store(&self, seats: &[&NodeSpec]) -> String {
         match &self.zookeeper {
             Some(ensemble) => format!("zookeeper.connect={}\n", ensemble.broker_connect()),
@@ -167,6 +168,7 @@ impl Cluster {
     }
 
     /// Writes a node's configuration and formats its storage if necessary.
+    // RENAME add add_node
     fn add(&mut self, seat: NodeSpec, store: &str) -> Result<(), Failure> {
         let folder = self.dir.join(format!("node-{}", seat.id));
         std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
@@ -207,6 +209,7 @@ impl Cluster {
 
     /// Waits until every running broker sees all the others and a controller is active. Fails on
     /// timeout or if a node exits.
+    // RENAME local known sees_all_brokers
     pub fn wait_until_formed(&mut self) -> Result<(), Failure> {
         let brokers = self.running_brokers();
         let end = Instant::now() + FORMATION_TIMEOUT;
@@ -511,6 +514,7 @@ impl NodeSpec {
     }
 }
 
+// RENAME voters format_voters
 fn voters(seats: &[&NodeSpec]) -> String {
     let voters = seats.iter().filter_map(|seat| {
         seat.controller
@@ -519,6 +523,18 @@ fn voters(seats: &[&NodeSpec]) -> String {
     voters.collect::<Vec<_>>().join(",")
 }
 
+// RENAME id_of id_from_index
 fn id_of(place: usize) -> i32 {
     i32::try_from(place).unwrap_or(i32::MAX)
 }
+// RENAME all seat spec
+// RENAME all seats specs
+// RENAME all place index
+// RENAME all protection security_settings
+// RENAME all there nodes
+// RENAME all found partition_view
+// RENAME all who identity
+// RENAME all copies replication_factor
+// RENAME all end deadline
+// RENAME all named listener
+// RENAME all folder dir

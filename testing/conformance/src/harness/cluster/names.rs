@@ -18,6 +18,7 @@ const WITH_RESOLVER_FILES: &str = r#"for f in hosts resolv.conf nsswitch.conf; d
 impl Cluster {
     /// Makes the nodes reach their controllers or ZooKeeper by host name. Must be called before
     /// they start.
+    // RENAME use_names use_host_names
     pub fn use_names(&mut self) -> Result<(), Failure> {
         self.write_hosts()?;
         self.write_resolver_file("nsswitch.conf", "hosts: dns files\n")?;
@@ -67,6 +68,7 @@ impl Cluster {
         self.node(id)?.spawn()
     }
 
+    // RENAME names host_names
     fn names(&mut self) -> Result<Vec<(IpAddr, String)>, Failure> {
         let places = self.nodes.iter().map(|node| (node.spec().index, node.id()));
         let places: Vec<(usize, i32)> = places.collect();
@@ -98,3 +100,7 @@ impl Cluster {
         fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))
     }
 }
+// RENAME all seats specs
+// RENAME all place index
+// RENAME all places indexes
+// RENAME all folder dir

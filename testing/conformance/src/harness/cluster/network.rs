@@ -243,3 +243,7 @@ mod tests {
         drop(std::fs::remove_file(folder));
     }
 }
+// RENAME all cable link
+// RENAME all place index
+// RENAME all why reason
+// RENAME all folder dir

@@ -156,6 +156,7 @@ impl Node {
     }
 
     /// Appends a line to `server.properties`. Takes effect at the next start.
+    // RENAME set append_setting
     pub fn set(&self, line: &str) -> Result<(), Failure> {
         let path = self.properties();
         let text = std::fs::read_to_string(&path).map_err(|error| error.to_string())?;
@@ -311,6 +312,7 @@ impl Node {
         Ok(())
     }
 
+    // RENAME send signal_process
     fn send(&self, name: &str) -> Result<(), Failure> {
         let id = self.process_id().ok_or("the node is not running")?;
         signal(id, name)
@@ -330,6 +332,7 @@ impl Node {
 
     /// Makes a killed node treat its next start as following a power loss, in which unflushed data
     /// may have been lost. Does nothing for Kafka, which assumes this after every kill.
+    // RENAME lose_power simulate_power_loss
     pub fn lose_power(&self) -> Result<(), Failure> {
         if !self.kind.is_highwater() {
             return Ok(());
@@ -379,3 +382,9 @@ impl Node {
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {
     std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))
 }
+// RENAME all seat spec
+// RENAME all place index
+// RENAME all within prefix
+// RENAME all what problem
+// RENAME all end deadline
+// RENAME all folder dir

@@ -57,3 +57,7 @@ pub fn throughout(
     }
     Ok(())
 }
+// RENAME all complaint last_error
+// RENAME all found value
+// RENAME all end deadline
+// RENAME all why reason

@@ -10,6 +10,7 @@ use crate::harness::process::Run;
 
 /// Name of the secure listener. Clients use it, and so does replication with [`Security::SaslSsl`].
 pub(super) const LISTENER: &str = "SECURE";
+// RENAME MODULES SECURITY_PACKAGE
 const MODULES: &str = "org.apache.kafka.common.security";
 const CLIENT: &str = "client";
 
@@ -24,6 +25,7 @@ pub enum Security {
     SaslSsl,
 }
 
+// RENAME certificate certificate_path
 fn certificate(folder: &Path) -> PathBuf {
     folder.join("certificate.pem")
 }
@@ -134,3 +136,6 @@ pub(crate) fn jaas_settings(listener: &str, node_user: &str, plain_users: &[&str
     }
     settings
 }
+// RENAME all logins sasl
+// RENAME all trusting with_truststore
+// RENAME all folder dir

@@ -66,3 +66,5 @@ impl AuthorizationServer {
         format!("{signed}.{other}")
     }
 }
+// RENAME all found value
+// RENAME all other reversed

@@ -42,8 +42,8 @@ const INVALID_RECORD: i16 = 87;
 /// Key and value by offset.
 type LogContents = BTreeMap<i64, (String, Option<String>)>;
 
-/// Starts a broker of the same implementation that cleans eagerly, and then the other
-/// implementation on its log directory.
+/// Starts a broker of the same product with eager log cleaning, and then starts the other product
+/// on its log directory.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     let java = match &clients.java {
         Ok(java) => java,
@@ -119,6 +119,7 @@ fn now() -> Timestamp {
 
 /// Creates a topic and waits for its leader. Kafka lists the leader in metadata before it serves
 /// requests.
+// RENAME create create_topic
 fn create(broker: &Broker, topic: &str) -> Result<(), Failure> {
     let admin = Admin::of(broker.addresses());
     admin.create(&NewTopic::spread(topic, 1, 1))?;
@@ -214,6 +215,7 @@ fn read_log(broker: &Broker) -> Result<LogContents, Failure> {
     Ok(left)
 }
 
+// RENAME compare check_log_contents
 fn compare(left: &LogContents, expected: &LogContents) -> Result<(), Failure> {
     let differs = |(offset, record): &(&i64, &(String, Option<String>))| {
         left.get(*offset).is_none_or(|there| there != *record)
@@ -230,3 +232,8 @@ fn compare(left: &LogContents, expected: &LogContents) -> Result<(), Failure> {
         None => Ok(()),
     }
 }
+// RENAME all known existing_key
+// RENAME all left actual
+// RENAME all there stored
+// RENAME all why reason
+// RENAME all folder dir

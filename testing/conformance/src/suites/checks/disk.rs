@@ -15,15 +15,18 @@ use crate::tools::{Java, Kcat};
 
 const TOPIC: &str = "disk";
 /// Topic for transactional records.
+// RENAME LEDGER TRANSACTION_TOPIC
 const LEDGER: &str = "disk-ledger";
 
-/// Timeout of the open transaction. Whichever broker is its coordinator at that time aborts it.
+/// Timeout of the transaction that is left open. When it expires, the current coordinator aborts
+/// the transaction.
 const OPEN_TRANSACTION_TIMEOUT_MS: i32 = 20_000;
-/// Maximum time to wait for that abort.
+/// Maximum time to wait for the open transaction to be aborted.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Disables the Kafka features that Highwater does not support yet, because a broker must support
 /// every feature that is enabled in its cluster.
+// RENAME UNSUPPORTED DISABLED_FEATURES
 pub(super) const UNSUPPORTED: [&str; 3] =
     ["group.version=0", "share.version=0", "streams.version=0"];
 
@@ -96,6 +99,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
 }
 
 /// Writes idempotent records, group offsets and three transactions, the last of which stays open.
+// RENAME write write_test_data
 fn write(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
     // Use small batches so that the indexes get entries.
     let settings = ["enable.idempotence=true", "batch.num.messages=50"];
@@ -129,6 +133,7 @@ fn write_non_transactional(kcat: &Kcat, broker: &Broker, line: &str) -> Result<(
 
 /// Checks that a consumer sees only committed records, and reaches the log end once the open
 /// transaction is aborted.
+// RENAME local found unexpected
 fn check_committed_records(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
     until(ABORT_TIMEOUT, "the open transaction is aborted", || {
         let lines = consume(kcat, broker, LEDGER)?;
@@ -146,8 +151,8 @@ fn check_restart(kcat: &Kcat, broker: &mut Broker) -> Result<(), Failure> {
     expect(lines == 5000, format!("{lines} of 5000 records"))
 }
 
-/// Checks that Highwater starts from the log directory of a Kafka broker with [`UNSUPPORTED`]
-/// features disabled.
+/// Checks that Highwater starts from the log directory of a Kafka broker that was formatted with
+/// [`DISABLED_FEATURES`].
 fn check_takeover_by_highwater(kcat: &Kcat, kafka: &Kind) -> Result<(), Failure> {
     let mut broker = Broker::start_with(kafka.clone(), &[], &UNSUPPORTED)?;
     write(kcat, &broker)?;
@@ -171,6 +176,8 @@ fn check_takeover(kcat: &Kcat, kind: Kind, broker: &Broker) -> Result<(), Failur
 }
 
 /// Returns the non-empty files with `suffix` in the partition directories of `topic`.
+// RENAME files partition_files
+// RENAME local found paths
 fn files(data: &Path, topic: &str, suffix: &str) -> Vec<PathBuf> {
     let listed = |folder: &Path| std::fs::read_dir(folder).into_iter().flatten().flatten();
     let prefix = format!("{topic}-");
@@ -196,6 +203,7 @@ fn files(data: &Path, topic: &str, suffix: &str) -> Vec<PathBuf> {
 }
 
 /// Runs `kafka-dump-log` on the topic's files with `suffix`, and fails if it reports a problem.
+// RENAME dump check_dump_log
 pub(super) fn dump(
     java: &Java,
     data: &Path,
@@ -234,3 +242,4 @@ pub(super) fn dump(
         None => Ok(()),
     }
 }
+// RENAME all folder dir

@@ -39,6 +39,7 @@ pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
 /// Fetches from three partitions with three 1,000-byte batches each, with responses limited to
 /// `max_bytes` (but at least one batch). The other partitions must not starve until the first is
 /// drained.
+// RENAME local asked requested
 fn check_partition_rotation(broker: &Broker, topic: &str, max_bytes: i32) -> Result<(), Failure> {
     let mut connection = Connection::open(&broker.bootstrap())?;
     create(&mut connection, topic)?;
@@ -92,6 +93,8 @@ fn check_partition_rotation(broker: &Broker, topic: &str, max_bytes: i32) -> Res
     )
 }
 
+// RENAME request fetch_request
+// RENAME local asked fetch_topic
 fn request(
     topic: &str,
     partitions: &[i32],
@@ -125,6 +128,7 @@ fn request(
     }
 }
 
+// RENAME create create_topic
 fn create(connection: &mut Connection, topic: &str) -> Result<(), Failure> {
     let made = CreatableTopic {
         name: Text::from(topic),
@@ -140,6 +144,7 @@ fn create(connection: &mut Connection, topic: &str) -> Result<(), Failure> {
     connection.call(5, &create).map(drop)
 }
 
+// RENAME fill fill_partitions
 fn fill(connection: &mut Connection, topic: &str) -> Result<(), Failure> {
     let end = std::time::Instant::now() + std::time::Duration::from_secs(20);
     for partition in 0..PARTITIONS {
@@ -184,3 +189,6 @@ fn produce(connection: &mut Connection, topic: &str, index: i32) -> Result<i16, 
         .and_then(|topic| topic.partition_responses.first());
     Ok(partition.ok_or("no partition in the response")?.error_code)
 }
+// RENAME all made new_topic
+// RENAME all soon first_round
+// RENAME all end deadline

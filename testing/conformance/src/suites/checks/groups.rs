@@ -111,3 +111,7 @@ mod tests {
         }
     }
 }
+// RENAME all made setup
+// RENAME all played result
+// RENAME all said actual
+// RENAME all at with_path

@@ -35,6 +35,7 @@ pub(super) fn tools_suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome
     outcomes
 }
 
+// RENAME TOOLS TOOLS_PACKAGE
 const TOOLS: &str = "org.apache.kafka.tools";
 
 /// Topic shared by the tool checks. Each step starts a JVM, so the checks build on each other to
@@ -181,14 +182,17 @@ fn tool(java: &Java, broker: &Broker, class: &str) -> Run {
         .args(["--bootstrap-server", &broker.bootstrap()])
 }
 
+// RENAME topics topics_tool
 fn topics(java: &Java, broker: &Broker) -> Run {
     tool(java, broker, "TopicCommand").args(["--topic", TOPIC])
 }
 
+// RENAME groups groups_tool
 fn groups(java: &Java, broker: &Broker) -> Run {
     tool(java, broker, "consumer.group.ConsumerGroupCommand")
 }
 
+// RENAME offsets offsets_tool
 fn offsets(java: &Java, broker: &Broker, time: &str) -> Run {
     tool(java, broker, "GetOffsetShell").args(["--topic", TOPIC, "--time", time])
 }
@@ -281,15 +285,18 @@ fn unregister(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> 
     cluster.wait_until_formed()
 }
 
+// RENAME create create_topic
 fn create(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     let sizes = ["--create", "--partitions", "3", "--replication-factor", "1"];
     expect_output(topics(java, broker).args(sizes), "Created topic tools")
 }
 
+// RENAME create_again create_existing_topic
 fn create_again(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     expect_output(topics(java, broker).args(["--create"]), "already exists")
 }
 
+// RENAME alter add_partitions
 fn alter(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     topics(java, broker)
         .args(["--alter", "--partitions", "5"])
@@ -333,6 +340,7 @@ fn count_distinct_values(java: &Java, broker: &Broker, topic: &str) -> Result<us
     Ok(values.len())
 }
 
+// RENAME console console_round_trip
 fn console(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     console_produce(java, broker, TOPIC, 1000, &[])?;
     let values = count_distinct_values(java, broker, TOPIC)?;
@@ -422,6 +430,7 @@ fn config_tool(java: &Java, broker: &Broker) -> Run {
         .args(["--entity-name", TOPIC])
 }
 
+// RENAME configs alter_and_describe_configs
 fn configs(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     let change = [
         "--alter",
@@ -476,6 +485,7 @@ fn producer_perf(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failur
     )
 }
 
+// RENAME verifiable verifiable_round_trip
 fn verifiable(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failure> {
     let run = tool(java, broker, "VerifiableProducer").args([
         "--topic",
@@ -500,6 +510,7 @@ fn verifiable(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Fail
     expect(sum == 5000, format!("{sum} of 5000 were consumed"))
 }
 
+// RENAME delete delete_topic
 fn delete(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     topics(java, broker)
         .args(["--delete"])
@@ -518,3 +529,7 @@ fn delete(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
         expect(std::time::Instant::now() < end, "still listed")?;
     }
 }
+// RENAME all gone stopped
+// RENAME all up running
+// RENAME all lag_of has_no_lag
+// RENAME all more extra_args

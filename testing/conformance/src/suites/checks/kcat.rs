@@ -96,6 +96,7 @@ const CHECKS: [Check<Kcat>; 15] = [
     },
 ];
 
+// RENAME numbers number_lines
 pub(crate) fn numbers(from: usize, to: usize) -> String {
     (from..to).map(|n| format!("{n}\n")).collect()
 }
@@ -115,6 +116,7 @@ pub(crate) fn produce(
     run.stdin(text).output().and_then(Output::success).map(drop)
 }
 
+// RENAME reader consumer_command
 fn reader(kcat: &Kcat, broker: &Broker, topic: &str) -> Run {
     kcat.run(&broker.bootstrap())
         .args(["-C", "-t", topic, "-o", "beginning", "-e", "-q"])
@@ -130,6 +132,7 @@ fn sorted(text: &str) -> Vec<&str> {
     lines
 }
 
+// RENAME local wanted expected_lines
 fn expect_same_lines(got: &str, expected: &str) -> Result<(), Failure> {
     let (got, wanted) = (sorted(got), sorted(expected));
     expect(
@@ -174,6 +177,7 @@ fn round_trip(kcat: &Kcat, broker: &Broker, topic: &str, codec: &str) -> Result<
     expect_same_lines(&consume(kcat, broker, topic)?, &text)
 }
 
+// RENAME idempotent idempotent_round_trip
 fn idempotent(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let text = numbers(0, 20_000);
     let run = kcat
@@ -192,6 +196,7 @@ fn idempotent(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failu
     )
 }
 
+// RENAME local wanted expected
 fn with_acks(kcat: &Kcat, broker: &Broker, topic: &str, acks: &str) -> Result<(), Failure> {
     let text = numbers(0, 1000);
     // Create the topic first, because an unacknowledged record for a missing topic may be lost.
@@ -237,6 +242,7 @@ fn empty_partition(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), 
     )
 }
 
+// RENAME local wanted expected
 fn offsets_by_timestamp(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run = kcat
         .run(&broker.bootstrap())
@@ -283,6 +289,7 @@ fn from_offset(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Fail
     Ok(())
 }
 
+// RENAME group group_resumes_from_commit
 fn group(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let member = |count: &str| -> Result<String, Failure> {
         let run = kcat
@@ -313,3 +320,6 @@ pub(crate) fn survives_kill(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Re
     produce(kcat, broker, topic, &numbers(20_000, 20_100), &["acks=all"])?;
     expect_same_lines(&consume(kcat, broker, topic)?, &numbers(0, 20_100))
 }
+// RENAME all answers offsets
+// RENAME all got actual
+// RENAME all end deadline

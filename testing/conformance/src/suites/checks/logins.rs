@@ -23,6 +23,7 @@ const BEARER: &str = "OAUTHBEARER";
 const MAX_OUTPUT_CHARS: usize = 300;
 
 /// Builds a client command from the mechanism, user and password.
+// RENAME Program ClientCommandBuilder
 type Program<'a> = Box<dyn Fn(&str, &str, &str) -> Run + 'a>;
 
 /// Starts a broker of the same implementation with SASL enabled and runs all clients against it.
@@ -73,6 +74,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     outcomes
 }
 
+// RENAME start start_sasl_broker
 fn start(template: &Broker, server: &AuthorizationServer) -> Result<Broker, Failure> {
     let plain = format!(
         "listener.name.plaintext.plain.sasl.jaas.config={PLAIN} username=\"admin\" \
@@ -229,3 +231,12 @@ fn expect_authentication(output: &Output, expected: &str) -> Result<(), Failure>
     let shown: String = text.chars().take(MAX_OUTPUT_CHARS).collect();
     expect(said == expected, format!("{said}: {shown}"))
 }
+// RENAME all what description
+// RENAME all of_scram scram_setting
+// RENAME all of_mechanisms mechanism_settings
+// RENAME all of_go go_program
+// RENAME all of_python python_program
+// RENAME all is_refused is_rejected
+// RENAME all said actual
+// RENAME all shown excerpt
+// RENAME all why reason

@@ -80,11 +80,13 @@ pub(crate) fn kcat_smoke(kcat: &Kcat, broker: &mut Broker) -> Vec<Outcome> {
 }
 
 /// Runs the protocol-level checks of fetch sessions.
+// RENAME fetch run_fetch_checks
 pub(crate) fn fetch(broker: &mut Broker) -> Vec<Outcome> {
     fetch::suite(broker)
 }
 
 /// Runs the malformed-input checks, which are part of the smoke test.
+// RENAME bad_input run_bad_input_checks
 pub(crate) fn bad_input(broker: &mut Broker) -> Vec<Outcome> {
     bad_input::suite(broker)
 }
@@ -102,3 +104,4 @@ pub(crate) fn program_outcomes(client: &str, output: Result<Output, Failure>) ->
     }
     outcomes
 }
+// RENAME all why reason

@@ -20,7 +20,7 @@ const BASE_TIMESTAMP_AT: usize = 27;
 const MAX_TIMESTAMP_AT: usize = 35;
 /// Byte position of the producer ID, which is followed by the epoch and base sequence.
 const PRODUCER_AT: usize = 43;
-/// Kafka's Java client.
+/// Library name of Kafka's Java client.
 const JAVA: &str = "java";
 /// Client libraries with captured batches. Each has its own encoders.
 pub(crate) const LIBRARIES: [&str; 5] = [JAVA, "librdkafka", "kafka-python", "sarama", "franz-go"];
@@ -72,6 +72,7 @@ pub(crate) struct BatchSpec {
 
 impl BatchSpec {
     #[must_use]
+    // RENAME count record_count
     pub(crate) fn count(&self) -> i32 {
         match self.codec {
             Codec::WrittenBy(JAVA, _) => 200,
@@ -82,6 +83,7 @@ impl BatchSpec {
 
     /// Encodes the batch with timestamps relative to `now`, and with the given producer and base
     /// sequence, if any. Fails if encoding fails or a captured batch is missing.
+    // RENAME bytes encode
     pub(crate) fn bytes(
         &self,
         now: i64,
@@ -111,6 +113,7 @@ impl BatchSpec {
         Ok(bytes.into())
     }
 
+    // RENAME encoded encode_records
     fn encoded(&self, now: i64) -> Result<Vec<u8>, Failure> {
         let records: Vec<Record> = self
             .records
@@ -162,6 +165,7 @@ impl BatchSpec {
     }
 }
 
+// RENAME compressed compress_with
 fn compressed(plain: &[u8], codec: Compression) -> std::io::Result<Vec<u8>> {
     match codec {
         Compression::None => Ok(plain.to_vec()),
@@ -213,6 +217,7 @@ fn captured_batch(library: &str, codec: &str, now: i64) -> Result<Vec<u8>, Failu
     Ok(bytes)
 }
 
+// RENAME timestamp read_timestamp
 fn timestamp(batch: &[u8], at: usize) -> i64 {
     let field = batch
         .get(at..at + 8)
@@ -261,3 +266,4 @@ mod tests {
         }
     }
 }
+// RENAME all shape spec

@@ -20,7 +20,7 @@ use crate::Failure;
 /// Placeholder for a response to a corrupted request that cannot be decoded.
 const OTHER_VERSION: &str = "an answer of another version";
 
-/// Connections by client and broker, and the context that the clients share.
+/// The clients' connections, keyed by client number and broker index, and their shared context.
 pub(crate) struct Clients {
     pub(super) brokers: Vec<SocketAddr>,
     connections: BTreeMap<(u8, usize), RawConnection>,
@@ -226,3 +226,12 @@ impl Clients {
         Ok(())
     }
 }
+// RENAME all ask request_spec
+// RENAME all asks requests
+// RENAME all damage corruption
+// RENAME all link connection
+// RENAME all answer result
+// RENAME all answered exchange
+// RENAME all is_it matches_topic
+// RENAME all alive probe
+// RENAME all why reason

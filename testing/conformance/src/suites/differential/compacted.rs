@@ -91,6 +91,7 @@ impl Clients {
 }
 
 /// Returns a random batch of updates, including some tombstones and a few null keys.
+// RENAME updates random_update_batch
 fn updates(random: &mut Random, now: i64) -> bytes::Bytes {
     let codec = random.choose(&Compression::ALL);
     let mut batch = BatchBuilder::new(Offset(0)).compression(codec);
@@ -103,3 +104,5 @@ fn updates(random: &mut Random, now: i64) -> bytes::Bytes {
     }
     batch.build()
 }
+// RENAME all left remaining
+// RENAME all answer result

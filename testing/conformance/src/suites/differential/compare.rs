@@ -179,6 +179,7 @@ fn compare_values(request: &str, path: &str, pair: (&Value, &Value), found: &mut
 
 /// Returns whether the array at `path` is keyed by name. For configs, API versions and features,
 /// one side may have more entries than the other.
+// RENAME is_named is_keyed_by_name
 fn is_named(path: &str) -> bool {
     const NAMED: [&str; 4] = [
         "configs",
@@ -192,6 +193,7 @@ fn is_named(path: &str) -> bool {
 
 /// Indexes elements by their first non-empty field (a topic has either a name or an ID). Returns
 /// `None` if that field is not unique.
+// RENAME by_name index_by_name
 fn by_name(items: &[Value]) -> Option<BTreeMap<String, &Value>> {
     let mut named = BTreeMap::new();
     for item in items {
@@ -336,3 +338,10 @@ mod tests {
         assert_eq!(found[0].field, "answer");
     }
 }
+// RENAME all said exchange
+// RENAME all answer outcome
+// RENAME all within parent
+// RENAME all below child_path
+// RENAME all named index
+// RENAME all found diffs
+// RENAME all why reason

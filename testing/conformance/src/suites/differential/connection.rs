@@ -69,7 +69,7 @@ impl RawConnection {
             .write_all(&[&length.to_be_bytes(), frame].concat())
     }
 
-    /// Returns the next frame, or the outcome that occurred instead.
+    /// Returns the next frame, or the reason why none arrived, such as a timeout or a disconnect.
     pub(crate) fn receive(&mut self) -> Result<Bytes, RequestOutcome> {
         let none = |error: std::io::Error| match error.kind() {
             ErrorKind::WouldBlock | ErrorKind::TimedOut => RequestOutcome::TimedOut,
@@ -100,3 +100,5 @@ impl RawConnection {
         )
     }
 }
+// RENAME all answer outcome
+// RENAME all none to_outcome

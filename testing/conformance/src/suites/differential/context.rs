@@ -18,9 +18,12 @@ pub(crate) const MISSING_TOPIC: u8 = 7;
 pub(crate) const INVALID_TOPIC: u8 = 8;
 /// Number of a topic with an empty name.
 pub(crate) const NAMELESS_TOPIC: u8 = 9;
-/// A topic shared by all runs. One of its configs shows how much metadata a broker has applied.
+/// Name of a topic that all runs share. One of its configs is updated as a barrier: a broker that
+/// reports the new value has applied all earlier metadata changes.
+// RENAME MARKER MARKER_TOPIC
 pub(crate) const MARKER: &str = "marker";
 /// ID of a missing topic, without the last digit.
+// RENAME MISSING_ID MISSING_ID_PREFIX
 const MISSING_ID: &str = "00000000-0000-4000-8000-00000000077";
 
 /// The ID and epoch that a broker assigned to a producer.
@@ -58,6 +61,7 @@ pub(crate) struct RunContext {
     /// The next sequence number by producer, topic and partition.
     pub(crate) sequences: BTreeMap<(u8, u8, i32), i32>,
     /// Partitions for which DeleteRecords was sent.
+    // RENAME deleted truncated_partitions
     pub(crate) deleted: BTreeSet<PartitionRef>,
     /// Transactional producers by transactional ID number.
     pub(crate) transactional_producers: BTreeMap<u8, Producer>,

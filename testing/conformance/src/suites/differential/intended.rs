@@ -9,6 +9,7 @@ use crate::Failure;
 use crate::suites::third_party::matches_glob;
 
 /// Path relative to the workspace root.
+// RENAME FILE RULES_FILE
 const FILE: &str = "testing/conformance/golden/differential.txt";
 
 /// One intended difference.
@@ -89,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn rule_matches_only_its_own_difference() {
+    fn rule_matches_only_the_difference_it_describes() {
         let text = "# The batch is at fault.\nProduce, error_code: -1 | 87\n";
         let intended = IntendedDifferences::parse(text).expect("a file");
         assert_eq!(
@@ -111,3 +112,6 @@ mod tests {
         IntendedDifferences::read().expect("the file of the workspace");
     }
 }
+// RENAME all said comment
+// RENAME all what key
+// RENAME all is_it is_match

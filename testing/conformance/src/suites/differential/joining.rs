@@ -233,8 +233,8 @@ impl Clients {
     }
 
     /// Waits until the coordinator has processed the join, as shown by a response, an additional
-    /// member or a rebalance. Returns whether the other members must rejoin. On timeout they rejoin
-    /// as well, and their responses expose any difference.
+    /// member or a rebalance. Returns whether the other members must rejoin. After a timeout it
+    /// returns `true`, so that their responses expose any difference.
     fn wait_for_join(
         &mut self,
         connection: &mut RawConnection,
@@ -317,10 +317,12 @@ impl Clients {
 
 /// Returns the member's client number. Each member needs its own connection, because JoinGroup
 /// blocks until the others rejoin.
+// RENAME client client_number
 fn client(member_ref: MemberRef) -> u8 {
     FIRST_CLIENT + 1 + member_ref.group * 10 + member_ref.index
 }
 
+// RENAME member member_from_response
 fn member(response: &JoinGroupResponse) -> Member {
     let protocol = response.protocol_name.as_ref().map(ToString::to_string);
     Member {
@@ -334,3 +336,10 @@ fn member(response: &JoinGroupResponse) -> Member {
             .collect(),
     }
 }
+// RENAME all who member_ref
+// RENAME all there current_ids
+// RENAME all again rejoin
+// RENAME all one pending
+// RENAME all is_seen is_processed
+// RENAME all answer result
+// RENAME all why reason

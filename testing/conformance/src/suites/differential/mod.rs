@@ -109,6 +109,7 @@ pub struct RunOptions {
     pub steps: Option<Vec<usize>>,
     /// How long to keep running consecutive seeds, or `None` for a single seed.
     pub time: Option<Duration>,
+    // RENAME shape topology
     pub shape: Topology,
 }
 
@@ -155,6 +156,7 @@ struct Comparison {
 }
 
 /// Starts both clusters and runs the selected sequences. Fails if a cluster does not start.
+// RENAME local found finding
 pub fn run(kafka: &Kind, highwater: &Kind, choice: &RunOptions) -> Result<Summary, Failure> {
     let mut pair = ClusterPair::start(kafka, highwater, choice.shape)?;
     let offered = pair.highwater.supported_apis()?;
@@ -174,7 +176,7 @@ pub fn run(kafka: &Kind, highwater: &Kind, choice: &RunOptions) -> Result<Summar
         };
         let of = (seed, choice.shape);
         // Kafka's log cleaner can stall after a dynamic reconfiguration, which would block the
-        // compaction step.
+        // compaction step, so restart the clusters.
         if pair.is_reconfigured && steps.iter().any(|step| matches!(step, Step::Compact(_))) {
             pair = ClusterPair::start(kafka, highwater, choice.shape)?;
         }
@@ -206,6 +208,9 @@ fn check_covered(offered: &[i16]) -> Result<(), Failure> {
 }
 
 /// Runs the sequence of one seed, and shrinks it once for each new kind of difference.
+// RENAME local found observed
+// RENAME local shown smallest
+// RENAME local kind signature
 fn run_sequence(
     pair: &mut ClusterPair,
     (seed, shape): (u64, Topology),
@@ -254,6 +259,7 @@ fn run_sequence(
 }
 
 impl Finding {
+    // RENAME local shown kept_steps
     fn new(
         difference: String,
         (seed, shape): (u64, Topology),
@@ -305,6 +311,7 @@ impl ClusterPair {
 
     /// Runs the chosen steps on both clusters and compares the responses, up to and including the
     /// first step with an unintended difference.
+    // RENAME local found observed
     fn compare(&mut self, steps: &[Step], chosen: &[usize]) -> Result<Comparison, Failure> {
         self.runs += 1;
         // Fixed-length names keep byte positions in requests the same across runs.
@@ -350,3 +357,12 @@ impl ClusterPair {
         })
     }
 }
+// RENAME all choice options
+// RENAME all shape topology
+// RENAME all offered supported
+// RENAME all is_offered is_supported
+// RENAME all of origin
+// RENAME all taken step_count
+// RENAME all asks specs
+// RENAME all end deadline
+// RENAME all why reason

@@ -104,6 +104,7 @@ fn merge_topics(items: Vec<Value>) -> Vec<Value> {
 }
 
 /// The field that lists the partitions of a topic.
+// RENAME PARTITIONS PARTITIONS_FIELD
 const PARTITIONS: &str = "partitions";
 
 fn partitions(item: &Value) -> Option<&Vec<Value>> {
@@ -221,12 +222,13 @@ fn is_generated_uuid(uuid: &str) -> bool {
 
 /// Returns whether an element is irrelevant to this run, for example because another run created
 /// it.
+// RENAME is_foreign is_unrelated_to_run
 fn is_foreign(item: &Value, context: &RunContext) -> bool {
     let Value::Fields(fields) = item else {
         return false;
     };
-    // In multi-broker clusters, the internal topics reached their assignment through different
-    // histories.
+    // In multi-broker clusters, the internal topics are reassigned differently on each side, so
+    // their metadata is not comparable.
     const INTERNAL_TOPICS: [&str; 2] = ["\"__consumer_offsets\"", "\"__transaction_state\""];
     let is_theirs = |(_, value): &(String, Value)| {
         matches!(value,
@@ -253,6 +255,7 @@ mod tests {
     use super::*;
     use crate::suites::differential::context::Producer;
 
+    // RENAME known test_context
     fn known() -> RunContext {
         let mut context = RunContext::new("run7.", 0, vec![9092]);
         context
@@ -313,3 +316,12 @@ mod tests {
         assert_eq!(normalize(list, &known()), wanted);
     }
 }
+// RENAME all about by_identity
+// RENAME all whole merged
+// RENAME all known existing
+// RENAME all is_it is_match
+// RENAME all who member_ref
+// RENAME all is_theirs is_internal_topic
+// RENAME all is_nothing is_empty_result
+// RENAME all found actual
+// RENAME all wanted expected

@@ -33,7 +33,7 @@ impl Random {
         items[self.below(items.len())].clone()
     }
 
-    /// Returns an element of `usual`, or of `odd` in 8 % of calls.
+    /// Returns an element of `usual`, or of `rare` in 8 % of calls.
     pub(crate) fn choose_mostly<T: Clone>(&mut self, usual: &[T], odd: &[T]) -> T {
         match self.percent(8) {
             true => self.choose(odd),
@@ -47,3 +47,4 @@ impl Random {
         min + i16::try_from(self.below(width)).unwrap_or(0)
     }
 }
+// RENAME all odd rare

@@ -184,3 +184,7 @@ impl Clients {
         })
     }
 }
+// RENAME all place partition_ref
+// RENAME all places partition_refs
+// RENAME all found results
+// RENAME all answer response

@@ -154,6 +154,7 @@ fn insert_records(tree: &mut Value, records: &mut Vec<Value>) {
 
 /// Decodes the complete batches and ignores a trailing partial one. A batch at or above the high
 /// watermark is replaced with a marker text.
+// RENAME batches batches_tree
 fn batches(bytes: Bytes, high_watermark: i64) -> Value {
     let whole = Batch::split_lenient(bytes).map_while(Result::ok);
     let tree = |batch: Batch| match batch.header().base_offset.0 < high_watermark {
@@ -312,3 +313,12 @@ fn advance_sequence(context: &mut RunContext, part: &ProduceSpec, response: &Pro
         *context.sequences.entry(key).or_insert(0) += part.batch.count();
     }
 }
+// RENAME all answer outcome
+// RENAME all say with_context
+// RENAME all is_own is_internal
+// RENAME all whole complete
+// RENAME all place partition
+// RENAME all given assigned
+// RENAME all who member
+// RENAME all gone departed
+// RENAME all of target

@@ -25,7 +25,7 @@ use crate::harness::cluster::{Admin, Cluster, NewTopic, until};
 
 /// Timeout for a change to reach all brokers.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(180);
-/// The config of the [`MARKER`] topic that serves as a metadata barrier.
+/// The config of the [`MARKER_TOPIC`] that serves as a metadata barrier.
 const MARKER_CONFIG: &str = "retention.ms";
 const CONSUMER_OFFSETS: &str = "__consumer_offsets";
 const TRANSACTION_STATE: &str = "__transaction_state";
@@ -34,6 +34,7 @@ const TOPIC_RESOURCE: i8 = 2;
 
 /// A running cluster under test.
 #[derive(Debug)]
+// RENAME Side ClusterUnderTest
 pub(crate) struct Side {
     cluster: Cluster,
     brokers: Vec<SocketAddr>,
@@ -139,6 +140,7 @@ impl Side {
     /// Waits until every broker has applied all metadata changes. It takes two marker updates,
     /// because only the second is certain to be published after everything that came with or before
     /// the first.
+    // RENAME settle wait_for_metadata
     fn settle(&mut self) -> Result<(), Failure> {
         // Completing a reassignment changes metadata too, so wait for that first.
         if self.brokers.len() > 1 {
@@ -301,3 +303,16 @@ fn wait_for_marker(broker: SocketAddr, mark: &StrBytes) -> Result<(), Failure> {
     }
     Err(format!("{broker} did not apply the marker update in time"))
 }
+// RENAME all said exchange
+// RENAME all answers results
+// RENAME all together pipelined
+// RENAME all asks specs
+// RENAME all ask request_spec
+// RENAME all refused rejected
+// RENAME all gone delete
+// RENAME all of resource
+// RENAME all led partitions
+// RENAME all as_placed preferred_leads
+// RENAME all end deadline
+// RENAME all offer api
+// RENAME all answer response

@@ -59,6 +59,7 @@ pub(super) fn update_context(
 }
 
 /// Returns the error code and transaction state that `broker` reports for each transactional ID.
+// RENAME states describe_states
 fn states(broker: SocketAddr, ids: &[StrBytes]) -> Result<Vec<(i16, String)>, Failure> {
     let ids = ids.iter().cloned().map(TransactionalId).collect();
     let request = DescribeTransactionsRequest::default().with_transactional_ids(ids);
@@ -112,3 +113,8 @@ impl Clients {
         })
     }
 }
+// RENAME all by producer_ref
+// RENAME all given result
+// RENAME all place partition_ref
+// RENAME all known served
+// RENAME all answer response

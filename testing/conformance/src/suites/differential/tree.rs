@@ -71,6 +71,7 @@ impl Parser<'_> {
         while self.rest.next_if(|c| unwanted.contains(c)).is_some() {}
     }
 
+    // RENAME value parse_value
     fn value(&mut self) -> Value {
         self.skip(&[' ']);
         match self.rest.peek() {
@@ -82,6 +83,7 @@ impl Parser<'_> {
     }
 
     /// Parses values up to the closing bracket `end`.
+    // RENAME items parse_items
     fn items(&mut self, end: char) -> Vec<Value> {
         self.rest.next();
         let mut items = Vec::new();
@@ -99,6 +101,7 @@ impl Parser<'_> {
     }
 
     /// Parses named fields up to the closing brace.
+    // RENAME fields parse_fields
     fn fields(&mut self) -> Vec<(String, Value)> {
         self.rest.next();
         let mut fields = Vec::new();
@@ -119,6 +122,7 @@ impl Parser<'_> {
         }
     }
 
+    // RENAME until take_until
     fn until(&mut self, ends: &[char]) -> String {
         let mut text = String::new();
         while let Some(c) = self.rest.next_if(|c| !ends.contains(c)) {
@@ -127,6 +131,7 @@ impl Parser<'_> {
         text
     }
 
+    // RENAME quoted parse_quoted
     fn quoted(&mut self) -> String {
         let mut text = String::from('"');
         self.rest.next();
@@ -142,6 +147,7 @@ impl Parser<'_> {
     }
 
     /// Parses a number, a byte string, or a type name with its contents.
+    // RENAME word parse_word
     fn word(&mut self) -> Value {
         let word = self.until(&[' ', ',', '(', '{', '[', ']', '}', ')', '"']);
         match self.rest.peek() {
@@ -224,3 +230,6 @@ mod tests {
         assert_eq!(tree, wanted, "{tree}");
     }
 }
+// RENAME all held contents
+// RENAME all between separator
+// RENAME all wanted expected

@@ -23,7 +23,8 @@ const RECORDS_MAX: usize = 64;
 /// Timeout for writes to resume after space is freed.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Fills the disk once with the default reserve and once without a reserve.
+/// Fills the disk twice: with the default reserved space (`highwater.disk.reserve.bytes`) and with
+/// none.
 pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
     let reserved =
         "disks: a full disk rejects writes, and accepts them again when a topic is deleted";
@@ -57,6 +58,7 @@ fn start(kind: &Kind, setting: &str) -> Result<Broker, Failure> {
 
 /// Writes until the broker rejects a record, which must be with a retriable error. Returns the
 /// number of accepted records.
+// RENAME fill produce_until_full
 fn fill(broker: &Broker, topic: &str) -> Result<i64, Failure> {
     let value = vec![b'v'; RECORD_BYTES];
     for taken in 0..RECORDS_MAX {
@@ -144,3 +146,8 @@ fn private_log_dir(broker: &Broker) -> Result<PathBuf, Failure> {
     let below_root = data.strip_prefix("/").map_err(|error| error.to_string())?;
     Ok(PathBuf::from(format!("/proc/{id}/root")).join(below_root))
 }
+// RENAME all taken accepted
+// RENAME all found stored
+// RENAME all reserved with_reserve
+// RENAME all to_the_end without_reserve
+// RENAME all why reason

@@ -20,6 +20,7 @@ const RECORDS: i64 = 20;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A set of files to remove before a restart.
+// RENAME Loss MissingFilesCase
 struct Loss {
     name: &'static str,
     /// Selects the paths to remove, relative to the log directory.
@@ -28,8 +29,10 @@ struct Loss {
     expected_error: &'static [&'static str],
 }
 
+// RENAME METADATA METADATA_DIR
 const METADATA: &str = "__cluster_metadata-0";
 
+// RENAME LOSSES CASES
 const LOSSES: [Loss; 6] = [
     Loss {
         name: "meta.properties",
@@ -72,9 +75,11 @@ const LOSSES: [Loss; 6] = [
     },
 ];
 
-/// Tests each loss after a clean shutdown and after a kill.
+/// Runs each case after a clean shutdown and after a kill.
 pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
+    // RENAME ALL MISSING_FILES_CHECK
     const ALL: &str = "disks: missing metadata deletes nothing";
+    // RENAME DAMAGED CORRUPTION_CHECK
     const DAMAGED: &str = "disks: a metadata log that is corrupt is repaired before the next start";
     let damaged = Outcome::of(DAMAGED, repairs_corruption(kind));
     let mut broker = match start_with_records(kind, &[]) {
@@ -175,6 +180,7 @@ fn repairs_corruption(kind: &Kind) -> Result<(), Failure> {
 }
 
 /// Returns the contents of the test topic's segments, including those in stray directories.
+// RENAME segments read_segments
 fn segments(data: &Path) -> Result<BTreeMap<String, Vec<u8>>, Failure> {
     let all = paths(data)?.into_iter();
     let segments = all.filter(|path| path.contains(TOPIC) && path.ends_with(".log"));
@@ -188,6 +194,7 @@ fn segments(data: &Path) -> Result<BTreeMap<String, Vec<u8>>, Failure> {
 }
 
 /// Lists a directory two levels deep, as relative paths.
+// RENAME paths list_paths
 fn paths(data: &Path) -> Result<Vec<String>, Failure> {
     let list = |at: &Path| -> Result<Vec<PathBuf>, Failure> {
         let entries = fs::read_dir(at).map_err(|error| format!("{}: {error}", at.display()))?;
@@ -233,3 +240,12 @@ fn move_files(from: &Path, to: &Path, paths: &[String]) -> Result<(), Failure> {
     }
     Ok(())
 }
+// RENAME all damaged corruption_outcome
+// RENAME all damage corrupt
+// RENAME all shown result
+// RENAME all taken removed
+// RENAME all takes is_selected
+// RENAME all found actual
+// RENAME all how shutdown
+// RENAME all below relative
+// RENAME all why reason

@@ -17,7 +17,9 @@ use crate::harness::cluster::Admin;
 use crate::report::Outcome;
 
 /// Request versions that identify topics by name and have all the fields needed here.
+// RENAME PRODUCE PRODUCE_VERSION
 const PRODUCE: i16 = 9;
+// RENAME FETCH FETCH_VERSION
 const FETCH: i16 = 12;
 /// Maximum size of a fetch response.
 const FETCH_BYTES: i32 = 4 << 20;
@@ -120,3 +122,5 @@ fn fetch(connection: &mut Connection, topic: &str, from: Offset) -> Result<Bytes
         .map_err(|error| format!("{topic} at {from}: {error}"))?;
     Ok(records.unwrap_or_default())
 }
+// RENAME all whole verified
+// RENAME all found actual

@@ -118,6 +118,7 @@ const CHAOS_ON_ZOOKEEPER: &[Plan] = &[
 ];
 
 /// The chaos cases that run by default. They take about ten minutes.
+// RENAME QUICK DEFAULT_CHAOS_CASES
 pub(super) const QUICK: [&str; 16] = [
     "kill-leader-controller",
     "kill-follower",
@@ -140,7 +141,8 @@ pub(super) const QUICK: [&str; 16] = [
 /// The cases that are part of the smoke test.
 pub(super) const SMOKE: [&str; 2] = ["concurrent-clients", "zk-leader-killed"];
 
-/// The chaos plans that leave a healthy majority. They also run as partial failures.
+/// The chaos plans that leave a majority of the nodes healthy. They also run in the `partial`
+/// group.
 const HEALTHY_MAJORITY: [&str; 21] = [
     "kill-leader",
     "kill-leader-controller",
@@ -190,13 +192,15 @@ const PARTIAL_FAILURES: &[Plan] = &[
     ]).on(SmallDisks),
 ];
 
-/// Limits are the median and the worst gap in milliseconds:
+/// The two numbers in each row are the limits for the median and the worst write gap, in
+/// milliseconds:
 ///
 /// - 3,300 is the broker session timeout plus 300.
 /// - 4,800 adds the quorum's fetch and election timeouts.
 /// - 6,800 is the ZooKeeper session timeout, one tick, and 300.
 ///
-/// Slow faults have fewer repetitions, and so do Kafka and untuned clients, which have no limits.
+/// Slow faults are repeated less often. So are runs with Kafka or with untuned clients, to which
+/// the limits do not apply.
 #[rustfmt::skip]
 const FAILOVER: &[Failover] = &[
     Failover::new(plan("kill-leader", Other, &[now(Leader, Kill)]), 300, 1000)
@@ -352,7 +356,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn case_ids_are_unique_and_selections_name_existing_cases() {
+    fn case_ids_are_unique_and_selected_cases_exist() {
         let cases = all();
         let ids: BTreeSet<String> = cases.iter().map(Case::id).collect();
         assert_eq!(ids.len(), cases.len());
@@ -369,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn every_fault_has_setup_that_it_needs() {
+    fn every_plan_has_the_setup_its_faults_require() {
         for plan in CHAOS.iter().chain(PARTIAL_FAILURES) {
             let lacks_setup = |fault| match fault {
                 FillDisk => plan.setup != SmallDisks,

@@ -47,7 +47,7 @@ enum Defect {
     CorruptReplica,
 }
 
-/// Returns the cases of this group that are not just a plan.
+/// Returns the cases of this group that need custom code in addition to a fault plan.
 pub(super) fn other_cases() -> [Case; 3] {
     const PARTITIONED_LEADER: Plan = plan(
         "",
@@ -174,6 +174,7 @@ fn offered_rate(context: &Context<'_>, for_plan: &Plan) -> Result<u64, Failure> 
     const WARM_UP_SECONDS: u64 = 30;
     const MEASURED_SECONDS: u64 = 15;
     /// Maximum rates by product and by whether every record is flushed.
+    // RENAME MAXIMUM MAX_RATES
     static MAXIMUM: Mutex<BTreeMap<(String, bool), u64>> = Mutex::new(BTreeMap::new());
     if let Some(rate) = context.options.rate {
         return Ok(rate);
@@ -198,7 +199,8 @@ fn offered_rate(context: &Context<'_>, for_plan: &Plan) -> Result<u64, Failure> 
     }
 }
 
-/// Runs the faults of `plan` for [`FAULT_DURATION`]. Returns when throughput may drop.
+/// Injects the faults of `plan` and repairs them after [`FAULT_DURATION`]. Returns the periods, in
+/// seconds, in which throughput may drop.
 fn inject_and_repair(
     fixture: &mut Fixture,
     plan: &Plan,
@@ -287,7 +289,8 @@ fn save_diagnostics(cluster: &mut Cluster, plan: &Plan) {
     }
 }
 
-/// Waits for progress instead of fixed times, so that it is reliable on a busy machine.
+/// Runs concurrent clients while one broker is killed. Waits for progress instead of sleeping, so
+/// that it is reliable on a busy machine.
 fn concurrent_clients(context: &Context<'_>) -> Result<String, Failure> {
     const ASSIGNMENT: [&[i32]; 6] = [
         &[0, 1, 2],

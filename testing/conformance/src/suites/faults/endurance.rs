@@ -127,7 +127,8 @@ fn max_bytes_per_second(context: &Context<'_>, cluster: &Cluster) -> Result<u64,
     rate.ok_or_else(|| "the producer reported no throughput".to_owned())
 }
 
-/// Even rounds hit a leader and odd rounds a follower. On ZooKeeper, every third hits the ensemble.
+/// Returns the fault for a round. Even rounds affect a leader and odd rounds a follower. With
+/// ZooKeeper, every third round affects a ZooKeeper server instead.
 fn fault_of_round(round: usize, store: Store) -> Fault {
     let broker_faults = [Fault::Kill, Fault::Kill, Fault::Stop, Fault::Pause];
     match store {

@@ -57,7 +57,8 @@ impl Context<'_> {
         Ok(cluster)
     }
 
-    /// Returns three combined nodes; on ZooKeeper, with an ensemble that survives a failure.
+    /// Returns a layout of three combined nodes. With ZooKeeper, it has enough servers to survive
+    /// the failure of one.
     pub(super) fn fault_tolerant_layout(&self) -> Layout {
         match self.store {
             Store::Quorum => Layout::combined(3),
@@ -344,6 +345,7 @@ impl Fixture {
         Ok(())
     }
 
+    // RENAME control write_control_file
     fn control(&mut self, id: i32, file: &str, command: &str) -> Result<(), Failure> {
         write_atomically(&self.cluster.node(id)?.dir().join(file), command)
     }

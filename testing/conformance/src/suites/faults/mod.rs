@@ -98,7 +98,8 @@ struct Case {
     description: String,
     /// The only store that the case supports, or `None` if it supports both.
     store: Option<Store>,
-    /// The defect that [`Context::sabotaged`] enables.
+    /// Description of the deliberate defect that the case introduces if [`Context::sabotaged`] is
+    /// set.
     sabotage: Option<&'static str>,
     check: Check,
 }
@@ -172,7 +173,7 @@ impl Context<'_> {
 #[derive(Clone, Debug)]
 struct Summary {
     text: String,
-    /// The longest write gap, in cases where Highwater's must not exceed Kafka's.
+    /// The longest write gap. Only set by cases in which Highwater's gap must not exceed Kafka's.
     gap: Option<Duration>,
 }
 
@@ -183,6 +184,7 @@ impl From<String> for Summary {
 }
 
 /// Returns `summary` if there are no problems, and otherwise fails with both.
+// RENAME conclude summary_or_failure
 fn conclude(summary: String, problems: &[String]) -> Result<String, Failure> {
     if problems.is_empty() {
         Ok(summary)
@@ -272,7 +274,7 @@ fn run_case(
             options,
             sabotaged: false,
         };
-        // Sabotage tests the check and not the broker, so one product is enough.
+        // A sabotaged run tests the check rather than the broker, so one product is enough.
         let is_primary = kind.is_highwater() || options.only_kafka;
         case.run(context, is_primary && !options.no_sabotage)
     };
@@ -355,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn names_select_whole_segments_of_case_ids() {
+    fn selection_matches_only_whole_id_segments() {
         let ids = |name: &str| {
             let options = Options {
                 names: vec![name.to_owned()],

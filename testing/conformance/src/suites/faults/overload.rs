@@ -1,5 +1,5 @@
-//! Saturates the CPUs and the disk under a healthy cluster, and counts the failures that the
-//! cluster detects although there are none.
+//! Saturates the CPUs and the disk under a healthy cluster, and counts the elections and ISR
+//! shrinks that are caused by falsely detected failures.
 
 use std::fs::File;
 use std::io::Write;
@@ -41,6 +41,7 @@ const ISR_SHRINKS: &str = "kafka_server_replicamanager_isrshrinks_total";
 
 /// Counts of the events that only a failure should cause.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+// RENAME Events FailureCounts
 struct Events {
     controller_elections: u64,
     leader_elections: u64,
@@ -183,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn elections_count_once_and_missing_metric_is_error() {
+    fn elections_are_counted_once_and_missing_metric_fails() {
         let page = format!("{CONTROLLER_EPOCH} 2\n{LEADER_ELECTIONS} 3\n{ISR_SHRINKS} 4\n");
         let expected = Events {
             controller_elections: 2,
@@ -194,3 +195,4 @@ mod tests {
         assert!(Events::parse(&[page, String::new()]).is_err());
     }
 }
+// RENAME all found per_node

@@ -12,6 +12,7 @@ use crate::harness::goal::Verdict;
 use crate::{Failure, target, today, write_report};
 
 /// The result of a case on one product, or `None` if it did not run there.
+// RENAME Cell ProductResult
 type Cell = Option<Result<Summary, Failure>>;
 
 /// The results of one case on one store.
@@ -22,7 +23,7 @@ pub(super) struct Row {
 }
 
 impl Row {
-    /// Judges Highwater's result, or Kafka's if only Kafka ran.
+    /// Derives the verdict from Highwater's result, or from Kafka's if only Kafka ran.
     pub(super) fn new(group: Group, highwater: Cell, kafka: Cell) -> Self {
         // Gaps are compared as they are printed, in tenths of a second.
         let tenths = |gap: Duration| (gap.as_millis() + 50) / 100;
@@ -140,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn benchmark_gap_must_not_exceed_kafkas() {
+    fn benchmark_fails_if_gap_is_longer_than_on_kafka() {
         let gap = |ms| {
             Some(Ok(Summary {
                 text: String::new(),

@@ -18,12 +18,14 @@ pub(super) const WARM_UP_SECONDS: usize = 2;
 /// The share of the offered load that must be acknowledged in all other seconds.
 const MIN_PERCENT: u64 = 95;
 
-/// Returns the seconds in which throughput may drop because of a fault between two seconds.
+/// Returns the seconds in which throughput may drop for a fault that lasts from second `from` to
+/// second `to`.
 pub(super) fn grace_period(from: u64, to: u64) -> RangeInclusive<u64> {
     // Records offered at the end of the previous second may be affected too.
     from.saturating_sub(1)..=to + GRACE_SECONDS
 }
 
+// RENAME percent acknowledged_percent
 fn percent(sample: &Sample) -> u64 {
     sample.acknowledged * 100 / sample.offered.max(1)
 }
@@ -83,7 +85,7 @@ impl Throughput {
         slow.map(|(second, _)| *second).collect()
     }
 
-    /// Fails if any second is too slow, or if no second counts.
+    /// Fails if throughput was too low in any second, or if no second was measured.
     pub(super) fn check(&self) -> Result<(), Failure> {
         let Some(first) = self.0.keys().next() else {
             return Err("no second is outside the warm-up and the grace periods".to_owned());
@@ -134,6 +136,7 @@ fn acknowledgements(entries: &[Entry]) -> impl Iterator<Item = &Entry> {
 }
 
 /// Counts the sends that failed or have an unknown outcome.
+// RENAME unacknowledged count_unacknowledged
 pub(super) fn unacknowledged(entries: &[Entry]) -> usize {
     entries.iter().filter(|entry| is_send(entry)).count() - acknowledgements(entries).count()
 }
@@ -148,8 +151,8 @@ pub(super) fn longest_gap_ms(entries: &[Entry]) -> u64 {
         / 1_000_000
 }
 
-/// Returns acknowledgements per second, starting `warm_up_seconds` after the slowest client's
-/// first.
+/// Returns the acknowledgements per second. The measurement starts `warm_up_seconds` after the last
+/// client received its first acknowledgement.
 pub(super) fn rate(entries: &[Entry], warm_up_seconds: u64) -> u64 {
     let mut first: BTreeMap<&str, u64> = BTreeMap::new();
     for entry in acknowledgements(entries) {
@@ -217,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn seconds_count_once_every_producer_has_reached_its_rate() {
+    fn measurement_starts_after_all_producers_warm_up() {
         let slow_start = history(|second| if second < 20 { 80 } else { 100 });
         let throughput = Throughput::from_history(&slow_start, &[]);
         assert_eq!(throughput.to_string(), "0 of 19 seconds slow, worst 100 %");
@@ -230,3 +233,5 @@ mod tests {
         assert_eq!(rate(&history(|_| 50), 2) / 10, 5);
     }
 }
+// RENAME all what event
+// RENAME all counts is_measured

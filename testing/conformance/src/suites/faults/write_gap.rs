@@ -104,6 +104,7 @@ impl Failover {
         self
     }
 
+    // RENAME times with_repetitions
     pub(super) const fn times(mut self, highwater: [usize; 2], kafka: [usize; 2]) -> Self {
         (self.highwater_times, self.kafka_times) = (highwater, kafka);
         self
@@ -123,6 +124,7 @@ impl Failover {
         requested.unwrap_or(default[tuning as usize])
     }
 
+    // RENAME judge check_limits
     fn judge(&self, context: &Context<'_>, tuning: Tuning, gaps: &Gaps) -> Result<String, Failure> {
         let Some((median, worst)) = gaps.median_and_worst_ms() else {
             return Ok("not measured".to_owned());
@@ -195,7 +197,8 @@ pub(super) fn failover(
     row: &Failover,
     tuning: Tuning,
 ) -> Result<String, Failure> {
-    /// A fault is over once a record that was sent this long after it is acknowledged.
+    /// The cluster counts as recovered once it acknowledges a record that was sent this long after
+    /// the fault.
     const SETTLE_US: u64 = 1_500_000;
     let (plan, repetitions) = (&row.plan, row.repetitions(context, tuning));
     let mut gaps = Gaps::default();

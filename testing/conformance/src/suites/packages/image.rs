@@ -9,6 +9,7 @@ use crate::{Failure, root};
 use super::system::System;
 use super::{COUNT_COMMAND, PRODUCE_COMMAND, Packages, START_TIMEOUT, expect};
 
+// RENAME CLUSTER CLUSTER_ID
 const CLUSTER: &str = "4L6g3nShT-eMCtK--X86sw";
 
 /// Typical environment variables for Kafka's image, including some that apply only to Java.
@@ -138,6 +139,7 @@ impl Image {
 }
 
 /// Resolves a pattern such as `highwater-*/highwater`, which must match exactly one directory.
+// RENAME only_match resolve_pattern
 fn only_match(context: &Path, pattern: &str) -> Result<PathBuf, Failure> {
     let (folder, name) = pattern
         .split_once('/')
@@ -155,3 +157,6 @@ fn only_match(context: &Path, pattern: &str) -> Result<PathBuf, Failure> {
         )),
     }
 }
+// RENAME all found matches
+// RENAME all why reason
+// RENAME all folder dir

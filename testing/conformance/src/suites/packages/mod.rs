@@ -13,6 +13,7 @@ use crate::harness::process::{Output, Run};
 
 use system::System;
 
+// RENAME SETTINGS CONFIG_PATH
 const SETTINGS: &str = "/etc/highwater/server.properties";
 /// Timeout for nodes that start together to serve clients.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
@@ -53,6 +54,7 @@ fn install(system: &System, package: &Path) -> Result<(), Failure> {
 }
 
 /// Fails unless `command` prints `expected`.
+// RENAME expect expect_output
 fn expect(system: &System, command: &str, expected: &str) -> Result<(), Failure> {
     let printed = system.shell(command)?;
     match printed == expected {
@@ -128,6 +130,7 @@ fn upgrade(packages: &Packages) -> Result<(), Failure> {
 }
 
 /// Repacks the package with a lower version number and a different default configuration.
+// RENAME previous build_previous_version
 fn previous(package: &Path) -> Result<PathBuf, Failure> {
     let tree = package.with_extension("previous");
     let previous = package.with_extension("previous.deb");
@@ -198,3 +201,6 @@ fn three_nodes(packages: &Packages) -> Result<(), Failure> {
         false => Err(format!("not every partition has three replicas: {topic}")),
     }
 }
+// RENAME all said output
+// RENAME all place index
+// RENAME all most hard_limit

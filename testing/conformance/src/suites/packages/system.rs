@@ -18,6 +18,7 @@ const UPLOAD_DIR: &str = "/var/tmp/uploads";
 
 /// Sets up the mounts in new namespaces and executes systemd. The arguments are the base root file
 /// system, a directory for the overlay, and the host name.
+// RENAME BOOT BOOT_SCRIPT
 const BOOT: &str = r#"set -e
 base=$1 changes=$2
 mount --make-rprivate /
@@ -44,6 +45,7 @@ exec env -i container=highwater PATH=/usr/sbin:/usr/bin chroot . /usr/lib/system
 "#;
 
 /// The boot target. It starts the journal, but nothing that touches hardware or kernel settings.
+// RENAME TARGET BOOT_TARGET_UNIT
 const TARGET: &str = "[Unit]\nWants=systemd-journald.service\nAfter=systemd-journald.service\n";
 
 /// A running guest system. Dropping it stops the system and deletes its files.
@@ -158,7 +160,12 @@ impl Drop for System {
 }
 
 /// Returns the PID of a process's only child.
+// RENAME child child_pid
 fn child(process: u32) -> Option<u32> {
     let path = format!("/proc/{process}/task/{process}/children");
     std::fs::read_to_string(path).ok()?.trim().parse().ok()
 }
+// RENAME all made result
+// RENAME all first init_pid
+// RENAME all why reason
+// RENAME all folder dir

@@ -15,6 +15,7 @@ const TOPICS: [(&str, &str); 2] = [
 ];
 
 /// Builds the command that produces to a topic with one client library.
+// RENAME Program ProduceCommandBuilder
 type Program<'a> = Box<dyn Fn(&str) -> Run + 'a>;
 
 /// Returns one result line per library and topic. A library that is not installed is skipped,
@@ -94,3 +95,8 @@ fn programs(bootstrap: &str) -> Vec<(&'static str, Result<Program<'_>, Missing>)
         ("kafkajs", of_node),
     ]
 }
+// RENAME all answers results
+// RENAME all said actual
+// RENAME all of_python python_program
+// RENAME all of_go go_program
+// RENAME all of_node node_program

@@ -133,6 +133,7 @@ impl Fixture {
     }
 
     /// Returns how often each node has reloaded its certificates.
+    // RENAME reloads reload_counts
     pub(super) fn reloads(&mut self) -> Result<Vec<usize>, Failure> {
         NODES
             .into_iter()
@@ -168,3 +169,4 @@ fn install_programs(folder: &Path, highwater: &Path) -> std::io::Result<()> {
     fs::write(bin.join("scp"), SCP)?;
     fs::set_permissions(bin.join("scp"), fs::Permissions::from_mode(0o755))
 }
+// RENAME all folder dir

@@ -15,7 +15,7 @@ use fixture::Fixture;
 use page::Step;
 use producer::Producer;
 
-/// The page, relative to the workspace.
+/// Path of the manual page, relative to the workspace root.
 pub(crate) const PAGE: &str = "docs/secure-a-cluster.md";
 /// Timeout for each step. It is generous so that the test passes on an overloaded machine.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -31,6 +31,7 @@ const UNDER_LOAD: [&str; 4] = [
 ];
 
 /// Commands that a secured cluster must reject, with a part of the expected error.
+// RENAME REJECTED REJECTED_COMMANDS
 const REJECTED: [(&str, &str); 3] = [
     (
         "highwater -b host1:9092 --request-timeout 2 topic list",
@@ -47,6 +48,7 @@ const REJECTED: [(&str, &str); 3] = [
 ];
 
 /// Credentials that the rotations must have invalidated.
+// RENAME REVOKED REVOKED_CREDENTIALS
 const REVOKED: [&str; 2] = ["node-a NODE_A_PASSWORD", "billing BILLING_PASSWORD"];
 
 type Scenario = fn(&mut Runner<'_>) -> Result<(), Failure>;
@@ -132,6 +134,7 @@ struct Runner<'a> {
 }
 
 impl Runner<'_> {
+    // RENAME follow run_procedure
     fn follow(&mut self, heading: &str) -> Result<(), Failure> {
         let mut reloads = Vec::new();
         for step in page::steps(&self.page, heading, self.store)? {

@@ -23,6 +23,7 @@ pub(super) enum Step {
 /// Returns the steps of the section with the given heading that apply to `store`.
 ///
 /// Code blocks are steps. A comment `<!-- test: … -->` marks a step that the page gives in prose.
+// RENAME steps parse_steps
 pub(super) fn steps(page: &str, heading: &str, store: Store) -> Result<Vec<Step>, Failure> {
     let (_, rest) = page
         .split_once(&format!("\n## {heading}\n"))
@@ -80,7 +81,7 @@ mod tests {
                         Third\n\n```yaml\na: 1\n```\n";
 
     #[test]
-    fn section_includes_referenced_sections_and_filters_by_store() {
+    fn steps_follow_section_references_and_match_the_store() {
         let shell = || Step::Shell("true".to_owned());
         assert_eq!(
             steps(PAGE, "Second", Store::Quorum),
@@ -97,3 +98,4 @@ mod tests {
         assert!(steps(PAGE, "Third", Store::Quorum).is_err());
     }
 }
+// RENAME all found parsed

@@ -113,6 +113,7 @@ pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
     ))
 }
 
+// RENAME Files FileCopyPipeline
 struct Files(Workers);
 
 impl Pipeline for Files {
@@ -139,6 +140,7 @@ impl Pipeline for Files {
     }
 }
 
+// RENAME find_exact find_exactly_once
 pub(super) fn find_exact(_: &Clients) -> Result<InstalledProgram, Missing> {
     let program = java_program("connect", &[RUNTIME])?;
     let version = format!("Kafka Connect {}", program.version);
@@ -150,6 +152,7 @@ pub(super) fn find_exact(_: &Clients) -> Result<InstalledProgram, Missing> {
 }
 
 /// A separate writer appends to files, and an exactly-once source copies each line to a record.
+// RENAME ExactFiles ExactlyOncePipeline
 struct ExactFiles(Workers);
 
 impl Pipeline for ExactFiles {
@@ -187,3 +190,8 @@ impl Pipeline for ExactFiles {
         true
     }
 }
+// RENAME all serve rest_address
+// RENAME all served addresses
+// RENAME all runs worker_id
+// RENAME all is_it is_owner
+// RENAME all folder dir

@@ -11,10 +11,12 @@ const KEYS: u64 = 16;
 
 /// Summary of a run in which every record was delivered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Count DeliveryStats
 pub struct Count {
     /// Number of acknowledged records.
     pub acknowledged: usize,
     /// Number of duplicate deliveries.
+    // RENAME repeated duplicates
     pub repeated: usize,
     /// Whether per-key order was required and verified.
     pub ordered: bool,
@@ -61,6 +63,7 @@ impl Count {
 }
 
 /// Returns the acknowledged records that have not arrived.
+// RENAME missing missing_records
 pub(super) fn missing(acknowledged: &[u64], arrived: &[u64]) -> Vec<u64> {
     let arrived: BTreeSet<&u64> = arrived.iter().collect();
     let missing = acknowledged

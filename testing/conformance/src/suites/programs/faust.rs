@@ -26,3 +26,4 @@ impl Pipeline for Faust {
             .args([folder]))
     }
 }
+// RENAME all folder dir

@@ -107,6 +107,7 @@ impl<'a> Fixture<'a> {
 
     /// Returns the numbers that workers printed as `R NUMBER`, in order.
     #[must_use]
+    // RENAME printed printed_numbers
     pub fn printed(&self) -> Vec<u64> {
         let bytes = std::fs::read(self.workers_log()).unwrap_or_default();
         let text = String::from_utf8_lossy(&bytes);

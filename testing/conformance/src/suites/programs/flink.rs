@@ -10,10 +10,12 @@ use crate::harness::process::Run;
 use crate::tools::{JavaProgram, Missing, java_program};
 use crate::{Failure, root};
 
+// RENAME FLINK FLINK_VERSION
 const FLINK: &str = "2.2.1";
 const CONNECTOR: [&str; 3] = ["org.apache.flink", "flink-connector-kafka", "5.0.0-2.2"];
 /// The `--add-opens` flags from Flink's own scripts, and a longer startup timeout for busy
 /// machines, which Flink's corresponding setting does not control.
+// RENAME OPTIONS JVM_OPTIONS
 const OPTIONS: &str = "-Dpekko.remote.classic.startup-timeout=60s \
      --add-opens=java.base/java.lang=ALL-UNNAMED --add-opens=java.base/java.net=ALL-UNNAMED \
      --add-opens=java.base/java.io=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED \
@@ -36,6 +38,7 @@ pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
 }
 
 /// Uses exactly-once delivery, with one transaction per checkpoint.
+// RENAME find_exact find_exactly_once
 pub(super) fn find_exact(_: &Clients) -> Result<InstalledProgram, Missing> {
     find_with("EXACTLY_ONCE")
 }
@@ -99,3 +102,4 @@ impl Pipeline for Flink {
         self.guarantee == "EXACTLY_ONCE"
     }
 }
+// RENAME all folder dir

@@ -193,3 +193,7 @@ pub fn run(program: Program, clients: &Clients, ours: Option<&Kind>, kafka: Opti
         kafka,
     }
 }
+// RENAME all found installed
+// RENAME all work run_against
+// RENAME all counted summary
+// RENAME all why reason

@@ -50,6 +50,7 @@ pub trait Pipeline {
     }
 
     /// Returns the delivered records in arrival order. The default reads the topic `output`.
+    // RENAME arrived delivered_records
     fn arrived(&self, fixture: &Fixture<'_>) -> Result<Vec<u64>, Failure> {
         fixture.read(OUTPUT)
     }
@@ -163,3 +164,6 @@ fn wait_for_delivery(
         }
     }
 }
+// RENAME all written_arrives write_and_await_delivery
+// RENAME all what condition
+// RENAME all why reason

@@ -18,9 +18,11 @@ use crate::{Failure, root};
 
 /// The dashboards' queries.
 const DASHBOARD_QUERIES: &str = include_str!("../../../dashboards.txt");
-/// This dashboard uses the brokers' metric names unchanged. The other needs
+/// The dashboard that uses the brokers' metric names unchanged. The other dashboard needs
 /// `metric_relabel_configs`.
+// RENAME PLAIN STRIMZI
 const PLAIN: &str = "strimzi";
+// RENAME RENAMED CONFLUENT
 const RENAMED: &str = "confluent";
 /// Typical JMX exporter rules for naming Kafka's metrics.
 const EXPORTER_RULES: &str = r#"lowercaseOutputName: true
@@ -64,7 +66,9 @@ rules:
 const INITIAL_RECORDS: usize = 400;
 /// Scrape intervals in seconds. Kafka can take 15 seconds to respond when three brokers share a
 /// machine.
+// RENAME READ_HIGHWATER_SECONDS HIGHWATER_SCRAPE_SECONDS
 const READ_HIGHWATER_SECONDS: u64 = 1;
+// RENAME READ_KAFKA_SECONDS KAFKA_SCRAPE_SECONDS
 const READ_KAFKA_SECONDS: u64 = 20;
 /// Prefix of the metrics that Kafka registers only after the first failure.
 const FAILURE_METRIC_PREFIX: &str = "kafka_server_brokertopicmetrics_failed";
@@ -89,6 +93,7 @@ struct Server<'a> {
     kind: &'a Kind,
     tool: &'a Prometheus,
     address: String,
+    // RENAME folder dir
     folder: &'a Path,
 }
 
@@ -103,6 +108,7 @@ impl Server<'_> {
     }
 
     /// Evaluates a query and returns its result as an integer.
+    // RENAME number query_number
     fn number(&self, question: &str, time: Option<f64>) -> Result<Option<u64>, Failure> {
         let answer = self.tool.query(&self.address, question, time)?;
         let value = answer.lines().find_map(|line| line.split("=> ").nth(1));
@@ -213,6 +219,7 @@ fn rules() -> Result<String, Failure> {
 }
 
 /// Returns the YAML block in `docs/monitor.md` that starts with the line `first`.
+// RENAME block manual_yaml_block
 fn block(first: &str) -> Result<String, Failure> {
     let page = root().join("docs/monitor.md");
     let text = std::fs::read_to_string(&page).map_err(|error| error.to_string())?;
@@ -248,6 +255,7 @@ fn settings(kind: &Kind, addresses: &[String]) -> Result<String, Failure> {
 }
 
 /// Starts three brokers that export metrics, and returns their metrics addresses too.
+// RENAME cluster start_cluster
 fn cluster(kind: &Kind) -> Result<(Cluster, Vec<String>), Failure> {
     let mut cluster = Cluster::prepare(kind, &Layout::combined(3))?;
     let rules = cluster.dir().join("exporter.yml");
@@ -358,6 +366,7 @@ mod tests {
     use super::*;
 
     #[test]
+    // RENAME local question panel_query
     fn query_is_restricted_to_its_dashboard_job() {
         let question = |is_rate, metric| PanelQuery {
             dashboard: "d",
@@ -373,3 +382,13 @@ mod tests {
         assert!(panel_queries().count() > 80);
     }
 }
+// RENAME all question query
+// RENAME all answered with_results
+// RENAME all place index
+// RENAME all places indexes
+// RENAME all none unsupported
+// RENAME all is_there is_registered
+// RENAME all asked queries
+// RENAME all found actual
+// RENAME all answer output
+// RENAME all folder dir

@@ -5,8 +5,9 @@ use std::fmt::Write as _;
 use super::{ProgramResult, Row};
 use crate::report::CheckStatus;
 
-/// Returns the Markdown report. `made` is a sentence that says when it was generated.
+/// Returns the Markdown report. `generated_on` is a sentence that says when it was generated.
 #[must_use]
+// RENAME document render_report
 pub fn document(made: &str, rows: &[Row]) -> String {
     let mut text = format!(
         "# Programs\n\nWritten by `cargo xtask conformance programs`. Each program runs on a \
@@ -39,3 +40,6 @@ fn cell(worked: Option<&ProgramResult>) -> String {
     };
     text.replace('|', "/").replace('\n', " ")
 }
+// RENAME all made generated_on
+// RENAME all worked result
+// RENAME all ending status

@@ -18,12 +18,14 @@ const KEYS: usize = 60;
 const ROUNDS: usize = 3;
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The transactions that commit, with the key that each overwrites. No later round updates these.
+/// The transactional ID and the overwritten key of each transaction that commits. No later round
+/// updates these keys.
 const COMMITTED: (&str, &str) = ("compacted-committed", "key 0");
 const OPEN: (&str, &str) = ("compacted-open", "key 1");
 
 /// Writes the topic and waits until it is compacted as far as possible, so that reopening cannot
-/// change it. An open transaction keeps the aborted one that follows it from being cleaned.
+/// change it. An open transaction prevents the cleaner from removing the aborted transaction that
+/// follows it.
 pub(super) fn fill(cluster: &Cluster) -> Result<(), Failure> {
     let keep_tombstones = format!("delete.retention.ms={}", super::CENTURY_MS);
     let settings = [
@@ -117,3 +119,4 @@ fn consume(cluster: &Cluster) -> Result<Vec<(String, String)>, Failure> {
     records.sort();
     Ok(records)
 }
+// RENAME all found actual

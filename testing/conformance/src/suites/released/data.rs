@@ -17,6 +17,7 @@ use crate::tools::zookeeper;
 
 /// A recorded variant: the metadata store, and whether the node was stopped or killed.
 #[derive(Debug)]
+// RENAME State RecordedVariant
 pub struct State {
     /// Base name of the archive.
     pub name: &'static str,
@@ -55,6 +56,7 @@ const RECORDS: usize = 500;
 const COMMITTED: usize = 200;
 const GROUP: &str = "readers";
 /// A topic with several segments and custom configs.
+// RENAME LONG LONG_TOPIC
 const LONG: &str = "long";
 const LONG_RECORDS: usize = 12_000;
 /// Keeps the recorded offsets from expiring.
@@ -388,3 +390,8 @@ mod tests {
         assert!(check_compatible_output("gzip: 500 records, a", "gzip: 499 records, b").is_err());
     }
 }
+// RENAME all found actual
+// RENAME all question command
+// RENAME all answers line_pairs
+// RENAME all answer output
+// RENAME all folder dir

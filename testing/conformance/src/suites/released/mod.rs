@@ -96,3 +96,5 @@ mod tests {
         assert_eq!(recorded, BTreeSet::from(RELEASES.map(release_dir)));
     }
 }
+// RENAME all what check_name
+// RENAME all folder dir

@@ -113,12 +113,14 @@ fn first_column(tables: &str) -> BTreeSet<String> {
     names.map(str::to_owned).collect()
 }
 
+// RENAME named_settings mentioned_settings
 fn named_settings(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     Ok(quoted(&cli_output(kind, &["docs", "config"])?))
 }
 
 /// Returns metric names both with and without their labels, because a metric may gain labelled
 /// series in addition to the unlabelled one.
+// RENAME named_metrics mentioned_metrics
 fn named_metrics(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     let mut names = quoted(&cli_output(kind, &["docs", "metrics"])?);
     let bare: Vec<String> = names
@@ -158,3 +160,6 @@ fn requests(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     });
     Ok(versions.collect())
 }
+// RENAME all found entries
+// RENAME all left pending
+// RENAME all folder dir

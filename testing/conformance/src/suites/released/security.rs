@@ -19,6 +19,7 @@ use crate::harness::process::Run;
 /// Commands whose JSON output is recorded.
 pub(super) const QUERIES: [&[&str]; 3] = [&["acl", "list"], &["user", "list"], &["quota", "list"]];
 
+// RENAME MODULES SECURITY_PACKAGE
 const MODULES: &str = "org.apache.kafka.common.security";
 /// The name, mechanism and password of each SCRAM user.
 const USERS: [(&str, &str, &str); 2] = [

@@ -20,7 +20,8 @@ use crate::clients::wire::Connection;
 use crate::harness::cluster::{Cluster, until};
 
 pub(super) const TOPIC: &str = "ledger";
-/// Keeps the open transaction, the transactional ids and the producers, however old the data is.
+/// Settings that keep the open transaction, the transactional IDs and the producers from expiring,
+/// however old the data is.
 pub(super) const SETTINGS: [&str; 3] = [
     "transaction.abort.timed.out.transaction.cleanup.interval.ms=2147483647",
     "transaction.remove.expired.transaction.cleanup.interval.ms=2147483647",
@@ -30,7 +31,8 @@ pub(super) const SETTINGS: [&str; 3] = [
 const COMMITTED: &str = "committed";
 const ABORTED: &str = "aborted";
 const OPEN: &str = "open";
-/// Short, so that the open transaction is overdue in the first check as it is in all later ones.
+/// The timeout is short, so that the open transaction is already overdue when it is recorded, as it
+/// will be in every later check.
 const TRANSACTION_TIMEOUT_MS: i32 = 1_000;
 const TIMEOUT: Duration = Duration::from_secs(60);
 const READ_COMMITTED: i8 = 1;

@@ -18,7 +18,8 @@ use crate::harness::cluster::Admin;
 const REASSIGNMENT_INTERVAL: Duration = Duration::from_secs(1);
 const CHURN_INTERVAL: Duration = Duration::from_secs(1);
 const CHURN_RECORDS: usize = 8;
-/// Longer than `segment.ms`, so that the topic is being compacted when it is deleted.
+/// Pause between two records. It is longer than `segment.ms`, so that the topic is being compacted
+/// when it is deleted.
 const CHURN_RECORD_INTERVAL: Duration = Duration::from_millis(30);
 
 /// Moves random partitions to two or three replicas in random order until the run ends.
@@ -95,8 +96,9 @@ fn write_and_verify(
             "{partition} with id {value:?} contains a record of a deleted topic: {record:?}"
         ));
     }
-    // A deposed leader may report an old high watermark. A delayed retry may also have replaced a
-    // record with a copy above the position, so only a log without duplicates proves a loss.
+    // A deposed leader may report an old high watermark. Also, compaction may have replaced a
+    // record with a duplicate from a delayed retry that has not been read yet. So a missing key
+    // proves a loss only if the log has no duplicates.
     if log.position > last_offset && log.position == keys.len() as i64 {
         for key in keys
             .iter()

@@ -9,7 +9,8 @@ use crate::harness::cluster::Cluster;
 /// File name of the audit log in each node's directory.
 pub(super) const FILE: &str = "audit.log";
 
-/// Events and actions that every run causes. A kill can lose single lines, so they are not counted.
+/// Events and actions that every run must log. Only their presence is checked, because a kill can
+/// lose individual lines.
 const EXPECTED: [(&str, &str); 4] = [
     ("event", "login"),
     ("action", "create_topic"),

@@ -17,7 +17,8 @@ pub(super) struct CommittedOffset {
     pub(super) offset: i64,
 }
 
-/// Returns all violations. `live` was read during the faults, and `replicas` after them.
+/// Returns all violations. The logs in `live` were read during the faults, and those in `replicas`
+/// afterwards.
 pub(super) fn violations(
     mut history: History,
     live: &[Log],
@@ -68,6 +69,7 @@ fn summarize(log: &Log, problems: Vec<String>) -> Option<String> {
 
 /// Checks that a record may be visible. A visible record proves that its operation was committed,
 /// so the rest of that operation must be visible too.
+// RENAME observe check_visible_record
 fn observe(history: &mut History, log: &Log, record: &Record) -> Result<(), String> {
     let offset = record.offset;
     let write = record
@@ -97,6 +99,7 @@ fn observe(history: &mut History, log: &Log, record: &Record) -> Result<(), Stri
 }
 
 /// Describes each committed record that is absent although no cleanup policy allows that.
+// RENAME missing find_lost_records
 fn missing(history: &History, log: &Log) -> Vec<String> {
     let topic = log.partition.topic;
     let writes = || {
@@ -153,6 +156,7 @@ fn missing(history: &History, log: &Log) -> Vec<String> {
 /// Describes the first difference between two reads of a partition, in the range that both cover.
 ///
 /// Replicas compact independently, so a compacted topic is compared by each key's latest value.
+// RENAME disagreement find_disagreement
 pub(super) fn disagreement(one: &Log, other: &Log) -> Option<String> {
     let topic = one.partition.topic;
     let start = if topic.has_retention {
@@ -203,8 +207,9 @@ pub(super) fn disagreement(one: &Log, other: &Log) -> Option<String> {
     ))
 }
 
-/// Requires the offset of the last committed operation, or that of a plain commit with an unknown
-/// outcome. A transaction that is still unknown has no visible records, so its offset is invalid.
+/// Checks that a committed offset belongs to the last committed operation, or to a
+/// non-transactional commit with an unknown outcome. A transaction whose outcome is still unknown
+/// has no visible records, so its offset must not be visible either.
 fn check_offset(history: &History, found: &CommittedOffset) -> Option<String> {
     let CommittedOffset {
         node,
@@ -235,3 +240,4 @@ fn check_offset(history: &History, found: &CommittedOffset) -> Option<String> {
 
 #[cfg(test)]
 mod tests;
+// RENAME all found committed

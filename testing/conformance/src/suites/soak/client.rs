@@ -16,11 +16,13 @@ use super::topics::Partition;
 use super::{Context, NODES, TIMEOUT};
 use crate::clients::wire::Connection;
 
-/// Shorter than the longest pause of a node, so that some requests are retried while still pending.
+/// Timeout for one request. It is shorter than the longest pause of a node, so that some requests
+/// are retried while they are still pending.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 
 /// Errors that no fault of the soak test can justify.
+// RENAME FORBIDDEN FORBIDDEN_ERRORS
 const FORBIDDEN: [ErrorCode; 7] = [
     ErrorCode::SaslAuthenticationFailed,
     ErrorCode::TopicAuthorizationFailed,
@@ -59,6 +61,7 @@ impl fmt::Display for Error {
 }
 
 /// Converts an error code to a result.
+// RENAME check check_error_code
 pub(super) fn check(code: i16) -> Result<(), Error> {
     match ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError) {
         ErrorCode::None => Ok(()),
@@ -271,3 +274,4 @@ mod tests {
         assert!(epochs.accept(partitions[1], 13));
     }
 }
+// RENAME all found metadata

@@ -78,6 +78,7 @@ pub(super) fn inject(
     }
 }
 
+// RENAME watch monitor_nodes
 fn watch(cluster: &mut Cluster, context: &Context, duration: Duration) -> Result<(), Failure> {
     throughout(duration, || match context.has_failed() {
         true => Err("the run stopped early".to_owned()),
@@ -109,3 +110,4 @@ pub(super) fn logged_failures(cluster: &mut Cluster) -> Result<Vec<String>, Fail
     }
     Ok(failures)
 }
+// RENAME all calm quiet_period

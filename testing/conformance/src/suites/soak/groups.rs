@@ -28,7 +28,9 @@ struct Member<'a> {
     generation: i32,
 }
 
-/// Commits offsets of one ledger partition until the run ends, and sometimes starts a rebalance.
+/// Runs a group member until the run ends. It commits offsets for one partition of the `LEDGER`
+/// topic, and sometimes starts a rebalance.
+// RENAME member run_member
 pub(super) fn member(context: &Context, partition: i32, mut random: Random) {
     let mut member = Member {
         client: Client::new(context, Some(CONSUMER)),
@@ -116,7 +118,8 @@ impl Member<'_> {
         self.client.call(&self.route, 8, &request, |response| {
             check(single(single(response.topics)?.partitions)?.error_code)
         })?;
-        // An attempt without a response may still overwrite a later commit, so it stays unknown.
+        // A timed-out attempt may still arrive and overwrite a later commit, so in that case the
+        // outcome stays unknown.
         if self.client.lost_responses == lost_before {
             context.history().outcomes[operation] = Outcome::Committed;
             context.count("offset commits");

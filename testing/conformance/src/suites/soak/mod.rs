@@ -38,6 +38,7 @@ const NODES: [i32; 3] = [0, 1, 2];
 /// Timeout for every condition. It is generous so that the test passes on an overloaded machine.
 const TIMEOUT: Duration = Duration::from_secs(240);
 /// Counters that must not be zero: a run without these operations has not tested them.
+// RENAME REQUIRED REQUIRED_COUNTERS
 const REQUIRED: [&str; 6] = [
     "idempotent writes",
     "v1 transactions committed",
@@ -73,6 +74,7 @@ impl Context {
         lock(&self.history)
     }
 
+    // RENAME count increment_counter
     fn count(&self, event: &str) {
         *lock(&self.counters).entry(event.to_owned()).or_default() += 1;
     }
@@ -88,6 +90,7 @@ impl Context {
     }
 
     /// Sleeps for `pause` and returns true, or returns false as soon as the workloads must stop.
+    // RENAME continues_after sleep_unless_stopping
     fn continues_after(&self, pause: Duration) -> bool {
         let end = Instant::now() + pause;
         while !self.is_stopping.load(Ordering::Relaxed) {
@@ -139,6 +142,7 @@ pub fn run(kind: &Kind, options: Options) -> Result<(), Failure> {
 }
 
 /// Starts the cluster, runs the load and the checks, and returns all failures.
+// RENAME exercise run_load_and_checks
 fn exercise(cluster: &mut Cluster, options: Options) -> Result<Vec<Failure>, Failure> {
     let context = Context {
         deployment: setup::start(cluster)?,
@@ -223,3 +227,4 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
             .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     })
 }
+// RENAME all folder dir

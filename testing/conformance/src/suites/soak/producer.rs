@@ -24,7 +24,8 @@ use super::topics::{LEDGER, Partition, RETENTION_MS};
 use super::{Context, now_ms};
 use crate::clients::transactor::TransactionResult;
 
-/// Longer than the long transactions, and shorter than the wait for open transactions at the end.
+/// Transaction timeout. It is longer than the long transactions, and shorter than the final wait
+/// for open transactions.
 const TRANSACTION_TIMEOUT_MS: i32 = 120_000;
 /// The first version of `Produce` that identifies topics by ID.
 pub(super) const PRODUCE_BY_ID: i16 = 13;
@@ -172,7 +173,8 @@ impl<'a> Producer<'a> {
             })
     }
 
-    /// Commits the number of `operation` as the offset of a ledger partition, in the transaction.
+    /// Commits an offset for a partition of the `LEDGER` topic as part of the transaction. The
+    /// offset is the operation's number.
     pub(super) fn send_offset(&mut self, operation: usize, partition: i32) -> Result<(), Error> {
         let name = Text::from(&*self.name);
         if self.mode == Mode::TransactionsV1 {

@@ -28,7 +28,7 @@ pub(super) struct Record {
     pub(super) offset: i64,
     pub(super) key: Bytes,
     pub(super) value: Option<Bytes>,
-    /// The index of its write in the history, from its header.
+    /// The record's index in the history's list of writes, taken from the record header.
     pub(super) write: Option<usize>,
 }
 
@@ -160,6 +160,7 @@ impl Log {
     }
 }
 
+// RENAME earliest fetch_earliest_offset
 fn earliest(client: &mut Client<'_>, route: &Route, partition: Partition) -> Result<i64, Error> {
     let request = ListOffsetsRequest {
         replica_id: -1,

@@ -61,7 +61,7 @@ pub(super) fn read_all(cluster: &mut Cluster, context: &Context) -> Result<Final
     Ok(state)
 }
 
-/// Repeats `attempt` until it succeeds, the limit expires or a node exits. An overloaded node can
+/// Repeats `attempt` until it succeeds, the timeout expires or a node exits. An overloaded node can
 /// lose its leaderships at any time, so `restore` runs after each failed attempt.
 fn retry<T>(
     cluster: &mut Cluster,
@@ -81,7 +81,8 @@ fn retry<T>(
     })?
 }
 
-/// Requests the changes that make `node` the leader everywhere. Succeeds once none is needed.
+/// Requests the reassignments and elections that make `node` the leader of all partitions. Succeeds
+/// once no more are needed.
 fn move_leaders(admin: &Admin, context: &Context, node: i32) -> Result<(), Failure> {
     let mut replicas = NODES;
     replicas.sort_by_key(|id| *id != node);
@@ -130,3 +131,4 @@ fn read_stable(
     let (first, second) = (read()?, read()?);
     disagreement(&first, &second).map_or(Ok(first), Err)
 }
+// RENAME all what condition

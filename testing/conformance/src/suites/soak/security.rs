@@ -13,7 +13,7 @@ pub(super) const PRODUCER: &str = "producer";
 /// The user that may read.
 pub(super) const CONSUMER: &str = "consumer";
 
-/// Writes a certificate to `folder`. Returns the node settings and the clients' TLS configuration.
+/// Writes a certificate to `dir`. Returns the node settings and the clients' TLS configuration.
 pub(super) fn prepare(folder: &Path) -> Result<(String, Arc<ClientConfig>), Failure> {
     let (tls, certificate) = create_certificate(folder, vec!["127.0.0.1".to_owned()])?;
     let settings = format!(
@@ -38,3 +38,4 @@ fn client_config(trusted: &rcgen::Certificate) -> Result<ClientConfig, rustls::E
         .with_root_certificates(roots)
         .with_no_client_auth())
 }
+// RENAME all folder dir

@@ -76,7 +76,7 @@ const ACLS: [(&str, i8, i8, i8, &str); 7] = [
 pub(super) struct Deployment {
     /// The SASL_SSL listeners, for applications and replication.
     pub(super) sasl: Vec<String>,
-    /// Trusts the certificate of those listeners.
+    /// Client TLS configuration that trusts the certificate of the SASL_SSL listeners.
     pub(super) tls: Arc<ClientConfig>,
     /// The plaintext listeners, whose anonymous user is a super user.
     pub(super) admin: Vec<String>,
@@ -110,13 +110,14 @@ pub(super) fn prepare(kind: &Kind, store: Store) -> Result<Cluster, Failure> {
         ),
         format!("authorizer.class.name={authorizer}"),
         "super.users=User:ANONYMOUS;User:controller".to_owned(),
-        // Brokers could not form a cluster without this until their ACL exists.
+        // Until the brokers' own ACL exists, they need this setting to form a cluster.
         "allow.everyone.if.no.acl.found=true".to_owned(),
     ]);
     Cluster::prepare(kind, &layout)
 }
 
-/// Starts the nodes, creates topics and ACLs, and restarts the nodes with everything else denied.
+/// Starts the nodes and creates the topics and ACLs. Then restarts the nodes so that they deny
+/// everything that no ACL allows.
 pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
     let (settings, tls) = security::prepare(cluster.dir())?;
     let mut deployment = Deployment {

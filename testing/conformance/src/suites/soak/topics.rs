@@ -20,7 +20,8 @@ pub(super) struct Topic {
     pub(super) has_retention: bool,
 }
 
-/// Keeps every record. Each transaction writes here, which reveals whether it was committed.
+/// A topic that keeps every record. Each transaction writes to it, which reveals whether the
+/// transaction was committed.
 pub(super) const LEDGER: Topic = Topic::new("soak-ledger", 3);
 /// Holds the long transactions, which would otherwise block the last stable offset of other topics.
 pub(super) const LONG: Topic = Topic::new("soak-long", 3);
@@ -103,6 +104,7 @@ impl fmt::Display for Partition {
 }
 
 /// Returns the partitions that belong to one of `topics`.
+// RENAME select partitions_of
 pub(super) fn select(partitions: &[Partition], topics: &[Topic]) -> Vec<Partition> {
     let selected = partitions
         .iter()

@@ -15,7 +15,8 @@ use crate::clients::transactor::TransactionResult;
 /// The pauses between two operations, which limit the load.
 const BATCH_INTERVAL: Duration = Duration::from_millis(120);
 const TRANSACTION_INTERVAL: Duration = Duration::from_millis(200);
-/// Long enough for a leader to ask the coordinator whether the transaction is hanging.
+/// Duration of a long transaction. It is long enough for the partition leader to ask the
+/// coordinator whether the transaction is hanging.
 const LONG_TRANSACTION: Duration = Duration::from_secs(55);
 /// The number of keys per partition that all producers overwrite and delete.
 const SHARED_KEYS: usize = 12;
@@ -40,6 +41,7 @@ fn send_random(
 }
 
 /// Writes records to one partition, outside of transactions, until the run ends.
+// RENAME idempotent run_idempotent_producer
 pub(super) fn idempotent(context: &Context, partition: Partition, mut random: Random) {
     let mut producer = Producer::new(context, "idempotent", Mode::Idempotent);
     let mut is_initialized = false;

@@ -14,7 +14,9 @@ use crate::tools::Java;
 
 const BROKER: i32 = 0;
 const MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
+// RENAME ACLS ACL_TOOL
 const ACLS: &str = "kafka.admin.AclCommand";
+// RENAME CONFIGS CONFIG_TOOL
 const CONFIGS: &str = "kafka.admin.ConfigCommand";
 /// The harness and the broker itself use the unauthenticated listener.
 const SETTINGS: [&str; 5] = [
@@ -183,6 +185,7 @@ impl Fixture<'_> {
 }
 
 /// Returns the `kafka-acls` arguments that add or remove an ACL.
+// RENAME acl acl_arguments
 fn acl(change: &str, user: &str, topic: &str, pattern: &str) -> Vec<String> {
     let principal = format!("User:{user}");
     let words = [
@@ -294,3 +297,9 @@ fn kafka_honours_changes(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         )),
     }
 }
+// RENAME all goes_on passed
+// RENAME all said reported
+// RENAME all refused rejected
+// RENAME all seen visible
+// RENAME all why reason
+// RENAME all folder dir

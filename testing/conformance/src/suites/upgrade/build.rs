@@ -55,8 +55,8 @@ fn unpack(commit: &str, source: &Path) -> Result<(), Failure> {
     std::fs::remove_file(archive).map_err(|error| error.to_string())
 }
 
-/// Uses a separate target directory. In the workspace's own, Cargo would mistake the current crates
-/// for those of the commit.
+/// Builds the commit in a separate target directory. In the workspace's target directory, Cargo
+/// would mistake the current crates for those of the commit.
 fn build(commit: &str, source: &Path) -> Result<(), Failure> {
     let built = Command::new(env!("CARGO"))
         .current_dir(source)
@@ -71,3 +71,4 @@ fn build(commit: &str, source: &Path) -> Result<(), Failure> {
         false => Err(format!("{} does not build", source.display())),
     }
 }
+// RENAME all folder dir

@@ -30,7 +30,7 @@ const NOISE_MS: u64 = 500;
 /// One rolling restart of all nodes.
 struct Round {
     description: &'static str,
-    /// Start and end of the round on the history clock, in nanoseconds.
+    /// Start and end of the round in nanoseconds, on the monotonic clock that client histories use.
     from: u64,
     to: u64,
 }
@@ -165,3 +165,7 @@ fn check_gaps(entries: &[Entry], rounds: &[Round]) -> Result<(), Failure> {
         Some((says, gap)) => Err(format!("{says}: {gap} ms, where {allowed} ms are allowed")),
     }
 }
+// RENAME all says description
+// RENAME all begun start
+// RENAME all made result
+// RENAME all why reason

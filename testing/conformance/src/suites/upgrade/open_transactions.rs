@@ -68,3 +68,4 @@ fn wait_until_stable(cluster: &mut Cluster, end: i64) -> Result<(), Failure> {
         }
     })
 }
+// RENAME all today current

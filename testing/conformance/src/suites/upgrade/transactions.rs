@@ -15,6 +15,7 @@ const LEDGER: &str = "ledger";
 /// Replica assignment. The preferred leader is upgraded first and downgraded last.
 const REPLICAS: [i32; 3] = [1, 2, 0];
 /// The broker that is upgraded last and downgraded first.
+// RENAME LAST LAST_UPGRADED
 const LAST: i32 = 0;
 /// Timeout for a change to reach a broker.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(60);
@@ -26,6 +27,7 @@ const DISABLED_MESSAGE: &str = "runs a release without them";
 struct Fixture<'a> {
     cluster: Cluster,
     earlier: &'a Kind,
+    // RENAME today current
     today: &'a Kind,
     open: Option<Transactor>,
 }
@@ -89,7 +91,8 @@ pub fn run(earlier: &Kind, today: &Kind) -> Result<Vec<Outcome>, Failure> {
     Ok(outcomes)
 }
 
-/// Whether a release supports transactions, which were added together with their command.
+/// Returns whether a release supports transactions, by checking for the `transaction` command that
+/// was added with them.
 fn supports_transactions(release: &Kind) -> Result<bool, Failure> {
     let Kind::Highwater(program) = release else {
         return Ok(true);
@@ -176,3 +179,6 @@ fn available_after_second_upgrade(fixture: &mut Fixture<'_>) -> Result<(), Failu
     restart_all(&mut fixture.cluster, fixture.today, LEDGER)?;
     fixture.commit_one_record("last")
 }
+// RENAME all today current
+// RENAME all made result
+// RENAME all said message

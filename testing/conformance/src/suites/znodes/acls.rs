@@ -13,8 +13,8 @@ use crate::tools::{Java, ServerOptions};
 use crate::{Failure, target};
 
 const BROKER: i32 = 0;
-/// Without this provider the servers accept every client, and no client is recognized as a znode's
-/// creator.
+/// The SASL authentication provider. Without it the servers accept every client, and no client is
+/// recognized as a znode's creator.
 const PROVIDER: &str =
     "authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
 const USER: &str = "kafka";
@@ -228,3 +228,11 @@ impl Fixture<'_> {
         expect_startup_failure(&mut self.cluster, &unsupported)
     }
 }
+// RENAME all logins jaas
+// RENAME all who role
+// RENAME all machine jvm_options
+// RENAME all shown output
+// RENAME all said output
+// RENAME all differ problems
+// RENAME all left remaining
+// RENAME all folder dir

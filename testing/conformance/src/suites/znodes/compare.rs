@@ -141,7 +141,8 @@ fn values_match(name: &str, kafka: &Value, ours: &Value) -> bool {
     if VOLATILE_FIELDS.contains(&name) || RANDOM_ID_FIELDS.contains(&name) {
         kind(kafka) == kind(ours)
     } else if name == "isr" {
-        // The ISR is a set, because leader election follows the replica order.
+        // The ISR is compared as a set. Its order is irrelevant, because leader election follows
+        // the order of the replicas.
         kind(kafka) == kind(ours) && sorted(kafka) == sorted(ours)
     } else {
         kafka == ours
@@ -226,3 +227,13 @@ mod tests {
         assert!(!difference.is_allowed_by(&meant));
     }
 }
+// RENAME all meant rule
+// RENAME all wanted expected
+// RENAME all there applies
+// RENAME all alike part_matches
+// RENAME all counts is_compared
+// RENAME all apart prefix
+// RENAME all found diffs
+// RENAME all shown znode
+// RENAME all of field_value
+// RENAME all planted changes

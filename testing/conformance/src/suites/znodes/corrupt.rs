@@ -42,6 +42,7 @@ const fn removed(path: &'static str) -> Corruption {
     }
 }
 
+// RENAME FOREIGN MALFORMED_CONTENT
 const FOREIGN: [Corruption; 16] = [
     corrupt(TOPIC, r#"{"version":3"#, "it does not contain valid JSON"),
     corrupt(TOPIC, "[1,2]", "it contains a list"),
@@ -95,6 +96,7 @@ const FOREIGN: [Corruption; 16] = [
 
 const REMOVED: [Corruption; 3] = [removed(STATE), removed("/highwater/commit"), removed(EPOCH)];
 
+// RENAME VERSIONS UNKNOWN_VERSIONS
 const VERSIONS: [Corruption; 5] = [
     corrupt(
         TOPIC,
@@ -203,6 +205,7 @@ impl Fixture<'_> {
     }
 
     /// Returns the shell command that undoes a corruption.
+    // RENAME repair repair_command
     fn repair(&mut self, corrupt: &Corruption, before: &Tree) -> String {
         let known = before
             .get(corrupt.path)
@@ -219,6 +222,7 @@ impl Fixture<'_> {
         format!("{verb} {} {data}\n", corrupt.path)
     }
 
+    // RENAME corrupt check_corruptions
     fn corrupt(&mut self, all: &[Corruption]) -> Result<(), Failure> {
         let before = self.tree()?;
         let mut repair = String::new();
@@ -307,3 +311,9 @@ fn contents(tree: &Tree) -> Vec<(&String, &Option<String>)> {
         .filter(|(path, _)| !ELECTION_ZNODES.contains(&path.as_str()));
     others.map(|(path, shown)| (path, &shown.data)).collect()
 }
+// RENAME all says message
+// RENAME all what condition
+// RENAME all is_it is_match
+// RENAME all known original
+// RENAME all shown znode
+// RENAME all own cluster_id

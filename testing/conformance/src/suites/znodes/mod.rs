@@ -20,6 +20,7 @@ use crate::tools::{Java, Tree};
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The broker that is killed and restarted. It is not the controller, because broker 0 starts
 /// first.
+// RENAME VICTIM KILLED_BROKER
 const VICTIM: i32 = 2;
 
 /// Intentional differences from Kafka's znodes.
@@ -110,7 +111,7 @@ impl<'a> Fixture<'a> {
         })
     }
 
-    /// Waits until a znode's data contains every string in `wanted`.
+    /// Waits until a znode's data contains every string in `expected`.
     fn until_znode_contains(&mut self, path: &str, wanted: &[&str]) -> Result<(), Failure> {
         let connect = self.cluster.zookeeper()?.connect();
         let mut last = String::new();
@@ -287,3 +288,14 @@ fn compare_trees(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
     }
     Ok(outcomes)
 }
+// RENAME all wanted expected
+// RENAME all found result
+// RENAME all there matches
+// RENAME all asked address
+// RENAME all whole is_in_sync
+// RENAME all made result
+// RENAME all said logged
+// RENAME all meant intended
+// RENAME all here rules
+// RENAME all act step
+// RENAME all why reason

@@ -12,7 +12,9 @@ use crate::tools::{Java, ServerOptions};
 use crate::{Failure, target};
 
 const BROKER: i32 = 0;
+// RENAME TRUST TRUSTSTORE_SETTING
 const TRUST: &str = "zookeeper.ssl.truststore.location";
+// RENAME HOSTS HOSTNAME_CHECK_SETTING
 const HOSTS: &str = "zookeeper.ssl.endpoint.identification.algorithm";
 
 /// Certificates created with `openssl`, in a directory that is deleted on drop.
@@ -85,6 +87,7 @@ impl Drop for Certificates {
     }
 }
 
+// RENAME line path_setting
 fn line(key: &str, path: &Path) -> String {
     format!("{key}={}", path.display())
 }
@@ -199,3 +202,8 @@ impl Fixture<'_> {
         create_topic(&self.cluster, "last")
     }
 }
+// RENAME all made certificates
+// RENAME all asked commands
+// RENAME all shown output
+// RENAME all stranger unknown_issuer
+// RENAME all folder dir

@@ -32,6 +32,7 @@ struct Target {
     version: i16,
 }
 
+// RENAME TARGET DEFAULT_TARGET
 const TARGET: Target = Target {
     topic: TOPIC,
     partition: 0,
@@ -150,6 +151,7 @@ fn batch(codec: Compression) -> BatchBuilder {
     batch
 }
 
+// RENAME keyed uncompressed_batch
 fn keyed() -> BatchBuilder {
     batch(Compression::None)
 }
@@ -541,3 +543,12 @@ pub(super) fn verify_canary(bootstrap: &str) -> Result<(), Failure> {
         Err(format!("{records} of {wanted} records are left"))
     }
 }
+// RENAME all what description
+// RENAME all named codec_case
+// RENAME all endless bomb
+// RENAME all wanted expected
+// RENAME all real actual_length
+// RENAME all end deadline
+// RENAME all why reason
+// RENAME all answer response
+// RENAME all answers responses

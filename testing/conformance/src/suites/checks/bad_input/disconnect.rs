@@ -49,6 +49,7 @@ pub(super) fn run(broker: &Broker) -> Result<(), Failure> {
     }
 }
 
+// RENAME fetch long_poll_request
 fn fetch() -> FetchRequest {
     let partition = FetchPartition {
         current_leader_epoch: -1,
@@ -70,6 +71,7 @@ fn fetch() -> FetchRequest {
     }
 }
 
+// RENAME open_files count_open_files
 fn open_files(process: u32) -> Result<usize, Failure> {
     let path = format!("/proc/{process}/fd");
     fs::read_dir(&path)

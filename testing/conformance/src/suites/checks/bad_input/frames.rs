@@ -10,6 +10,7 @@ use super::Responses;
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// Sends each case on a new connection.
+// RENAME local answer run_case
 pub(super) fn run_cases(bootstrap: &str) -> Responses {
     let cases = cases();
     let answer = |(name, bytes): &(&str, Vec<u8>)| {
@@ -121,3 +122,5 @@ fn send_frame(bootstrap: &str, bytes: &[u8], hang_up: bool) -> std::io::Result<S
     };
     Ok(answer)
 }
+// RENAME all got outcome
+// RENAME all answer response

@@ -16,7 +16,8 @@ use crate::{Failure, root};
 
 use super::batches;
 
-/// Not fuzzed, because a request that stays valid would remove the broker from the cluster.
+/// This API is not fuzzed, because a request that is still valid after corruption would remove the
+/// broker from the cluster.
 const EXCLUDED_API: ApiKey = ApiKey::UnregisterBroker;
 /// Number of corrupted requests per API key and version.
 const REQUESTS_PER_VERSION: usize = 200;
@@ -83,6 +84,7 @@ pub(super) fn run(broker: &mut Broker) -> Result<(), Failure> {
 type Seeds = BTreeMap<(String, i16), Vec<Vec<u8>>>;
 
 /// Loads the seed corpus from the golden bytes written by Kafka's serializers.
+// RENAME seeds load_seed_corpus
 fn seeds() -> Result<Seeds, Failure> {
     let path = root().join("crates/formats/protocol/tests/golden.txt");
     let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
@@ -202,3 +204,8 @@ fn resident_kib(process: u32) -> Result<u64, Failure> {
         .and_then(|number| number.parse().ok())
         .ok_or(format!("{path} has no VmRSS"))
 }
+// RENAME all offered api_versions
+// RENAME all offer api
+// RENAME all answered responded
+// RENAME all turn attempt
+// RENAME all why reason

@@ -107,6 +107,7 @@ fn compare(broker: &Broker) -> Result<Vec<Outcome>, Failure> {
 /// Returns whether the responses differ only in error messages that Kafka leaves null or empty.
 fn only_adds_error_messages(got: &str, wanted: &str) -> bool {
     const FIELD: &str = "error_message: ";
+    // RENAME SAID MASKED_MESSAGE
     const SAID: &str = "Some(\"said\")";
     let (got, wanted) = (got.split(FIELD), wanted.split(FIELD));
     let mut is_error = false;
@@ -156,3 +157,16 @@ mod tests {
         ));
     }
 }
+// RENAME all known baseline
+// RENAME all sent case
+// RENAME all got actual
+// RENAME all among is_multi_broker
+// RENAME all wanted expected
+// RENAME all silent empty_messages
+// RENAME all silences remainders
+// RENAME all more adds_message
+// RENAME all said masked
+// RENAME all differ differing
+// RENAME all why reason
+// RENAME all answer response
+// RENAME all answers responses

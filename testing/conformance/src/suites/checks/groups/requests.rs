@@ -259,3 +259,7 @@ pub(super) fn delete_offset(group: &str, topic: &str, partition: i32) -> OffsetD
         topics,
     }
 }
+// RENAME all given member_assignments
+// RENAME all named identities
+// RENAME all begun start
+// RENAME all found coordinator

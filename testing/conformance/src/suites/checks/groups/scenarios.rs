@@ -517,3 +517,14 @@ pub(super) fn deletion(fixture: &mut Fixture) -> Result<(), Failure> {
     )?;
     Ok(())
 }
+// RENAME all named retry
+// RENAME all found coordinator
+// RENAME all stranger non_member
+// RENAME all commits commit_version
+// RENAME all syncs sync_version
+// RENAME all leaves leave_version
+// RENAME all who label
+// RENAME all said summary
+// RENAME all strange mismatched
+// RENAME all text_ value
+// RENAME all answer response

@@ -106,6 +106,8 @@ const BROKER_CONFIGS: [ConfigValues; 24] = [
 ];
 
 /// Picks a config and a value, which is usually valid.
+// RENAME setting random_config
+// RENAME local of configs
 fn setting(random: &mut Random, of: &[ConfigValues]) -> ConfigEntry {
     let (name, good, bad) = random.choose(of);
     let value = match good.is_empty() || random.percent(6) {
@@ -136,6 +138,7 @@ pub(super) fn create_topic(random: &mut Random, topic: u8) -> RequestSpec {
     }
 }
 
+// RENAME local of resource
 pub(super) fn request(random: &mut Random) -> RequestSpec {
     match random.below(20) {
         0 => {
@@ -199,6 +202,7 @@ pub(super) fn read_only_request(random: &mut Random) -> RequestSpec {
     }
 }
 
+// RENAME topics random_topics
 fn topics(random: &mut Random) -> Vec<u8> {
     let mut topics: Vec<u8> = random_partitions(random)
         .iter()
@@ -213,6 +217,7 @@ fn resource_count(random: &mut Random) -> usize {
     random.choose(&[1, 1, 1, 2])
 }
 
+// RENAME target random_resource
 fn target(random: &mut Random) -> (ConfigResource, &'static [ConfigValues]) {
     match random.below(20) {
         0..13 => (ConfigResource::Topic(topic(random)), &TOPIC_CONFIGS),
@@ -228,6 +233,7 @@ fn target(random: &mut Random) -> (ConfigResource, &'static [ConfigValues]) {
     }
 }
 
+// RENAME change random_change
 fn change(random: &mut Random, settings: &[ConfigValues]) -> ConfigChange {
     let (name, value) = setting(random, settings);
     let operation = random.choose_mostly(&[0, 0, 0, 1], &[2, 3]);
@@ -238,6 +244,7 @@ fn change(random: &mut Random, settings: &[ConfigValues]) -> ConfigChange {
     }
 }
 
+// RENAME local of resource
 fn describe_configs(random: &mut Random) -> RequestSpec {
     let (of, settings) = target(random);
     let names = random.percent(80).then(|| {
@@ -251,3 +258,4 @@ fn describe_configs(random: &mut Random) -> RequestSpec {
         documentation: random.percent(10),
     }
 }
+// RENAME all place partition

@@ -10,6 +10,7 @@ const PROTOCOLS: [&[&str]; 3] = [
     &["roundrobin", "range"],
 ];
 
+// RENAME number random_number
 fn number(random: &mut Random, end: usize) -> u8 {
     u8::try_from(random.below(end)).unwrap_or(0)
 }
@@ -21,6 +22,7 @@ fn random_member(random: &mut Random) -> MemberRef {
     }
 }
 
+// RENAME groups random_groups
 fn groups(random: &mut Random) -> Vec<u8> {
     match random.percent(20) {
         true => vec![0, 1],
@@ -105,3 +107,5 @@ pub(super) fn read_only_request(random: &mut Random) -> GroupRequest {
         },
     }
 }
+// RENAME all who member
+// RENAME all place partition

@@ -22,6 +22,7 @@ use super::spec::{
 };
 
 /// Minimum number of steps in a sequence.
+// RENAME STEPS MIN_STEPS
 const STEPS: usize = 40;
 const CLIENTS: usize = 3;
 
@@ -77,6 +78,7 @@ fn keep_session_versions(steps: &mut [Step]) {
 }
 
 /// Returns the API keys that generated sequences cover.
+// RENAME keys covered_api_keys
 pub(crate) fn keys() -> BTreeSet<i16> {
     let steps = (0..2000).flat_map(|seed| sequence(seed, alternating_topology(seed)));
     let asks = steps.filter_map(|step| step.spec().map(|ask| ask.key() as i16));
@@ -124,6 +126,7 @@ fn transaction_step(random: &mut Random, version: i16, spec: TransactionRequest)
 }
 
 /// Picks a random broker, or broker 0 if a request alters its configs.
+// RENAME broker random_broker
 fn broker(random: &mut Random, specs: &[RequestSpec]) -> usize {
     match specs.iter().any(RequestSpec::is_for_one_broker) {
         true => 0,
@@ -150,6 +153,7 @@ fn send_step(random: &mut Random, spec: RequestSpec, (client, broker): (u8, usiz
 }
 
 /// Returns requests that one client sends before it reads the first response.
+// RENAME pipelined pipelined_steps
 fn pipelined(random: &mut Random, topology: Topology) -> Vec<Step> {
     let asks = (0..4).map(|_| {
         let spec = any_request(random);
@@ -176,6 +180,7 @@ fn pipelined(random: &mut Random, topology: Topology) -> Vec<Step> {
 }
 
 /// Returns a read-only request with a corrupted frame.
+// RENAME corrupted corrupted_step
 fn corrupted(random: &mut Random) -> Step {
     let spec = match random.below(7) {
         0 => list_offsets(random),
@@ -201,6 +206,7 @@ fn corrupted(random: &mut Random) -> Step {
 }
 
 /// Picks a version that both brokers and the encoder support.
+// RENAME version random_version
 fn version(random: &mut Random, key: ApiKey) -> i16 {
     let versions = key.valid_versions();
     // The encoder advertises some versions that it cannot write.
@@ -255,6 +261,7 @@ fn offset_for_leader_epoch(random: &mut Random) -> RequestSpec {
     RequestSpec::OffsetForLeaderEpoch(of.collect())
 }
 
+// RENAME topic random_topic
 fn topic(random: &mut Random) -> u8 {
     random.choose_mostly(
         &[0, 0, 1, 2],
@@ -299,6 +306,7 @@ fn produce(random: &mut Random) -> RequestSpec {
     }
 }
 
+// RENAME batch random_batch
 fn batch(random: &mut Random) -> BatchSpec {
     let codec = match random.percent(15) {
         true => Codec::WrittenBy(
@@ -465,3 +473,12 @@ mod tests {
         }
     }
 }
+// RENAME all ask request_spec
+// RENAME all asks specs
+// RENAME all at_once is_pipelined
+// RENAME all damage corruption
+// RENAME all most max_version
+// RENAME all place partition
+// RENAME all places partitions
+// RENAME all of entries
+// RENAME all wanted fetched

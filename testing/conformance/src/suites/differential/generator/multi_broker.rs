@@ -67,3 +67,4 @@ fn replica_request(random: &mut Random) -> RequestSpec {
         },
     }
 }
+// RENAME all only_check validate_only

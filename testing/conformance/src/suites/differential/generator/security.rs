@@ -113,6 +113,7 @@ fn acl(random: &mut Random) -> Acl {
     }
 }
 
+// RENAME filter random_acl_filter
 fn filter(random: &mut Random) -> Acl {
     let acl = acl(random);
     let mut any = |value: i8| match random.percent(60) {
@@ -213,3 +214,7 @@ fn describe_quotas(random: &mut Random) -> SecurityRequest {
         strict: random.percent(40),
     }
 }
+// RENAME all own scoped
+// RENAME all of entries
+// RENAME all is_none is_invalid
+// RENAME all alone invalid

@@ -134,3 +134,6 @@ pub(super) fn read_only_request(random: &mut Random) -> VersionedRequest {
         }
     }
 }
+// RENAME all is_new uses_v2
+// RENAME all of offsets
+// RENAME all place partition

@@ -110,6 +110,10 @@ fn group_heartbeat(spec: &BrokerRequest, context: &RunContext) -> RequestKind {
     }
 }
 
+// RENAME partitions partition_indexes
 fn partitions(places: &[PartitionRef]) -> Vec<i32> {
     places.iter().map(|place| place.index).collect()
 }
+// RENAME all of requested
+// RENAME all place partition_ref
+// RENAME all places partition_refs

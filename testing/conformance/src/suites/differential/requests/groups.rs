@@ -27,6 +27,7 @@ use crate::suites::differential::spec::{GroupRequest, Join, MemberRef, Partition
 /// Rebalance timeout: how long the coordinator waits for members to rejoin.
 const REBALANCE_TIMEOUT_MS: i32 = 60_000;
 /// Protocol type of consumer groups.
+// RENAME CONSUMER CONSUMER_PROTOCOL
 const CONSUMER: StrBytes = StrBytes::from_static_str("consumer");
 
 pub(super) fn request(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKind {
@@ -152,6 +153,7 @@ fn commit(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKin
     )
 }
 
+// RENAME offsets offset_fetch
 fn offsets(
     group: u8,
     of: Option<&[PartitionRef]>,
@@ -256,3 +258,9 @@ pub(in crate::suites::differential) fn sync(
             .with_assignments(assignments.collect()),
     )
 }
+// RENAME all who member_ref
+// RENAME all of entries
+// RENAME all place partition_ref
+// RENAME all places partition_refs
+// RENAME all by member_ref
+// RENAME all found entry

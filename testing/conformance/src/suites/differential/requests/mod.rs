@@ -25,6 +25,7 @@ const TIMEOUT_MS: i32 = 50_000;
 
 /// Encodes a request and its header, without the length prefix. Fails if `version` cannot represent
 /// the request.
+// RENAME frame encode_frame
 pub(crate) fn frame(
     key: ApiKey,
     version: i16,
@@ -45,6 +46,7 @@ pub(crate) fn frame(
 }
 
 /// Builds the request for `spec` with this cluster's IDs. Fails if its records cannot be encoded.
+// RENAME local place partition
 pub(crate) fn request(
     spec: &RequestSpec,
     version: i16,
@@ -111,6 +113,7 @@ pub(crate) fn request(
 }
 
 /// Groups items by topic number.
+// RENAME local place partition_of
 fn by_topic<T: Clone>(items: &[T], place: impl Fn(&T) -> PartitionRef) -> BTreeMap<u8, Vec<T>> {
     let mut topics: BTreeMap<u8, Vec<T>> = BTreeMap::new();
     for thing in items {
@@ -121,3 +124,8 @@ fn by_topic<T: Clone>(items: &[T], place: impl Fn(&T) -> PartitionRef) -> BTreeM
     }
     topics
 }
+// RENAME all of entries
+// RENAME all again bump_epoch
+// RENAME all only_check validate_only
+// RENAME all thing item
+// RENAME all committed read_committed

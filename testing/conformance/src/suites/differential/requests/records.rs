@@ -23,8 +23,10 @@ use crate::suites::differential::spec::{
 };
 
 /// First Produce version that identifies topics by ID.
+// RENAME PRODUCE_BY_ID PRODUCE_TOPIC_ID_VERSION
 const PRODUCE_BY_ID: i16 = 13;
 /// First Fetch version that identifies topics by ID.
+// RENAME FETCH_BY_ID FETCH_TOPIC_ID_VERSION
 const FETCH_BY_ID: i16 = 13;
 /// A fetch session ID that no broker has assigned.
 const UNKNOWN_SESSION: i32 = 77;
@@ -61,6 +63,7 @@ pub(super) fn produce(
 }
 
 /// Returns the producer and base sequence of a batch, or `None` if it has no initialized producer.
+// RENAME sequence producer_and_sequence
 fn sequence(part: &ProduceSpec, context: &RunContext) -> Option<(Producer, i32)> {
     let (number, sequence) = part.producer?;
     let producer = *context.producers.get(&number)?;
@@ -257,3 +260,12 @@ pub(super) fn describe_producers(of: &[PartitionRef], context: &RunContext) -> R
         DescribeProducersRequest::default().with_topics(topics.collect()),
     )
 }
+// RENAME all by delta
+// RENAME all of entries
+// RENAME all place partition
+// RENAME all places partition_refs
+// RENAME all again bump_epoch
+// RENAME all committed read_committed
+// RENAME all bytes_max max_bytes
+// RENAME all bytes_min min_bytes
+// RENAME all when timestamp

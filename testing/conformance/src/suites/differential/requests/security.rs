@@ -116,6 +116,7 @@ fn resource(name: Name, context: &RunContext) -> StrBytes {
     }
 }
 
+// RENAME local of binding
 fn acls(spec: &SecurityRequest, context: &RunContext) -> RequestKind {
     let named = |of: &Acl| {
         (
@@ -222,3 +223,6 @@ fn alter_quotas(
             .with_validate_only(validate_only),
     )
 }
+// RENAME all of entries
+// RENAME all only_check validate_only
+// RENAME all named resolve_names

@@ -11,9 +11,12 @@ use crate::suites::differential::context::RunContext;
 use crate::suites::differential::spec::{ConfigChange, ConfigEntry, ConfigResource, RequestSpec};
 
 /// Protocol codes of config resource types.
+// RENAME TOPIC TOPIC_RESOURCE
 const TOPIC: i8 = 2;
+// RENAME BROKER BROKER_RESOURCE
 const BROKER: i8 = 4;
 
+// RENAME resource resource_type_and_name
 fn resource(of: ConfigResource, context: &RunContext) -> (i8, StrBytes) {
     match of {
         ConfigResource::Topic(topic) => (TOPIC, context.topic(topic)),
@@ -100,3 +103,5 @@ pub(super) fn alter(
             .with_validate_only(validate_only),
     )
 }
+// RENAME all of target
+// RENAME all number resource_type

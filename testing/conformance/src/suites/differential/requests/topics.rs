@@ -87,6 +87,7 @@ pub(super) fn delete(
     })
 }
 
+// RENAME ids broker_ids
 fn ids(brokers: &[i32]) -> Vec<BrokerId> {
     brokers.iter().copied().map(BrokerId).collect()
 }
@@ -233,7 +234,13 @@ pub(super) fn describe(
     )
 }
 
+// RENAME cluster describe_cluster
 pub(super) fn cluster(operations: bool) -> RequestKind {
     let request = DescribeClusterRequest::default();
     RequestKind::DescribeCluster(request.with_include_cluster_authorized_operations(operations))
 }
+// RENAME all on assignments
+// RENAME all only_check validate_only
+// RENAME all place partition_ref
+// RENAME all places partition_refs
+// RENAME all of partitions

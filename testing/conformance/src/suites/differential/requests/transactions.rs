@@ -155,6 +155,7 @@ fn write_markers(
 }
 
 /// Groups partitions by topic and maps each group with `topic`.
+// RENAME topics map_by_topic
 fn topics<T>(of: &[PartitionRef], topic: impl Fn(u8, Vec<i32>) -> T) -> Vec<T> {
     let topics = by_topic(of, |place| *place).into_iter();
     let partitions = |places: Vec<PartitionRef>| places.iter().map(|place| place.index).collect();
@@ -257,3 +258,9 @@ fn write(
             .with_topic_data(vec![topic]),
     )
 }
+// RENAME all own current
+// RENAME all by producer_ref
+// RENAME all again bump_epoch
+// RENAME all of entries
+// RENAME all place partition_ref
+// RENAME all places partition_refs

@@ -125,12 +125,10 @@ pub(crate) enum RequestSpec {
         forget: Vec<PartitionRef>,
         max_bytes: i32,
         min_bytes: i32,
-        /// Whether the isolation level is `read_committed`.
         read_committed: bool,
     },
     ListOffsets {
         partitions: Vec<(PartitionRef, TimestampSpec)>,
-        /// Whether the isolation level is `read_committed`.
         read_committed: bool,
     },
     /// Deletes the records before each offset; -1 means the high watermark.
@@ -299,8 +297,8 @@ impl RequestSpec {
         }
     }
 
-    /// Returns whether the request alters the configs of a specific broker. It must be sent to that
-    /// broker, because Highwater would forward it.
+    /// Returns whether the request alters the configs of a specific broker. Such a request must be
+    /// sent to that broker, because Highwater would otherwise forward it.
     #[must_use]
     pub(crate) fn is_for_one_broker(&self) -> bool {
         let is_one = |target: &ConfigResource| matches!(target, ConfigResource::Broker(_));
@@ -431,3 +429,11 @@ impl Corruption {
         }
     }
 }
+// RENAME all ask spec
+// RENAME all of entries
+// RENAME all place partition
+// RENAME all places partitions
+// RENAME all when timestamp
+// RENAME all named sent_version
+// RENAME all known supported
+// RENAME all is_one is_broker

@@ -131,3 +131,4 @@ impl SecurityRequest {
         }
     }
 }
+// RENAME all of entries

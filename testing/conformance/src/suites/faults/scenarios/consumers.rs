@@ -136,6 +136,7 @@ fn redelivery(context: &Context<'_>, commit_mode: &str) -> Result<String, Failur
 }
 
 /// Returns how many records a `drain` consumer has processed.
+// RENAME processed processed_count
 fn processed(consumer: &Worker) -> u32 {
     let output = consumer.output();
     let last = output

@@ -155,6 +155,7 @@ fn unclean_election(context: &Context<'_>) -> Result<String, Failure> {
 }
 
 /// Checks that a broker's log and `highwater explain` report lost records. Kafka does neither.
+// RENAME reported_loss check_loss_is_reported
 fn reported_loss(cluster: &mut Cluster) -> Result<String, Failure> {
     let Kind::Highwater(program) = cluster.kind().clone() else {
         return Ok(String::new());

@@ -1,5 +1,5 @@
 //! Scripted scenarios. Each checks one replication or failover guarantee with kcat or franz-go, and
-//! has a sabotage under which it must fail.
+//! must fail when it is rerun with a deliberate defect (its "sabotage").
 
 mod consumers;
 mod controllers;

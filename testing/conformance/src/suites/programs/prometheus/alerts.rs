@@ -13,9 +13,11 @@ use crate::tools::Prometheus;
 
 const RULE_TESTS: &str = include_str!("../../../../alerts.yml");
 /// The topic with a single replica, on the node that fails.
+// RENAME SINGLE SINGLE_REPLICA_TOPIC
 const SINGLE: &str = "single";
 const FAILING_NODE: i32 = 2;
 /// This alert depends on what else is written to the machine's disk.
+// RENAME IGNORED IGNORED_ALERT
 const IGNORED: &str = "DiskFullSoon";
 
 /// Returns the number of rules.
@@ -115,6 +117,7 @@ fn without_delays(rules: &str) -> String {
     kept.collect::<Vec<_>>().join("\n")
 }
 
+// RENAME names alert_names
 fn names(rules: &str) -> impl Iterator<Item = &str> {
     let lines = rules.lines();
     lines.filter_map(|line| line.trim_start().strip_prefix("- alert: "))
@@ -144,3 +147,5 @@ mod tests {
         }
     }
 }
+// RENAME all known documented
+// RENAME all folder dir

@@ -15,7 +15,8 @@ pub(super) fn difference(shown: &str, printed: &str) -> Option<(String, String)>
     first_difference(head, begin).or_else(|| first_difference(tail, end))
 }
 
-/// Abbreviates `printed` with an ellipsis in the same position as in `shown`.
+/// Abbreviates `printed` with an ellipsis in the same position as in `expected`.
+// RENAME shortened abbreviate_like
 pub(super) fn shortened(shown: &str, printed: &str) -> String {
     let (shown, printed) = (lines(shown), lines(printed));
     let rest = shown.iter().position(|line| line.trim() == ELLIPSIS);
@@ -27,6 +28,7 @@ pub(super) fn shortened(shown: &str, printed: &str) -> String {
 }
 
 /// Shrinks the gap between table columns to two spaces.
+// RENAME narrowed narrow_columns
 pub(super) fn narrowed(text: &str) -> String {
     let lines: Vec<Vec<char>> = text.lines().map(|line| line.chars().collect()).collect();
     let mut narrowed = String::new();
@@ -71,6 +73,7 @@ fn first_difference(shown: &[String], printed: &[String]) -> Option<(String, Str
 const VARIABLE_NUMBER_LABELS: [&str; 3] = ["process", "node", "coordinator"];
 
 /// Normalizes the IDs, timestamps, variable numbers and column widths in a line.
+// RENAME pattern normalize_line
 fn pattern(line: &str) -> String {
     let mut words = Vec::new();
     let mut before = "";
@@ -155,3 +158,6 @@ mod tests {
         );
     }
 }
+// RENAME all shown expected
+// RENAME all found differing_line
+// RENAME all is_spare is_redundant

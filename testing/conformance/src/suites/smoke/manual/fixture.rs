@@ -16,6 +16,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(30);
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A `highwater` wrapper on the `PATH` that connects to the page's cluster unless `-b` is given.
+// RENAME HIGHWATER WRAPPER_SCRIPT
 const HIGHWATER: &str = "#!/bin/sh\ncase \" $* \" in\n*\" -b \"*) exec \"$MANUAL_PROGRAM\" \"$@\" \
                          ;;\n*) exec \"$MANUAL_PROGRAM\" -b \"$MANUAL_BROKERS\" \"$@\" ;;\nesac\n";
 
@@ -130,6 +131,7 @@ impl Fixture {
     }
 
     /// Checks that a command and its options exist, without running it.
+    // RENAME exists check_command_exists
     pub(super) fn exists(&self, command: &str) -> Result<(), Failure> {
         let asked = self.shell(&format!("{command} --help")).output()?;
         let found = match asked.all().contains("a value is required for") {
@@ -231,6 +233,7 @@ impl Fixture {
 
     /// Handles `nodes highwater` and `nodes kafka`, which restart all nodes as that product on the
     /// same data.
+    // RENAME nodes restart_all_nodes
     fn nodes(&mut self, what: &str) -> Result<Output, Failure> {
         let kind = match what {
             "highwater" => self.kind.clone(),
@@ -253,6 +256,7 @@ impl Fixture {
     }
 
     /// Handles `place orders 1,2,3 2,3,1`, which creates a topic with this replica assignment.
+    // RENAME place create_assigned_topic
     fn place(&mut self, topic: &str, partitions: &[&str]) -> Result<Output, Failure> {
         self.ensure_cluster()?;
         let mut placed = Vec::new();
@@ -272,6 +276,7 @@ impl Fixture {
 
     /// Handles commands such as `node stop 3`, which stand for an operator's actions on another
     /// machine. `node become 3` restarts a Kafka node as Highwater.
+    // RENAME node run_node_action
     fn node(&mut self, what: &str, id: &str) -> Result<Output, Failure> {
         let own = self.servers.iter().position(|(server, _)| server == id);
         if let Some(own) = own.filter(|_| what == "stop") {
@@ -346,3 +351,13 @@ impl Drop for Fixture {
         drop(std::fs::remove_dir_all(Path::new(&self.dir)));
     }
 }
+// RENAME all what action
+// RENAME all which cluster_kind
+// RENAME all asked output
+// RENAME all found result
+// RENAME all here local
+// RENAME all own server_index
+// RENAME all made chmod
+// RENAME all placed assignment
+// RENAME all why reason
+// RENAME all folder dir

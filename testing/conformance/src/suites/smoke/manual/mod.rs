@@ -58,6 +58,7 @@ impl Options {
 }
 
 /// Runs the examples and returns one outcome per page.
+// RENAME local left skipped
 pub fn check(kind: &Kind, choice: &Options) -> Result<Vec<Outcome>, Failure> {
     let mut outcomes = vec![Outcome::of(
         "manual: a wrong example is found",
@@ -84,6 +85,7 @@ pub fn check(kind: &Kind, choice: &Options) -> Result<Vec<Outcome>, Failure> {
 }
 
 /// Writes the actual output into the page if requested, and fails on the remaining mistakes.
+// RENAME local left remaining
 fn update_or_report(
     path: &Path,
     name: &str,
@@ -122,6 +124,7 @@ fn pages() -> Result<Vec<PathBuf>, Failure> {
 
 /// An error in an example.
 #[derive(Debug)]
+// RENAME Mistake ExampleError
 struct Mistake {
     line: usize,
     reason: String,
@@ -148,6 +151,7 @@ struct PageResult {
 }
 
 /// Runs all examples of a page, continuing after mistakes.
+// RENAME local what action
 fn run(kind: &Kind, name: &str, text: &str, choice: &Options) -> Result<PageResult, Failure> {
     let mut fixture = Fixture::new(kind, &name.replace(['/', '.'], "-"))?;
     if choice.with_kafka {
@@ -297,12 +301,14 @@ fn with_actual_output(page: &str, mistakes: &[Mistake]) -> String {
 }
 
 /// A page with known mistakes on lines 2, 9 and 13.
+// RENAME WRONG PAGE_WITH_MISTAKES
 const WRONG: &str = "```sh\nhighwater topic create orders --partitions 2\nseq 3 | highwater \
                      produce orders\nhighwater consume orders --from-beginning --exit-at-end | wc \
                      -l\n```\n```text\n4\n```\nSee `highwater topic describe --healthy`.\n\n<!-- \
                      exit code: 3 -->\n```sh\nhighwater topic delete orders\n```\n";
 
 /// Checks that the runner detects wrong output, an unknown option and a wrong exit code.
+// RENAME finds_mistakes check_mistakes_are_detected
 fn finds_mistakes(kind: &Kind) -> Result<(), Failure> {
     let mistakes = run(kind, "wrong", WRONG, &Options::default())?.mistakes;
     let lines: Vec<usize> = mistakes.iter().map(|mistake| mistake.line).collect();
@@ -334,3 +340,14 @@ mod tests {
         );
     }
 }
+// RENAME all choice options
+// RENAME all ran page_result
+// RENAME all what description
+// RENAME all found entries
+// RENAME all known documented
+// RENAME all which cluster_kind
+// RENAME all shown expected
+// RENAME all look compare_output
+// RENAME all alike result
+// RENAME all limit timeout
+// RENAME all why reason

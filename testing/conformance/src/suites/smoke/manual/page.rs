@@ -17,6 +17,7 @@ pub(super) enum Action {
     Run {
         commands: Vec<String>,
         code: i32,
+        // RENAME shown expected_output
         shown: Option<ExpectedOutput>,
     },
     /// Setup commands from an HTML comment, which readers do not see.
@@ -58,6 +59,7 @@ struct Directives {
 }
 
 /// Parses a page into steps.
+// RENAME steps parse_steps
 pub(super) fn steps(page: &str) -> Vec<Step> {
     let lines: Vec<&str> = page.lines().collect();
     let mut steps = Vec::new();
@@ -169,6 +171,8 @@ fn add_comment(steps: &mut Vec<Step>, line: usize, comment: &str, wishes: &mut D
 }
 
 /// Splits lines into commands, dropping comments and joining backslash continuations.
+// RENAME local begun continued
+// RENAME commands split_commands
 fn commands(lines: &[&str]) -> Vec<String> {
     let mut commands = Vec::new();
     let mut begun = String::new();
@@ -342,3 +346,9 @@ mod tests {
         }
     }
 }
+// RENAME all wishes directives
+// RENAME all what action
+// RENAME all begun start
+// RENAME all found names
+// RENAME all shown expected_output
+// RENAME all is_ours uses_highwater

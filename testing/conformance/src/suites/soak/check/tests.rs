@@ -1,4 +1,5 @@
-//! The checker reports each kind of violation, and accepts what cleanup and unknown outcomes allow.
+//! Tests that the checker reports each kind of violation, and accepts the differences that log
+//! cleanup and unknown outcomes can cause.
 
 use protocol::Uuid;
 
@@ -84,7 +85,7 @@ fn aborted_record_is_invisible_and_deletes_nothing() {
 }
 
 #[test]
-fn unknown_transaction_is_atomic_and_identical_on_all_replicas() {
+fn transaction_with_unknown_outcome_is_all_or_nothing() {
     let history = history(LEDGER, &[Unknown], &[(0, "a", true), (0, "b", true)]);
     let (all, none) = (log(&history, &[0, 1]), log(&history, &[]));
     assert_eq!(report(&history, &[all.clone(), all.clone()]), "");
@@ -114,7 +115,7 @@ fn retention_may_remove_only_expired_records() {
 }
 
 #[test]
-fn committed_offset_is_last_acknowledged_or_unknown() {
+fn only_last_acknowledged_or_uncertain_offset_is_valid() {
     let mut history = history(
         LEDGER,
         &[Committed, Committed, Unknown, Aborted, Unknown],
@@ -132,3 +133,4 @@ fn committed_offset_is_last_acknowledged_or_unknown() {
     };
     assert_eq!((-1..6).filter(is_valid).collect::<Vec<_>>(), [1, 2]);
 }
+// RENAME all found committed

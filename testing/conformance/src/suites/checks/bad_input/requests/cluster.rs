@@ -79,6 +79,7 @@ fn misrouted_connections(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME elect election_cases
 fn elect(recorder: &mut Recorder) -> Result<(), Failure> {
     for (what, election_type, topic, partition) in [
         ("an unknown topic", 0, MISSING, 0),
@@ -107,6 +108,7 @@ fn elect(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME reassign reassignment_cases
 fn reassign(recorder: &mut Recorder) -> Result<(), Failure> {
     let cases: [(&str, &str, i32, Option<&[i32]>); 9] = [
         ("an unknown topic", MISSING, 0, Some(&[0])),
@@ -205,6 +207,7 @@ fn alter_log_dirs(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME describe describe_cases
 fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
     for endpoint_type in [0, 1, 2, 9] {
         let request = DescribeClusterRequest {
@@ -259,6 +262,7 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME coordinators find_coordinator_cases
 fn coordinators(recorder: &mut Recorder) -> Result<(), Failure> {
     for (what, key_type, key) in [
         ("of an unknown type", 9, "g"),
@@ -289,6 +293,7 @@ fn coordinators(recorder: &mut Recorder) -> Result<(), Failure> {
     recorder.record("of nothing", 4, &none)
 }
 
+// RENAME producer_ids init_producer_id_cases
 fn producer_ids(recorder: &mut Recorder) -> Result<(), Failure> {
     let none = InitProducerIdRequest::default();
     let none = InitProducerIdRequest {
@@ -344,3 +349,6 @@ fn producer_ids(recorder: &mut Recorder) -> Result<(), Failure> {
     }
     Ok(())
 }
+// RENAME all what case
+// RENAME all own actual_id
+// RENAME all known log_dir

@@ -36,6 +36,7 @@ pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     recorder.record("an old version", 0, &ListConfigResourcesRequest::default())
 }
 
+// RENAME describe describe_cases
 fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
     let cases: [(&str, i8, &str, Option<&[&str]>); 13] = [
         ("an unknown topic", TOPIC_RESOURCE, MISSING, None),
@@ -98,6 +99,7 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME set config_op
 fn set(name: &str, config_operation: i8, value: Option<&str>) -> AlterableConfig {
     AlterableConfig {
         name: text(name),
@@ -106,6 +108,7 @@ fn set(name: &str, config_operation: i8, value: Option<&str>) -> AlterableConfig
     }
 }
 
+// RENAME change resource_change
 fn change(resource_type: i8, name: &str, configs: Vec<AlterableConfig>) -> AlterConfigsResource {
     AlterConfigsResource {
         resource_type,
@@ -121,6 +124,7 @@ fn incremental_request(resources: Vec<AlterConfigsResource>) -> IncrementalAlter
     }
 }
 
+// RENAME incremental incremental_alter_cases
 fn incremental(recorder: &mut Recorder) -> Result<(), Failure> {
     let cases = [
         ("a good one", vec![set("retention.ms", 0, Some("1000"))]),
@@ -322,3 +326,4 @@ fn alter_configs(recorder: &mut Recorder) -> Result<(), Failure> {
     }
     Ok(())
 }
+// RENAME all what case

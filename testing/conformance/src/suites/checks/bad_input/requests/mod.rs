@@ -36,6 +36,7 @@ const REMOTE_TOPIC: &str = "bad-requests-elsewhere";
 /// Timeout for a new topic to appear in metadata.
 const METADATA_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20);
 /// A topic that is never created.
+// RENAME MISSING MISSING_TOPIC
 const MISSING: &str = "bad-requests-missing";
 /// Timestamp of the first record. The second is 10 ms later, the third 5 ms later than the first.
 const FIRST_TIME_MS: i64 = 1_600_000_000_000;
@@ -178,6 +179,7 @@ impl Recorder {
     }
 
     /// Returns the broker's log directory.
+    // RENAME directory log_directory
     fn directory(&mut self) -> Result<Text, Failure> {
         let all = DescribeLogDirsRequest { topics: None };
         let reported = self.connection.call(4, &all)?;
@@ -185,6 +187,7 @@ impl Recorder {
         Ok(first.ok_or("no log directory is described")?.log_dir)
     }
 
+    // RENAME fill produce_records
     fn fill(&mut self) -> Result<(), Failure> {
         let mut batch = BatchBuilder::new(Offset(0));
         for later in [0, 10, 5] {
@@ -296,6 +299,7 @@ impl Recorder {
 }
 
 /// Replaces the text of every error message with `said`, unless it is empty or Kafka's `NONE`.
+// RENAME local end closing_quote
 fn mask_error_messages(said: &str) -> String {
     const FIELD: &str = "error_message: Some(\"";
     let mut result = String::new();
@@ -334,3 +338,17 @@ mod tests {
         assert_eq!(mask_error_messages(said), wanted);
     }
 }
+// RENAME all here local_replica
+// RENAME all there remote_replica
+// RENAME all made new_topic
+// RENAME all named requested_topic
+// RENAME all said rendered
+// RENAME all own original
+// RENAME all stands placeholder
+// RENAME all wanted expected
+// RENAME all found find_error
+// RENAME all end deadline
+// RENAME all later delta_ms
+// RENAME all keep retention
+// RENAME all why reason
+// RENAME all answer response

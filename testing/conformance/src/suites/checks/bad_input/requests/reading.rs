@@ -68,6 +68,7 @@ fn fetch_request(topic: &str, topic_id: protocol::Uuid, partition: FetchPartitio
     }
 }
 
+// RENAME fetch fetch_cases
 fn fetch(recorder: &mut Recorder) -> Result<(), Failure> {
     let id = recorder.topic_id;
     let at_epoch = |epoch| FetchPartition {
@@ -212,6 +213,7 @@ fn fetch_sessions(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME offsets list_offsets_cases
 fn offsets(recorder: &mut Recorder) -> Result<(), Failure> {
     let listing = |topic: &str, partition_index, current_leader_epoch, timestamp| {
         let partition = ListOffsetsPartition {
@@ -278,6 +280,7 @@ fn offsets(recorder: &mut Recorder) -> Result<(), Failure> {
     recorder.record("an unknown isolation level", 7, &isolated)
 }
 
+// RENAME epochs leader_epoch_cases
 fn epochs(recorder: &mut Recorder) -> Result<(), Failure> {
     let cases = [
         ("an unknown topic", MISSING, 0, -1, 0),
@@ -346,3 +349,4 @@ fn delete_records(recorder: &mut Recorder) -> Result<(), Failure> {
         strip_records,
     )
 }
+// RENAME all what case

@@ -412,3 +412,7 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
     }
     Ok(())
 }
+// RENAME all what case
+// RENAME all of entry
+// RENAME all named entry
+// RENAME all grown expand
