@@ -12,7 +12,8 @@ use devtools::{Failure, build};
 
 use crate::CONFORMANCE;
 
-/// The `highwater` package contributes only its dependency features, since it has no library.
+/// Cargo arguments that select the tests of the tools. The `highwater` package has no library, and
+/// is listed only so that dependencies get the same features.
 const TOOL_TARGETS: &str = "-p highwater -p highwater-benches -p highwater-conformance \
                             -p highwater-devtools -p highwater-fuzz -p xtask \
                             --lib --bin highwater-benches --bin fuzz --bin xtask";
@@ -20,15 +21,18 @@ const JAVA_TARGETS: &str = "--workspace --test logs --test zookeeper_store -- --
 const MOUNT_TARGETS: &str = "--workspace --test mounts --test refused_starts -- --ignored";
 
 /// Runs the README's test command.
+// RENAME product run_product_tests
 pub(crate) fn product(steps: &mut Steps) {
     run(steps, "cargo test", "", &[]);
 }
 
+// RENAME tools run_tool_tests
 pub(crate) fn tools(steps: &mut Steps) {
     run(steps, "tests of the tools", TOOL_TARGETS, &[]);
 }
 
 /// Runs the ignored tests, or reports them as skipped if this machine lacks what they need.
+// RENAME ignored run_ignored_tests
 pub(crate) fn ignored(steps: &mut Steps) {
     let name = "tests that need Java";
     let jars = build::debug(CONFORMANCE).and_then(|it| stdout_of(Command::new(it).arg("jars")));
@@ -85,7 +89,7 @@ fn stdout_of(command: &mut Command) -> Result<String, Failure> {
 }
 
 /// Sums lines such as `test result: ok. 3 passed; 0 failed; 1 ignored`. Ignored tests are not
-/// counted here, because [`ignored`] runs or skips them.
+/// counted here, because [`run_ignored_tests`] runs or skips them.
 fn count_tests(output: &str) -> Tally {
     let mut tally = Tally::default();
     for line in output.lines().filter(|it| it.starts_with("test result:")) {

@@ -155,3 +155,5 @@ mod tests {
         }
     }
 }
+// RENAME all wired restriction
+// RENAME all found violations

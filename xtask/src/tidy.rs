@@ -248,6 +248,7 @@ fn banned_name(line: &str) -> Option<&str> {
 
 /// Returns the name and line count of each function. Relies on rustfmt: a body ends at the first
 /// closing brace with the same indentation as the signature.
+// RENAME local found lengths
 fn function_lengths<'a>(code: &[&'a str]) -> Vec<(&'a str, usize)> {
     let mut found = Vec::new();
     for (at, line) in code.iter().enumerate() {
@@ -453,6 +454,7 @@ mod tests {
     }
 
     #[test]
+    // RENAME local found count_duplicates
     fn duplicate_decision_numbers_are_reported() {
         let found = |paths: &[&str]| duplicate_decision_numbers(paths.iter().copied()).len();
         let (one, other) = ("docs/decisions/0001-a.md", "docs/decisions/0001-b.md");
@@ -490,3 +492,6 @@ mod tests {
         assert_eq!(function_lengths(&code), [("b", 4)]);
     }
 }
+// RENAME all folder dir
+// RENAME all what description
+// RENAME all outside is_external

@@ -17,6 +17,7 @@ type Step = fn() -> Result<(), String>;
 const DECODER_MUTANTS: &str = "10000";
 
 /// Cargo arguments for the tests that run the broker under many thread interleavings.
+// RENAME SCHEDULES SCHEDULE_TEST_ARGS
 const SCHEDULES: [&str; 10] = [
     "test",
     "--package",
@@ -30,6 +31,7 @@ const SCHEDULES: [&str; 10] = [
     "--nocapture",
 ];
 
+// RENAME LINTS CLIPPY_ARGS
 const LINTS: [&str; 8] = [
     "clippy",
     "--quiet",
@@ -45,8 +47,8 @@ const LINTS: [&str; 8] = [
 const HISTORIES: &str = "150";
 const SIMULATION_SECONDS_MAX: &str = "1800";
 
-/// Derives the seed from the `crates` tree, so that each change gets new seeds and all machines use
-/// the same ones.
+/// Derives the first seed from the git hash of `crates`, so that each change gets new seeds and all
+/// machines use the same ones.
 fn first_seed() -> Result<u64, String> {
     let hash: String = git(&["rev-parse", "HEAD:crates"])?
         .chars()
@@ -60,7 +62,8 @@ fn simulate() -> Result<(), String> {
     let output = Command::new("timeout")
         .arg(SIMULATION_SECONDS_MAX)
         .arg(build::debug("sim")?)
-        // Stay below ten minutes, from which the simulator requires every fault to occur.
+        // Use less than ten minutes: in runs of ten minutes or more, the simulator requires every
+        // fault to occur.
         .args(["--from", &from, "--histories", HISTORIES, "--minutes", "9"])
         .output()
         .map_err(|error| format!("cannot run the simulator: {error}"))?;
@@ -80,8 +83,9 @@ fn soak() -> Result<(), String> {
     crate::conformance(&["soak", "--minutes", "2", "--seed", &seed], &[])
 }
 
-/// Selects the whole workspace, as the tests do. A single package would have different features and
-/// be rebuilt.
+/// Runs the decoder tests with many corrupt inputs. Selects the whole workspace, as the other test
+/// steps do, because a single package would have different features and be rebuilt.
+// RENAME decode_mutants test_corrupt_messages
 fn decode_mutants() -> Result<(), String> {
     let arguments = ["test", "--workspace", "--locked", "--test", "hostile"];
     cargo_with(&arguments, &[("HIGHWATER_MUTANTS", DECODER_MUTANTS)]).map(drop)
@@ -184,6 +188,7 @@ pub(crate) fn fix() -> Result<(), String> {
     cargo(&["fmt", "--all"]).map(drop)
 }
 
+// RENAME config_is_fresh check_config_page
 fn config_is_fresh() -> Result<(), String> {
     let written = fs::read_to_string(root().join("docs/CONFIG.md")).unwrap_or_default();
     if written == settings::markdown() {
@@ -193,6 +198,7 @@ fn config_is_fresh() -> Result<(), String> {
     }
 }
 
+// RENAME metrics_are_fresh check_metrics_page
 fn metrics_are_fresh() -> Result<(), String> {
     let written = fs::read_to_string(root().join("docs/METRICS.md")).unwrap_or_default();
     if written == metrics::markdown() {
@@ -239,3 +245,6 @@ mod tests {
         );
     }
 }
+// RENAME all wanted is_selected
+// RENAME all written committed
+// RENAME all printed text

@@ -29,7 +29,8 @@ pub struct NewTopic {
     pub validate_only: bool,
 }
 
-/// The size of a new topic, after the broker has applied its defaults.
+/// The partition count and replication factor of a new topic, after the broker has applied its
+/// defaults.
 #[derive(Clone, Copy, Debug)]
 pub struct CreatedTopic {
     pub partitions: i32,
@@ -61,8 +62,9 @@ pub struct PartitionState {
     pub replicas: Vec<i32>,
     pub in_sync: Vec<i32>,
     pub offline: Vec<i32>,
-    /// Eligible leader replicas (ELR, KIP-966): outside the ISR, but with all committed records.
-    /// Empty if the cluster does not report them.
+    /// Eligible leader replicas (ELR, KIP-966): replicas outside the ISR that have all committed
+    /// records. Only [`Cluster::describe_topics`] fills this in, if the cluster supports it;
+    /// [`Cluster::topics`] always leaves it empty.
     pub eligible: Vec<i32>,
     /// The replicas that were last known to be leader or eligible before the ISR and ELR became
     /// empty.
@@ -325,9 +327,13 @@ pub(crate) fn check_error_code(
 }
 
 /// Returns the error for a response that lacks the expected result.
+// RENAME empty_response empty_response_error
 pub(crate) fn empty_response(context: &str) -> ClientError {
     ClientError::Protocol {
         context: context.to_owned(),
         reason: "the answer is empty".to_owned(),
     }
 }
+// RENAME all refused error
+// RENAME all found offsets
+// RENAME all later unmatched

@@ -299,6 +299,7 @@ impl Cluster {
         self.await_topic(topic, AutoCreate::Yes)
     }
 
+    // RENAME local found partition_count
     fn await_topic(&mut self, topic: &str, create: AutoCreate) -> Result<usize, ClientError> {
         let names = [topic.to_owned()];
         let context = || format!("topic {topic}");
@@ -349,6 +350,7 @@ impl Cluster {
         self.find_coordinator(1, id)
     }
 
+    // RENAME local found coordinator
     fn find_coordinator(&mut self, key_type: i8, key: &str) -> Result<i32, ClientError> {
         let request = FindCoordinatorRequest {
             key_type,
@@ -387,3 +389,7 @@ fn split_address(address: &str) -> Option<(&str, u16)> {
         .unwrap_or(host);
     Some((bare, port.parse().ok()?))
 }
+// RENAME all named candidates
+// RENAME all why cause
+// RENAME all known entry
+// RENAME all pause backoff

@@ -211,3 +211,4 @@ fn config_entry(reported: DescribeConfigsResourceResult) -> ConfigEntry {
         documentation: reported.documentation.as_ref().map(ToString::to_string),
     }
 }
+// RENAME all reported result

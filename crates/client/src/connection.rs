@@ -166,7 +166,8 @@ impl Connection {
         let unsupported = ErrorCode::UnsupportedVersion.code();
         let needs_version_zero = match &response {
             Ok(response) => response.error_code == unsupported,
-            // A late response would be mistaken for that of the second request.
+            // Do not retry after a timeout: a late response would be mistaken for the response to
+            // the retry.
             Err(error) => !matches!(error, ClientError::TimedOut { .. }),
         };
         if needs_version_zero {
@@ -398,3 +399,12 @@ mod tests {
         assert_eq!(u32::from_be_bytes(*size) as usize, rest.len());
     }
 }
+// RENAME all refused auth_error
+// RENAME all attempt sasl_client
+// RENAME all agreed negotiated
+// RENAME all ours client_versions
+// RENAME all theirs broker_versions
+// RENAME all waiting pending
+// RENAME all wrong protocol_error
+// RENAME all got bytes_read
+// RENAME all last last_error

@@ -199,3 +199,5 @@ mod tests {
         assert!(!ClientError::rejected("reading a-0", moving, None).is_rejection());
     }
 }
+// RENAME all kafkas kafka_message
+// RENAME all moving not_leader

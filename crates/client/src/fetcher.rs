@@ -242,3 +242,6 @@ impl Fetcher {
         Ok(())
     }
 }
+// RENAME all posted sent
+// RENAME all broken protocol_error
+// RENAME all open connection

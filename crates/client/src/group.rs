@@ -262,6 +262,7 @@ impl Membership {
         self.still_member(code, "committing offsets")
     }
 
+    // RENAME still_member check_membership
     fn still_member(
         &mut self,
         code: Result<i16, ClientError>,
@@ -302,6 +303,7 @@ fn is_rebalance(code: ErrorCode) -> bool {
 
 /// Splits `partitions` into one range per member. The first ranges are one longer if the division
 /// has a remainder.
+// RENAME ranges assignment_ranges
 fn ranges(partitions: usize, members: usize) -> impl Iterator<Item = std::ops::Range<usize>> {
     let (each, more) = (partitions / members.max(1), partitions % members.max(1));
     (0..members).scan(0, move |start, index| {
@@ -378,3 +380,7 @@ mod tests {
         }
     }
 }
+// RENAME all leads is_leader
+// RENAME all own topic_assignments
+// RENAME all each per_member
+// RENAME all more remainder

@@ -14,13 +14,14 @@ pub struct PartitionHealth<'a> {
 /// The number of consecutive broker failures that a partition tolerates.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct FailureTolerance {
-    /// Failures after which acks=all writes still succeed. `None` if they are already rejected.
+    /// Maximum number of failures after which acks=all writes still succeed. `None` if such writes
+    /// are already rejected.
     pub writes: Option<usize>,
-    /// Failures after which a replica with all committed records can still lead. `None` if there is
-    /// no leader now.
+    /// Maximum number of failures after which a replica with all committed records can still lead.
+    /// `None` if there is no leader now.
     pub reads: Option<usize>,
-    /// Permanent failures, including disk loss, after which all records acknowledged with acks=all
-    /// still exist.
+    /// Maximum number of permanent failures, including disk loss, after which all records
+    /// acknowledged with acks=all still exist.
     pub acknowledged: usize,
 }
 
@@ -101,6 +102,7 @@ impl FailureTolerance {
     }
 
     /// Formats the numbers as one line.
+    // RENAME local of format_count
     pub fn summary(self) -> String {
         let of = |count: Option<usize>| match count {
             None => "unavailable".to_owned(),
@@ -138,6 +140,7 @@ mod tests {
         }
     }
 
+    // RENAME survives tolerated_failures
     fn survives(partition: &PartitionState) -> (Option<usize>, Option<usize>, usize) {
         let health = PartitionHealth {
             partition,
@@ -148,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn tolerance_drops_with_each_failure_and_counts_elr_for_data() {
+    fn failure_tolerance_depends_on_isr_and_elr_size() {
         assert_eq!(
             survives(&partition(1, &[1, 2, 3], &[])),
             (Some(1), Some(2), 2)
@@ -175,7 +178,8 @@ mod tests {
     }
 
     #[test]
-    fn topic_tolerance_is_that_of_its_weakest_partition() {
+    // RENAME local of health_of
+    fn weakest_partition_determines_topic_tolerance() {
         let strong = partition(1, &[1, 2, 3], &[]);
         let weak = partition(1, &[1], &[]);
         let of = |partition| PartitionHealth {
@@ -210,3 +214,5 @@ mod tests {
         assert_eq!(health.failure_tolerance().writes, Some(0));
     }
 }
+// RENAME all leads has_leader
+// RENAME all each tolerances

@@ -1,4 +1,4 @@
-//! Queries brokers for their own state, in parallel and with a short timeout.
+//! Queries each broker for its local state, in parallel and with a short timeout.
 
 use std::collections::BTreeMap;
 use std::thread;
@@ -74,7 +74,8 @@ impl Cluster {
         let listener_problems = lift_connection_error(connection.listener_problems(broker.id))?;
         let directories = lift_connection_error(connection.log_directories(broker.id))?;
         let fenced = connection.fenced_brokers()?;
-        // Sent last, because a broker without a controller holds it and blocks the connection.
+        // DescribeQuorum is sent last: a broker that cannot reach a controller delays the response,
+        // which blocks the connection.
         let quorum = self.retry_while(
             || connection.describe_quorum(),
             |result| {
@@ -139,7 +140,8 @@ impl Connection {
     }
 }
 
-/// Moves an error that leaves the connection unusable to the outer result.
+/// Returns `Err` for an error that leaves the connection unusable, and wraps any other result in
+/// `Ok`.
 fn lift_connection_error<T>(
     result: Result<T, ClientError>,
 ) -> Result<Result<T, ClientError>, ClientError> {

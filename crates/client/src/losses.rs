@@ -96,3 +96,6 @@ mod tests {
         assert_eq!(read[0].committed(), 40);
     }
 }
+// RENAME all words fields
+// RENAME all without incomplete
+// RENAME all read parsed

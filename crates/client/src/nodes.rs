@@ -151,3 +151,5 @@ pub(crate) fn find_stored_replica(
         None => Ok(None),
     }
 }
+// RENAME all without fallback_request
+// RENAME all of_topic topics

@@ -283,3 +283,5 @@ fn partition_state(result: &DescribeTopicPartitionsResponsePartition) -> Partiti
         last_known_eligible: result.last_known_elr.clone().unwrap_or_default(),
     }
 }
+// RENAME all known existing
+// RENAME all found reassignments

@@ -1,4 +1,5 @@
-//! Queries a replica's own broker for its log offsets, leader epochs, latest timestamp and size.
+//! Queries the broker that hosts a replica for the replica's log offsets, leader epochs, latest
+//! timestamp and size.
 //!
 //! Any replica serves ListOffsets for the debugging replica ID, and Fetch for consumers (KIP-392).
 //! Only leaders serve OffsetForLeaderEpoch, so epochs are found with Fetch instead: a fetch offset
@@ -128,6 +129,7 @@ impl Probe<'_> {
         format!("{} on broker {}", self.partition, self.broker)
     }
 
+    // RENAME stored query_stored_replica
     fn stored(&mut self) -> Result<Option<StoredReplica>, ClientError> {
         let request = DescribeLogDirsRequest {
             topics: Some(vec![DescribableLogDirTopic {
@@ -139,6 +141,7 @@ impl Probe<'_> {
         find_stored_replica(self.broker, &response)
     }
 
+    // RENAME losses query_losses
     fn losses(&mut self) -> Result<Vec<Loss>, ClientError> {
         let key = format!("highwater.losses.{}", self.partition.index);
         let request = DescribeConfigsRequest {
@@ -159,6 +162,7 @@ impl Probe<'_> {
         Ok(lines.flat_map(|lines| Loss::parse_all(&lines)).collect())
     }
 
+    // RENAME offset query_offset
     fn offset(&mut self, timestamp: i64) -> Result<ListOffsetsPartitionResponse, ClientError> {
         let request = ListOffsetsRequest {
             replica_id: types::BrokerId::DEBUGGING.0,
@@ -180,6 +184,7 @@ impl Probe<'_> {
     }
 
     /// Returns the high watermark and the leader epochs of the log.
+    // RENAME epochs query_epochs
     fn epochs(&mut self, epoch_max: i32) -> Result<EpochHistory, ClientError> {
         let mut epochs: Vec<EpochEnd> = Vec::new();
         let mut high_watermark = None;

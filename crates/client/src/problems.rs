@@ -1,6 +1,6 @@
-//! Problems of replicas and listeners that the metadata does not show, as reported by their broker.
+//! Queries a broker for replica and listener problems that the cluster metadata does not show.
 //!
-//! A Highwater broker returns them from DescribeConfigs when the request names [`KEY`] or
+//! A Highwater broker returns these problems from DescribeConfigs when the request names [`KEY`] or
 //! [`LISTENER_KEY`]. Kafka and older releases omit the unknown key.
 
 use protocol::ErrorCode;
@@ -39,7 +39,8 @@ impl ReplicaProblem {
         })
     }
 
-    /// Whether a healthy broker reports this for a moment, for example while it creates a log.
+    /// Whether a healthy broker may briefly report this problem, for example while it creates a
+    /// log.
     pub(crate) fn may_be_transient(&self) -> bool {
         matches!(self.kind.as_str(), "not_open" | "stalled")
     }

@@ -60,6 +60,7 @@ pub struct Producer<'c> {
     topic: String,
     options: ProducerOptions,
     identity: Option<(ProducerId, ProducerEpoch)>,
+    // RENAME open open_batches
     open: Vec<BatchBuilder>,
     next_sequence: Vec<i32>,
     sticky_partition: usize,
@@ -148,6 +149,7 @@ impl<'c> Producer<'c> {
         Ok(())
     }
 
+    // RENAME busy_node node_with_in_flight_batches
     fn busy_node(&self) -> Option<i32> {
         self.in_flight
             .iter()
@@ -417,3 +419,10 @@ fn now() -> Timestamp {
         .unwrap_or_default();
     Timestamp(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
 }
+// RENAME all place index
+// RENAME all posted send_result
+// RENAME all pause backoff
+// RENAME all waiting queue
+// RENAME all before previous_error
+// RENAME all last last_error
+// RENAME all full would_overflow

@@ -28,9 +28,9 @@ pub struct QuorumReplica {
     pub id: i32,
     /// -1 if unknown.
     pub log_end_offset: i64,
-    /// The time of its last fetch, or -1 if unknown.
+    /// Time of the replica's last fetch, or -1 if unknown.
     pub last_fetch: i64,
-    /// The last time at which it had reached the leader's log end offset, or -1 if unknown.
+    /// Last time at which the replica had reached the leader's log end offset, or -1 if unknown.
     pub last_caught_up: i64,
 }
 

@@ -72,6 +72,7 @@ impl Cluster {
     }
 
     /// Describes one transactional ID. Fails if it does not exist.
+    // RENAME local found states
     pub fn transaction(&mut self, id: &str) -> Result<TransactionState, ClientError> {
         let found = self.with_retries(|cluster| {
             let node = cluster.transaction_coordinator(id)?;
@@ -182,6 +183,7 @@ impl Cluster {
 
     /// Returns the first offset of a producer's open transaction in a partition, or `None` if the
     /// transaction has no records there.
+    // RENAME local found entry
     pub fn transaction_start(
         &mut self,
         topic: &str,

@@ -86,3 +86,4 @@ impl Cluster {
         Ok(())
     }
 }
+// RENAME all way credential

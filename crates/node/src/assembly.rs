@@ -24,7 +24,8 @@ pub struct NodeComponents {
     pub controller: Option<ControllerParts>,
     /// The broker and controller as one node, if they share listeners (ZooKeeper mode).
     pub combined: Option<Arc<CombinedNode>>,
-    /// Directories that the broker does not own. Drop them last, because that releases their locks.
+    /// Directories that the broker does not own. They must be dropped last, because dropping them
+    /// releases their locks.
     pub held_directories: Vec<LogDirectory>,
     /// The state of each log directory at startup.
     pub log_dirs: Vec<DirectorySummary>,
@@ -111,3 +112,9 @@ pub fn open_directories(
 pub(crate) fn random_id(entropy: &dyn Entropy) -> Uuid {
     Uuid::random(|id| entropy.fill(id))
 }
+// RENAME all ports environment
+// RENAME all found summaries
+// RENAME all apart separate_dir
+// RENAME all kept held_directories
+// RENAME all combines shares_listeners
+// RENAME all on_zookeeper zookeeper_config

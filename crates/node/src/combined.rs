@@ -21,7 +21,8 @@ use types::{BrokerId, ControllerEpoch, Now};
 pub struct CombinedNode {
     broker: Arc<Broker>,
     controller: Arc<Controller>,
-    /// The active controller last reported to the broker. No other lock is taken under this one.
+    /// The active controller that was last reported to the broker. No other lock is acquired while
+    /// this mutex is held.
     reported: Mutex<(ControllerEpoch, Option<BrokerId>)>,
 }
 
@@ -84,9 +85,9 @@ impl CombinedNode {
         result
     }
 
-    /// Returns whether the connection's listener accepts inter-broker requests. A broker that is
-    /// switching its inter-broker listener is not registered under the new one yet, but its
-    /// ZooKeeper session already names it.
+    /// Returns whether the connection's listener accepts inter-broker requests. While a broker is
+    /// switching its inter-broker listener, its registration still names the old listener, but its
+    /// ZooKeeper session already names the new one.
     fn is_for_brokers(&self, from: &ConnectionInfo) -> bool {
         self.broker.is_for_brokers(from) || self.controller.is_inter_broker_listener(&from.listener)
     }
@@ -151,8 +152,8 @@ impl Node for CombinedNode {
     ) -> Reply {
         // Before authentication, the bytes may be a SASL token that only looks like a request.
         let has_login = from.login != AuthenticationState::Pending;
-        // If the broker forwarded its own request, the controller would authorize it as an
-        // anonymous client.
+        // The broker's own topic creation requests go directly to the controller. If the broker
+        // forwarded them, the controller would authorize them as an anonymous client.
         let is_own_creation =
             from.login == AuthenticationState::OwnProcess && creates_topics(&request);
         if has_login
@@ -235,3 +236,12 @@ mod tests {
         );
     }
 }
+// RENAME all place index
+// RENAME all news has_changed
+// RENAME all known current
+// RENAME all answer result
+// RENAME all found corrections
+// RENAME all enter action
+// RENAME all ended disconnected
+// RENAME all has_login is_authenticated
+// RENAME all is_own_creation is_local_create_topics

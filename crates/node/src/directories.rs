@@ -142,3 +142,11 @@ fn new_single_voter_cluster_id(config: &BrokerConfig, ports: &NodeEnvironment) -
     let alone = votes_alone && config.zookeeper.is_none();
     alone.then(|| random_id(&*ports.entropy).to_string())
 }
+// RENAME all ports environment
+// RENAME all of_metadata metadata_dir
+// RENAME all known stored_cluster_id
+// RENAME all apart separate_dir
+// RENAME all written epochs
+// RENAME all found entry
+// RENAME all votes_alone is_only_voter
+// RENAME all alone can_generate_id

@@ -18,6 +18,7 @@ use settings::{BrokerConfig, SaslConfig, Secret, SigningKeys};
 use crate::{KeyServers, NodeEnvironment};
 
 /// Writes an authentication attempt to the audit log.
+// RENAME audit log_authentication
 fn audit(report: LoginReport<'_>) {
     let client = Client {
         principal: Arc::new(report.principal.clone()),
@@ -59,8 +60,8 @@ impl CredentialSource for BrokerCredentialSource {
         false
     }
 
-    /// The guard delays authentication until the broker is ready, which implies that it has caught
-    /// up.
+    /// Always true: the guard delays authentication until the broker is ready, and a ready broker
+    /// has caught up with the metadata log.
     fn is_caught_up(&self) -> bool {
         true
     }
@@ -194,3 +195,8 @@ pub fn guard_controller(
         knows,
     ))
 }
+// RENAME all ports environment
+// RENAME all knows source
+// RENAME all named controller_listener
+// RENAME all at credentials_for
+// RENAME all more fields

@@ -39,6 +39,6 @@ pub struct NodeEnvironment {
     pub now: Now,
     /// The source of OAuth signing keys.
     pub key_servers: Arc<dyn KeyServers>,
-    /// Key stores and config providers, for dynamic security settings.
+    /// Access to key stores and config providers, which dynamic security settings need.
     pub security: Arc<dyn broker::SecurityPlatform>,
 }

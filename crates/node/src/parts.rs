@@ -223,6 +223,7 @@ pub fn controller_settings(
 }
 
 /// Returns the security protocol of the controller listener, which this node may not have itself.
+// RENAME protocol_of controller_protocol
 fn protocol_of(config: &BrokerConfig, listener: Option<&String>) -> metadata::SecurityProtocol {
     let has_tls = listener.is_some_and(|name| config.tls.contains_key(name));
     let has_sasl = listener.is_some_and(|name| config.sasl.contains_key(name));
@@ -257,3 +258,7 @@ pub(crate) fn make_broker(
     });
     broker.map(Arc::new)
 }
+// RENAME all ports environment
+// RENAME all first initial_outputs
+// RENAME all has_one has_local_controller
+// RENAME all listens has_listener

@@ -8,9 +8,9 @@ use environment::{
 use metadata_store::secure_access;
 use settings::ZookeeperConfig;
 
-/// Minimum timeout of the first connection. It is long enough for ZooKeeper servers that start
-/// together with the node, but expires before the broker's own timeout, whose error would not
-/// mention ZooKeeper.
+/// Minimum timeout of the first connection. It leaves time for ZooKeeper servers that start
+/// together with the node. It is shorter than the broker's registration timeout, whose error
+/// message would not mention ZooKeeper.
 const FIRST_CONNECTION_MIN: Duration = Duration::from_secs(50);
 
 /// Returns the client settings for the servers in `zookeeper.connect`. Used by nodes and by

@@ -29,3 +29,4 @@ pub(crate) fn run(root: &Path, jars: &Path) -> Result<(), String> {
     }
     Ok(())
 }
+// RENAME all what kind

@@ -279,3 +279,7 @@ fn get_versions(json: &Value, key: &str) -> Result<Versions, String> {
         .and_then(Value::as_str)
         .map_or(Ok(Versions::NONE), Versions::parse)
 }
+// RENAME all what description
+// RENAME all wanted coordinator_jar
+// RENAME all several get_all
+// RENAME all chosen selected

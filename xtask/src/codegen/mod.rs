@@ -132,3 +132,5 @@ pub(crate) fn list_files(root: &Path, directory: &str) -> Result<Vec<String>, St
     paths.sort();
     Ok(paths)
 }
+// RENAME all folder directory
+// RENAME all present existing

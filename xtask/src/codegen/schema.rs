@@ -393,3 +393,5 @@ mod tests {
         assert_eq!(messages[0].shared[0].fields.len(), 1);
     }
 }
+// RENAME all facts attributes
+// RENAME all fact attribute

@@ -1,6 +1,7 @@
-//! Bugs that make replicas serve different data, which histories detect since edition 14.
+//! Bugs that make replicas serve different data. The simulator detects them from edition 14 on.
 //!
-//! Most of them were in release 0.2.0. Their fixes are layered, so a bug disables every layer.
+//! Most of them were in release 0.2.0. Each was fixed with several independent safeguards, so a
+//! planted bug disables all of them.
 
 use super::table::{Edit, Mutant, edit};
 
@@ -26,7 +27,7 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
         )],
     },
     Mutant {
-        // The original was a race between threads. Here the timer starts the second cleaning.
+        // The original bug was a race between threads. Here the timer starts the second compaction.
         name: "two cleanings of one log run concurrently",
         edits: &[
             edit(

@@ -29,27 +29,29 @@ use table::{MUTANTS, Mutant};
 use transactions::TRANSACTIONS;
 
 const SWITCH_VARIABLE: &str = "HIGHWATER_MUTANT";
-/// Maximum number of histories per bug. Most bugs are found within ten; the hardest needs about
-/// 200.
+/// Maximum number of histories (seeded simulation runs) per bug. Most bugs are found within ten;
+/// the hardest needs about 200.
 const HISTORIES: &str = "400";
 /// Number of histories to run with no bug enabled.
 const BASELINE_HISTORIES: &str = "50";
 /// Time limit per bug. It is generous so that the result depends on the number of histories, not on
 /// the speed of the machine.
 const TIME_LIMIT_MINUTES: &str = "600";
-/// The first edition of plans with retention and compaction.
+/// The first simulator edition with retention and compaction. An edition is a version of the
+/// simulator's test plan generator; later editions add workloads and faults.
 const CLEANUP_EDITION: &str = "11";
-/// The default: the first edition that covers the remaining bugs. Its histories are shorter.
+/// The default simulator edition. It is the first that finds all other bugs, and its histories are
+/// shorter than those of later editions.
 const DEFAULT_EDITION: &str = "6";
-/// The first edition of plans with transactions.
+/// The first simulator edition with transactions.
 const TRANSACTIONS_EDITION: &str = "12";
-/// The first edition of plans with deny ACLs.
+/// The first simulator edition with deny ACLs.
 const PERMISSIONS_EDITION: &str = "17";
-/// The first edition of plans with transactions in a compacted topic.
+/// The first simulator edition with transactions in a compacted topic.
 const CONSISTENCY_EDITION: &str = "14";
-/// The first edition of plans that delay an ISR expansion past a restart of the new member.
+/// The first simulator edition that delays an ISR expansion until the new member has restarted.
 const STALE_EXPANSION_EDITION: &str = "15";
-/// The first edition of plans with lasting faults.
+/// The first simulator edition with long-lasting faults.
 const AVAILABILITY_EDITION: &str = "16";
 
 /// Returns all bugs with their numbers, starting at 1.
@@ -112,7 +114,8 @@ pub(crate) fn run(filters: &[String]) -> Result<(), String> {
     }
 }
 
-/// Returns the edition of plans that finds the bug fastest.
+/// Returns the simulator edition that finds the bug fastest.
+// RENAME edition edition_for
 fn edition(mutant: &Mutant) -> &'static str {
     let is_in = |table: &[Mutant]| table.iter().any(|it| it.name == mutant.name);
     if is_in(TRANSACTIONS) {
@@ -173,6 +176,7 @@ fn reuse_build_artifacts(tree: &Path) -> Result<(), String> {
 
 /// Copies all files that git does not ignore to `tree` and plants the bugs. Skips files that are
 /// already up to date.
+// RENAME plant plant_bugs
 fn plant(tree: &Path) -> Result<(), String> {
     let mut edits: BTreeMap<String, Vec<(usize, &table::Edit)>> = BTreeMap::new();
     for (number, mutant) in all_mutants() {
@@ -365,3 +369,10 @@ mod tests {
         assert!(all_mutants().count() >= 20);
     }
 }
+// RENAME all is_wanted is_selected
+// RENAME all is_of is_cleanup_file
+// RENAME all there existing
+// RENAME all made result
+// RENAME all by violation
+// RENAME all began started
+// RENAME all times occurrences

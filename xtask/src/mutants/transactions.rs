@@ -1,4 +1,4 @@
-//! Bugs in transactions, which histories cover since edition 12.
+//! Planted bugs in transactions. The simulator detects them from edition 12 on.
 
 use super::table::{Mutant, edit};
 

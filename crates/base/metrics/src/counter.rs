@@ -18,6 +18,7 @@ pub struct Counter {
 #[repr(align(64))]
 struct Shard(AtomicU64);
 
+// RENAME NEXT NEXT_SHARD
 static NEXT: AtomicUsize = AtomicUsize::new(0);
 
 thread_local! {

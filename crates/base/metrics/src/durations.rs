@@ -102,6 +102,7 @@ impl HistogramSnapshot {
     }
 }
 
+// RENAME bucket bucket_index
 fn bucket(micros: u64) -> usize {
     let bucket = match micros {
         0..EXACT_MICROS => micros,
@@ -166,3 +167,6 @@ mod tests {
         assert!(durations.snapshot().quantile(1.0) >= Duration::from_secs(1));
     }
 }
+// RENAME all took duration
+// RENAME all share fraction
+// RENAME all place rank

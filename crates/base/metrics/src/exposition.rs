@@ -82,6 +82,7 @@ impl Exposition {
     }
 }
 
+// RENAME escaped escape_label_value
 fn escaped(value: &str) -> String {
     value
         .replace('\\', "\\\\")
@@ -165,3 +166,5 @@ mod tests {
         text.value(&metric::OFFLINE_REPLICAS, 1_u64);
     }
 }
+// RENAME all place index
+// RENAME all fits has_valid_labels

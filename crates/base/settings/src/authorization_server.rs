@@ -12,7 +12,7 @@ use crate::of_listener::ListenerReader;
 use crate::setting::list;
 use crate::table::broker_setting;
 
-/// A JVM system property in Kafka.
+/// Lists the URLs that a node may contact. In Kafka it is a JVM system property.
 pub(crate) const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
 const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
 const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
@@ -21,6 +21,7 @@ const SCOPE: &str = "sasl.oauthbearer.scope";
 const URL_ENCODE: &str = "sasl.oauthbearer.header.urlencode";
 const RETRIEVER: &str = "sasl.oauthbearer.jwt.retriever.class";
 /// Kafka's built-in classes whose behavior Highwater implements.
+// RENAME RETRIEVERS RETRIEVER_CLASSES
 const RETRIEVERS: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever",
     "org.apache.kafka.common.security.oauthbearer.ClientCredentialsJwtRetriever",
@@ -66,11 +67,13 @@ impl OauthReader<'_, '_, '_, '_> {
         format!("{}oauthbearer.{key}", self.0.prefix)
     }
 
+    // RENAME local own mechanism_value
     pub(crate) fn text(&self, key: &str) -> Option<&str> {
         let own = self.0.current(&self.mechanism_key(key));
         own.or_else(|| self.0.text(key))
     }
 
+    // RENAME local own prefixed_key
     pub(crate) fn effective_key(&self, key: &str) -> String {
         let own = self.mechanism_key(key);
         match self.0.current(&own) {
@@ -94,6 +97,7 @@ impl OauthReader<'_, '_, '_, '_> {
 
     /// Builds the endpoint for `url` if the properties file allows that URL. `backoff` holds the
     /// keys of the initial and maximum retry delay.
+    // RENAME server read_server
     pub(crate) fn server(
         &self,
         (key, url): (&str, &str),
@@ -193,3 +197,6 @@ impl OauthReader<'_, '_, '_, '_> {
         })
     }
 }
+// RENAME all first initial_backoff
+// RENAME all most max_backoff
+// RENAME all found resolved

@@ -33,6 +33,7 @@ use crate::zookeeper::{self, ZookeeperConfig};
 /// The validated configuration of a broker or controller.
 #[derive(Clone, PartialEq, Debug)]
 pub struct BrokerConfig {
+    // RENAME set static_settings
     set: RawSettings,
     /// `node.id`, or 1 if it is unset.
     pub node_id: BrokerId,
@@ -198,8 +199,8 @@ pub struct ReplicaConfig {
     pub unclean_election_interval: Duration,
     /// `replica.lag.time.max.ms`.
     pub lag_time_max: Duration,
-    /// How long a follower may delay commits if the ISR has `min.insync.replicas` members without
-    /// it.
+    /// Maximum time for which a lagging follower may delay commits, provided that the ISR would
+    /// still have `min.insync.replicas` members after removing it.
     pub commit_delay_max: Duration,
     /// `replica.fetch.max.bytes`.
     pub fetch_bytes_max: u32,
@@ -457,7 +458,8 @@ impl BrokerConfig {
     }
 }
 
-/// Validates one entry of the properties file, raising a legacy value to the current minimum.
+/// Validates one entry of the properties file. A value that only Kafka 3 accepted is raised to the
+/// current minimum.
 fn check_entry(
     setting: &Setting,
     value: &mut String,
@@ -572,3 +574,10 @@ fn metrics_listener(
     }
     split.map(|(host, port)| (host.to_owned(), port))
 }
+// RENAME all why reason
+// RENAME all least minimum
+// RENAME all shown visible_value
+// RENAME all known entry
+// RENAME all own local_voter
+// RENAME all own_voter is_voter_listener
+// RENAME all given configured_id

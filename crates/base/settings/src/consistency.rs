@@ -7,6 +7,7 @@ use crate::table::broker_setting;
 use crate::zookeeper::generated_id_warning;
 
 /// Warns about the `password.encoder.*` settings of a node in KRaft mode.
+// RENAME unused_password_encoder password_encoder_warnings
 fn unused_password_encoder(read: &SettingsReader<'_, '_>) -> Vec<Warning> {
     let keys = read.set.keys();
     keys.filter(|key| key.starts_with("password.encoder.") && broker_setting(key).is_some())
@@ -83,3 +84,4 @@ pub(crate) fn check(
         "Set it to 1 or more",
     );
 }
+// RENAME all holds condition

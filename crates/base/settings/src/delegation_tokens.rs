@@ -66,3 +66,5 @@ mod tests {
         assert!(warnings.contains("ZooKeeper") && !warnings.contains("hunter2"));
     }
 }
+// RENAME all why reason
+// RENAME all on_zookeeper is_zookeeper_mode

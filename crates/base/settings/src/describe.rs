@@ -71,8 +71,8 @@ const SYNONYM_GROUPS: [&[&str]; 4] = [
 ];
 const FLUSH_SCHEDULER: &str = "log.flush.scheduler.interval.ms";
 
-/// Describes all settings of a topic. `own` looks up topic overrides, `node` this broker's dynamic
-/// settings, and `cluster` the dynamic defaults.
+/// Describes all settings of a topic. `overrides` looks up the topic's overrides, `node` looks up
+/// this broker's dynamic settings, and `cluster` looks up the dynamic defaults.
 pub fn describe_topic<'a>(
     own: Lookup<'_, 'a>,
     node: Lookup<'_, 'a>,
@@ -233,8 +233,9 @@ fn build_description(
     }
 }
 
-/// Returns all levels of a broker setting and its synonyms, in order of precedence. Leading
-/// defaults of other synonyms are irrelevant and omitted.
+/// Returns every configured value of a broker setting and its synonyms, in order of precedence. A
+/// synonym's default is omitted if it would come first in the list.
+// RENAME broker_levels broker_synonyms
 fn broker_levels<'a>(
     name: &str,
     node: Lookup<'_, 'a>,
@@ -289,6 +290,7 @@ mod tests {
     use super::*;
     use crate::Properties;
 
+    // RENAME SET DYNAMIC_SETTINGS
     const SET: [(&str, &str); 8] = [
         ("my.plugin.level", "1"),
         ("listener.name.plaintext.max.connections", "500"),
@@ -347,3 +349,12 @@ mod tests {
         );
     }
 }
+// RENAME all why reason
+// RENAME all own overrides
+// RENAME all shown is_listed
+// RENAME all of_file static_keys
+// RENAME all others unlisted_keys
+// RENAME all alone single_name
+// RENAME all same group
+// RENAME all useless is_irrelevant
+// RENAME all of_cluster cluster_defaults

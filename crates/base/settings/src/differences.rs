@@ -1,5 +1,5 @@
-//! Compares a node's settings with Highwater's defaults, and those with Kafka's, for
-//! `config check`.
+//! Compares a node's settings with Highwater's defaults, and Highwater's defaults with Kafka's.
+//! Used by `config check`.
 
 use crate::broker::BrokerConfig;
 use crate::follow::default_value;
@@ -113,3 +113,5 @@ mod tests {
         assert!(!found("replica.fetch.wait.max.ms=20000").contains("replica.lag"));
     }
 }
+// RENAME all shown lines
+// RENAME all found listed

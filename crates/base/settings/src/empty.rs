@@ -134,3 +134,5 @@ mod tests {
         assert_eq!(errors(zookeeper), [""; 0]);
     }
 }
+// RENAME all refuse reject
+// RENAME all why consequence

@@ -77,3 +77,4 @@ impl fmt::Display for Warning {
         write!(out, "{} {}", self.key, self.effect)
     }
 }
+// RENAME all why reason

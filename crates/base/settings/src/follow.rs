@@ -19,6 +19,7 @@ const LAG: &str = "replica.lag.time.max.ms";
 const HEARTBEATS_PER_SESSION: u32 = 6;
 
 /// Returns the heartbeat interval and the session timeout.
+// RENAME heartbeats heartbeat_timing
 pub(crate) fn heartbeats(read: &SettingsReader<'_, '_>, roles: Roles) -> (Duration, Duration) {
     let (interval, session) = (read.duration(HEARTBEAT), read.duration(SESSION));
     let is_set = |key| read.static_text(key).is_some();
@@ -32,9 +33,9 @@ pub(crate) fn heartbeats(read: &SettingsReader<'_, '_>, roles: Roles) -> (Durati
     }
 }
 
-/// Returns how long a follower may delay commits. An explicit `replica.lag.time.max.ms` applies to
-/// every follower. The default is shortened for followers that the ISR can do without, so that
-/// writes resume within that time.
+/// Returns how long a lagging follower may delay commits. If `replica.lag.time.max.ms` is set
+/// explicitly, that is the limit. Otherwise the limit is shorter than the default lag time, so that
+/// writes resume within the lag time if the follower can be removed from the ISR.
 pub(crate) fn commit_delay_max(read: &SettingsReader<'_, '_>) -> Duration {
     let lag = lag_time_max(read);
     match read.static_text(LAG) {
@@ -129,3 +130,4 @@ mod tests {
         assert_eq!(value("broker.id").as_deref(), Some("1"));
     }
 }
+// RENAME all found actual

@@ -59,3 +59,4 @@ mod tests {
         assert!(shown.contains("/data"), "{shown}");
     }
 }
+// RENAME all shown output

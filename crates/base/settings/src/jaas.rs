@@ -38,12 +38,11 @@ impl LoginModule {
         }
     }
 
-    /// Combines the modules of a JAAS section into the one module that has the same effect on a
-    /// mechanism.
+    /// Merges the modules of a JAAS section into a single equivalent module for `mechanism`.
     ///
     /// As in Kafka, the first definition of an option wins, and PLAIN and SCRAM can use each
-    /// other's `username` and `password`. Kafka picks an arbitrary one of several names; here the
-    /// mechanism's own module comes first.
+    /// other's `username` and `password`. If several user names are defined, Kafka picks an
+    /// arbitrary one; Highwater prefers the one in the mechanism's own module.
     pub(crate) fn merge(modules: &[Self], mechanism: Mechanism) -> Self {
         let own = modules.iter().filter(|module| module.is_for(mechanism));
         let shared = modules
@@ -116,7 +115,7 @@ impl LoginModule {
         &self.class
     }
 
-    /// Whether this is Kafka's module for a mechanism.
+    /// Whether this is Kafka's login module for `mechanism`.
     #[must_use]
     pub fn is_for(&self, mechanism: Mechanism) -> bool {
         self.class == Self::class_for(mechanism)
@@ -245,7 +244,7 @@ impl Tokens<'_> {
             } else if key.starts_with("user") || key == "password" {
                 return Err(format!("Option {key} has no value"));
             } else {
-                // Any other word may be the rest of an unquoted password.
+                // Do not quote any other option name: it may be the rest of an unquoted password.
                 return Err("Expected NAME=\"VALUE\" or a semicolon".to_owned());
             }
         }
@@ -317,6 +316,7 @@ impl Tokens<'_> {
     }
 }
 
+// RENAME unexpected unexpected_token_message
 fn unexpected(found: Option<Token>, expected: &str) -> String {
     match found {
         Some(Token::Symbol('#')) => format!("Expected {expected}. Comments start with //, not #"),
@@ -416,3 +416,6 @@ mod tests {
         }
     }
 }
+// RENAME all why reason
+// RENAME all own matching
+// RENAME all sign symbol

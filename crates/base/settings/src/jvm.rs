@@ -98,6 +98,7 @@ impl AppliedJvmOptions {
     /// Returns whether `error` is only a consequence of an unusable JAAS file, which has already
     /// been reported.
     #[must_use]
+    // RENAME explains is_follow_up_error
     pub fn explains(&self, error: &ConfigError) -> bool {
         let is_unusable = self.errors.iter().any(|it| it.key == LOGIN_CONFIG);
         is_unusable && error.key.ends_with(JAAS) && value(&self.properties, &error.key).is_none()
@@ -154,7 +155,8 @@ impl AppliedJvmOptions {
         }
     }
 
-    /// Returns `None` if every TLS listener checks a CRL.
+    /// Returns advice for an option that enables revocation checks, or `None` if every TLS listener
+    /// already checks a CRL.
     fn revocation_remedy(&self, usage: &Usage) -> Option<String> {
         let prefixes: Vec<&str> = usage.tls_prefixes().collect();
         let has_crl = |prefix: &&str| listener_value(&self.properties, prefix, CRL).is_some();
@@ -174,8 +176,8 @@ impl AppliedJvmOptions {
     }
 }
 
-/// Sets the trust store of a client that has none. Listeners fall back when their settings are
-/// read, because those can change.
+/// Applies the JVM's default trust store to a client that has no trust store. For listeners, this
+/// fallback is applied each time their settings are read, because those settings are dynamic.
 fn set_default_trust_store(properties: &mut Properties) {
     const LOCATION: &str = "ssl.truststore.location";
     let get = |key| value(properties, key).map(str::to_owned);
@@ -191,6 +193,7 @@ fn set_default_trust_store(properties: &mut Properties) {
 
 /// The security features that a node or client uses. Options for other features are ignored.
 #[derive(Default)]
+// RENAME Usage SecurityUsage
 struct Usage {
     listeners: Vec<UsedListener>,
     zookeeper: bool,
@@ -278,6 +281,7 @@ impl Usage {
 }
 
 /// Returns the trimmed value of a key, or `None` if it is missing or empty.
+// RENAME value non_empty_value
 fn value<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
     let value = properties.get(key).map(str::trim);
     value.filter(|value| !value.is_empty())
@@ -290,3 +294,5 @@ fn listener_value<'a>(properties: &'a Properties, prefix: &str, key: &str) -> Op
 
 #[cfg(test)]
 mod tests;
+// RENAME all elsewhere host
+// RENAME all why reason

@@ -17,7 +17,9 @@ mod describe;
 mod differences;
 mod empty;
 mod error;
+// RENAME follow derived_defaults
 mod follow;
+// RENAME in_file raw_settings
 mod in_file;
 mod jaas;
 mod jvm;
@@ -25,7 +27,9 @@ mod listener_prefix;
 mod listeners;
 mod markdown;
 mod node_listeners;
+// RENAME of_listener listener_reader
 mod of_listener;
+// RENAME parts sections
 mod parts;
 mod properties;
 mod providers;

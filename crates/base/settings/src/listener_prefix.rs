@@ -179,3 +179,5 @@ mod tests {
         assert_eq!((checked.errors, checked.warnings.len()), (vec![], 1));
     }
 }
+// RENAME all why reason
+// RENAME all checked report

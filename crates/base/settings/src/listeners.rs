@@ -171,3 +171,7 @@ mod tests {
         assert!(error.to_string().contains("IN:PLAINTEXT"), "{error}");
     }
 }
+// RENAME all refuse reject
+// RENAME all shape syntax_error
+// RENAME all fits is_valid_char
+// RENAME all shown text

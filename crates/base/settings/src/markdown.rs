@@ -21,6 +21,7 @@ Highwater reads Kafka's `server.properties`. The supported settings come first, 
 |---|---|---|
 ";
 
+// RENAME REFUSED REJECTED_HEADER
 const REFUSED: &str = "
 ## Not supported
 
@@ -31,6 +32,7 @@ A node does not start if one of these settings differs from its default, which i
 |---|---|
 ";
 
+// RENAME IGNORED IGNORED_HEADER
 const IGNORED: &str = "
 ## Ignored
 
@@ -159,6 +161,7 @@ fn append_row(out: &mut String, setting: &Setting, last: &str) {
     );
 }
 
+// RENAME values format_valid_values
 fn values(check: Check) -> String {
     match check {
         Check::Any => String::new(),
@@ -174,6 +177,7 @@ fn values(check: Check) -> String {
     }
 }
 
+// RENAME readable format_default
 fn readable(default: &str) -> String {
     match abbreviate(default) {
         "" => "(empty)".to_owned(),
@@ -209,3 +213,10 @@ mod tests {
         }
     }
 }
+// RENAME all why reason
+// RENAME all refused rejected
+// RENAME all least min
+// RENAME all most max
+// RENAME all ours highwater_default
+// RENAME all theirs kafka_default
+// RENAME all last last_column

@@ -35,6 +35,7 @@ impl NodeListeners {
 
     /// Returns whether `host:port` could be this node's controller. Host names are not resolved, so
     /// any name may match.
+    // RENAME local own candidates
     pub(crate) fn may_reach_controller(&self, host: &str, port: u16) -> bool {
         let Some(advertised) = self.controller_listener() else {
             return false;
@@ -51,6 +52,7 @@ impl NodeListeners {
 
 /// Returns whether the hosts are different IP addresses, and neither is a wildcard or loopback
 /// address.
+// RENAME local own local_host
 fn are_different_machines(own: &str, host: &str) -> bool {
     let own_machine = |address: &IpAddr| address.is_unspecified() || address.is_loopback();
     match (own.parse::<IpAddr>(), host.parse::<IpAddr>()) {
@@ -59,6 +61,8 @@ fn are_different_machines(own: &str, host: &str) -> bool {
     }
 }
 
+// RENAME local own bound
+// RENAME local named in_use
 pub(crate) fn node_listeners(
     read: &SettingsReader<'_, '_>,
     roles: Roles,
@@ -131,6 +135,8 @@ pub(crate) fn node_listeners(
 
 /// Returns the advertised address of a controller listener, or its bind address if it is not
 /// advertised.
+// RENAME local own bound
+// RENAME local named matching
 fn advertised_or_bound(own: &Listener, advertised: &[Listener], host_name: &str) -> Listener {
     let named = advertised.iter().find(|it| it.name == own.name);
     named.cloned().unwrap_or_else(|| Listener {
@@ -203,6 +209,7 @@ fn protocol_map(read: &SettingsReader<'_, '_>, controller_names: &[String]) -> S
     map
 }
 
+// RENAME host_or host_or_default
 fn host_or(listener: &Listener, host_name: &str) -> String {
     match listener.host.is_empty() {
         true => host_name.to_owned(),
@@ -210,6 +217,8 @@ fn host_or(listener: &Listener, host_name: &str) -> String {
     }
 }
 
+// RENAME local own bound
+// RENAME advertised read_advertised_listeners
 fn advertised(
     read: &SettingsReader<'_, '_>,
     listeners: &[Listener],
@@ -241,6 +250,7 @@ fn advertised(
     Ok(reported)
 }
 
+// RENAME local named configured_name
 fn inter_broker_name(
     read: &SettingsReader<'_, '_>,
     roles: Roles,
@@ -270,3 +280,9 @@ fn inter_broker_name(
     }
     Ok(name)
 }
+// RENAME all among_brokers inter_broker
+// RENAME all own_machine is_local
+// RENAME all of_controller controller_listeners
+// RENAME all is_alone is_single_node
+// RENAME all shown description
+// RENAME all reported advertised_listeners

@@ -38,6 +38,7 @@ impl<'r, 'l, 'a> ListenerReader<'r, 'l, 'a> {
 
     /// Returns the dynamic value of exactly this key, or else its static value. Empty values count
     /// as unset.
+    // RENAME current exact_value
     pub(crate) fn current(&self, key: &str) -> Option<&str> {
         let dynamic = (self.read.dynamic)(key).map(str::trim);
         dynamic
@@ -66,3 +67,4 @@ impl<'r, 'l, 'a> ListenerReader<'r, 'l, 'a> {
         }
     }
 }
+// RENAME all of lookup

@@ -28,6 +28,7 @@ pub(crate) fn quorum_config(read: &SettingsReader<'_, '_>, voters: Vec<Voter>) -
     }
 }
 
+// RENAME network read_network_config
 pub(crate) fn network(read: &SettingsReader<'_, '_>) -> NetworkConfig {
     let request_bytes_max: u32 = read.number("socket.request.max.bytes");
     let by_default = (u64::from(request_bytes_max) * 4)
@@ -86,6 +87,7 @@ impl BrokerConfig {
     }
 }
 
+// RENAME log read_log_config
 pub(crate) fn log(read: &SettingsReader<'_, '_>) -> LogConfig {
     let scheduler: i64 = read.number("log.flush.scheduler.interval.ms");
     LogConfig {
@@ -104,6 +106,7 @@ pub(crate) fn log(read: &SettingsReader<'_, '_>) -> LogConfig {
     }
 }
 
+// RENAME replica read_replica_config
 pub(crate) fn replica(read: &SettingsReader<'_, '_>) -> ReplicaConfig {
     let check_seconds: u64 = read.number("leader.imbalance.check.interval.seconds");
     ReplicaConfig {
@@ -131,6 +134,7 @@ pub(crate) fn replica(read: &SettingsReader<'_, '_>) -> ReplicaConfig {
     }
 }
 
+// RENAME group read_group_config
 pub(crate) fn group(read: &SettingsReader<'_, '_>) -> GroupConfig {
     GroupConfig {
         initial_rebalance_delay: read.duration("group.initial.rebalance.delay.ms"),
@@ -140,6 +144,7 @@ pub(crate) fn group(read: &SettingsReader<'_, '_>) -> GroupConfig {
     }
 }
 
+// RENAME offsets read_offsets_config
 pub(crate) fn offsets(read: &SettingsReader<'_, '_>) -> OffsetsConfig {
     let retention_minutes: i64 = read.number("offsets.retention.minutes");
     OffsetsConfig {
@@ -185,3 +190,6 @@ mod tests {
         }
     }
 }
+// RENAME all by_default default_queued_bytes
+// RENAME all own rate
+// RENAME all wrong invalid

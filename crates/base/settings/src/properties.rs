@@ -76,6 +76,7 @@ fn ends_in_continuation(line: &str) -> bool {
         == 1
 }
 
+// RENAME split split_entry
 fn split(line: &str) -> Result<(String, String), &'static str> {
     let mut characters = line.chars().peekable();
     let mut key = String::new();
@@ -102,6 +103,7 @@ fn split(line: &str) -> Result<(String, String), &'static str> {
     Ok((key, value))
 }
 
+// RENAME push push_unescaped
 fn push(
     into: &mut String,
     character: char,
@@ -123,6 +125,7 @@ fn push(
     Ok(())
 }
 
+// RENAME unicode parse_unicode_escape
 fn unicode(rest: &mut impl Iterator<Item = char>) -> Result<char, &'static str> {
     let mut code = 0;
     for _ in 0..4 {

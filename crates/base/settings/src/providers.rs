@@ -40,8 +40,8 @@ enum Kind {
     Directory,
     /// An environment variable whose name matches `param.allowlist.pattern`, if that is set.
     Environment(Option<Box<JavaPattern>>),
-    /// The provider is unusable for this reason. Generated files declare providers that they do not
-    /// use, so only a reference to it is an error.
+    /// The provider cannot be used, for the given reason. This is an error only if a value refers
+    /// to the provider, because generated files often declare unused providers.
     Unavailable(String),
 }
 
@@ -56,6 +56,7 @@ struct Provider {
 /// its literal text could otherwise become a password.
 ///
 /// On failure, returns all unresolved references and invalid providers.
+// RENAME local why cause
 pub fn resolve(
     properties: &Properties,
     elsewhere: &dyn HostEnvironment,
@@ -82,6 +83,7 @@ pub fn resolve(
     }
 }
 
+// RENAME providers read_providers
 fn providers(properties: &Properties, errors: &mut Vec<ConfigError>) -> BTreeMap<String, Provider> {
     let names = properties.get(PROVIDERS).unwrap_or_default();
     let mut providers = BTreeMap::new();
@@ -102,6 +104,7 @@ fn providers(properties: &Properties, errors: &mut Vec<ConfigError>) -> BTreeMap
     providers
 }
 
+// RENAME kind provider_kind
 fn kind(properties: &Properties, name: &str, class: Option<&str>) -> Result<Kind, ConfigError> {
     let supported = format!(
         "Use FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider of {}",
@@ -253,6 +256,7 @@ mod tests {
         }
     }
 
+    // RENAME DEFINED PROVIDER_DEFINITIONS
     const DEFINED: &str = "config.providers=file,dir,env\n\
                            config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
                            config.providers.file.param.allowed.paths=/etc\n\
@@ -365,3 +369,9 @@ mod tests {
         }
     }
 }
+// RENAME all elsewhere host
+// RENAME all why reason
+// RENAME all of parameter
+// RENAME all asked target
+// RENAME all behind remainder
+// RENAME all found result

@@ -30,6 +30,7 @@ pub struct Voter {
 const VOTERS: &str = "controller.quorum.voters";
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
 
+// RENAME roles parse_roles
 pub(crate) fn roles(value: Option<&str>) -> Roles {
     let has = |role| value.is_some_and(|value| list(value).any(|entry| entry == role));
     match value.is_none_or(|value| list(value).next().is_none()) {
@@ -71,6 +72,7 @@ fn parse_voters(value: &str) -> Result<Vec<Voter>, ConfigError> {
 /// Checks that the only bootstrap server is this node. A controller without
 /// `controller.quorum.voters` starts a new cluster, which cannot be intended if the address belongs
 /// to another node.
+// RENAME own_address parse_own_bootstrap_address
 fn own_address(
     server: &str,
     listeners: Option<&NodeListeners>,
@@ -112,6 +114,7 @@ fn bootstrap_servers(servers: &[&str]) -> Result<Vec<Voter>, ConfigError> {
 }
 
 /// Determines the voters. `listeners` are this node's listeners.
+// RENAME voters resolve_voters
 pub(crate) fn voters(
     node: BrokerId,
     roles: Roles,
@@ -243,3 +246,8 @@ mod tests {
         }
     }
 }
+// RENAME all refuse reject
+// RENAME all refused error
+// RENAME all given configured
+// RENAME all own local
+// RENAME all of_broker broker_listener

@@ -8,6 +8,7 @@ use crate::table::broker_setting;
 
 /// Reads broker settings. Every requested name must be in the table.
 pub(crate) struct SettingsReader<'l, 'a> {
+    // RENAME set static_settings
     pub(crate) set: &'l BTreeMap<String, String>,
     pub(crate) dynamic: &'l dyn Fn(&str) -> Option<&'a str>,
 }

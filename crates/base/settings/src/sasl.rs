@@ -67,6 +67,8 @@ pub struct SaslConfig {
 }
 
 /// Reads the SASL settings of a listener. Returns `None` if they are invalid.
+// RENAME local own client
+// RENAME local before error_count
 pub(crate) fn read_listener(
     read: &SettingsReader<'_, '_>,
     name: &str,
@@ -157,6 +159,7 @@ pub(crate) fn warnings(listeners: &BTreeMap<String, SaslConfig>) -> impl Iterato
 }
 
 struct SaslReader<'r, 'l, 'a> {
+    // RENAME own listener
     own: ListenerReader<'r, 'l, 'a>,
     name: &'r str,
 }
@@ -354,6 +357,7 @@ impl SaslReader<'_, '_, '_> {
 }
 
 /// Parses a mechanism name, or explains why it is not supported.
+// RENAME mechanism parse_mechanism
 fn mechanism(name: &str) -> Result<Mechanism, String> {
     let names = Mechanism::ALL.map(Mechanism::name).join(", ");
     match Mechanism::from_name(name) {
@@ -379,3 +383,8 @@ fn unsupported_mechanism_error(key: &str, name: &str, is_set: bool, why: &str) -
 
 #[cfg(test)]
 mod tests;
+// RENAME all reading reader
+// RENAME all of_mechanism mechanism_key
+// RENAME all of_listener listener_key
+// RENAME all why cause
+// RENAME all set configured

@@ -100,8 +100,9 @@ pub struct Setting {
     pub scope: Scope,
     pub update: UpdateMode,
     pub check: Check,
-    /// The lower minimum that Kafka 3 had. In a properties file, values between this and the
-    /// current minimum are accepted and raised to the current minimum.
+    /// Kafka 3's minimum, if it was lower than the current one. In a properties file, a value
+    /// between the two is accepted and raised to the current minimum.
+    // RENAME raised_from legacy_minimum
     pub raised_from: Option<i64>,
     pub importance: Importance,
     pub treatment: Treatment,
@@ -181,6 +182,7 @@ impl Setting {
         self.check(Check::AtLeast(least))
     }
 
+    // RENAME raised_from legacy_minimum
     pub(crate) const fn raised_from(mut self, least: i64) -> Self {
         self.raised_from = Some(least);
         self
@@ -262,6 +264,7 @@ impl Setting {
     }
 
     /// Checks that `value` has the right type and satisfies the constraint.
+    // RENAME local why cause
     pub fn validate(&self, value: &str) -> Result<(), ConfigError> {
         let value = value.trim();
         let refuse = |reason: String| Err(ConfigError::new(self.name, Some(value), reason));
@@ -452,3 +455,12 @@ fn is_replica(entry: &str) -> bool {
         .split_once(':')
         .is_some_and(|(partition, broker)| number(partition) && number(broker))
 }
+// RENAME all why reason
+// RENAME all least min
+// RENAME all most max
+// RENAME all refuse reject
+// RENAME all whole integer
+// RENAME all bad invalid
+// RENAME all ours highwater_default
+// RENAME all kafkas kafka_default
+// RENAME all words allowed

@@ -220,6 +220,7 @@ fn all_errors_are_reported_at_once_without_passwords() {
 }
 
 #[test]
+// RENAME local own overrides
 fn topic_uses_value_with_highest_precedence() {
     let (config, _) = expect_valid(
         "log.retention.hours=2\nlog.roll.ms=5000\nlog.roll.hours=1\nlog.segment.bytes=2097152",
@@ -339,6 +340,7 @@ fn only_valid_dynamic_settings_can_be_changed() {
 }
 
 #[test]
+// RENAME local own overrides
 fn description_reports_source_of_each_value() {
     let (config, _) =
         expect_valid("log.retention.hours=2\nsome.plugin.key=1\nmin.insync.replicas=2");
@@ -413,6 +415,7 @@ fn metrics_listener_is_parsed_and_off_by_default() {
 }
 
 #[test]
+// RENAME local own local_voter
 fn kafka_3_sample_file_configures_zookeeper_mode() {
     let text = "broker.id=0\n\
                 num.network.threads=3\n\
@@ -549,7 +552,7 @@ fn non_default_value(setting: &Setting) -> Option<String> {
 }
 
 #[test]
-fn ignored_setting_warns_once_unless_at_default() {
+fn ignored_setting_causes_one_warning_unless_it_has_default_value() {
     let mut tried = 0;
     for setting in broker_settings() {
         if !matches!(setting.treatment, Treatment::Ignored(_)) {
@@ -568,3 +571,9 @@ fn ignored_setting_warns_once_unless_at_default() {
     }
     assert!(tried > 150, "{tried}");
 }
+// RENAME all why error
+// RENAME all refused error
+// RENAME all said messages
+// RENAME all about keys
+// RENAME all least min
+// RENAME all of metrics_listener

@@ -30,6 +30,7 @@ pub enum KeySource {
     /// `ssl.keystore.location`.
     File(PathBuf),
     /// `ssl.keystore.key` and `ssl.keystore.certificate.chain`, as PEM.
+    // RENAME Texts Pem
     Texts {
         key: Secret,
         /// The certificate chain of the key.
@@ -179,8 +180,10 @@ pub(crate) fn read_listener(
     (errors.len() == before).then_some(config)
 }
 
-/// Returns the client authentication of a listener without a trust store. The machine's CAs must
-/// not authenticate clients.
+/// Returns the client authentication mode for a listener without a trust store: disabled if
+/// certificates are optional, and an error if they are required. The system CAs must never
+/// authenticate clients.
+// RENAME without_trust_store client_auth_without_trust_store
 fn without_trust_store(
     own: &ListenerReader<'_, '_, '_>,
     name: &str,
@@ -252,6 +255,7 @@ fn client_auth(own: &ListenerReader<'_, '_, '_>, uses: TlsUses) -> ClientAuth {
     }
 }
 
+// RENAME keys read_key_source
 fn keys(own: &ListenerReader<'_, '_, '_>, errors: &mut Vec<ConfigError>) -> Option<KeySource> {
     match (own.text(KEY_STORE), own.text(KEY), own.text(CHAIN)) {
         (Some(path), None, None) => Some(KeySource::File(path.into())),
@@ -275,6 +279,7 @@ fn keys(own: &ListenerReader<'_, '_, '_>, errors: &mut Vec<ConfigError>) -> Opti
 }
 
 /// Returns the trust store and its password.
+// RENAME trust read_trust_source
 fn trust(
     own: &ListenerReader<'_, '_, '_>,
     errors: &mut Vec<ConfigError>,
@@ -302,6 +307,7 @@ fn trust(
     }
 }
 
+// RENAME conflict conflict_error
 fn conflict(own: &ListenerReader<'_, '_, '_>, location: &str, text: &str) -> ConfigError {
     let (location, text) = (own.effective_key(location), own.effective_key(text));
     let reason = format!("{location} and {text} must not both be set");
@@ -524,3 +530,9 @@ mod tests {
         assert!(!shown.contains("hunter2"), "{shown}");
     }
 }
+// RENAME all own listener
+// RENAME all why cause
+// RENAME all before error_count
+// RENAME all named store_type
+// RENAME all known supported
+// RENAME all shown output

@@ -116,8 +116,8 @@ impl OauthReader<'_, '_, '_, '_> {
         }))
     }
 
-    /// Requires `key` unless the `any` setting opts out. As in Kafka, this prevents a check from
-    /// being disabled by accident.
+    /// Requires `key` to be set unless `opt_out_key` is true. As in Kafka, this prevents a check
+    /// from being disabled by accident.
     fn require_unless_opted_out(
         &self,
         key: &str,
@@ -135,3 +135,7 @@ impl OauthReader<'_, '_, '_, '_> {
         }
     }
 }
+// RENAME all own listener
+// RENAME all reading reader
+// RENAME all before error_count
+// RENAME all any opt_out_key

@@ -298,3 +298,7 @@ mod tests {
         assert_eq!(resolved.retention_ms, Some(5000));
     }
 }
+// RENAME all own topic_override
+// RENAME all of_broker broker_default
+// RENAME all levels sources
+// RENAME all changed dynamic_value

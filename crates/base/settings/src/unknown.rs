@@ -17,6 +17,7 @@ const CRITICAL_KEYS: [&str; 5] = [
 
 /// Reports an unknown key. This is normally a warning, which names the replacement if Kafka removed
 /// the setting. It is an error if the key looks like a typo of a critical setting that is missing.
+// RENAME report report_unknown_key
 pub(crate) fn report(
     key: &str,
     properties: &Properties,
@@ -98,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn misspelled_key_gets_suggestion_and_is_fatal_if_critical() {
+    fn misspelled_critical_key_is_error_and_others_are_warnings() {
         let check = |text: &str| {
             let properties = Properties::parse(text).expect("well formed");
             BrokerConfig::check(&properties, "box")
@@ -127,3 +128,7 @@ mod tests {
         assert_eq!(check("log.dirss=/data\nlog.dirs=/data").errors, []);
     }
 }
+// RENAME all why explanation
+// RENAME all meant suggestion
+// RENAME all warned warnings
+// RENAME all misspelt misspelled

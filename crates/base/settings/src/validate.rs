@@ -30,6 +30,7 @@ pub fn corrected_topic_value(key: &str, value: &str) -> Option<String> {
 }
 
 /// Validates all overrides of a topic, individually and in combination. Returns the first error.
+// RENAME local most max_lag
 pub fn validate_topic_all<'a>(
     settings: impl Iterator<Item = (&'a str, &'a str)>,
 ) -> Result<(), ConfigError> {
@@ -100,13 +101,15 @@ pub fn validate_broker_dynamic(
     reject_unsupported(setting, value)
 }
 
+// RENAME needs_restart restart_required_error
 fn needs_restart(key: &str) -> ConfigError {
     let reason = format!("Cannot update these configs dynamically: [{key}]");
     ConfigError::new(key, None, reason)
         .remedy("Set it in the broker's properties file and restart the broker")
 }
 
-/// Thread pool sizes that Kafka allows to at most double or halve in one dynamic change.
+/// Thread pool settings. As in Kafka, one dynamic change may at most double or halve them.
+// RENAME THREADS THREAD_POOL_SETTINGS
 const THREADS: [&str; 10] = [
     "background.threads",
     "log.cleaner.threads",
@@ -143,7 +146,7 @@ impl Setting {
     }
 }
 
-/// Rejects ignored per-broker settings, such as security settings that would never be used.
+/// Rejects a per-broker setting that Highwater ignores, such as an unused security setting.
 fn reject_ignored(setting: &Setting, key: &str) -> Result<(), ConfigError> {
     match (setting.update, setting.treatment) {
         (UpdateMode::PerBroker, Treatment::Ignored(why)) => {
@@ -228,3 +231,8 @@ mod tests {
         }
     }
 }
+// RENAME all why explanation
+// RENAME all least min_lag
+// RENAME all may_be allowed_range
+// RENAME all refused rejected
+// RENAME all of_file static_result

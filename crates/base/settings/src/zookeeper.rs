@@ -13,7 +13,9 @@ const CONNECT: &str = "zookeeper.connect";
 const SET_ACL: &str = "zookeeper.set.acl";
 pub(crate) const USER: &str = "highwater.zookeeper.sasl.username";
 pub(crate) const PASSWORD: &str = "highwater.zookeeper.sasl.password";
+// RENAME GENERATION ID_GENERATION
 const GENERATION: &str = "broker.id.generation.enable";
+// RENAME RESERVED RESERVED_MAX_ID
 const RESERVED: &str = "reserved.broker.max.id";
 /// The port used if an address has none, as in ZooKeeper's own clients.
 const DEFAULT_PORT: u16 = 2181;
@@ -65,6 +67,7 @@ impl fmt::Debug for ZookeeperLogin {
     }
 }
 
+// RENAME login read_login
 fn login(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Option<ZookeeperLogin> {
     let missing = |key: &str, other: &str| {
         let reason = format!("{key} is missing: {other} is of no use without it");
@@ -84,6 +87,7 @@ fn login(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Option
     None
 }
 
+// RENAME set_acl read_set_acl
 fn set_acl(read: &SettingsReader<'_, '_>, has_name: bool, errors: &mut Vec<ConfigError>) -> bool {
     let set = read.boolean(SET_ACL);
     if set && !has_name {
@@ -234,3 +238,5 @@ mod tests {
         assert_eq!(keys, ["reserved.broker.max.id"]);
     }
 }
+// RENAME all has_name has_identity
+// RENAME all refuse reject

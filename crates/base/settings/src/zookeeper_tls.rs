@@ -11,6 +11,7 @@ const TRUST: &str = "zookeeper.ssl.truststore.location";
 const TRUST_TYPE: &str = "zookeeper.ssl.truststore.type";
 pub(crate) const IDENTITY: &str = "zookeeper.ssl.keystore.location";
 const IDENTITY_TYPE: &str = "zookeeper.ssl.keystore.type";
+// RENAME HOSTS HOST_VERIFICATION
 const HOSTS: &str = "zookeeper.ssl.endpoint.identification.algorithm";
 const VERSIONS: &str = "zookeeper.ssl.enabled.protocols";
 
@@ -96,3 +97,4 @@ fn pem_path(
     )));
     None
 }
+// RENAME all named_so has_pem_extension

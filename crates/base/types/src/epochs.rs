@@ -51,7 +51,7 @@ epoch! {
 }
 
 impl BrokerEpoch {
-    /// Stands for the previous registration of a Kafka broker that does not store its epoch in its
+    /// Placeholder for the previous epoch of a Kafka broker that does not store its epoch in its
     /// log directories, such as a ZooKeeper-mode broker. Highwater never assigns this epoch.
     pub const NOT_NUMBERED: Self = Self(0);
 }

@@ -267,3 +267,6 @@ mod tests {
         }
     }
 }
+// RENAME all place index
+// RENAME all why reason
+// RENAME all known symbol

@@ -61,6 +61,7 @@ impl FrameReader {
     }
 
     /// Changes the maximum frame size.
+    // RENAME limit set_max_frame_bytes
     pub fn limit(&mut self, frame_bytes_max: usize) {
         self.frame_bytes_max = frame_bytes_max;
     }
@@ -84,6 +85,7 @@ impl FrameReader {
 
     /// Returns the preferred capacity for a new read buffer.
     #[must_use]
+    // RENAME buffer_bytes_wanted preferred_buffer_bytes
     pub fn buffer_bytes_wanted(&self) -> usize {
         self.read_bytes
     }
@@ -235,7 +237,7 @@ pub struct FrameWriter {
 #[derive(Debug)]
 pub enum Outgoing<'a> {
     Nothing,
-    /// Buffers, which were stored in the caller's slice array.
+    /// In-memory buffers. They have been stored in the slice array that the caller passed in.
     Memory {
         /// Number of slices filled.
         slices: usize,
@@ -555,3 +557,7 @@ mod tests {
         assert!(writer.is_empty());
     }
 }
+// RENAME all wanted target_size
+// RENAME all announced declared
+// RENAME all place address
+// RENAME all beyond min_capacity

@@ -435,3 +435,4 @@ impl Reader {
         Ok(())
     }
 }
+// RENAME all place index

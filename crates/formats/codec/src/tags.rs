@@ -9,6 +9,7 @@ type Result<T> = std::result::Result<T, DecodeError>;
 pub struct Tags {
     field: &'static str,
     left: u32,
+    // RENAME next_lowest next_tag_min
     next_lowest: u64,
     current: u32,
     announced: u32,
@@ -16,7 +17,7 @@ pub struct Tags {
 }
 
 impl Tags {
-    /// Starts on `left` fields. The reader must be positioned at the first tag.
+    /// Creates a cursor over `left` tagged fields. The reader must be positioned at the first tag.
     pub(crate) fn new(field: &'static str, left: u32, position: usize) -> Self {
         Self {
             field,

@@ -20,6 +20,7 @@ pub struct Text {
     buffer: Option<Arc<Bytes>>,
     start: u32,
     /// The end position plus one, so that `Option<Text>` is no larger than `Text`.
+    // RENAME end_next end_plus_one
     end_next: NonZero<u32>,
 }
 
@@ -49,6 +50,7 @@ impl Text {
     }
 
     /// Wraps a buffer that is known to be UTF-8. Panics if it is 4 GiB or larger.
+    // RENAME whole from_utf8_buffer
     fn whole(bytes: Bytes) -> Self {
         let len = bytes.len();
         Self::slice(&Arc::new(bytes), 0, len).expect("UTF-8 of less than 4 GiB")
@@ -221,3 +223,4 @@ mod tests {
         );
     }
 }
+// RENAME all place range

@@ -343,3 +343,4 @@ pub struct TagCount(usize);
 /// Buffer position of a tagged field's content.
 #[derive(Debug)]
 pub struct TagStart(usize);
+// RENAME all place tag_count

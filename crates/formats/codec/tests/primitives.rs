@@ -12,6 +12,7 @@ fn reader(bytes: &[u8]) -> Reader {
     Reader::new(Bytes::copy_from_slice(bytes))
 }
 
+// RENAME written encode_with
 fn written(write: impl FnOnce(&mut Writer)) -> Vec<u8> {
     let mut writer = Writer::new();
     write(&mut writer);
@@ -309,3 +310,7 @@ fn nullable_struct_marker_is_byte_or_varint() {
         assert_eq!(reader(&wire).nullable_tagged_struct("f", 0), Ok(value));
     }
 }
+// RENAME all lying malformed
+// RENAME all cut truncated
+// RENAME all few budgeted
+// RENAME all many large_count

@@ -15,7 +15,8 @@ use crate::image::topics::{PartitionRegistration, Topic};
 pub enum RemovalCause {
     /// A record deleted the topic. Only in this case may a broker delete its data.
     ByRecord,
-    /// A snapshot lacks the topic. The snapshot could be stale or corrupt, so no data is deleted.
+    /// The topic is missing from a loaded snapshot. The snapshot could be stale or corrupt, so no
+    /// data is deleted.
     AbsentFromSnapshot,
 }
 
@@ -45,7 +46,8 @@ pub struct TopicChange {
     pub created: bool,
     /// New and changed partitions.
     pub partitions: BTreeMap<PartitionIndex, PartitionChange>,
-    /// Partitions of the old image that a snapshot lacks. No record can remove a single partition.
+    /// Partitions that exist in the old image but are missing from a loaded snapshot. This cannot
+    /// result from replay, because no record removes a single partition.
     pub absent_partitions: BTreeMap<PartitionIndex, Arc<PartitionRegistration>>,
 }
 
@@ -185,3 +187,6 @@ impl Delta {
             .collect();
     }
 }
+// RENAME all was old_value
+// RENAME all is new_value
+// RENAME all change_of partition_change

@@ -49,3 +49,4 @@ impl Image {
         }
     }
 }
+// RENAME all has_none unsupported

@@ -170,3 +170,4 @@ impl Image {
         self.finalized_level().unwrap_or(MetadataVersion::LATEST)
     }
 }
+// RENAME all nothing no_change

@@ -161,3 +161,4 @@ impl Image {
         Ok(successor.image)
     }
 }
+// RENAME all behind is_replayed

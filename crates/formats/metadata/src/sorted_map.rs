@@ -177,6 +177,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
 
     /// Returns the entry with the greatest key less than or equal to `key`.
     #[must_use]
+    // RENAME local found entry
     pub fn floor_entry<Q: Ord + ?Sized>(&self, key: &Q) -> Option<(&K, &V)>
     where
         K: Borrow<Q>,
@@ -214,6 +215,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
     /// Returns the changes from `before` to `self` as `(key, old value, new value)`, in key order.
     /// At least one of the values is present. Shared chunks are skipped, and other entries are
     /// compared with `equal`.
+    // RENAME local found changes
     pub fn differences<'a>(
         &'a self,
         before: &'a Self,
@@ -302,6 +304,7 @@ mod tests {
     use super::*;
 
     /// A linear congruential generator, which is random enough for these tests.
+    // RENAME next next_random
     fn next(seed: &mut u64) -> u64 {
         *seed = seed
             .wrapping_mul(6_364_136_223_846_793_005)
@@ -310,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn matches_btree_map_and_clones_stay_unchanged() {
+    fn map_behaves_like_btree_map_and_clones_are_isolated() {
         let mut seed = 7;
         let mut map = SortedMap::<u64, u64>::default();
         let mut model = BTreeMap::new();
@@ -337,6 +340,7 @@ mod tests {
     }
 
     #[test]
+    // RENAME local found actual
     fn differences_match_full_comparison() {
         let mut seed = 11;
         let mut map: SortedMap<u64, u64> = (0..2_000).map(|key| (key * 2, key)).collect();
@@ -377,3 +381,7 @@ mod tests {
         assert_eq!(shared, map.chunks.len() - 1);
     }
 }
+// RENAME all known entry_key
+// RENAME all was old_value
+// RENAME all is new_value
+// RENAME all kept snapshots

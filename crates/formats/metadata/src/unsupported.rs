@@ -150,3 +150,5 @@ mod tests {
         assert_eq!(message(&[], &[(METADATA_VERSION, 7, 30)]), None);
     }
 }
+// RENAME all unnamed default_level
+// RENAME all says text

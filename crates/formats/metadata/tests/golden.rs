@@ -68,3 +68,7 @@ fn corrupt_frames_are_rejected() {
         assert!(Record::decode(damaged.into()).is_err(), "{what}");
     }
 }
+// RENAME all place index
+// RENAME all named has_name
+// RENAME all damaged corrupt
+// RENAME all what description

@@ -126,3 +126,6 @@ fn kind(value: Bytes) -> &'static str {
         .map(Record::name)
         .expect("a record")
 }
+// RENAME all named has_topic
+// RENAME all kept security
+// RENAME all topics_as_one collapse_topics

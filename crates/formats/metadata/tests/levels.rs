@@ -95,3 +95,6 @@ fn downgrade_across_format_change_is_lossy() {
         );
     }
 }
+// RENAME all place index
+// RENAME all known candidates
+// RENAME all loses is_lossy

@@ -562,3 +562,10 @@ fn snapshot_records_survive_encoding_round_trip() {
         }
     }
 }
+// RENAME all what context
+// RENAME all place index
+// RENAME all doomed victim
+// RENAME all gone removal
+// RENAME all named is_in_delta
+// RENAME all was old
+// RENAME all is new

@@ -163,3 +163,4 @@ mod tests {
         assert_eq!(ApiKey::SaslHandshake.request_header_version(1), 1);
     }
 }
+// RENAME all place index

@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn request_needs_valid_name_and_both_or_neither_id() {
+    fn invalid_software_name_or_ids_are_rejected() {
         let request = |name: &str, cluster: Option<&str>, node_id| ApiVersionsRequest {
             client_software_name: name.into(),
             client_software_version: "4.4.0".into(),
@@ -50,3 +50,5 @@ mod tests {
         }
     }
 }
+// RENAME all edge is_valid_edge
+// RENAME all inside is_valid_char

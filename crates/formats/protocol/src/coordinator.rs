@@ -29,6 +29,7 @@ pub fn decode_value<M: Message>(bytes: Bytes) -> Result<M, DecodeError> {
     M::decode(&mut reader, version)
 }
 
+// RENAME with_prefix encode_with_prefix
 fn with_prefix<M: Message>(prefix: i16, message: &M, version: i16) -> Result<Bytes, EncodeError> {
     let mut writer = Writer::with_capacity(128);
     writer.i16(prefix);

@@ -236,3 +236,4 @@ mod tests {
         assert!(ErrorCode::NotLeaderOrFollower.is_retriable() && !ErrorCode::None.is_retriable());
     }
 }
+// RENAME all place index

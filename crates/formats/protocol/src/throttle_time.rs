@@ -13,8 +13,8 @@ enum FieldPosition {
     Last,
 }
 
-/// Returns `None` if the response has no throttle time, or the field is between variable-length
-/// fields.
+/// Returns the position of `throttle_time_ms`, or `None` if the response has no such field or the
+/// field lies between variable-length fields.
 fn field_position(api: ApiKey, version: i16) -> Option<FieldPosition> {
     let since = match api {
         ApiKey::Produce
@@ -171,3 +171,7 @@ mod tests {
         assert_eq!(bytes[15..19], 3_i32.to_be_bytes());
     }
 }
+// RENAME all place position
+// RENAME all known current
+// RENAME all others preceding_bytes
+// RENAME all folder dir

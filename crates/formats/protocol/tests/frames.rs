@@ -162,7 +162,7 @@ fn decoded_produce_request_borrows_from_frame() {
 }
 
 #[test]
-fn field_missing_from_version_is_error_unless_ignorable() {
+fn setting_field_absent_from_version_fails_unless_ignorable() {
     let request = MetadataRequest {
         topics: None,
         ..Default::default()
@@ -233,3 +233,6 @@ fn coordinator_records_start_with_type_and_version() {
     let unknown = group::decode_key(Bytes::from_static(&[0, 99])).expect_err("unknown");
     assert_eq!(unknown.problem, codec::Problem::Unknown(99));
 }
+// RENAME all answer response
+// RENAME all held shares_buffer
+// RENAME all within frame_range

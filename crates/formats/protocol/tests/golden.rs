@@ -72,3 +72,4 @@ fn golden_file_covers_every_message_and_version() {
     protocol::for_each_message!(is_there);
     assert!(seen.is_empty(), "not known here: {seen:?}");
 }
+// RENAME all ours encoded

@@ -27,6 +27,7 @@ struct Tally {
     decoded: u64,
 }
 
+// RENAME mutants mutations_per_version
 fn mutants() -> usize {
     std::env::var("HIGHWATER_MUTANTS")
         .ok()
@@ -106,7 +107,8 @@ fn check_huge_arrays<M: Message>(version: i16, original: &[u8], tally: &mut Tall
     }
 }
 
-// This must be the only test in the file, because the allocator counts for the whole process.
+// This must be the only test in the file, because the allocator counts the allocations of the whole
+// process.
 #[test]
 fn corrupt_messages_neither_panic_nor_exceed_memory_budget() {
     let mut originals: BTreeMap<(&str, i16), Vec<Vec<u8>>> = BTreeMap::new();
@@ -139,7 +141,8 @@ fn corrupt_messages_neither_panic_nor_exceed_memory_budget() {
     }
     protocol::for_each_message!(try_message);
     println!("{tally:?}, with large counts {bombs:?}");
-    // If the mutations never decoded, only the first field would be tested.
+    // Some mutated messages must decode successfully; otherwise only the first field would be
+    // tested.
     assert!(tally.decoded * 20 > tally.tried, "{tally:?}");
     check_corrupt_headers();
 }
@@ -171,3 +174,5 @@ fn check_corrupt_headers() {
         }
     }
 }
+// RENAME all place index
+// RENAME all taken allocated

@@ -21,6 +21,7 @@ pub struct Batch {
 impl Batch {
     /// Parses the first batch in `records`. Fails if its header is invalid or the batch is
     /// truncated.
+    // RENAME first parse_first
     pub fn first(records: &Bytes) -> Result<Self, BatchError> {
         let header = BatchHeader::parse(records)?;
         let needed = header.size_in_bytes();
@@ -37,8 +38,9 @@ impl Batch {
         })
     }
 
-    /// Like [`Batch::first`], but also accepts a v0 or v1 message, which Kafka wrote to logs before
-    /// 0.11. Such a message gets an equivalent batch header.
+    /// Like [`Batch::parse_first`], but also accepts a v0 or v1 message, which Kafka wrote to logs
+    /// before 0.11. Such a message gets an equivalent batch header.
+    // RENAME stored parse_stored
     pub fn stored(records: &Bytes) -> Result<Self, BatchError> {
         if !old_format::is_old(records) {
             return Self::first(records);
@@ -129,6 +131,7 @@ impl Batch {
     /// checksum covers neither, so the caller can write this header followed by the unchanged
     /// [`Batch::body`].
     #[must_use]
+    // RENAME placed header_for_append
     pub fn placed(&self, base_offset: Offset, leader_epoch: LeaderEpoch) -> BatchHeader {
         BatchHeader {
             base_offset,
@@ -137,9 +140,10 @@ impl Batch {
         }
     }
 
-    /// Like [`Batch::placed`], but also sets the timestamp type and maximum timestamp. Updates the
-    /// checksum without reading the records.
+    /// Like [`Batch::header_for_append`], but also sets the timestamp type and maximum timestamp.
+    /// Updates the checksum without reading the records.
     #[must_use]
+    // RENAME placed_at header_with_timestamp
     pub fn placed_at(
         &self,
         base_offset: Offset,
@@ -156,8 +160,8 @@ impl Batch {
             TimestampType::CreateTime => header.attributes & !LOG_APPEND_TIME,
             TimestampType::LogAppendTime => header.attributes | LOG_APPEND_TIME,
         };
-        // The CRC is linear: shifting the header's CRC difference past the records gives the
-        // difference for the whole batch.
+        // The CRC is linear, so the new checksum can be derived from the old checksum and the
+        // difference between the two headers' CRCs.
         let old = crc32c::crc32c(&self.header.to_bytes()[ATTRIBUTES_AT..]);
         let new = crc32c::crc32c(&header.to_bytes()[ATTRIBUTES_AT..]);
         let records = self.bytes.len() - HEADER_LEN;
@@ -183,6 +187,7 @@ impl Batch {
 
     /// Builds a batch from `bytes`, which hold space for the header followed by the records.
     /// Computes the length and checksum.
+    // RENAME sealed from_header_and_records
     pub(crate) fn sealed(mut header: BatchHeader, mut bytes: Vec<u8>) -> Result<Self, BatchError> {
         let length = bytes.len() - BATCH_PREFIX;
         header.length = i32::try_from(length).map_err(|_| BatchError::TooLarge {

@@ -203,3 +203,8 @@ mod tests {
         }
     }
 }
+// RENAME all small compressed
+// RENAME all back decompressed
+// RENAME all bad corrupt
+// RENAME all whole has_all_blocks
+// RENAME all cut truncated

@@ -64,6 +64,7 @@ pub struct BatchHeader {
     pub record_count: i32,
 }
 
+// RENAME array read_array
 fn array<const N: usize>(bytes: &[u8; HEADER_LEN], at: usize) -> [u8; N] {
     let mut out = [0; N];
     out.copy_from_slice(&bytes[at..at + N]);

@@ -137,3 +137,4 @@ mod tests {
         }
     }
 }
+// RENAME all why reason

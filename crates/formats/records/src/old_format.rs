@@ -152,6 +152,7 @@ pub(crate) fn is_old(bytes: &[u8]) -> bool {
 
 /// Returns an equivalent batch header for the first message in `bytes`, and the bytes of that
 /// message. If a wrapper message cannot be decompressed, only its last offset is known.
+// RENAME first parse_first
 pub(crate) fn first(bytes: &Bytes) -> Result<(BatchHeader, Bytes), BatchError> {
     let mut rest = bytes.clone();
     let message = Message::take(&mut rest)?;
@@ -195,6 +196,7 @@ pub(crate) fn checksum(bytes: &[u8]) -> u32 {
 pub(crate) struct OldRecords {
     rest: Bytes,
     /// Added to the stored offsets to make them absolute.
+    // RENAME shift offset_adjustment
     shift: i64,
     /// The timestamp of all records, if the broker assigned it.
     append_time: Option<Timestamp>,
@@ -259,3 +261,6 @@ impl Iterator for OldRecords {
         Some(record)
     }
 }
+// RENAME all known attribute_mask
+// RENAME all found offsets
+// RENAME all is_stamped is_log_append_time

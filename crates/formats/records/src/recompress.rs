@@ -229,3 +229,7 @@ mod tests {
         }
     }
 }
+// RENAME all present current_codec
+// RENAME all again recompressed
+// RENAME all refused result
+// RENAME all counted buffered_bytes

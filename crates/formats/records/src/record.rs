@@ -48,6 +48,7 @@ impl RecordIter {
         }
     }
 
+    // RENAME of_old_format from_old_format
     pub(crate) fn of_old_format(header: BatchHeader, records: OldRecords) -> Self {
         Self {
             old: Some(records),
@@ -152,3 +153,4 @@ impl Iterator for RecordIter {
         Some(record)
     }
 }
+// RENAME all shape summary

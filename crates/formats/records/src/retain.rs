@@ -84,6 +84,7 @@ fn nullable<'a>(bytes: &'a [u8], at: &mut usize) -> Option<Option<&'a [u8]>> {
     Some(Some(field))
 }
 
+// RENAME locate locate_record
 fn locate<'a>(records: &'a [u8], start: usize, header: &BatchHeader) -> Option<LocatedRecord<'a>> {
     let mut at = start;
     let length = usize::try_from(varint(records, &mut at)?).ok()?;
@@ -257,6 +258,7 @@ impl Batch {
 
     /// Returns an empty batch with the same offset range and producer fields. Cannot fail for a
     /// parsed batch.
+    // RENAME emptied without_records
     pub fn emptied(&self) -> Result<Self, BatchError> {
         let mut header = *self.header();
         header.attributes &= !(COMPRESSION_MASK | DELETE_HORIZON);
@@ -331,3 +333,8 @@ fn with_base_timestamp(
     })?;
     Ok(out)
 }
+// RENAME all terms options
+// RENAME all left new_header
+// RENAME all small compressed
+// RENAME all asked record_key
+// RENAME all begun new_builder

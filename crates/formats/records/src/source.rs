@@ -76,6 +76,7 @@ pub(crate) struct InflateSource<'a> {
     filled: usize,
     position: usize,
     /// Total size of all previous windows.
+    // RENAME passed previous_windows_bytes
     passed: u64,
     bytes_max: u64,
 }
@@ -173,3 +174,4 @@ impl Source for InflateSource<'_> {
         Ok(!self.refill()?)
     }
 }
+// RENAME all there is_available

@@ -20,9 +20,9 @@ use crate::walk::walk_record;
 
 /// Minimum size of an encoded record.
 const RECORD_BYTES_MIN: usize = 7;
-/// An error lists at most this many rejected records, plus as many as an uncompressed batch of the
-/// same size could hold. Otherwise a tiny batch that decompresses to millions of records would
-/// cause a huge response.
+/// Base limit on the number of rejected records that an error lists. The number of records that an
+/// uncompressed batch of the same size could hold is added to it. Without a limit, a tiny batch
+/// that decompresses to millions of records would cause a huge response.
 const REPORTED_REJECTIONS_BASE: usize = 1000;
 
 /// How thoroughly a batch is validated. The checksum is always verified.
@@ -111,7 +111,8 @@ impl AppendLimits {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Validated {
     /// The largest record timestamp, or the current time for `LogAppendTime`. It can differ from
-    /// the header's, so append with [`Batch::placed_at`].
+    /// the timestamp in the header, so build the stored header with
+    /// [`Batch::header_with_timestamp`].
     pub max_timestamp: Timestamp,
     pub timestamp_type: TimestampType,
 }
@@ -268,3 +269,10 @@ fn validate_records<S: Source>(
         })
     }
 }
+// RENAME all refusal reason
+// RENAME all refused rejected
+// RENAME all refused_max rejected_max
+// RENAME all is_the_broker_s topic_uses_append_time
+// RENAME all claimed batch_uses_append_time
+// RENAME all free is_allowed
+// RENAME all walked record_max_timestamp

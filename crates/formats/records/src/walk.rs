@@ -132,8 +132,8 @@ fn walk_bytes<S: Source>(source: &mut S, index: i32) -> Result<RecordSummary, Ba
     })
 }
 
-/// Skips a length-prefixed field. Returns false if it is null, which any negative length means, as
-/// in Kafka.
+/// Skips a length-prefixed field. Returns false if the field is null. As in Kafka, any negative
+/// length means null.
 #[inline]
 fn skip_nullable<S: Source>(source: &mut S, index: i32) -> Result<bool, BatchError> {
     let Ok(length) = usize::try_from(varint(source, index)?) else {
@@ -166,6 +166,7 @@ fn varlong<S: Source>(source: &mut S, index: i32) -> Result<i64, BatchError> {
 }
 
 #[inline]
+// RENAME unsigned read_uvarint
 fn unsigned<S: Source>(source: &mut S, index: i32, bytes_max: u32) -> Result<u64, BatchError> {
     let mut bits = 0_u64;
     for place in 0..bytes_max {
@@ -185,3 +186,6 @@ fn unsigned<S: Source>(source: &mut S, index: i32, bytes_max: u32) -> Result<u64
         reason: BAD_VARINT,
     })
 }
+// RENAME all place byte_index
+// RENAME all shape summary
+// RENAME all bad malformed

@@ -150,3 +150,5 @@ fn transaction_markers_match_kafka_byte_for_byte() {
         assert_eq!(placed.bytes(), theirs.bytes(), "{name}");
     }
 }
+// RENAME all theirs kafka_batch
+// RENAME all of header_value

@@ -20,6 +20,8 @@ const TERMS: RetainOptions = RetainOptions {
 /// Key byte, value length, timestamp and preceding offset gap.
 type RecordSpec = (Option<u8>, Option<u16>, i64, i64);
 
+// RENAME local stamped timestamp_type
+// RENAME local drawn specs
 fn build(codec: Compression, stamped: TimestampType, drawn: &[RecordSpec]) -> Batch {
     let mut builder = BatchBuilder::new(Offset(1000))
         .leader_epoch(LeaderEpoch(7))
@@ -128,6 +130,7 @@ proptest! {
 }
 
 #[test]
+// RENAME local terms options
 fn expiring_marker_gets_delete_horizon_only_once() {
     let marker = records::EndTransactionMarker {
         committed: false,

@@ -105,6 +105,8 @@ fn invalid_header_fields_are_rejected() {
 }
 
 #[test]
+// RENAME local small compressed
+// RENAME local lying wrong_delta
 fn malformed_records_are_rejected_for_every_codec() {
     for codec in Compression::ALL {
         let plain = build(Compression::None, 3);
@@ -236,6 +238,7 @@ fn compressed_record_above_topic_limit_is_rejected() {
     }
 }
 
+// RENAME local refused rejected
 fn rejected_indexes(error: &BatchError) -> Vec<i32> {
     let refused = error.rejected_records().iter();
     refused.map(|record| record.index).collect()
@@ -268,6 +271,7 @@ fn error_lists_every_rejected_record() {
 }
 
 #[test]
+// RENAME local named reported
 fn number_of_reported_records_is_bounded_by_batch_size() {
     let mut builder = BatchBuilder::new(Offset(0)).compression(Compression::Zstd);
     for _ in 0..100_000 {
@@ -307,7 +311,7 @@ fn lz4_with_linked_blocks_is_rejected_but_still_readable() {
 }
 
 #[test]
-fn topic_key_timestamp_and_size_limits_are_enforced() {
+fn topic_limits_on_keys_timestamps_and_size_are_enforced() {
     let limits = AppendLimits::at(NOW);
     let mut builder = BatchBuilder::new(Offset(0));
     builder.append(NOW, Some(b"k"), None, &[]);
@@ -369,6 +373,7 @@ fn client_log_append_time_is_treated_as_create_time() {
 }
 
 #[test]
+// RENAME local believed trusted
 fn wrong_max_timestamp_is_corrected_by_record_validation() {
     let bytes = patched(&build(Compression::Zstd, 3), 35, &1_i64.to_be_bytes());
     assert_eq!(
@@ -400,6 +405,8 @@ fn checksum_stays_valid_after_setting_timestamp() {
 }
 
 #[test]
+// RENAME local cut length
+// RENAME local whole complete_batches
 fn buffer_is_split_into_batches() {
     let two = [build(Compression::None, 2), build(Compression::Gzip, 3)].concat();
     let counts = |batches: records::Batches| -> Vec<Option<i32>> {

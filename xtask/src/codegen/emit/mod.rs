@@ -11,6 +11,7 @@ use super::schema::{Field, FieldType, Message, Versions};
 use condition::{Condition, condition};
 
 /// Converts a `CamelCase` name to `snake_case`, treating `KRaft` as one word.
+// RENAME local place index
 pub(crate) fn snake_case(name: &str) -> String {
     let name = name.replace("KRaft", "Kraft");
     let characters: Vec<char> = name.chars().collect();
@@ -121,6 +122,7 @@ impl<'a> Emitter<'a> {
         }
     }
 
+    // RENAME local place index
     fn find_struct(&self, name: &str) -> Result<&StructDef<'a>, String> {
         self.by_name
             .get(name)
@@ -271,6 +273,7 @@ impl<'a> Emitter<'a> {
     }
 
     /// Returns an expression that is true if the field differs from its default.
+    // RENAME local place access
     fn is_set_expression(&self, shape: &StructDef<'_>, field: &Field) -> Result<String, String> {
         let place = format!("self.{}", field_name(field));
         let default = self.default_expression(shape, field)?;
@@ -441,3 +444,6 @@ fn describe(field: &Field) -> String {
     text.push('.');
     text
 }
+// RENAME all shape definition
+// RENAME all what noun
+// RENAME all least min_bytes

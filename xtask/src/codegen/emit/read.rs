@@ -146,3 +146,5 @@ impl Emitter<'_> {
         .map_err(|e| e.to_string())
     }
 }
+// RENAME all shape definition
+// RENAME all least min_bytes

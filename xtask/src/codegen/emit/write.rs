@@ -168,3 +168,7 @@ impl Emitter<'_> {
         .map_err(|e| e.to_string())
     }
 }
+// RENAME all shape definition
+// RENAME all place access
+// RENAME all lacking presence
+// RENAME all otherwise version_check

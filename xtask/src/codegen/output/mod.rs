@@ -116,6 +116,7 @@ fn read_schema(root: &Path, path: &str) -> Result<Vec<Message>, String> {
     parse(&text).map_err(|e| format!("{path}: {e}"))
 }
 
+// RENAME stem base_name
 fn stem(message: &Message) -> &str {
     let name = message.name.as_str();
     ["Request", "Response", "Key", "Value"]
@@ -314,3 +315,5 @@ fn format_all(files: Files) -> Result<Files, String> {
     }
     Ok(formatted)
 }
+// RENAME all what description
+// RENAME all every all_messages

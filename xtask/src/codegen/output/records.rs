@@ -149,3 +149,6 @@ pub(super) fn add_metadata_files(files: &mut Files, messages: &[Message]) -> Res
     files.insert("crates/formats/metadata/src/records/mod.rs".into(), code);
     Ok(())
 }
+// RENAME all places placeholders
+// RENAME all place placeholder
+// RENAME all what description

@@ -169,3 +169,8 @@ mod tests {
         }
     }
 }
+// RENAME all elsewhere url
+// RENAME all refused error
+// RENAME all why expected_message
+// RENAME all of_kafka kafka_config
+// RENAME all on_zookeeper is_zookeeper_mode

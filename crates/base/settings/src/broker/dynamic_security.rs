@@ -79,12 +79,12 @@ impl BrokerConfig {
                 .any(|it| it == listener)
     }
 
-    /// Builds the settings of `listener` from the file and the decrypted `dynamic` values, whose
-    /// references it resolves.
+    /// Builds the settings of `listener` from the properties file and the decrypted `dynamic`
+    /// values. Provider references in the dynamic values are resolved.
     ///
     /// # Errors
-    /// If the settings are invalid. The errors may be sent to a client: they never quote a resolved
-    /// value.
+    /// If the settings are invalid. The errors are safe to send to a client, because they never
+    /// quote a resolved value.
     pub fn listener_settings(
         &self,
         listener: &str,

@@ -182,7 +182,12 @@ impl<'a> LoginConfig<'a> {
     }
 }
 
+// RENAME invalid invalid_jaas_file_error
 fn invalid(path: &str, why: &str) -> ConfigError {
     let reason = format!("The JAAS file {path} cannot be used: {why}");
     ConfigError::new(LOGIN_CONFIG, None, reason)
 }
+// RENAME all elsewhere host
+// RENAME all why cause
+// RENAME all own controller_mechanism
+// RENAME all chosen configured_section

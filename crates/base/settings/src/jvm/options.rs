@@ -29,7 +29,8 @@ enum Splitting {
 /// Only `kafka-server-start.sh` passes this variable.
 const SERVER_ONLY: &str = "EXTRA_ARGS";
 
-/// In the order in which the JVM sees them. The last definition of a property wins.
+/// The environment variables that hold JVM options, in the order in which the JVM sees them. The
+/// last definition of a property wins.
 const VARIABLES: [(&str, Splitting); 10] = [
     ("JAVA_TOOL_OPTIONS", Splitting::Java),
     ("JDK_JAVA_OPTIONS", Splitting::Java),
@@ -184,8 +185,8 @@ impl JvmOptions {
     }
 }
 
-/// The shell passes quotation marks inside a variable to Java unchanged. They must not hide a
-/// security option, so this removes them before an option and around its value.
+/// Removes quotation marks around an option or its value. The shell passes them to Java unchanged,
+/// and they must not prevent a security option from being recognized.
 fn unquote(option: &str) -> String {
     const QUOTES: [char; 2] = ['"', '\''];
     if option.starts_with(QUOTES) {
@@ -228,3 +229,5 @@ fn split_quoted(text: &str, comments: Comments) -> Result<Vec<String>, String> {
         None => Ok(options),
     }
 }
+// RENAME all elsewhere host
+// RENAME all why cause

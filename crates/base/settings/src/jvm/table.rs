@@ -74,8 +74,8 @@ const FIPS: Action = reject(
     "Highwater has no FIPS mode. Remove the option to run without it",
 );
 
-/// The first matching row applies; `*` at the end of a name matches any suffix. Properties without
-/// a row are ignored.
+/// The handling of each property. The first matching row applies; `*` at the end of a name matches
+/// any suffix. Properties without a row are ignored.
 #[rustfmt::skip]
 const TABLE: &[(&str, Feature, Action)] = &[
     (ALLOWED_URLS, Any, Setting(ALLOWED_URLS)),

@@ -300,7 +300,7 @@ fn zookeeper_tls_options_become_settings() {
 }
 
 #[test]
-fn setting_overrides_listener_section_which_overrides_kafka_server() {
+fn jaas_setting_and_listener_section_override_kafka_server_section() {
     let file = format!(
         "\u{feff}/* all\r\n listeners */ KafkaServer {{\r\n  {PLAIN} required // the node\r\n  \
          username=\"node\" password=\"n\"\r\n  user_node=\"n\";\r\n\
@@ -506,3 +506,4 @@ fn provider_allowlist_applies_to_clients_but_not_server_file() {
     let config = start(&settings, &format!("-D{key}=none"), "").expect("accepted");
     assert_eq!(config.static_value(key), Some("none"));
 }
+// RENAME all found entry

@@ -68,6 +68,7 @@ fn sasl_settings_apply_from_file_and_dynamically() {
 }
 
 #[test]
+// RENAME local own credentials
 fn inter_broker_credentials_come_from_listener_login_module() {
     let config = check(&format!("{INTER_BROKER}{SCRAM}")).expect("accepted");
     let own = config.sasl["SASL_PLAINTEXT"]
@@ -93,6 +94,8 @@ fn inter_broker_credentials_come_from_listener_login_module() {
 }
 
 #[test]
+// RENAME local own endpoint
+// RENAME local said is_reported
 fn oauthbearer_requires_keys_audience_and_issuer() {
     let tokens = "sasl.enabled.mechanisms=OAUTHBEARER\n\
         sasl.oauthbearer.jwks.endpoint.url=file:///etc/keys.json\n\
@@ -180,6 +183,7 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
 }
 
 #[test]
+// RENAME local said messages
 fn missing_empty_or_conflicting_sasl_settings_are_rejected() {
     let jaas = "listener.name.clients.plain.sasl.jaas.config=";
     let module = "org.apache.kafka.common.security.plain.PlainLoginModule required";
@@ -300,6 +304,7 @@ fn inter_broker_listener_error_is_reported_once() {
 }
 
 #[test]
+// RENAME local own file
 fn kerberos_settings_are_ignored_unless_gssapi_is_enabled() {
     let kerberos = "sasl.kerberos.service.name=kafka\n\
                     sasl.mechanism.inter.broker.protocol=GSSAPI\n\
@@ -337,3 +342,9 @@ fn built_in_oauth_classes_cause_no_warning() {
         assert_eq!(warnings_of(&custom).len(), 1);
     }
 }
+// RENAME all known token_config
+// RENAME all why expected
+// RENAME all was original
+// RENAME all is replacement
+// RENAME all between inter_broker
+// RENAME all for_all global_setting

@@ -121,3 +121,4 @@ mod tests {
         }
     }
 }
+// RENAME all of_mechanism mechanism_setting

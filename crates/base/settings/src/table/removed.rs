@@ -98,3 +98,5 @@ mod tests {
         }
     }
 }
+// RENAME all why reason
+// RENAME all named replacement

@@ -62,6 +62,7 @@ fn levels(setting: &Setting) -> &'static [Level] {
     }
 }
 
+// RENAME problems find_coverage_problems
 fn problems(
     settings: &[&Setting],
     proofs: &[Proof],
@@ -155,6 +156,7 @@ fn mentions_key(text: &str, key: &str) -> bool {
     })
 }
 
+// RENAME TEST TEST_SOURCE
 const TEST: &str = "#[test]\nfn it_ends() {\n    run(\"group.max.size=1\");\n}\n";
 
 fn problems_for(settings: &[&str], proof: &Proof) -> Vec<String> {
@@ -231,3 +233,7 @@ fn key_does_not_match_inside_longer_key() {
         "segment.bytes"
     ));
 }
+// RENAME all known is_supported
+// RENAME all comes_from is_synonym
+// RENAME all proves is_covered
+// RENAME all gone missing_test

@@ -291,3 +291,10 @@ mod tests {
         assert_eq!(access.patterns_for_type(2).count(), 0);
     }
 }
+// RENAME all own exact
+// RENAME all every wildcard
+// RENAME all known existing
+// RENAME all found lookup
+// RENAME all of_type type_index
+// RENAME all is_beginning is_prefix
+// RENAME all same common_len

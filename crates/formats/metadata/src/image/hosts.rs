@@ -50,6 +50,7 @@ impl HostPattern {
 
     /// Returns whether the pattern matches a client's host.
     #[must_use]
+    // RENAME local own pattern
     pub fn contains(&self, host: &str) -> bool {
         let address = || host.parse::<IpAddr>().ok().map(|it| it.to_canonical());
         match self {
@@ -64,6 +65,7 @@ impl HostPattern {
 impl AddressRange {
     /// Returns whether the range contains `address`. As in Kafka, no range contains 0.0.0.0.
     #[must_use]
+    // RENAME local own network
     pub fn contains(self, address: IpAddr) -> bool {
         match (self.address, address) {
             (IpAddr::V4(own), IpAddr::V4(other)) => {
@@ -170,3 +172,5 @@ mod tests {
         assert!(HostPattern::parse("client-1").contains("client-1"));
     }
 }
+// RENAME all kept mask
+// RENAME all most max_bits

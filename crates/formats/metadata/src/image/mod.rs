@@ -74,8 +74,8 @@ impl Image {
         Self::default()
     }
 
-    /// Returns the position of the last applied record. Records of an open transaction are beyond
-    /// it.
+    /// Returns the position of the last applied record. Records of an open transaction have not
+    /// been applied yet, so they do not count.
     #[must_use]
     pub fn position(&self) -> Position {
         self.position

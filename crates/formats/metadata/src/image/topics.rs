@@ -201,3 +201,4 @@ impl Topics {
             .insert(partition, registration))
     }
 }
+// RENAME all known id

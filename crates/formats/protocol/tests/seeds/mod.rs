@@ -109,3 +109,5 @@ pub(crate) fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
         }
     }
 }
+// RENAME all place position
+// RENAME all evil length_bytes

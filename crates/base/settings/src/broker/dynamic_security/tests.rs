@@ -7,6 +7,7 @@ use super::*;
 const JAAS: &str = "listener.name.clients.plain.sasl.jaas.config";
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 
+// RENAME Sources FakeHost
 struct Sources;
 
 impl HostEnvironment for Sources {
