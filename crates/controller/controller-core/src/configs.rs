@@ -202,8 +202,9 @@ pub fn replacing_values(
 
 /// Returns whether a change of broker settings must be validated by the affected broker.
 ///
-/// This applies to every change of TLS or SASL settings except deleting all of them. That falls
-/// back to the properties file and must be possible while the broker is unreachable.
+/// This applies to every change of TLS or SASL settings except deleting all of them. Such a
+/// deletion restores the values in the properties file, and must be possible while the broker is
+/// unreachable.
 pub fn needs_broker_validation(current: &Config, values: &NewValues) -> bool {
     let is_security = |key: &str| settings::security_setting(key).is_some();
     let mut altered = values.iter().filter(|(key, _)| is_security(key)).peekable();
@@ -212,6 +213,8 @@ pub fn needs_broker_validation(current: &Config, values: &NewValues) -> bool {
         && (altered.any(|(_, value)| value.is_some()) || kept.any(|key| is_security(key)))
 }
 
+// RENAME local minimum min_isr_changes
+// RENAME decide decide_alterations
 fn decide<Operation>(
     cluster: Cluster<'_>,
     alterations: &[ConfigAlteration<Operation>],
@@ -333,6 +336,7 @@ fn new_value(
     Ok(Some(list.join(",")))
 }
 
+// RENAME setting find_setting
 fn setting(resource: &ConfigResource, key: &str) -> Option<&'static Setting> {
     match resource.resource_type {
         ConfigResourceType::TOPIC => settings::topic_setting(key),
@@ -340,6 +344,7 @@ fn setting(resource: &ConfigResource, key: &str) -> Option<&'static Setting> {
     }
 }
 
+// RENAME local minimum min_isr
 fn check_values(
     image: &Image,
     resource: &ConfigResource,
@@ -411,6 +416,8 @@ fn changed_records(resource: &ConfigResource, current: &Config, values: &NewValu
 
 /// Clears the ELR of partitions whose ISR satisfies the new `min.insync.replicas`. Those partitions
 /// can now commit records that the ELR members lack, so this must be part of the same decision.
+// RENAME local minimum min_isr_changes
+// RENAME local number parse
 fn clear_eligible_leaders(
     cluster: Cluster<'_>,
     minimum: &[(ConfigResource, Option<String>)],
@@ -465,3 +472,11 @@ fn clear_eligible_leaders(
         }
     }
 }
+// RENAME all answers results
+// RENAME all twice is_duplicate
+// RENAME all none empty_config
+// RENAME all known existing
+// RENAME all place index
+// RENAME all of_cluster cluster_min_isr
+// RENAME all own topic_min_isr
+// RENAME all always write_unchanged

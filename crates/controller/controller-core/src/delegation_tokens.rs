@@ -13,6 +13,7 @@ use crate::policy::Cluster;
 
 /// The only principal type that can hold tokens, because token authentication always yields a
 /// `User` principal.
+// RENAME USER USER_PRINCIPAL_TYPE
 const USER: &str = "User";
 
 /// A request to create a delegation token.
@@ -202,3 +203,6 @@ pub fn decide_remove_expired_delegation_tokens(
     let count = records.len();
     Decision::splittable(records, count)
 }
+// RENAME all wanted requested_ms
+// RENAME all most max_period_ms
+// RENAME all end expiry_ms

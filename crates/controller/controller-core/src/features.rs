@@ -352,3 +352,11 @@ fn check_update(cluster: Cluster<'_>, update: &FeatureUpdate) -> Result<(), Upda
         None => Ok(()),
     }
 }
+// RENAME all place index
+// RENAME all together version_update
+// RENAME all unmentioned default_range
+// RENAME all own local_range
+// RENAME all who node_name
+// RENAME all why reason
+// RENAME all has_minimum has_min_isr
+// RENAME all needs_minimum needs_min_isr

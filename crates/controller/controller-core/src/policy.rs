@@ -60,8 +60,9 @@ pub(crate) struct TopicPolicy {
 }
 
 impl<'a> Cluster<'a> {
-    /// Looks up a dynamic value for a topic: first the topic's own, then this node's, then the
+    /// Looks up a dynamic value for a topic: first the topic's override, then this node's, then the
     /// cluster-wide default.
+    // RENAME topic_value dynamic_topic_config
     fn topic_value(&self, topic: &str, key: &str) -> Option<&'a str> {
         let own = self
             .image
@@ -126,3 +127,5 @@ impl<'a> Cluster<'a> {
             })
     }
 }
+// RENAME all own configured
+// RENAME all of_brokers broker_value

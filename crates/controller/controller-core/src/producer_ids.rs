@@ -7,7 +7,7 @@ use crate::brokers::{StaleBrokerEpoch, check_broker_epoch};
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// Number of producer IDs per block.
+// RENAME PRODUCER_ID_BLOCK PRODUCER_ID_BLOCK_SIZE
 pub const PRODUCER_ID_BLOCK: i64 = 1_000;
 
 /// A range of unused producer IDs, reserved for one broker.

@@ -81,6 +81,7 @@ pub fn decide_alter_scram_credentials(
     Decision::atomic(records, answers)
 }
 
+// RENAME record credential_record
 fn record(cluster: Cluster<'_>, alteration: &ScramAlteration) -> Result<Record, AlterScramError> {
     let ScramAlteration {
         user,
@@ -125,3 +126,6 @@ fn record(cluster: Cluster<'_>, alteration: &ScramAlteration) -> Result<Record, 
     }
     .into())
 }
+// RENAME all answers results
+// RENAME all answer result
+// RENAME all known credentials

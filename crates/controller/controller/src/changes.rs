@@ -31,14 +31,14 @@ impl PendingChanges {
         }
     }
 
-    /// Records the changes of the first `records` records.
+    /// Writes the changes made by the first `records` metadata records to the audit log.
     pub(crate) fn record_committed(self, records: usize) {
         let changes = self.changes.into_iter();
         let committed = changes.filter_map(|(index, change)| (index < records).then_some(change));
         self.origin.record_changes(committed);
     }
 
-    /// Records all changes of a commit whose outcome is unknown.
+    /// Writes all changes to the audit log as unconfirmed, because the commit's outcome is unknown.
     pub(crate) fn record_unconfirmed(self) {
         let changes = self.changes.into_iter().map(|(_, change)| change);
         self.origin.record_unconfirmed_changes(changes);
@@ -109,7 +109,8 @@ fn describe(record: &Record, before: &Image, after: &Image) -> Option<Change> {
     })
 }
 
-/// Returns one change per existing topic, for its last new partition.
+/// Describes a CreatePartitions change. Returns `Some` only for the last partition that was added
+/// to an existing topic, so that the change is logged once.
 fn added_partitions(record: &PartitionRecord, before: &Image, after: &Image) -> Option<Change> {
     before.topics().by_id(record.topic_id)?;
     let topic = after.topics().by_id(record.topic_id)?;
@@ -149,6 +150,7 @@ fn partition_change(
     (old.leader != new.leader).then(|| change("change_leader").with("leader", new.leader))
 }
 
+// RENAME config describe_config_change
 fn config(record: &ConfigRecord) -> Change {
     let resource_type = match ConfigResourceType(record.resource_type) {
         ConfigResourceType::TOPIC => ResourceType::Topic.name(),
@@ -164,6 +166,7 @@ fn config(record: &ConfigRecord) -> Change {
     Change::new(action, resource_type, &record.resource_name).with("setting", &record.name)
 }
 
+// RENAME quota describe_quota_change
 fn quota(record: &ClientQuotaRecord) -> Change {
     let parts = record.entity.iter().map(|part| {
         let name = part.entity_name.as_deref().unwrap_or("*");
@@ -179,6 +182,7 @@ fn quota(record: &ClientQuotaRecord) -> Change {
         .with("setting", &record.key)
 }
 
+// RENAME acl describe_acl_change
 fn acl(action: &'static str, entry: &AccessControlEntryRecord) -> Change {
     let resource_type =
         ResourceType::from_number(entry.resource_type).map_or(UNKNOWN, ResourceType::name);
@@ -194,13 +198,15 @@ fn acl(action: &'static str, entry: &AccessControlEntryRecord) -> Change {
         .with("operation", operation)
 }
 
+// RENAME credential describe_credential_change
 fn credential(action: &'static str, user: &str, mechanism: i8) -> Change {
     let mechanism =
         Hash::from_number(mechanism).map_or(UNKNOWN, |hash| Mechanism::Scram(hash).name());
     Change::of(action, Resource::user(user)).with("mechanism", mechanism)
 }
 
-/// The resource is the token's owner.
+/// Describes a delegation token change, with the token's owner as the resource.
+// RENAME token describe_token_change
 fn token(action: &'static str, token: &DelegationTokenRecord) -> Change {
     let owner = token.owner.as_str();
     let name = owner.strip_prefix("User:").unwrap_or(owner);

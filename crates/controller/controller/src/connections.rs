@@ -5,13 +5,15 @@ use metadata::{ConfigResource, Image};
 use settings::BrokerConfig;
 use types::BrokerId;
 
+// RENAME KEYS LIMIT_KEYS
 const KEYS: [&str; 3] = [
     "max.connections",
     "max.connections.per.ip",
     "max.connections.per.ip.overrides",
 ];
 
-/// The dynamic values of `KEYS` last sent to the driver, which starts with the static limits.
+/// The dynamic values of `LIMIT_KEYS` that were last sent to the driver. The driver starts with the
+/// static limits.
 #[derive(Debug, Default)]
 pub(crate) struct ConnectionLimits([Option<String>; 3]);
 
@@ -48,3 +50,7 @@ impl ConnectionLimits {
         });
     }
 }
+// RENAME all own node_config
+// RENAME all all cluster_config
+// RENAME all is_known is_unchanged
+// RENAME all known last_sent

@@ -11,12 +11,15 @@ use crate::state::State;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct ElectionCounters {
     elections: u64,
+    // RENAME from_eligible from_elr
     from_eligible: u64,
     unclean: u64,
 }
 
 impl ElectionCounters {
     /// Counts the elections in `records`, which turn the image `before` into `after`.
+    // RENAME local was old
+    // RENAME local is new
     pub(crate) fn count_elections(&mut self, before: &Image, after: &Image, records: &[Record]) {
         for record in records {
             let Record::PartitionChange(change) = record else {
@@ -45,6 +48,7 @@ impl ElectionCounters {
 
 impl State {
     /// Writes the controller metrics, based on this node's metadata image.
+    // RENAME local is predicate
     pub(crate) fn expose(&self, text: &mut Exposition) {
         let image = self.image();
         let partitions = || image.topics().iter().flat_map(|it| it.partitions.iter());

@@ -22,13 +22,16 @@ const RECORDS_PER_BATCH: usize = 5_000;
 #[derive(Debug)]
 struct QueuedJob {
     job: Box<dyn Job>,
+    // RENAME since queued_at
     since: Instant,
 }
 
 /// One decision of the in-flight batch.
 struct BatchEntry {
+    // RENAME waiting queued
     waiting: QueuedJob,
     records: usize,
+    // RENAME decided result
     decided: JobResult,
     changes: Option<PendingChanges>,
 }
@@ -183,7 +186,8 @@ impl StoreDriver {
         done
     }
 
-    /// Handles a commit of only the first `kept` records. Incomplete jobs are queued again.
+    /// Handles a commit of only the first `committed_count` records. Incomplete jobs are queued
+    /// again.
     pub(crate) fn on_partial_commit(
         &mut self,
         ticket: Ticket,
@@ -215,7 +219,7 @@ impl StoreDriver {
     }
 
     /// Handles a commit with an unknown outcome. Clients get `NOT_CONTROLLER` and must check the
-    /// result themselves. Internal jobs are queued again and decided on the then current metadata.
+    /// result themselves. Internal jobs are queued again and decided on the latest metadata.
     pub(crate) fn on_unknown_outcome(&mut self, ticket: Ticket, effects: &mut Effects) {
         let mut again = Vec::new();
         for part in self.take_in_flight(ticket).unwrap_or_default() {
@@ -242,7 +246,7 @@ impl StoreDriver {
         }
     }
 
-    /// Rejects the jobs that were queued at or before `moment`.
+    /// Rejects the jobs that were queued at or before `cutoff`.
     pub(crate) fn reject_older_than(
         &mut self,
         moment: Instant,
@@ -262,6 +266,7 @@ impl StoreDriver {
     }
 
     /// Returns when the first job in the queue was added.
+    // RENAME oldest oldest_queued_at
     pub(crate) fn oldest(&self) -> Option<Instant> {
         self.queue.front().map(|waiting| waiting.since)
     }
@@ -278,6 +283,7 @@ impl StoreDriver {
 }
 
 /// Rejects a job whose records cannot be replayed.
+// RENAME reject_contradiction reject_unreplayable_job
 fn reject_contradiction(waiting: &QueuedJob, error: &ReplayError, effects: &mut Effects) {
     tracing::error!(
         "a decision contradicts the metadata: {error}. This is a bug in Highwater; the request \
@@ -294,3 +300,14 @@ fn send_reply(waiting: &QueuedJob, reply: Option<environment::Reply>, effects: &
         effects.outputs.push(output);
     }
 }
+// RENAME all waiting queued
+// RENAME all parts entries
+// RENAME all part entry
+// RENAME all own job_records
+// RENAME all foreseen expected
+// RENAME all again requeued
+// RENAME all refusal reply
+// RENAME all known in_flight_ticket
+// RENAME all done follow_ups
+// RENAME all moment cutoff
+// RENAME all kept committed_count

@@ -106,8 +106,8 @@ impl<'a> DecisionContext<'a> {
         }
     }
 
-    /// Returns which brokers cannot reach each other. Reports are confirmed after one session
-    /// timeout, or sooner if the leader would otherwise shrink the ISR first.
+    /// Returns which brokers cannot reach each other. A report counts as confirmed once it has
+    /// lasted one session timeout, or less if the leader would otherwise shrink the ISR first.
     pub(crate) fn connectivity(&self) -> Connectivity {
         let session = self.sessions.timeout();
         let window = self
@@ -152,6 +152,7 @@ pub(crate) enum Sweep {
 pub(crate) struct JobResult {
     pub(crate) records: Vec<Record>,
     pub(crate) reply: Option<Reply>,
+    // RENAME after follow_up
     pub(crate) after: FollowUp,
     /// The charge against the client's mutation quota.
     pub(crate) quota_charge: Option<QuotaCharge>,
@@ -207,8 +208,8 @@ impl JobResult {
 pub(crate) trait Job: Send + Debug {
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult;
 
-    /// The administrative request that the job's records are attributed to. `None` for the
-    /// cluster's own work.
+    /// Returns the sender of the administrative request, for the audit log. `None` if the cluster
+    /// itself started the job.
     fn origin(&self) -> Option<&Origin> {
         None
     }
@@ -224,6 +225,7 @@ pub(crate) trait Job: Send + Debug {
 pub(crate) struct Outcome<R> {
     pub(crate) records: Vec<Record>,
     pub(crate) response: R,
+    // RENAME after follow_up
     pub(crate) after: FollowUp,
 }
 
@@ -378,3 +380,9 @@ impl<R: Decide> Job for RequestJob<R> {
         })
     }
 }
+// RENAME all taken charge
+// RENAME all refused throttled
+// RENAME all _refused _throttled
+// RENAME all refusal rejection
+// RENAME all why reason
+// RENAME all since strict_version

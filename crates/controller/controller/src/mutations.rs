@@ -76,6 +76,7 @@ impl ThrottledTopics {
         refused
     }
 
+    // RENAME concerns is_for_throttled_topic
     fn concerns(&self, record: &Record) -> bool {
         match record {
             Record::Topic(record) => self.ids.contains(&record.topic_id),
@@ -133,3 +134,5 @@ fn topic_mutations(image: &Image, records: &[Record]) -> Vec<TopicMutation> {
     }
     changes
 }
+// RENAME all refused throttled
+// RENAME all is_of_topic is_topic_config

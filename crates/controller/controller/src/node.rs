@@ -107,8 +107,8 @@ impl Controller {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Runs `call` on the locked state, then updates the driver's connection limits. If a broker
-    /// shares the listeners, it updates the limits instead.
+    /// Runs `call` on the locked state, then updates the driver's connection limits. If the
+    /// controller shares its listeners with a broker, the broker updates the limits instead.
     fn with_state<T>(
         &self,
         out: &mut Vec<Output>,
@@ -157,7 +157,8 @@ impl Controller {
     }
 
     /// Returns whether a call was made by the controller rather than by a broker that shares its
-    /// listeners. Controllers whose store makes its own calls never share listeners.
+    /// listeners. The store's call IDs need no check, because a controller whose store makes calls
+    /// never shares listeners.
     #[must_use]
     pub fn owns_call(call: CallId) -> bool {
         call >= CallId(registration::FIRST_CALL)
@@ -226,3 +227,4 @@ impl Node for Controller {
         self.with_state(out, |state, out| state.tick(now, out));
     }
 }
+// RENAME all shares shares_listeners

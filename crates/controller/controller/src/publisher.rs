@@ -1,4 +1,4 @@
-//! Parks metadata log fetches until there is something to return.
+//! Delays ("parks") metadata log fetches until there is something to return.
 
 use std::collections::BTreeMap;
 
@@ -36,6 +36,7 @@ impl ParkedFetch {
 pub(crate) struct Publisher {
     parked: BTreeMap<RequestId, ParkedFetch>,
     /// The high watermark that was last sent to each replica.
+    // RENAME reported sent_high_watermarks
     reported: BTreeMap<BrokerId, Offset>,
 }
 
@@ -56,8 +57,8 @@ impl Publisher {
         }
     }
 
-    /// Returns whether the replica has not yet been sent the current high watermark for its
-    /// records.
+    /// Returns whether the high watermark has advanced over records that the replica already has,
+    /// without the replica having been told.
     fn has_new_high_watermark(&self, parked: &ParkedFetch, fetched: &FetchedLog) -> bool {
         let Some(replica) = parked.request.fetch.request.replica else {
             return false;
@@ -116,3 +117,6 @@ impl Publisher {
         self.reported.clear();
     }
 }
+// RENAME all asked request
+// RENAME all reaches log_end_offset
+// RENAME all mark high_watermark

@@ -28,6 +28,7 @@ const PROBE_SCHEDULE: [Duration; 6] = [
 /// Timeout of a single probe.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
 /// Maximum number of retries per round for connections that are closed without a response.
+// RENAME CLOSED_MAX DISCONNECT_RETRIES_MAX
 const CLOSED_MAX: u32 = 10;
 const CLOSED_RETRY_BACKOFF: Duration = Duration::from_millis(5);
 /// Delay between an inconclusive round and the next.
@@ -42,7 +43,9 @@ struct Probe {
     epoch: BrokerEpoch,
     endpoint: Endpoint,
     round_start: Instant,
+    // RENAME refused refusal_count
     refused: usize,
+    // RENAME closed disconnect_count
     closed: u32,
     rounds: u32,
     next_at: Instant,
@@ -112,7 +115,7 @@ impl RefusalProbes {
         self.dead_leader = None;
     }
 
-    /// Saves a proof of death that arrived while there was no active controller to act on it.
+    /// Remembers a leader that was proven dead while there was no active controller to fence it.
     pub(crate) fn save_dead_leader(&mut self, broker: BrokerId, epoch: BrokerEpoch) {
         self.dead_leader = Some((broker, epoch));
     }
@@ -122,6 +125,7 @@ impl RefusalProbes {
     }
 
     /// Sends the probes that are due.
+    // RENAME probe send_due_probes
     pub(crate) fn probe(&mut self, now: Instant, outputs: &mut Vec<Output>) {
         for (&broker, probe) in &mut self.probes {
             if probe.in_flight.is_some() || probe.next_at > now {
@@ -273,7 +277,8 @@ mod tests {
     }
 
     #[test]
-    fn response_or_timeout_proves_nothing_and_probing_stops() {
+    // RENAME local end result
+    fn probing_stops_after_max_inconclusive_rounds() {
         for end in [Ok(response()), Err(CallError::TimedOut)] {
             let mut probing = Fixture::begin();
             for _ in 0..ROUNDS_MAX {
@@ -302,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn new_trigger_starts_probing_without_backoff() {
+    fn restarting_probes_skips_round_backoff() {
         let mut probing = Fixture::begin();
         assert!(!probing.complete_probe(Ok(response())).1);
         assert_eq!(probing.probes.next_deadline(), Instant(0) + ROUND_BACKOFF);
@@ -326,3 +331,6 @@ mod tests {
         assert_eq!(probing.probes.next_deadline(), Instant::NEVER);
     }
 }
+// RENAME all known existing
+// RENAME all probing fixture
+// RENAME all ends results

@@ -6,6 +6,7 @@ use metadata::internal_topics::CLUSTER_METADATA_ID;
 use protocol::{ApiKey, RequestHeader, decode_request_header};
 
 /// The DescribeCluster endpoint type for controllers (KIP-919).
+// RENAME CONTROLLERS CONTROLLER_ENDPOINT_TYPE
 const CONTROLLERS: i8 = 2;
 
 /// Returns whether a request is for the controller rather than the broker on the same listener.
@@ -160,3 +161,5 @@ mod tests {
         assert!(!is_for_controller(&Bytes::from_static(b"\0")));
     }
 }
+// RENAME all asked is_routed
+// RENAME all of_controllers describe_controllers

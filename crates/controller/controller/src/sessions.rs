@@ -26,8 +26,8 @@ pub(crate) struct Session {
     last_heartbeat: Instant,
     /// The brokers that this one reports as unreachable, each with the time of the first report.
     unreachable: BTreeMap<BrokerId, Instant>,
-    /// Whether several brokers have reported this one as unreachable. Only matters before its first
-    /// heartbeat.
+    /// Whether several brokers have reported this broker as unreachable, which shortens its session
+    /// until its first heartbeat.
     is_suspected: bool,
     /// When the broker first reported that its metadata fetches fail.
     metadata_stalled_since: Option<Instant>,
@@ -44,9 +44,10 @@ pub(crate) struct Session {
     /// shutdown.
     shutdown_offset: Option<Offset>,
     /// Whether a fencing job is pending.
+    // RENAME fencing is_fencing_pending
     fencing: bool,
-    /// Whether the session expired here and this controller has not yet considered resigning over
-    /// it.
+    /// Whether the session has expired and this controller has yet to check if it should resign, in
+    /// case another controller can reach the broker.
     has_expired: bool,
     /// Whether the process is believed to have exited: its shutdown was approved, or its endpoint
     /// refused a connection.
@@ -54,6 +55,7 @@ pub(crate) struct Session {
     /// Whether refused probes led to the broker being declared dead.
     proven_dead: bool,
     /// Number of times that the broker sent a heartbeat after being declared dead.
+    // RENAME wrong_proofs false_positives
     wrong_proofs: u32,
     /// Refused probes are ignored until this time.
     ignores_refusals_until: Instant,
@@ -88,6 +90,7 @@ impl Session {
         self.renewed_at + self.length(timeout)
     }
 
+    // RENAME length effective_timeout
     fn length(&self, timeout: Duration) -> Duration {
         match self.is_suspected && !self.has_heartbeat {
             true => timeout / 3,
@@ -218,8 +221,9 @@ impl BrokerSessions {
     }
 
     /// Returns whether the metadata fetches of `broker` have failed for a whole session while most
-    /// active brokers have newer metadata. If most brokers fail, this controller is the likely
-    /// cause.
+    /// active brokers have newer metadata. If the fetches of most brokers fail, this controller is
+    /// the likely cause.
+    // RENAME is_left_behind has_stale_metadata
     pub(crate) fn is_left_behind(&self, broker: BrokerId, image: &Image) -> bool {
         let Some(session) = self.sessions.get(&broker) else {
             return false;
@@ -234,9 +238,9 @@ impl BrokerSessions {
         ahead.count() > active().count() / 2
     }
 
-    /// Returns the reports of the brokers that sent a heartbeat within `window`. A report is
-    /// confirmed once it has lasted that long, so a dead broker drops out before any report about
-    /// it is confirmed.
+    /// Returns the connectivity reports of the brokers that sent a heartbeat within `window`. A
+    /// report is confirmed once it has lasted for `window`, so a dead broker is excluded before any
+    /// report about it is confirmed.
     pub(crate) fn connectivity(&self, window: Duration, now: Instant) -> Connectivity {
         let is_alive =
             |session: &Session| session.has_heartbeat && now.since(session.last_heartbeat) < window;
@@ -284,6 +288,7 @@ impl BrokerSessions {
     }
 
     /// Marks a registration as proven dead. Returns whether the caller must fence it.
+    // RENAME prove_dead mark_dead
     pub(crate) fn prove_dead(&mut self, broker: BrokerId, epoch: BrokerEpoch) -> bool {
         match self.sessions.get_mut(&broker) {
             Some(session)
@@ -390,8 +395,8 @@ impl BrokerSessions {
         }
     }
 
-    /// Returns `Some` if at least two brokers other than `own` are unfenced, and no broker other
-    /// than `own` has sent a heartbeat for half a session.
+    /// Returns `Some` if at least two brokers other than `local_id` are unfenced, and no broker
+    /// other than `local_id` has sent a heartbeat for half a session.
     pub(crate) fn heartbeat_gap(
         &self,
         image: &Image,
@@ -407,7 +412,7 @@ impl BrokerSessions {
         is_silent.then_some(HeartbeatGap { since, had_contact })
     }
 
-    /// Delays [`Self::next_deadline`]. Sessions still expire, so a restarted broker can register.
+    /// Postpones fencing until `until`. Sessions still expire, so a restarted broker can register.
     pub(crate) fn postpone_fencing(&mut self, until: Instant) {
         self.fence_not_before = until;
     }
@@ -433,7 +438,7 @@ impl BrokerSessions {
         silent.map(|(id, _)| *id).collect()
     }
 
-    /// Empties [`Self::fenced_by_timeout`].
+    /// Clears the expirations that [`Self::fenced_by_timeout`] reports.
     pub(crate) fn forget_expirations(&mut self) {
         self.sessions
             .values_mut()
@@ -461,6 +466,7 @@ mod tests {
     const EPOCH: BrokerEpoch = BrokerEpoch(9);
 
     /// Returns the length of a 3 s session after heartbeats at these intervals.
+    // RENAME session_after session_timeout_after
     fn session_after(intervals_ms: &[u64]) -> Duration {
         let mut sessions = BrokerSessions::new(Duration::from_secs(3));
         let mut now = Instant(0);
@@ -501,7 +507,7 @@ mod tests {
     }
 
     #[test]
-    fn process_ends_on_shutdown_or_refused_probe_but_not_on_disconnect() {
+    fn shutdown_or_refused_probe_marks_broker_exited_but_disconnect_does_not() {
         let (begin, connection) = (Instant(0), ConnectionId(1));
         let mut sessions = BrokerSessions::new(Duration::from_secs(3));
         let process = |sessions: &BrokerSessions| sessions.registered_process(BROKER, begin);
@@ -525,3 +531,6 @@ mod tests {
         assert_eq!(after, RegisteredProcess::WithoutSession);
     }
 }
+// RENAME all own local_id
+// RENAME all in_service is_unfenced
+// RENAME all may_run possibly_running

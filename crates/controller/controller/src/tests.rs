@@ -35,6 +35,7 @@ use types::{
 
 use crate::{Controller, ControllerSettings};
 
+// RENAME CLUSTER CLUSTER_ID
 const CLUSTER: &str = "abcdefghijklmnopqrstuv";
 
 struct Fixture {
@@ -47,6 +48,7 @@ struct Fixture {
     _directory: LogDirectory,
 }
 
+// RENAME bytes reply_bytes
 fn bytes(reply: Reply) -> Bytes {
     match reply {
         Reply::Now(frame) => frame.into_bytes().expect("in memory or on disk"),
@@ -185,7 +187,7 @@ impl Fixture {
     fn call<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
         let sequence = self.send(version, request);
         self.take_response::<R>(version, sequence)
-            .expect("an answer at once")
+            .expect("an immediate response")
     }
 
     fn register(&mut self, incarnation: u128) -> BrokerRegistrationResponse {
@@ -264,6 +266,7 @@ impl Fixture {
         self.take_response::<FetchRequest>(17, sequence)
     }
 
+    // RENAME create create_topic
     fn create(&mut self, name: &str) -> protocol::messages::create_topics::CreateTopicsResponse {
         let topic = CreatableTopic {
             name: name.into(),
@@ -279,6 +282,7 @@ impl Fixture {
     }
 }
 
+// RENAME end_of end_offset_and_high_watermark
 fn end_of(response: &FetchResponse) -> (i64, i64) {
     let partition = &response.responses[0].partitions[0];
     let records = partition
@@ -343,13 +347,13 @@ fn metadata_fetch_stops_at_high_watermark_and_wakes_on_commit() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut bench = Fixture::start(directory.path(), 0);
     let sequence = bench.fetch(0, 0);
-    let fenced = bench.take_fetch_response(sequence).expect("an answer");
+    let fenced = bench.take_fetch_response(sequence).expect("a response");
     let partition = &fenced.responses[0].partitions[0];
     assert_eq!(partition.error_code, ErrorCode::FencedLeaderEpoch.code());
     let leader = &partition.current_leader;
     assert_eq!((leader.leader_id, leader.leader_epoch), (1, 1));
     let sequence = bench.fetch(0, 1);
-    let first = bench.take_fetch_response(sequence).expect("an answer");
+    let first = bench.take_fetch_response(sequence).expect("a response");
     let (end, high_watermark) = end_of(&first);
     assert_eq!(end, high_watermark);
     assert!(end > 5);
@@ -406,7 +410,7 @@ fn expired_session_fences_broker_and_heartbeat_unfences_it() {
 }
 
 #[test]
-fn stalled_controller_extends_sessions_before_fencing() {
+fn paused_controller_extends_sessions_before_fencing() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut bench = Fixture::start(directory.path(), 0);
     let epoch = bench.register(3).broker_epoch;
@@ -469,7 +473,7 @@ fn forwarded_request_gets_envelope_response() {
         };
         let answer = bench.call(0, &envelope);
         assert_eq!(answer.error_code, 0);
-        let described = answer.response_data.expect("an answer");
+        let described = answer.response_data.expect("a response");
         let (correlation, described) =
             decode_response::<DescribeQuorumRequest>(version, described).expect("a response");
         assert_eq!(correlation, 77);
@@ -541,7 +545,7 @@ fn batched_requests_get_separate_responses() {
         .map(|sequence| {
             let answer = bench
                 .take_response::<CreateTopicsRequest>(7, sequence)
-                .expect("an answer");
+                .expect("a response");
             answer.topics[0].error_code
         })
         .collect();
@@ -583,3 +587,11 @@ fn log_and_snapshot_use_kafka_file_names() {
     let is_snapshot = |name: &&String| name.len() == 42 && name.ends_with("-0000000001.checkpoint");
     assert_eq!(names.iter().filter(is_snapshot).count(), 1, "{names:?}");
 }
+// RENAME all bench fixture
+// RENAME all answer response
+// RENAME all refused rejected
+// RENAME all news woken
+// RENAME all named configured
+// RENAME all nobody without_principal
+// RENAME all in_service is_active
+// RENAME all set configure

@@ -21,6 +21,7 @@ fn start_cluster(seed: u64) -> Cluster {
     cluster
 }
 
+// RENAME in_service is_broker_active
 fn in_service(cluster: &Cluster, broker: BrokerId) -> bool {
     let active = cluster.active().expect("an active controller");
     cluster.controller(active).image().is_active(broker)
@@ -118,6 +119,7 @@ fn active_controller_transfers_leadership_on_shutdown() {
     });
 }
 
+// RENAME history run_random_faults
 fn history(seed: u64) {
     let mut cluster = Cluster::new(seed);
     cluster.start_all();
@@ -165,3 +167,6 @@ fn controllers_converge_after_random_faults() {
         history(seed);
     }
 }
+// RENAME all dies crashed
+// RENAME all hangs hung
+// RENAME all took elapsed

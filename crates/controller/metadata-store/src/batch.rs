@@ -71,3 +71,4 @@ pub fn decode_batch(batch: &Batch) -> Result<CommittedBatch, BatchDecodeError> {
         records,
     })
 }
+// RENAME all at decode_error

@@ -88,6 +88,7 @@ impl SharedState {
         member.events.push_back((at, event));
     }
 
+    // RENAME report_log queue_new_batches
     fn report_log(&mut self, now: Instant, to: BrokerId) {
         let from = self
             .members
@@ -218,6 +219,7 @@ impl Memory {
         }
     }
 
+    // RENAME local known leader_end
     fn deliver(&self, now: Instant, effects: &mut Effects) {
         let mut shared = self.lock();
         shared.report_log(now, self.member);
@@ -318,6 +320,7 @@ impl Store for Memory {
         self.lock().end
     }
 
+    // RENAME local known batches
     fn fetch(&mut self, _now: Now, fetch: &LogFetch, _effects: &mut Effects) -> FetchedLog {
         let shared = self.lock();
         let position = fetch.request.log_end;
@@ -401,3 +404,11 @@ impl Store for Memory {
             .map_or(look, |next| next.min(look))
     }
 }
+// RENAME all everyone member_ids
+// RENAME all holder leader_id
+// RENAME all gone leaving
+// RENAME all contender candidate
+// RENAME all held is_leader
+// RENAME all cut partial_odds
+// RENAME all answer plan
+// RENAME all look next_poll

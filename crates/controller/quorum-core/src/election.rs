@@ -16,6 +16,7 @@ use crate::timeouts::{PRE_VOTE_DOUBLINGS_MAX, VOTE_DOUBLINGS_MAX};
 use crate::{Action, ElectionState, Failure, LogView, Quorum, Request, VoteRequest, VoteResponse};
 
 /// Maximum number of times that the backoff after lost elections doubles.
+// RENAME DOUBLINGS_MAX BACKOFF_DOUBLINGS_MAX
 const DOUBLINGS_MAX: u32 = 10;
 
 /// One round of pre-votes or votes.
@@ -325,3 +326,6 @@ impl Quorum {
         self.persist_election(out);
     }
 }
+// RENAME all stand_at start_at
+// RENAME all asked kind
+// RENAME all founding is_bootstrap

@@ -440,3 +440,8 @@ impl Quorum {
         }
     }
 }
+// RENAME all greeted knows_cluster_id
+// RENAME all stand_at start_at
+// RENAME all asked kind
+// RENAME all own local
+// RENAME all fits is_expected

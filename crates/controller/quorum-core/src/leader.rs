@@ -33,8 +33,9 @@ pub(crate) struct Leader {
 #[derive(Clone, Copy, Debug)]
 struct Progress {
     position: Option<Offset>,
-    /// The position counts towards commits only from this offset on. A voter that fetches with an
-    /// empty log may have lost records, so it must first reach the leader's log end of that moment.
+    /// The replica's position counts towards commits only once it reaches this offset. A voter that
+    /// fetches with an empty log may have lost records, so it must first reach the leader's log end
+    /// offset at the time of that fetch.
     counts_from: Offset,
     /// Time of the last fetch, or of the election if there has been none.
     last_contact: Instant,
@@ -122,8 +123,8 @@ impl Leader {
     }
 }
 
-/// Returns how long a leader stays in office without fetches from a majority: the fetch timeout
-/// plus half of it for network delay.
+/// Returns how long a leader keeps its leadership without fetches from a majority: the fetch
+/// timeout plus 50 % for network delay.
 fn majority_timeout(settings: &QuorumSettings) -> Duration {
     settings.fetch_timeout * 3 / 2
 }
@@ -335,3 +336,10 @@ impl Quorum {
         })
     }
 }
+// RENAME all heard contacts
+// RENAME all every interval
+// RENAME all refusal error
+// RENAME all own local_id
+// RENAME all theirs remote_id
+// RENAME all sensible is_valid
+// RENAME all itself local

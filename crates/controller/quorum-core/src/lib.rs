@@ -17,6 +17,7 @@ mod action;
 mod election;
 mod follower;
 mod leader;
+// RENAME log_facts log_view
 mod log_facts;
 mod message;
 mod quorum;

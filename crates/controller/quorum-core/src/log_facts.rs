@@ -34,6 +34,7 @@ pub trait LogView {
 
 /// How a fetch position relates to the leader's log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Validity PositionValidity
 pub(crate) enum Validity {
     Valid,
     Diverging(LogPosition),
@@ -42,6 +43,7 @@ pub(crate) enum Validity {
 
 /// Checks whether a replica's log that ends at `position` is a prefix of `log`. If not, returns the
 /// point of divergence or the snapshot to fetch.
+// RENAME validate validate_position
 pub(crate) fn validate(log: &dyn LogView, position: LogPosition) -> Validity {
     if position.offset == Offset::ZERO && log.start() == Offset::ZERO {
         return Validity::Valid;
@@ -69,3 +71,4 @@ pub(crate) fn validate(log: &dyn LogView, position: LogPosition) -> Validity {
         _ => or_snapshot(Validity::Diverging(nothing)),
     }
 }
+// RENAME all nothing log_start

@@ -15,7 +15,8 @@ use crate::{
     Response,
 };
 
-/// Delay per rank before a voter starts an election, which avoids split votes.
+/// Delay before a voter starts an election, multiplied by its rank among the voters to avoid split
+/// votes.
 pub(crate) const RANK_STAGGER: Duration = Duration::from_millis(50);
 
 /// Highest epoch accepted from a peer. It is half the range, so that a single message cannot
@@ -384,6 +385,7 @@ impl Quorum {
         self.fetch_when_idle(now, log, out);
     }
 
+    // RENAME after_failure handle_failure
     fn after_failure(
         &mut self,
         now: Instant,
@@ -429,9 +431,9 @@ impl Quorum {
     /// Persists the epoch and vote, which must be durable before anything depends on them.
     ///
     /// The leader's ID need not be durable: a later vote in the same epoch cannot elect a second
-    /// leader, because a majority has already voted. A member that voted for itself persists it
-    /// anyway. Otherwise Kafka, if started on these files, would become a candidate in an epoch
-    /// that its log already has records of, and exit.
+    /// leader, because a majority has already voted. A member that voted for itself persists the
+    /// leader's ID anyway. Otherwise Kafka, if started on these files, would become a candidate in
+    /// an epoch for which its log already has records, and would exit.
     pub(crate) fn persist_election(&self, out: &mut Vec<Action>) {
         out.push(Action::PersistElection(self.election));
     }
@@ -484,3 +486,8 @@ impl Quorum {
         u32::try_from(self.settings.voters.iter().filter(before).count()).unwrap_or(u32::MAX)
     }
 }
+// RENAME all led was_leader
+// RENAME all stand_at start_at
+// RENAME all asked request_kind
+// RENAME all answer epoch_response
+// RENAME all known is_unchanged

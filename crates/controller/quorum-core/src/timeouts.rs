@@ -13,13 +13,14 @@ use crate::{Quorum, Request};
 
 /// Maximum number of doublings after elections that time out.
 pub(crate) const VOTE_DOUBLINGS_MAX: u32 = 3;
-/// The limit for pre-votes is lower, because those of an isolated member also time out and it must
-/// rejoin quickly.
+/// Maximum number of doublings after pre-votes that time out. It is lower than for votes, because
+/// an isolated member's pre-votes also time out and that member must rejoin quickly.
 pub(crate) const PRE_VOTE_DOUBLINGS_MAX: u32 = 2;
-/// The timeout halves after each such interval without a failed round.
+/// The election timeout is halved each time that this interval passes without a failed round.
+// RENAME HALVED_AFTER BACKOFF_DECAY_INTERVAL
 const HALVED_AFTER: Duration = Duration::from_secs(60);
-/// Upper limit on the measured store time. A longer stall says nothing about the speed of other
-/// disks.
+/// Upper limit on the measured time to persist state. A longer delay says nothing about the speed
+/// of other nodes' disks.
 const STORE_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// The number of times that the election timeout is currently doubled.
@@ -110,3 +111,4 @@ mod tests {
         assert_eq!(later, [3, 2, 1, 0, 0]);
     }
 }
+// RENAME all stand_at start_at

@@ -73,6 +73,7 @@ impl Quorum {
     }
 
     /// Returns whether a request's cluster ID conflicts with this member's committed one.
+    // RENAME local own local_id
     pub(crate) fn is_other_cluster(&self, cluster_id: Option<&String>) -> bool {
         match (cluster_id, &self.membership.cluster_id) {
             (Some(theirs), Some(own)) => self.membership.is_cluster_id_committed && theirs != own,
@@ -152,8 +153,8 @@ impl Quorum {
         }
     }
 
-    /// If this member is the leader, announces that to a voter that has requested a vote and so is
-    /// evidently unaware of it.
+    /// If this member is the leader, sends BeginQuorumEpoch to a voter that has requested a vote
+    /// and therefore does not know the leader.
     fn announce_leader_to_candidate(&mut self, candidate: BrokerId, out: &mut Vec<Action>) {
         if self.is_leader()
             && candidate != self.settings.node
@@ -229,6 +230,7 @@ impl Quorum {
     }
 
     /// Handles a resigning leader's EndQuorumEpoch request.
+    // RENAME local own leads_epoch
     pub fn on_end_quorum_epoch(
         &mut self,
         now: Instant,
@@ -273,3 +275,11 @@ impl Quorum {
         }
     }
 }
+// RENAME all refusal rejection
+// RENAME all stand_at start_at
+// RENAME all founding is_bootstrap
+// RENAME all theirs remote_id
+// RENAME all place rank
+// RENAME all itself is_self
+// RENAME all second is_second_leader
+// RENAME all log_suffices is_up_to_date

@@ -106,7 +106,7 @@ fn new_quorum_needs_all_voters_and_agrees_on_cluster_id() {
 }
 
 #[test]
-fn crashed_leader_is_replaced_quickly_after_connection_refused() {
+fn connection_refused_triggers_fast_leader_failover() {
     let mut simulation = bootstrapped(3, 3);
     let leader = simulation.leader().expect("a leader");
     commit_one_record(&mut simulation, "a commit");
@@ -239,7 +239,7 @@ fn wiped_voter_cannot_vote_until_it_has_caught_up() {
 }
 
 #[test]
-fn node_with_cluster_data_prevents_second_bootstrap() {
+fn voter_with_lost_log_prevents_new_cluster_bootstrap() {
     for bereft in [vec![A, B, C], vec![B], vec![C]] {
         let mut simulation = bootstrapped(3, 7);
         simulation.run_for(ms(500));
@@ -440,6 +440,7 @@ fn single_voter_survives_random_faults() {
 }
 
 /// A log with a single flushed record.
+// RENAME OneRecord SingleRecordLog
 struct OneRecord;
 
 impl LogView for OneRecord {
@@ -467,7 +468,7 @@ impl LogView for OneRecord {
     }
 }
 
-/// Creates one of three voters, with a [`OneRecord`] log and no known leader.
+/// Creates one of three voters, with a [`SingleRecordLog`] and no known leader.
 fn standalone_voter(
     now: Instant,
     election_backoff_max: Duration,
@@ -593,3 +594,12 @@ fn unsupported_pre_vote_counts_as_granted() {
     assert!(!asks(Failure::Refused));
     assert!(asks(Failure::Unsupported));
 }
+// RENAME all what description
+// RENAME all wanted target
+// RENAME all bereft with_data
+// RENAME all answer response
+// RENAME all whole all_intact
+// RENAME all ends is_caught_up
+// RENAME all asked request_times
+// RENAME all asks requests_vote
+// RENAME all died crashed_at

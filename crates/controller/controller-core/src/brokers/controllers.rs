@@ -83,3 +83,4 @@ pub fn decide_unregister_controller(
     let record = UnregisterControllerRecord { controller_id };
     Ok(Decision::atomic(vec![record.into()], ()))
 }
+// RENAME all known existing

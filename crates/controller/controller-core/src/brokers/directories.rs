@@ -113,9 +113,10 @@ fn mark_data_lost(change: &mut PartitionChange<'_>, broker: BrokerId) {
     change.lost_data.push(broker);
 }
 
-/// Appends the records for a broker's newly failed log directories. Their replicas leave the ISR
-/// and also the ELR, because a failed disk may come back without its latest writes. The directories
-/// are then removed from the registration.
+/// Appends the records for a broker's newly failed log directories. The replicas in them leave the
+/// ISR and also the ELR, because a failed disk may come back without its latest writes. The
+/// directories are then removed from the registration.
+// RENAME fail_directories_into append_directory_failure_records
 pub(super) fn fail_directories_into(
     cluster: Cluster<'_>,
     broker: &BrokerRegistration,
@@ -165,3 +166,8 @@ pub(super) fn fail_directories_into(
         }));
     }
 }
+// RENAME all answers results
+// RENAME all answer result
+// RENAME all found valid_assignments
+// RENAME all concerned is_affected
+// RENAME all is_gone old_directory_offline

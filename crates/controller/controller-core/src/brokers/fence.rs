@@ -49,6 +49,7 @@ pub fn decide_fence(cluster: Cluster<'_>, brokers: &[BrokerId]) -> Decision<Fenc
 }
 
 /// Appends the records that fence `brokers`, which must be registered.
+// RENAME fence_into append_fence_records
 pub(crate) fn fence_into(cluster: Cluster<'_>, brokers: &[BrokerId], records: &mut Vec<Record>) {
     if brokers.is_empty() {
         return;

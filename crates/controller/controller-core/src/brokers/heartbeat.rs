@@ -92,8 +92,8 @@ pub fn decide_heartbeat(
     let is_caught_up = heartbeat.metadata_offset >= broker.registered_at;
     let before = state_of(broker);
     let mut records = Vec::new();
-    // Handle a new directory failure on its own, because other changes must be based on the
-    // resulting leaderships. They follow with the next heartbeat.
+    // A new directory failure gets a separate decision, because it moves leaderships on which the
+    // other changes depend. Those changes follow with the next heartbeat.
     fail_directories_into(cluster, broker, &heartbeat.offline_log_dirs, &mut records);
     if !records.is_empty() {
         let outcome = HeartbeatOutcome {
@@ -194,6 +194,7 @@ fn next_state(
 }
 
 /// Appends the records that unfence the broker and elect it for leaderless partitions.
+// RENAME unfence_into append_unfence_records
 fn unfence_into(cluster: Cluster<'_>, broker: &Arc<BrokerRegistration>, records: &mut Vec<Record>) {
     records.push(registration_change(broker, |change| {
         change.fenced = UNFENCE
@@ -214,3 +215,5 @@ pub(super) fn registration_change(
     set(&mut change);
     change.into()
 }
+// RENAME all seen is_propagated
+// RENAME all set update

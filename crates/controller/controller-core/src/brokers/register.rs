@@ -172,8 +172,8 @@ pub fn decide_register_broker(
 }
 
 /// Returns whether a new process may take over a registered broker ID. While the session is active,
-/// only a restart on the same log directories may. It proves this with the broker epoch that its
-/// predecessor stored there.
+/// this is allowed only for a restart on the same log directories, which the new process proves by
+/// sending the broker epoch stored in them.
 fn may_replace(
     existing: &BrokerRegistration,
     request: &BrokerRegistrationRequest,
@@ -220,3 +220,9 @@ fn check_directories(
     }
     Ok(())
 }
+// RENAME all terms context
+// RENAME all same_run same_incarnation
+// RENAME all says_otherwise epoch_mismatch
+// RENAME all passage transition
+// RENAME all leaves leaving
+// RENAME all may_have_lost may_have_lost_data

@@ -37,6 +37,7 @@ pub(crate) struct PartitionChange<'a> {
     /// Brokers that may have lost acknowledged records. They leave the ELR and cannot be elected.
     pub(crate) lost_data: Vec<BrokerId>,
     /// A broker that the same decision unfences.
+    // RENAME returning unfencing_broker
     pub(crate) returning: Option<BrokerId>,
     /// Log directories that brokers have reported for their replicas.
     pub(crate) directories: BTreeMap<BrokerId, DirectoryId>,
@@ -278,3 +279,10 @@ pub(crate) fn new_leader(record: &PartitionChangeRecord) -> Option<BrokerId> {
 pub(crate) fn raw_ids(ids: &[BrokerId]) -> Vec<i32> {
     ids.iter().map(|id| id.0).collect()
 }
+// RENAME all suffice is_isr_large_enough
+// RENAME all counts is_elr_valid
+// RENAME all found reported
+// RENAME all barred is_excluded
+// RENAME all known has_last_known_leader
+// RENAME all nothing empty_change
+// RENAME all done completed

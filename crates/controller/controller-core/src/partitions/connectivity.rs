@@ -58,6 +58,7 @@ impl Connectivity {
     }
 
     /// Returns whether `broker` would be a transaction coordinator that cannot reach some leaders.
+    // RENAME is_unfit_coordinator is_disconnected_coordinator
     pub(super) fn is_unfit_coordinator(&self, topic: &Topic, broker: BrokerId) -> bool {
         topic.name.as_str() == TRANSACTION_STATE && self.broken_links(broker).next().is_some()
     }
@@ -81,6 +82,7 @@ pub struct ConnectivityChanges {
     pub transferred: usize,
 }
 
+// RENAME Remedy RepairAction
 enum Remedy {
     RemoveFollowers(Vec<BrokerId>),
     TransferTo(BrokerId),
@@ -138,8 +140,8 @@ pub fn decide_unreachable_leaders(
     Decision::splittable(records, rerouted)
 }
 
-/// Returns whether a partition with a leader lacks `min.insync.replicas` usable replicas, and would
-/// have them if the `silent` brokers were unfenced.
+/// Returns whether a partition with a leader has fewer than `min.insync.replicas` usable replicas,
+/// and would have enough if the `silent` brokers (fenced for missing heartbeats) were unfenced.
 pub fn needs_silent_brokers(
     cluster: Cluster<'_>,
     connectivity: &Connectivity,
@@ -166,6 +168,7 @@ pub fn needs_silent_brokers(
     })
 }
 
+// RENAME choose_remedy choose_repair_action
 fn choose_remedy(
     cluster: Cluster<'_>,
     connectivity: &Connectivity,
@@ -215,7 +218,8 @@ fn choose_remedy(
     cut.into_iter().find(can_take_over).map(Remedy::TransferTo)
 }
 
-/// Chooses an ISR member without a broken link, if the leader has a confirmed one.
+/// Chooses a new transaction coordinator if the current one has a confirmed broken link. The
+/// successor must be an ISR member without broken links.
 fn choose_coordinator(
     cluster: Cluster<'_>,
     connectivity: &Connectivity,
@@ -234,3 +238,7 @@ fn choose_coordinator(
     let successor = partition.replicas.iter().copied().find(can_coordinate);
     successor.map(Remedy::MoveCoordinatorTo)
 }
+// RENAME all rerouted changes
+// RENAME all wanted target_leader
+// RENAME all cut disconnected
+// RENAME all is_cut_member is_disconnected

@@ -150,3 +150,5 @@ fn elect(
         }
     }
 }
+// RENAME all answers results
+// RENAME all answer result

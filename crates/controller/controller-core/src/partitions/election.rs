@@ -16,12 +16,13 @@ pub(crate) enum Election {
     Recovered(BrokerId),
 }
 
-/// The inputs of an election. The sets already include the pending change.
+/// The inputs of an election. The replica lists already reflect the pending change.
 pub(crate) struct Candidates<'a> {
     pub(crate) replicas: &'a [BrokerId],
     pub(crate) in_sync: &'a [BrokerId],
     pub(crate) eligible_leaders: &'a [BrokerId],
-    /// The recorded value, which holds the last leader only while the partition is leaderless.
+    /// The partition's last known ELR. It holds the last leader while the partition is leaderless,
+    /// and is empty otherwise.
     pub(crate) last_known_eligible_leaders: &'a [BrokerId],
     /// The current leader.
     pub(crate) leader: BrokerId,
@@ -97,3 +98,5 @@ impl Candidates<'_> {
         }
     }
 }
+// RENAME all holds_everything has_committed_records
+// RENAME all nobody_else isr_and_elr_empty

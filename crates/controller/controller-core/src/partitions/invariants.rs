@@ -32,6 +32,7 @@ pub(super) fn assert_valid_change(
     }
 }
 
+// RENAME broken_state_rule violated_state_invariant
 fn broken_state_rule(partition: &PartitionRegistration) -> Option<&'static str> {
     let (isr, elr) = (&partition.in_sync, &partition.eligible_leaders);
     let are_distinct_replicas = |ids: &[BrokerId]| {
@@ -72,6 +73,7 @@ fn broken_state_rule(partition: &PartitionRegistration) -> Option<&'static str> 
     ])
 }
 
+// RENAME broken_change_rule violated_change_invariant
 fn broken_change_rule(
     before: &PartitionRegistration,
     after: &PartitionRegistration,
@@ -128,6 +130,7 @@ fn broken_change_rule(
     ])
 }
 
+// RENAME first_broken first_violation
 fn first_broken<const N: usize>(rules: [(bool, &'static str); N]) -> Option<&'static str> {
     let broken = rules.into_iter().find(|(holds, _)| !holds);
     broken.map(|(_, rule)| rule)

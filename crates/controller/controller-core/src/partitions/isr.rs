@@ -146,6 +146,7 @@ enum AppliedProposal {
     NewLeader(PartitionRegistration),
 }
 
+// RENAME decide_one decide_proposal
 fn decide_one(
     cluster: Cluster<'_>,
     broker: BrokerId,
@@ -267,3 +268,10 @@ fn ineligibility_reason(
         Some(_) => None,
     }
 }
+// RENAME all answers results
+// RENAME all answer result
+// RENAME all why reason
+// RENAME all place index
+// RENAME all known is_valid
+// RENAME all twice is_duplicate
+// RENAME all problem error

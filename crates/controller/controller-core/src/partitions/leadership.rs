@@ -77,3 +77,4 @@ pub(crate) fn leads_any(cluster: Cluster<'_>, broker: BrokerId) -> bool {
         .flat_map(|topic| topic.partitions.values());
     partitions.any(|partition| partition.leader == broker)
 }
+// RENAME all concerned affected

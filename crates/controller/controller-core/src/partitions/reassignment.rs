@@ -269,3 +269,9 @@ pub fn list_reassignments(
             .collect(),
     }
 }
+// RENAME all answers results
+// RENAME all place position
+// RENAME all eligible_count is_elr_valid
+// RENAME all nobody_kept_is_safe keeps_no_complete_replica
+// RENAME all somebody_was had_complete_replica
+// RENAME all kept without_adding

@@ -147,7 +147,8 @@ pub fn decide_recoveries(
             unreachable!("broker {leader} is up but cannot lead {topic_id}-{index}");
         };
         assert_eq!(new_leader(&election), Some(leader), "{topic_id}-{index}");
-        // Restored metadata may be older than the log, and the new epoch must be above the log's.
+        // Metadata restored from a backup may be older than the log. Skip leader epochs so that the
+        // new one is higher than any in the log.
         let report = recovery.current_report(cluster, leader);
         let last_epoch = report.map_or(partition.leader_epoch, |report| report.last_epoch);
         for _ in partition.leader_epoch.0..last_epoch.0 {
@@ -187,7 +188,7 @@ impl Recovery {
             }
             return most_complete(reports, last_leader).filter(|&replica| is_up(replica));
         }
-        // Without the last leader's report, no other log is known to be longer than its own.
+        // If the last leader has not reported, no other replica is known to have a longer log.
         if self.current_report(cluster, last_leader).is_none() {
             return Some(last_leader);
         }
@@ -205,6 +206,7 @@ impl Recovery {
 
 /// Returns the replica with the highest last epoch, then the highest end offset. Ties go to a
 /// non-empty log, then to the last leader, then to the first replica.
+// RENAME most_complete most_complete_replica
 fn most_complete(
     mut reports: Vec<(BrokerId, LogReport)>,
     last_leader: BrokerId,

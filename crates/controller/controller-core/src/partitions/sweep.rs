@@ -14,6 +14,7 @@ pub struct SweepOutcome {
     /// Number of leaders elected.
     pub elected: usize,
     /// Whether the pass stopped at its limit, so that more elections may be needed.
+    // RENAME more has_more
     pub more: bool,
 }
 
@@ -43,6 +44,7 @@ pub fn decide_leaders_for_leaderless(
 }
 
 #[derive(Clone, Copy)]
+// RENAME SweepGoal SweepTarget
 enum SweepGoal<'a> {
     PreferredLeader(&'a Connectivity),
     AnyLeader,
@@ -106,3 +108,7 @@ fn sweep(
     };
     Decision::splittable(records, swept)
 }
+// RENAME all need target
+// RENAME all concerned needs_election
+// RENAME all wanted is_successful
+// RENAME all swept outcome

@@ -64,7 +64,8 @@ pub enum CreateTopicError {
     /// The request lists the topic more than once.
     #[error("Duplicate topic name: '{0}' is in the request more than once.")]
     DuplicateTopic(String),
-    /// The request has both a manual assignment and the named count.
+    /// The request has a manual assignment and also sets the partition count or replication factor.
+    /// The value names that field.
     #[error("A manual partition assignment was specified, but {0} was not set to -1.")]
     AssignmentWithCount(&'static str),
     /// The assigned partitions are not numbered consecutively from zero.
@@ -349,3 +350,10 @@ fn auto_placed_partitions(
         .map(|partition| partition.ok_or(refuse(PlacementError::AllFenced)))
         .collect()
 }
+// RENAME all wanted requested
+// RENAME all refused rejected
+// RENAME all answers results
+// RENAME all answer result
+// RENAME all twice repeated
+// RENAME all at_run_time dynamic
+// RENAME all refuse placement_error

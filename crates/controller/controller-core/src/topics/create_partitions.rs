@@ -194,3 +194,8 @@ fn add_partitions(
     records.extend(partition_records(topic.id, first, &partitions));
     Ok(())
 }
+// RENAME all answers results
+// RENAME all answer result
+// RENAME all twice is_duplicate
+// RENAME all known existing
+// RENAME all wanted request

@@ -39,3 +39,4 @@ pub fn decide_delete_topics(
     }
     Decision::atomic(records, answers)
 }
+// RENAME all answers results

@@ -137,3 +137,4 @@ pub fn random_topic_id(random: [u8; 16]) -> TopicId {
     bytes[VARIANT] = bytes[VARIANT] & 0x3f | 0x80;
     Uuid(bytes)
 }
+// RENAME all twice duplicate

@@ -155,6 +155,7 @@ pub(crate) fn place_replicas(
     Ok(placed)
 }
 
+// RENAME place_one place_partition
 fn place_one(racks: &mut [Rack], leading: usize, factor: usize) -> Vec<BrokerId> {
     let count = racks.len();
     let mut replicas = Vec::with_capacity(factor);
@@ -188,3 +189,9 @@ pub(super) fn all_cordoned(broker: &metadata::BrokerRegistration) -> bool {
         _ => false,
     }
 }
+// RENAME all place index
+// RENAME all moved shift
+// RENAME all turns rotation
+// RENAME all in_service unfenced_count
+// RENAME all leading leader_rack
+// RENAME all leads first_replica

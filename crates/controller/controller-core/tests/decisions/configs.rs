@@ -7,6 +7,7 @@ use controller_core::{
 };
 use metadata::ConfigResource;
 
+// RENAME set set_config
 fn set(
     simulation: &mut Simulation,
     resource: &ConfigResource,
@@ -114,3 +115,4 @@ fn duplicate_resource_and_duplicate_key_have_distinct_messages() {
         ]
     );
 }
+// RENAME all answer result

@@ -16,7 +16,7 @@ fn three_replicas(min_isr: usize) -> Simulation {
     simulation
 }
 
-/// Builds confirmed reports from `cuts`, a list of (reporter, unreachable broker) pairs.
+/// Builds confirmed reports from `broken_links`, a list of (reporter, unreachable broker) pairs.
 fn connectivity(alive: &[i32], cuts: &[(i32, i32)]) -> Connectivity {
     let reports = |&broker: &i32| {
         let own = cuts.iter().filter(|(from, _)| *from == broker);
@@ -132,3 +132,7 @@ fn transaction_coordinator_moves_to_fully_connected_broker() {
         assert_eq!(preferred.outcome.elected, 0);
     }
 }
+// RENAME all cuts broken_links
+// RENAME all cut broken_link
+// RENAME all own reported
+// RENAME all blocked lost

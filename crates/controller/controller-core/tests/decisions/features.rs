@@ -8,7 +8,9 @@ use controller_core::{
 use metadata::records::{ConfigRecord, UserScramCredentialRecord};
 use metadata::{ConfigResource, ConfigResourceType, Image, MetadataVersion, Record};
 
+// RENAME ELIGIBLE ELR_FEATURE
 const ELIGIBLE: &str = metadata::ELIGIBLE_LEADER_REPLICAS_VERSION;
+// RENAME TRANSACTIONS TRANSACTION_FEATURE
 const TRANSACTIONS: &str = metadata::TRANSACTION_VERSION;
 
 fn levels(simulation: &Simulation) -> Vec<(&str, i16)> {
@@ -108,7 +110,7 @@ fn lossy_downgrade_is_rejected_even_if_unsafe() {
 }
 
 #[test]
-fn elr_requires_supporting_metadata_version() {
+fn enabling_elr_fails_if_metadata_version_is_too_low() {
     let mut simulation = Simulation::formatted(&[("metadata.version", 22)]);
     let refused = update(&mut simulation, &[(ELIGIBLE, 1)], UpgradeType::Upgrade);
     assert!(
@@ -214,3 +216,8 @@ fn transactions_require_support_from_all_registered_brokers() {
         "{refused:?}"
     );
 }
+// RENAME all begins expected
+// RENAME all refused rejected
+// RENAME all rise upgrade
+// RENAME all wanted feature_update
+// RENAME all brought imported

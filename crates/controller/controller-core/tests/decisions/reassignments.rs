@@ -102,7 +102,7 @@ fn reassignment_waits_only_for_added_replicas() {
 }
 
 #[test]
-fn reassignment_waits_if_shrinking_below_min_isr_or_in_zookeeper_mode() {
+fn reassignment_waits_for_min_isr_or_for_all_replicas_on_zookeeper() {
     let cases = [
         (&[1, 2, 3][..], &[4, 3][..], &[1, 2, 4][..], 1),
         (&[1, 2, 3], &[4, 2, 3], &[1, 4], 2),
@@ -279,3 +279,9 @@ fn ongoing_reassignments_are_listed() {
         (1, 0, 0)
     );
 }
+// RENAME all answer result
+// RENAME all everybody all_replicas
+// RENAME all cordons heartbeat
+// RENAME all named list_topic
+// RENAME all beyond unknown_partition
+// RENAME all more higher_factor

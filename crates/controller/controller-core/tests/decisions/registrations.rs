@@ -67,3 +67,7 @@ fn invalid_registration_is_rejected_with_message() {
         );
     }
 }
+// RENAME all terms context
+// RENAME all refused rejected
+// RENAME all without no_directories
+// RENAME all stolen duplicate_directory

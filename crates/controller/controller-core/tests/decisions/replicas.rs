@@ -297,7 +297,7 @@ fn invalid_isr_proposals_return_specific_errors() {
 }
 
 #[test]
-fn last_known_leader_is_elected_as_recovering_if_all_lost_data() {
+fn last_known_leader_is_elected_if_all_replicas_lost_data() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.create_topic("t", &[1, 2], 2);
     simulation.fence(&[1, 2]);
@@ -515,7 +515,7 @@ fn broker_without_leaderships_shuts_down_immediately() {
 }
 
 #[test]
-fn broker_is_unfenced_only_when_caught_up_willing_and_alive() {
+fn broker_stays_fenced_until_caught_up_and_ready() {
     let mut simulation = Simulation::fresh();
     simulation.start(1, None);
     let registered_at = simulation
@@ -608,6 +608,7 @@ fn with_two_directories(
     (good, bad)
 }
 
+// RENAME assign assign_directory
 fn assign(simulation: &mut Simulation, broker: i32, directory: Uuid) {
     let assignment = controller_core::DirectoryAssignment {
         directory,
@@ -706,7 +707,7 @@ fn disable_eligible_leaders(simulation: &mut Simulation) {
 }
 
 #[test]
-fn elr_member_is_elected_if_feature_was_disabled_with_empty_isr() {
+fn elr_member_is_elected_if_elr_is_disabled_while_isr_is_empty() {
     for (returns, leads) in [(&[3, 2][..], 3), (&[1, 2], 2)] {
         let mut simulation = Simulation::with_brokers(3);
         simulation.create_topic("t", &[1, 2, 3], 2);
@@ -736,3 +737,14 @@ fn without_elr_last_isr_member_stays_and_leads_again() {
     simulation.restart_cleanly(1);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
 }
+// RENAME all terms context
+// RENAME all why reason
+// RENAME all refused rejected
+// RENAME all these partitions
+// RENAME all answer result
+// RENAME all answers results
+// RENAME all beat heartbeat
+// RENAME all places assignments
+// RENAME all swept sweep
+// RENAME all returns restart_order
+// RENAME all leads expected_leader

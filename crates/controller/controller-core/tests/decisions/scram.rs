@@ -18,7 +18,7 @@ fn alteration(mechanism: i8, iterations: Option<i32>) -> ScramAlteration {
 }
 
 #[test]
-fn duplicate_user_gets_first_error() {
+fn user_listed_twice_gets_error_of_first_failed_change() {
     let mut simulation = Simulation::fresh();
     let mut alter = |alterations: &[ScramAlteration]| {
         let decision = decide_alter_scram_credentials(simulation.cluster(), alterations);
@@ -32,3 +32,4 @@ fn duplicate_user_gets_first_error() {
     let twice = alter(&[store.clone(), store.clone(), remove]);
     assert_eq!(twice, Err(AlterScramError::DuplicateUser));
 }
+// RENAME all answers results

@@ -21,12 +21,14 @@ const BROKERS: i32 = 5;
 const STEPS: usize = 250;
 const SEEDS: u64 = 80;
 
+// RENAME Key PartitionKey
 type Key = (Uuid, PartitionIndex);
 
 struct History {
     simulation: Simulation,
     random: Random,
     /// The replicas of each partition that hold every committed record.
+    // RENAME holders complete_replicas
     holders: BTreeMap<Key, BTreeSet<BrokerId>>,
     /// Number of unclean elections.
     unclean: usize,
@@ -75,8 +77,8 @@ impl History {
                     || before.eligible_leaders.contains(&after.leader);
                 if !may_lead && after.leader_recovery_state == LeaderRecoveryState::Recovering {
                     // After an unclean election, the new leader's log defines what is committed. A
-                    // broker that lost its data does not count as a holder, even in the same
-                    // decision.
+                    // broker that lost its data does not count as complete, even if it lost the
+                    // data in the same decision.
                     let holders = self.holders.get(&key).expect("every partition is known");
                     let mut members = before.in_sync.iter().chain(&before.eligible_leaders);
                     let nobody_held_it = !members.any(|member| holders.contains(member));
@@ -105,6 +107,7 @@ impl History {
         config.is_some_and(|value| &**value == "true")
     }
 
+    // RENAME check_holders check_complete_replicas
     fn check_holders(&self) {
         for (name, key, partition) in self.partitions() {
             let holders = self.holders.get(&key).expect("every partition is known");
@@ -193,6 +196,7 @@ impl History {
         });
     }
 
+    // RENAME broker_event random_broker_event
     fn broker_event(&mut self) {
         let broker = i32::try_from(self.random.below(BROKERS as usize)).expect("small") + 1;
         let registered = self.simulation.image.broker(id(broker)).cloned();
@@ -248,6 +252,7 @@ impl History {
         }
     }
 
+    // RENAME topic_event random_topic_event
     fn topic_event(&mut self) {
         let names: Vec<_> = self
             .simulation
@@ -452,3 +457,13 @@ fn partitions_with_isr_or_elr_get_leader_when_all_brokers_return() {
         }
     }
 }
+// RENAME all dice rng
+// RENAME all answer result
+// RENAME all nobody_held_it no_complete_member
+// RENAME all led_last was_last_leader
+// RENAME all led with_leader
+// RENAME all known registration
+// RENAME all doomed deleted
+// RENAME all somebody has_candidate
+// RENAME all problem payload
+// RENAME all enough min_isr

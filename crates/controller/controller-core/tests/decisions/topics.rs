@@ -73,7 +73,7 @@ fn topic_creation_writes_topic_config_and_partition_records_in_order() {
 }
 
 #[test]
-fn safe_min_isr_applies_only_to_three_replicas_without_override() {
+fn min_isr_defaults_to_2_only_with_three_replicas_and_no_override() {
     let mut simulation = Simulation::with_brokers(3);
     let minimum = |created: Result<controller_core::CreatedTopic, _>| {
         created
@@ -353,6 +353,7 @@ fn topic_deletion_removes_config_and_frees_name() {
     assert_ne!(simulation.image.topic("t").expect("it exists").id, old);
 }
 
+// RENAME set set_config
 fn set(
     simulation: &mut Simulation,
     resource: ConfigResource,
@@ -367,6 +368,7 @@ fn set(
     )
 }
 
+// RENAME alter alter_config
 fn alter(
     simulation: &mut Simulation,
     resource: ConfigResource,
@@ -604,3 +606,10 @@ fn assignment_exceeding_store_limit_is_rejected() {
     assert_eq!(refused, expected);
     assert!(refused.to_string().contains("jute.maxbuffer"), "{refused}");
 }
+// RENAME all refused rejection
+// RENAME all by_hand assign_manually
+// RENAME all led count
+// RENAME all wanted request
+// RENAME all answers results
+// RENAME all made created
+// RENAME all alike colliding

@@ -179,3 +179,7 @@ pub(super) fn describe_acls(state: &State, incoming: IncomingRequest<'_>) -> Rep
         ..DescribeAclsResponse::default()
     })
 }
+// RENAME all asked request
+// RENAME all refused error_response
+// RENAME all why message
+// RENAME all known acls

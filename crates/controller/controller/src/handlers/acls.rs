@@ -22,6 +22,13 @@ const NO_AUTHORIZER: &str = "No Authorizer is configured.";
 impl Decide for CreateAclsRequest {
     const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
+    // RENAME local asked creation
+    // RENAME local refusals rejections
+    // RENAME local refusal rejection
+    // RENAME local answer result
+    // RENAME local is_refused is_rejected
+    // RENAME local refused pairs
+    // RENAME local why reason
     fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<CreateAclsResponse> {
         if context.authorizer.is_none() {
             return Outcome::without_records(self.error_response(ErrorCode::SecurityDisabled));
@@ -76,6 +83,7 @@ impl Decide for CreateAclsRequest {
         Outcome::new(records, response)
     }
 
+    // RENAME local refused result
     fn error_response(&self, error: ErrorCode) -> CreateAclsResponse {
         let refused = AclCreationResult {
             error_code: error.code(),
@@ -92,6 +100,7 @@ fn error_message(error: ErrorCode) -> Option<Text> {
     (error == ErrorCode::SecurityDisabled).then(|| NO_AUTHORIZER.into())
 }
 
+// RENAME filter parse_filter
 fn filter(request: &DeleteAclsFilter) -> Result<AclFilter<'_>, UnknownFilter> {
     let pattern = (request.resource_type_filter, request.pattern_type_filter);
     let filter = AclFilter::from_numbers(pattern, (request.operation, request.permission_type))?;
@@ -120,6 +129,9 @@ fn matching_acl(entry: &Arc<AccessControlEntryRecord>) -> DeleteAclsMatchingAcl 
 impl Decide for DeleteAclsRequest {
     const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
+    // RENAME local known valid_filters
+    // RENAME local refused rejection
+    // RENAME local answers matches
     fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<DeleteAclsResponse> {
         if context.authorizer.is_none() {
             return Outcome::without_records(self.error_response(ErrorCode::SecurityDisabled));
@@ -156,6 +168,7 @@ impl Decide for DeleteAclsRequest {
         Outcome::new(records, response)
     }
 
+    // RENAME local refused result
     fn error_response(&self, error: ErrorCode) -> DeleteAclsResponse {
         let refused = DeleteAclsFilterResult {
             error_code: error.code(),

@@ -77,7 +77,8 @@ pub(super) fn handle(state: &mut State, incoming: IncomingRequest<'_>) -> Reply 
     to.reply(&response)
 }
 
-/// Responds to an unsupported version in version 0, which every client can decode (KIP-511).
+/// Responds to a request with an unsupported version. The response uses version 0, which every
+/// client can decode (KIP-511).
 pub(super) fn unsupported(request: RequestId, correlation_id: i32) -> Reply {
     let to = ReplyTo {
         request,
@@ -98,3 +99,5 @@ pub(super) fn unsupported(request: RequestId, correlation_id: i32) -> Reply {
         ..ApiVersionsResponse::default()
     })
 }
+// RENAME all own supported_range
+// RENAME all served apis

@@ -121,8 +121,9 @@ impl Decide for BrokerRegistrationRequest {
     }
 }
 
-/// Returns the broker epoch and liveness that a registration is decided on. `None` if the store
-/// tracks sessions and this broker has none.
+/// Returns the broker epoch to assign and the state of the previously registered process. `None` if
+/// the store tracks sessions and this broker has none.
+// RENAME registration_terms build_registration_context
 fn registration_terms(
     request: &Registration,
     context: &DecisionContext<'_>,
@@ -490,3 +491,10 @@ impl BuildResponse for AssignReplicasToDirsRequest {
         }
     }
 }
+// RENAME all terms registration_context
+// RENAME all is_own is_local
+// RENAME all known is_registered
+// RENAME all is_of_session matches_session
+// RENAME all begins starts_shutdown
+// RENAME all answers results
+// RENAME all reached applied_offset

@@ -278,3 +278,6 @@ impl Decide for UpdateFeaturesRequest {
         }
     }
 }
+// RENAME all asked requested
+// RENAME all answer result
+// RENAME all answers results

@@ -76,7 +76,7 @@ fn user(kind: &str, name: &str) -> Principal {
     }
 }
 
-/// Builds a response without token fields.
+// RENAME without_token response_without_token
 fn without_token(
     error: ErrorCode,
     owner: &Principal,
@@ -208,3 +208,6 @@ change!(
     expiry_time_period_ms,
     decide_expire_delegation_token
 );
+// RENAME all named owner_name
+// RENAME all asked new_token
+// RENAME all named_requester reported_requester

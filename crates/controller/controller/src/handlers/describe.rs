@@ -8,7 +8,7 @@ use protocol::messages::describe_cluster::{DescribeClusterRequest, DescribeClust
 use super::{IncomingRequest, read};
 use crate::state::State;
 
-/// The endpoint type for controllers.
+// RENAME CONTROLLERS CONTROLLER_ENDPOINT_TYPE
 const CONTROLLERS: i8 = 2;
 /// Indicates that authorized operations were not requested.
 const NO_OPERATIONS: i32 = i32::MIN;

@@ -108,8 +108,12 @@ pub(super) fn handle(
     }
 }
 
+// RENAME address parse_ip_address
 fn address(bytes: &Bytes) -> Option<IpAddr> {
     let four = <[u8; 4]>::try_from(&bytes[..]).map(IpAddr::from);
     four.or_else(|_| <[u8; 16]>::try_from(&bytes[..]).map(IpAddr::from))
         .ok()
 }
+// RENAME all refuse reject
+// RENAME all why reason
+// RENAME all four ipv4

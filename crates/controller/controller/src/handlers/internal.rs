@@ -48,9 +48,11 @@ impl Job for Activation {
 
 /// Registers the active controller itself.
 #[derive(Debug)]
+// RENAME OwnRegistration SelfRegistration
 pub(crate) struct OwnRegistration(ControllerRegistrationRequest);
 
 impl OwnRegistration {
+    // RENAME local own local_endpoint
     pub(crate) fn of(settings: &ControllerSettings, own: Option<environment::Endpoint>) -> Self {
         let endpoint = own.map(|own| Endpoint {
             name: Arc::clone(&settings.listener_name),

@@ -70,3 +70,5 @@ pub(super) fn fetch_snapshot(state: &mut State, incoming: IncomingRequest<'_>) -
     let controllers = state.controllers();
     to.reply(&wire::snapshot_response(&asked, part, leader, &controllers))
 }
+// RENAME all asked parsed
+// RENAME all part chunk

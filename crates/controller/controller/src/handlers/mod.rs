@@ -40,6 +40,7 @@ use crate::reply::ReplyTo;
 use crate::state::State;
 
 /// The APIs that `dispatch` handles.
+// RENAME SERVED SUPPORTED_APIS
 pub(crate) const SERVED: [ApiKey; 36] = [
     ApiKey::Fetch,
     ApiKey::SaslHandshake,
@@ -199,7 +200,8 @@ fn not_supported(api: ApiKey) -> Reply {
     ))
 }
 
-/// Decodes the request body. The error closes the connection.
+/// Decodes the request body. On failure, returns a reply that closes the connection.
+// RENAME read decode_body
 fn read<R: protocol::Request>(incoming: IncomingRequest<'_>) -> Result<R, Reply> {
     decode_request::<R>(incoming.header, incoming.reader)
         .map_err(|error| Reply::Close(format!("{} cannot be decoded: {error}", R::KEY.name())))
@@ -224,3 +226,4 @@ fn submit<R: Decide + 'static>(state: &mut State, incoming: IncomingRequest<'_>)
         Err(reply) => reply,
     }
 }
+// RENAME all refusal rejection

@@ -48,6 +48,7 @@ fn recovery_state(number: i8) -> LeaderRecoveryState {
     }
 }
 
+// RENAME proposal to_isr_proposal
 fn proposal(topic: TopicId, partition: &request::PartitionData, version: i16) -> IsrProposal {
     let in_sync = if version >= 3 {
         let members = partition.new_isr_with_epochs.iter();
@@ -339,3 +340,9 @@ impl Decide for ListPartitionReassignmentsRequest {
         }
     }
 }
+// RENAME all answers results
+// RENAME all answer election_result
+// RENAME all of error_result
+// RENAME all refused error_result
+// RENAME all asked requested
+// RENAME all of_topic to_proposal

@@ -189,3 +189,5 @@ fn to_unix_ms(moment: Option<Instant>, now: Now) -> i64 {
         .0
         .saturating_sub(i64::try_from(ago.as_millis()).unwrap_or(i64::MAX))
 }
+// RENAME all known is_metadata_partition
+// RENAME all moment instant

@@ -24,7 +24,7 @@ impl ToErrorCode for AlterQuotaError {
     }
 }
 
-/// As in Kafka, the last name wins if an entity type is repeated.
+/// Converts the entity in a request. As in Kafka, the last name wins if an entity type is repeated.
 fn entity(components: &[EntityComponent]) -> QuotaEntity {
     let parts = components.iter().map(|part| {
         let name = part.entity_name.as_deref().map(Into::into);
@@ -97,3 +97,5 @@ fn reject_all_entries(
         ..AlterClientQuotasResponse::default()
     }
 }
+// RENAME all why message
+// RENAME all answers results

@@ -84,3 +84,5 @@ impl Decide for AlterUserScramCredentialsRequest {
         }
     }
 }
+// RENAME all asked change
+// RENAME all answer result

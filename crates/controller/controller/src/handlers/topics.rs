@@ -124,11 +124,13 @@ fn effective_configs(
     answered.collect()
 }
 
+// RENAME look_up config_value
 fn look_up<'a>(config: Option<&'a Config>, key: &str) -> Option<&'a str> {
     config?.get(key).map(|value| &**value)
 }
 
-/// Kafka's `DescribeConfigsResponse.ConfigSource`.
+/// Converts `source` to Kafka's `DescribeConfigsResponse.ConfigSource` code.
+// RENAME source config_source_code
 fn source(source: Source) -> i8 {
     match source {
         Source::Topic => 1,
@@ -527,3 +529,22 @@ impl Decide for CreatePartitionsRequest {
         }
     }
 }
+// RENAME all why message
+// RENAME all answer result
+// RENAME all answers results
+// RENAME all asked requested
+// RENAME all of_node node_config
+// RENAME all of_all cluster_config
+// RENAME all answered configs
+// RENAME all is_once is_unique
+// RENAME all may_be is_not_reserved
+// RENAME all creates_all may_create_any
+// RENAME all named topic_ref
+// RENAME all clear valid
+// RENAME all is_twice is_duplicate
+// RENAME all sees may_describe
+// RENAME all shown visible_name
+// RENAME all once unique
+// RENAME all twice duplicates
+// RENAME all known existing
+// RENAME all refused rejected

@@ -21,18 +21,23 @@ use crate::settings::ControllerStore;
 const ELECTION_BACKOFF: Duration = Duration::from_secs(2);
 /// Number of session timeouts for which a controller does not resign a second time.
 const SESSIONS_BETWEEN_RESIGNATIONS: u32 = 20;
-/// Number of session timeouts after which silent brokers are fenced even if none is left.
+/// Maximum number of session timeouts for which fencing is postponed while no broker sends
+/// heartbeats.
+// RENAME SESSIONS_WITHHELD_MAX FENCING_DELAY_SESSIONS_MAX
 const SESSIONS_WITHHELD_MAX: u32 = 10;
 /// Interval between partition checks while a broker is fenced for missing heartbeats.
 const REVIEW_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Tracks this controller's reaction to missing heartbeats.
 #[derive(Debug, Default)]
+// RENAME Isolation IsolationState
 pub(super) struct Isolation {
     resign_not_before: Instant,
-    /// When to check next whether a partition needs a silent broker.
+    /// When to check next whether a partition is unwritable without a broker that sends no
+    /// heartbeats.
     pub(super) review_at: Option<Instant>,
     /// Whether fencing is postponed until some broker sends a heartbeat.
+    // RENAME is_withholding is_fencing_postponed
     pub(super) is_withholding: bool,
 }
 
@@ -126,8 +131,9 @@ impl State {
         has_successor && self.isolation.resign_not_before <= now
     }
 
-    /// Fencing every broker elects no leader. It only makes metrics report the outage, which can
-    /// wait.
+    /// Returns whether to postpone fencing. Fencing every broker would elect no leader and only
+    /// make the metrics report the outage, so it is not urgent.
+    // RENAME should_withhold should_postpone_fencing
     fn should_withhold(&self, silence: HeartbeatGap, now: Instant) -> bool {
         let limit = self.sessions.timeout() * SESSIONS_WITHHELD_MAX;
         !self.image.is_active(self.settings.node_id) && now.since(silence.since) < limit
@@ -146,3 +152,5 @@ impl State {
         self.store.as_store_mut().resign(now, epoch, effects);
     }
 }
+// RENAME all silence gap
+// RENAME all was_withholding was_postponed

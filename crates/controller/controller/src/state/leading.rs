@@ -187,8 +187,8 @@ impl State {
     fn probe_broker(&mut self, now: Now, broker: BrokerId) {
         let may = self.settings.fence_on_refused && broker != self.settings.node_id;
         let registered = self.image.broker(broker);
-        // Probe a fenced broker too while it has a session, because its next incarnation needs the
-        // ID.
+        // A fenced broker is also probed while it has a session, because its next incarnation
+        // cannot register until that session ends.
         let counts = |broker: &&Arc<BrokerRegistration>| !broker.fenced || self.active.is_some();
         let Some(registered) = registered.filter(counts).filter(|_| may) else {
             return;
@@ -278,3 +278,12 @@ impl State {
         self.probes.cancel(broker);
     }
 }
+// RENAME all in_service unfenced
+// RENAME all own self_registration
+// RENAME all moment cutoff
+// RENAME all fallen previous
+// RENAME all may may_probe
+// RENAME all counts needs_probe
+// RENAME all known registered
+// RENAME all after follow_up
+// RENAME all done follow_ups

@@ -37,9 +37,10 @@ use crate::state::leading::ELECTION_WAIT_MAX;
 use crate::state::refusals::RejectionLog;
 use crate::state::registration::Registration;
 
-/// The controller assumes that it has stalled if it is woken this much later than it requested.
+/// If the controller is woken this much later than it requested, it assumes that its process was
+/// paused.
 const STALL_THRESHOLD: Duration = Duration::from_millis(300);
-/// Minimum remaining session time after a stall: two heartbeats at the default interval.
+/// Minimum remaining session time after such a pause: two heartbeats at the default interval.
 const SESSION_AFTER_STALL: Duration = Duration::from_secs(1);
 
 pub(crate) struct State {
@@ -51,6 +52,7 @@ pub(crate) struct State {
     /// Timestamp of the last record in the image.
     written_at: Timestamp,
     /// The epoch in which this controller is active.
+    // RENAME active active_epoch
     active: Option<ControllerEpoch>,
     leader: (ControllerEpoch, Option<BrokerId>),
     pub(crate) sessions: BrokerSessions,
@@ -58,18 +60,22 @@ pub(crate) struct State {
     driver: StoreDriver,
     mutations: MutationQuotas,
     probes: RefusalProbes,
+    // RENAME refusals registration_rejections
     refusals: RejectionLog<BrokerId, RegistrationError>,
     /// Recently logged denials of cluster operations, by principal and host.
     pub(crate) denials: RejectionLog<(Arc<Principal>, Arc<str>), ()>,
     registration: Registration,
     pub(crate) publisher: Publisher,
     counters: ElectionCounters,
+    // RENAME next_leaderless next_leaderless_sweep
     next_leaderless: Instant,
+    // RENAME next_preferred next_preferred_sweep
     next_preferred: Instant,
     next_recovery_check: Instant,
     next_token_check: Instant,
     next_snapshot: Instant,
     /// When to start standing for election. `NEVER` while this node already takes part.
+    // RENAME contest_at campaign_at
     contest_at: Instant,
     isolation: Isolation,
     /// The wake-up time that was last requested.
@@ -77,6 +83,7 @@ pub(crate) struct State {
     /// The time of the latest call. Metrics use it, because a scrape has no clock.
     pub(crate) last_call: Option<Now>,
     /// During shutdown, the deadline for the leadership transfer.
+    // RENAME stopping stop_deadline
     stopping: Option<Instant>,
 }
 
@@ -518,3 +525,11 @@ impl State {
         deadline
     }
 }
+// RENAME all own configured_id
+// RENAME all port store
+// RENAME all foreseen expected
+// RENAME all kept result
+// RENAME all elsewhere is_other_leader
+// RENAME all is_known has_metadata
+// RENAME all by_default allow_by_default
+// RENAME all done follow_ups

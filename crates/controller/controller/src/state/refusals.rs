@@ -52,3 +52,6 @@ mod tests {
         assert!(refusals.should_log(first, &duplicate, begin + LOG_INTERVAL));
     }
 }
+// RENAME all is_news is_new
+// RENAME all known logged
+// RENAME all refusals rejections

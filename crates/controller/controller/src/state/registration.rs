@@ -54,6 +54,9 @@ impl Registration {
 }
 
 impl State {
+    // RENAME local own node_id
+    // RENAME local known registered
+    // RENAME local question request
     pub(super) fn register_with_active(&mut self, now: Now, effects: &mut Effects) {
         if self.registration.next_deadline() > now.instant {
             return;
@@ -88,6 +91,7 @@ impl State {
         effects.outputs.push(Output::Call(call));
     }
 
+    // RENAME local own endpoint
     fn own_registration(&self) -> ControllerRegistrationRequest {
         let own = self.endpoint_of(self.settings.node_id);
         let listener = own.map(|own| Listener {
@@ -112,6 +116,8 @@ impl State {
         }
     }
 
+    // RENAME local answer raw_response
+    // RENAME local again retry_at
     pub(super) fn on_registration_result(
         &mut self,
         now: Now,

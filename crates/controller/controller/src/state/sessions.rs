@@ -15,6 +15,8 @@ use crate::settings::ControllerStore;
 impl State {
     /// Returns the controllers' endpoints: the voters with KRaft, or all nodes that have a
     /// ZooKeeper session.
+    // RENAME local reached endpoints
+    // RENAME local all addresses
     pub(crate) fn controllers(&self) -> BTreeMap<BrokerId, Endpoint> {
         let ControllerStore::Zookeeper(store) = &self.store else {
             return self.settings.voters.clone();
@@ -27,6 +29,7 @@ impl State {
     /// Returns the latest epoch, and its leader and endpoint if known. Reports no leader while
     /// another process holds this node's ID, because the active controller would confuse the two
     /// brokers.
+    // RENAME local reached leader_endpoint
     pub(crate) fn active_endpoint(&self) -> (ControllerEpoch, Option<(BrokerId, Endpoint)>) {
         let (epoch, leader) = self.leader();
         let has_id = match &self.store {
@@ -56,7 +59,9 @@ impl State {
     }
 
     /// Selects a controller's endpoint. Controllers are reached on the inter-broker listener, so
-    /// this prefers the one that this node uses.
+    /// the endpoint with this node's inter-broker listener name is preferred.
+    // RENAME local all endpoints
+    // RENAME local same preferred
     fn endpoint(&self, address: &BrokerAddress) -> Option<Endpoint> {
         let all = &address.endpoints;
         let same = all
@@ -95,6 +100,7 @@ impl State {
 
     /// Handles the start or end of a broker's store session. A start needs no action, because a
     /// registration follows.
+    // RENAME session_changed on_session_changed
     pub(super) fn session_changed(&mut self, now: Now, broker: BrokerId, up: bool) {
         if !up && self.active.is_some() {
             tracing::warn!("the ZooKeeper session of broker {broker} has ended");

@@ -10,6 +10,7 @@ use super::State;
 use crate::settings::ControllerStore;
 
 /// Maximum time that shutdown waits for the other controllers to learn of the resignation.
+// RENAME TRANSFER_MAX LEADERSHIP_TRANSFER_TIMEOUT
 const TRANSFER_MAX: Duration = Duration::from_millis(500);
 
 impl State {

@@ -86,3 +86,10 @@ fn token_is_renewable_up_to_max_lifetime_and_then_removed() {
     let unknown = ErrorCode::DelegationTokenNotFound.code();
     assert_eq!(bench.call_as("alice", 2, &expire).error_code, unknown);
 }
+// RENAME all bench fixture
+// RENAME all answer response
+// RENAME all refused rejected
+// RENAME all begun start_ms
+// RENAME all stranger other_user
+// RENAME all known token_count
+// RENAME all set configure

@@ -56,3 +56,5 @@ fn delete_topics_fails_when_deletion_is_disabled() {
     }
     assert!(bench.controller.image().topic("orders").is_some());
 }
+// RENAME all bench fixture
+// RENAME all answer response

@@ -23,9 +23,13 @@ use protocol::messages::create_topics::request::CreatableTopic;
 use protocol::{ErrorCode, Request, decode_response, encode_request};
 use types::{BrokerId, Now, PartitionIndex, TopicName, TopicPartition, Uuid};
 
+// RENAME REPORT_EVERY HEARTBEAT_INTERVAL
 const REPORT_EVERY: Duration = Duration::from_millis(100);
+// RENAME REGISTRATION REGISTRATION_VERSION
 const REGISTRATION: i16 = 4;
+// RENAME HEARTBEAT HEARTBEAT_VERSION
 const HEARTBEAT: i16 = 1;
+// RENAME CREATE CREATE_TOPICS_VERSION
 const CREATE: i16 = 7;
 
 pub(crate) fn controller_ids() -> [BrokerId; 3] {
@@ -70,6 +74,7 @@ impl Node for ControllerNode {
     }
 }
 
+// RENAME controller open_controller
 fn controller(id: BrokerId, ports: &SimEnvironment) -> ControllerNode {
     let disk: Arc<dyn Disk> = Arc::new(ports.disk.clone());
     let now = ports.clock.now();
@@ -532,3 +537,12 @@ impl Cluster {
         complete && same && images.len() == 3
     }
 }
+// RENAME all ports env
+// RENAME all asked pending
+// RENAME all answer response
+// RENAME all known cluster_id
+// RENAME all reports is_heartbeat_pending
+// RENAME all wants is_create_pending
+// RENAME all held controller_node
+// RENAME all what description
+// RENAME all passed elapsed

@@ -180,6 +180,7 @@ impl Embedded {
 
     /// Lowers the end offset of the in-flight flush after a truncation, because the flush does not
     /// cover records that replace the truncated ones.
+    // RENAME limit_flush cap_in_flight_flush
     fn limit_flush(&mut self, to: Offset) {
         if let Some((_, up_to)) = &mut self.flush {
             *up_to = to.min(*up_to);
@@ -273,8 +274,8 @@ impl Embedded {
                 Lane::Control
             }
         };
-        // Limited as in Kafka: health checks treat a voter that has not fetched for seconds as
-        // missing.
+        // The wait is capped as in Kafka, because health checks treat a voter that has not fetched
+        // for a few seconds as missing.
         let wait = (self.settings.fetch_timeout / 2).min(Duration::from_millis(500));
         let question = wire::build_request(request, to, wait, &self.settings, self.level);
         self.calls.insert(id, PendingRequest { tag, api: what });
@@ -335,3 +336,6 @@ enum LogChange {
     Appended,
     Truncated,
 }
+// RENAME all what api
+// RENAME all question outgoing
+// RENAME all answer decoded

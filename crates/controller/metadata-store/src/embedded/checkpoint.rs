@@ -133,6 +133,7 @@ pub(crate) fn snapshot_batches(
 
 impl Checkpoints {
     /// Lists the snapshots in a directory and deletes unfinished ones.
+    // RENAME local found snapshots
     pub(crate) fn find(disk: &dyn Disk, directory: &Path) -> io::Result<Self> {
         let entries = match disk.list(directory) {
             Ok(entries) => entries,
@@ -234,6 +235,7 @@ impl Checkpoints {
     }
 
     /// Makes a fully fetched snapshot durable and registers it.
+    // RENAME finish_parts finish_fetched_snapshot
     pub(crate) fn finish_parts(
         &mut self,
         disk: &Arc<dyn Disk>,
@@ -261,6 +263,7 @@ impl Checkpoints {
     }
 
     /// Registers a snapshot that is durable.
+    // RENAME local found existing
     pub(crate) fn add(&mut self, snapshot: LogPosition) {
         self.snapshots.retain(|found| *found != snapshot);
         self.snapshots.push(snapshot);
@@ -392,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn snapshots_retain_voters_formatted_by_kafka() {
+    fn snapshot_keeps_voter_records_written_by_kafka() {
         let (disk, directory) = (environment_sim::SimDisk::new(), Path::new("/log"));
         disk.create_dir_all(directory).expect("a directory");
         let voters = [
@@ -465,3 +468,7 @@ mod tests {
         }
     }
 }
+// RENAME all places paths
+// RENAME all place path
+// RENAME all damaged corrupt
+// RENAME all known stored

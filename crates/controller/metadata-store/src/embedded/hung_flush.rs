@@ -12,8 +12,9 @@ impl Embedded {
         self.flush.filter(|_| is_overdue).map(|(_, up_to)| up_to)
     }
 
-    /// Resigns if a commit is waiting for an overdue flush although another voter has flushed its
-    /// records. A new leader may be able to reach a voter that this one cannot.
+    /// Resigns if a commit is waiting for this node's overdue flush although another voter has
+    /// already flushed the records. A new leader may be able to form a majority with a voter that
+    /// this node cannot reach.
     pub(super) fn resign_if_flush_hangs(&mut self, now: Now, actions: &mut Vec<Action>) {
         let is_uncommitted = |up_to: &Offset| self.quorum.high_watermark() < Some(*up_to);
         let Some(up_to) = self.overdue_flush(now).filter(is_uncommitted) else {
@@ -33,6 +34,7 @@ impl Embedded {
 
     /// Reports this member as lagging while its flush is overdue, because it does not count toward
     /// a majority then.
+    // RENAME show_overdue_flush report_overdue_flush_as_lag
     pub(super) fn show_overdue_flush(&self, now: Now, description: &mut QuorumDescription) {
         let mut voters = description.voters.iter_mut();
         let own = voters.find(|it| it.replica == self.settings.node);
@@ -42,3 +44,4 @@ impl Embedded {
         }
     }
 }
+// RENAME all own local

@@ -67,6 +67,8 @@ impl LogView for MetadataLog {
         self.log.flushed_end().min(self.end)
     }
 
+    // RENAME local known candidate
+    // RENAME local found found_epoch
     fn epoch_end(&self, epoch: LeaderEpoch) -> Option<LogPosition> {
         let after = self.epochs.partition_point(|(known, _)| *known <= epoch);
         let (found, _) = *self.epochs.get(after.checked_sub(1)?)?;
@@ -281,6 +283,7 @@ impl MetadataLog {
 
     /// Appends batches fetched from the leader. Appends nothing if any batch is corrupt or does not
     /// continue the log.
+    // RENAME local found base_offset
     pub(crate) fn append_fetched(&mut self, bytes: Bytes, now: Now) -> Result<(), EmbeddedError> {
         let damaged = |reason: String| EmbeddedError::InvalidRecords(reason);
         let mut batches = Vec::new();
@@ -443,7 +446,8 @@ impl MetadataLog {
             .map(Some)
     }
 
-    /// Switches to a durable snapshot and deletes the log below it, whose size is `bytes`.
+    /// Switches to a durable snapshot and deletes the log below it. `bytes` is the size of the
+    /// deleted log.
     pub(crate) fn adopt_snapshot(
         &mut self,
         snapshot: LogPosition,
@@ -491,3 +495,6 @@ fn unrecoverable_corruption(directory: &Path, error: &dyn fmt::Display) -> Embed
         directory.display()
     ))
 }
+// RENAME all damaged invalid
+// RENAME all whole complete
+// RENAME all covered snapshot_end

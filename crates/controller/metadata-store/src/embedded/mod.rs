@@ -168,6 +168,7 @@ pub struct Embedded {
     pub(crate) level: Option<MetadataVersion>,
     pub(crate) files: StateFiles,
     /// In-flight commits, each with the offset of its last record.
+    // RENAME pending pending_commits
     pub(crate) pending: VecDeque<(Ticket, Offset)>,
     state_writer: StateWriter,
     pending_snapshot: Option<PendingSnapshot>,
@@ -179,6 +180,7 @@ pub struct Embedded {
     flush_began_at: Instant,
     pub(crate) next_job: u64,
     pub(crate) scrubbing: ScrubState,
+    // RENAME missing missing_voters
     missing: MissingVoters,
     pub(crate) calls: BTreeMap<CallId, PendingRequest>,
     pub(crate) next_call: u64,
@@ -289,8 +291,9 @@ impl Embedded {
         self.quorum.state()
     }
 
-    /// The newest durable epoch and its leader, where known. A broker that learned an epoch which a
-    /// restart then undid would reject the active controller from then on.
+    /// Returns the newest durable epoch and its leader, if known. An epoch that is not durable is
+    /// never reported: if a restart reverted it, a broker that had seen it would keep rejecting the
+    /// active controller.
     #[must_use]
     pub fn leader(&self) -> (ControllerEpoch, Option<BrokerId>) {
         let leader = self.quorum.leader().filter(|_| self.is_epoch_durable());
@@ -579,3 +582,6 @@ impl Store for Embedded {
         }
     }
 }
+// RENAME all may_found may_bootstrap
+// RENAME all full has_state
+// RENAME all written log_epoch

@@ -132,3 +132,6 @@ impl Embedded {
         true
     }
 }
+// RENAME all every pass_interval
+// RENAME all under_way in_flight
+// RENAME all found corrupt_range

@@ -20,14 +20,15 @@ pub struct SnapshotPart {
 }
 
 impl Embedded {
-    /// Whether `replayed` is in the current leader's epoch and includes everything that this leader
-    /// has reported as committed.
+    /// Returns whether the position `replayed` is in the current leader's epoch and has reached the
+    /// leader's high watermark.
     #[must_use]
     pub fn is_caught_up(&self, replayed: metadata::Position) -> bool {
         let committed = self.quorum.leader_high_watermark();
         replayed.epoch == self.leader().0 && committed.is_some_and(|end| replayed.offset + 1 >= end)
     }
 
+    // RENAME local answer plan
     pub(crate) fn handle_fetch(&mut self, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
         if self.failed || !self.is_epoch_durable() {
             return self.not_leader_response();
@@ -176,3 +177,4 @@ impl Embedded {
         wire::end_response(answer, &self.settings.voters)
     }
 }
+// RENAME all answer response

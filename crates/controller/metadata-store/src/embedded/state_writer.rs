@@ -133,8 +133,8 @@ impl Embedded {
         }
     }
 
-    /// Sends a request once the vote and the membership are durable. A leader's requests depend
-    /// only on what was durable before it opened its epoch.
+    /// Sends a request once the vote and the membership are durable. A leader never waits, because
+    /// the state that its requests depend on was durable before its epoch started.
     pub(super) fn send_when_stored(
         &mut self,
         now: Now,
@@ -150,8 +150,8 @@ impl Embedded {
         }
     }
 
-    /// Returns whether election timeouts are suspended. A member whose messages wait for its own
-    /// disk cannot expect responses.
+    /// Returns whether election timeouts are suspended. They are while this member's requests are
+    /// held back for a disk write, because no response can arrive until the write completes.
     pub(super) fn suspends_timeouts(&self) -> bool {
         self.state_writer.in_flight.is_some() && self.quorum.state() != State::Leader
     }
@@ -170,8 +170,9 @@ impl Embedded {
         }
     }
 
-    /// Starts a write of the unsaved changes, unless one is in flight. If [`Self::store_blocking`]
-    /// has left messages waiting, an empty write releases them.
+    /// Starts a write of the unsaved changes, unless one is in flight. If
+    /// [`Self::store_state_blocking`] has left messages waiting, an empty write releases them.
+    // RENAME maybe_store maybe_store_state
     pub(super) fn maybe_store(&mut self, now: Now, effects: &mut Effects) {
         let is_needed = !self.state_writer.unsaved.is_empty() || !self.state_writer.held.is_empty();
         if !is_needed || self.state_writer.in_flight.is_some() {
@@ -189,6 +190,7 @@ impl Embedded {
     }
 
     /// Makes all changes durable on the calling thread. Does no I/O if they already are.
+    // RENAME store_blocking store_state_blocking
     pub(super) fn store_blocking(&mut self) -> io::Result<()> {
         if let Some(in_flight) = &self.state_writer.in_flight {
             in_flight.write.run()?;
@@ -199,6 +201,7 @@ impl Embedded {
     }
 
     /// Handles the completion of a job, and returns whether it was the write in flight.
+    // RENAME on_stored on_state_stored
     pub(super) fn on_stored(
         &mut self,
         now: Now,

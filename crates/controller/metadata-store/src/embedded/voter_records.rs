@@ -47,6 +47,8 @@ impl VoterRecords {
 
     /// Returns the records that a snapshot ending at `end` must contain: the latest version record,
     /// then the latest voters record.
+    // RENAME local wanted record_type
+    // RENAME local found record
     pub(crate) fn latest_before(&self, end: Offset) -> Vec<(ControlRecordType, Bytes)> {
         let kinds = [
             ControlRecordType::KRaftVersion,
@@ -65,6 +67,7 @@ impl VoterRecords {
 /// without modifying it. Returns an empty record if there are none.
 ///
 /// Fails if a file cannot be read or the latest voters record is corrupt.
+// RENAME local found records
 pub fn stored_voters(disk: &dyn Disk, directory: &Path) -> io::Result<VotersRecord> {
     let entries = match disk.list(directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(VotersRecord::default()),

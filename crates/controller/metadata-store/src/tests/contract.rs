@@ -26,8 +26,8 @@ pub(crate) trait TestCluster {
     /// Advances time, which also completes a pending [`TestCluster::depose`].
     fn advance(&mut self, time: Duration);
     fn events(&self, instance: usize) -> &[StoreEvent];
-    /// Ensures that every instance learns all committed records. Needed for stores in which only a
-    /// newly elected controller does.
+    /// Ensures that every instance receives all committed records. This is needed for stores that
+    /// report earlier records only to a newly elected controller.
     fn catch_up_all(&mut self) {}
 }
 
@@ -142,7 +142,7 @@ impl InstanceView {
         }
     }
 
-    /// Asserts that a commit's outcome is already true when it is reported.
+    /// Asserts that a commit's outcome agrees with the records that were reported before it.
     fn check_outcome(&self, ticket: Ticket, end: &StoreEvent, next: Offset) {
         match end {
             StoreEvent::Committed { last_offset, .. } => {
@@ -359,3 +359,13 @@ pub(crate) fn check_outcomes_match_log(cluster: &mut dyn TestCluster, seed: u64,
 pub(crate) fn node(instance: usize) -> BrokerId {
     BrokerId(1 + i32::try_from(instance).expect("few"))
 }
+// RENAME all account view
+// RENAME all look poll
+// RENAME all looked_at last_polled
+// RENAME all held active
+// RENAME all asked submitted
+// RENAME all found result
+// RENAME all kept committed
+// RENAME all what description
+// RENAME all of_ticket has_prefix
+// RENAME all theirs other_log

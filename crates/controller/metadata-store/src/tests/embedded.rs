@@ -532,3 +532,11 @@ fn new_quorum_adopts_cluster_id_of_first_leader() {
         assert_eq!(known.as_deref(), Some(id), "cluster ID in meta.properties");
     }
 }
+// RENAME all answer response
+// RENAME all ours is_handled
+// RENAME all kept result
+// RENAME all asked parsed
+// RENAME all news has_advanced
+// RENAME all of owner
+// RENAME all known stored
+// RENAME all passed elapsed

@@ -128,3 +128,6 @@ fn restarted_member_loses_leadership_and_receives_whole_log() {
     let won = |event: &StoreEvent| matches!(event, StoreEvent::Elected { epoch } if epoch.0 == 2);
     assert!(instances.events[1].iter().any(won));
 }
+// RENAME all instances cluster
+// RENAME all is_cut is_empty_commit
+// RENAME all won is_elected

@@ -1,4 +1,5 @@
-//! Tests of the store implementations. Each runs the checks of [`contract`] and its own.
+//! Tests of the store implementations. Each module runs the checks in [`contract`], and adds tests
+//! that are specific to its store.
 
 mod contract;
 mod embedded;

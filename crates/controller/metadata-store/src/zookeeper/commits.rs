@@ -38,6 +38,7 @@ impl Zookeeper {
         self.maybe_step_down(now, effects);
     }
 
+    // RENAME send send_write
     fn send(&mut self, sent: InFlightWrite, effects: &mut Effects) {
         for path in sent.parents {
             let create = Write::Create {
@@ -170,3 +171,5 @@ impl Zookeeper {
         }
     }
 }
+// RENAME all lead active
+// RENAME all again to_resend

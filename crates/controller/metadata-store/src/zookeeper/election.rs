@@ -48,6 +48,7 @@ impl Zookeeper {
         self.get(Purpose::Controller, paths::CONTROLLER, effects);
     }
 
+    // RENAME local found stored_id
     pub(super) fn on_cluster_id(&mut self, now: Now, result: Result, effects: &mut Effects) {
         let found = match result {
             Ok(OperationResponse::Node(data, _)) => content::read_cluster_id(&data),
@@ -89,8 +90,9 @@ impl Zookeeper {
         }
     }
 
-    /// Handles a read of `/controller_epoch`. An invalid epoch blocks elections, and is polled
-    /// because no watch reports its repair.
+    /// Handles a read of `/controller_epoch`. An invalid epoch prevents elections. The znode is
+    /// then polled, because no watch reports its repair.
+    // RENAME local found stored
     pub(super) fn on_epoch(
         &mut self,
         now: Now,
@@ -183,8 +185,8 @@ impl Zookeeper {
                 }
             }
             Role::Standby => {
-                // The election's response was lost. Only that write can have produced both this
-                // znode and this version.
+                // The response to this node's election write was lost. Only that write can have
+                // produced this owner and epoch version, so the election succeeded.
                 if let Some(attempt) = self.pending_election {
                     if is_own && attempt == (epoch, version) {
                         return self.get(Purpose::LastCommit, paths::COMMIT, effects);
@@ -256,6 +258,7 @@ impl Zookeeper {
     /// Returns whether this node is ready to run for election and may take `/controller`. It may if
     /// the znode does not exist, names a dead controller, or names this node (from a previous
     /// process or an earlier term).
+    // RENAME is_waiting_to_elect can_start_election
     pub(super) fn is_waiting_to_elect(&self) -> bool {
         let free = match self.controller_owner {
             Some(None) => true,
@@ -387,8 +390,8 @@ impl Zookeeper {
         self.resolve_in_doubt_writes(now, content::read_commit(&data).ok().flatten(), effects);
     }
 
-    /// Becomes the active controller once the cache is complete, starting from an image built from
-    /// it.
+    /// Becomes the active controller once the znode cache is complete, and builds the initial image
+    /// from the cache.
     pub(super) fn maybe_become_active(&mut self, now: Now, effects: &mut Effects) {
         if !self.is_cache_complete() {
             return;
@@ -496,3 +499,12 @@ impl Zookeeper {
         }
     }
 }
+// RENAME all lead active
+// RENAME all holder owner
+// RENAME all own local
+// RENAME all is_own is_local
+// RENAME all is_meant is_target
+// RENAME all picture cache
+// RENAME all belongs local_cluster
+// RENAME all free is_available
+// RENAME all seen highest_seen

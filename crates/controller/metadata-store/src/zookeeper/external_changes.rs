@@ -101,3 +101,10 @@ impl Zookeeper {
         }
     }
 }
+// RENAME all lead active
+// RENAME all found znode
+// RENAME all known known_path
+// RENAME all there listed
+// RENAME all needed scope
+// RENAME all gone deleted
+// RENAME all is_gone is_deleted

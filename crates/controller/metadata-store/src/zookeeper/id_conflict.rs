@@ -227,7 +227,8 @@ impl Zookeeper {
         self.fail(reason, effects);
     }
 
-    /// Exits if the other session has lasted longer than that of a dead process could.
+    /// Exits if the conflicting session is still alive after it would have expired had its process
+    /// died.
     pub(super) fn check_id_conflict_deadline(&mut self, now: Now, effects: &mut Effects) {
         if self.id_conflict_deadline <= now.instant {
             self.id_conflict_deadline = Instant::NEVER;
@@ -247,3 +248,8 @@ impl Zookeeper {
         self.submit(Purpose::Registration, Operation::Write(writes), effects);
     }
 }
+// RENAME all own local
+// RENAME all known registered
+// RENAME all is_own is_local
+// RENAME all ended exited_sessions
+// RENAME all is_here is_same_boot

@@ -25,6 +25,7 @@ use crate::{Effects, StoreEvent, Ticket};
 /// Maximum size of a write: half of ZooKeeper's default limit (`jute.maxbuffer`).
 const WRITE_BYTES_MAX: usize = 512 << 10;
 /// Maximum size of a write that cannot be split further. Larger changes cannot be stored.
+// RENAME RECORD_BYTES_MAX UNSPLITTABLE_WRITE_BYTES_MAX
 const RECORD_BYTES_MAX: usize = 1_000_000;
 /// Maximum size of a topic's assignment znode. The limit leaves room for the rest of a write that
 /// changes one partition.
@@ -33,6 +34,7 @@ const _: () = assert!(TOPIC_BYTES_MAX + 4_096 < RECORD_BYTES_MAX);
 /// Estimated size of one znode operation, excluding its path and data.
 const OPERATION_OVERHEAD_BYTES: usize = 48;
 /// Maximum number of records per write.
+// RENAME RECORDS_MAX RECORDS_PER_WRITE_MAX
 const RECORDS_MAX: usize = 2_000;
 /// Maximum number of deletions per write when a deleted topic is cleaned up.
 const CLEANUP_DELETIONS_MAX: usize = 1_000;
@@ -64,13 +66,14 @@ struct PendingCommit {
     sent: usize,
     /// Whether some records were dropped because they cannot be written.
     has_dropped_records: bool,
-    /// Whether the committed part assigns partitions that this controller or the next has yet to
-    /// create.
+    /// Whether the committed records assign partitions whose znodes do not exist yet. This
+    /// controller or its successor will create them.
     is_unfinished: bool,
 }
 
 /// The source of the change that a write records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Origin WriteOrigin
 pub(super) enum Origin {
     Controller,
     /// An external tool made the change, so the records belong to no commit.
@@ -129,6 +132,7 @@ pub(super) struct LeaderState {
 }
 
 impl LeaderState {
+    // RENAME local found cached
     pub(super) fn new(
         term: Term,
         image: Image,
@@ -285,8 +289,8 @@ impl LeaderState {
         is_shared(path).then_some(path)
     }
 
-    /// Converts external changes into records. They go after all queued commits, because the
-    /// controller relies on the offsets that it expects for those.
+    /// Converts external changes into records. These records must follow all queued commits,
+    /// because the controller has already predicted the offsets of those commits.
     fn plan_external_changes(&mut self, now: Now) -> Option<InFlightWrite> {
         let mut records = Vec::new();
         for (path, found) in std::mem::take(&mut self.external_changes) {
@@ -503,7 +507,7 @@ struct Chunk<'a> {
     is_minimal: bool,
 }
 
-/// Returns the index near `most` at which to split `records`. A topic is never separated from its
+/// Returns the index near `limit` at which to split `records`. A topic is never separated from its
 /// configuration.
 fn split_index(records: &[Record], most: usize) -> usize {
     let is_config = |record: &&Record| matches!(record, Record::Config(_));
@@ -574,3 +578,17 @@ fn estimated_size(write: &Write) -> usize {
     };
     OPERATION_OVERHEAD_BYTES + write.path().len() + data
 }
+// RENAME all lead active
+// RENAME all picture cache
+// RENAME all known existing
+// RENAME all found znode
+// RENAME all part chunk
+// RENAME all least min_count
+// RENAME all most limit
+// RENAME all is_it touches_path
+// RENAME all flight in_flight
+// RENAME all refused rejected
+// RENAME all kept security
+// RENAME all gone is_removed
+// RENAME all is_broken is_incomplete
+// RENAME all later remaining

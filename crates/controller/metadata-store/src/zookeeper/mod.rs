@@ -100,8 +100,9 @@ pub struct Zookeeper {
     /// Earliest time of the next election attempt.
     elect_at: Instant,
     /// Until this time, other nodes get a head start in elections.
+    // RENAME defers_until defer_elections_until
     defers_until: Instant,
-    /// Whether `/controller` was absent when last read.
+    // RENAME was_vacant was_controller_absent
     was_vacant: bool,
     /// Time at which to re-read the controller znodes after an invalid epoch was found.
     reread_controller_at: Instant,
@@ -113,7 +114,7 @@ pub struct Zookeeper {
     session_files: Option<SessionFiles>,
     /// Another session that owns this node's broker ID.
     id_owner: Option<IdOwner>,
-    /// Time after which that session must belong to a running process, because it has not expired.
+    /// If the conflicting session is still alive at this time, its process must be running.
     id_conflict_deadline: Instant,
     /// Number of probes sent to other processes. Used to generate call IDs.
     probe_count: u64,
@@ -203,8 +204,8 @@ impl Zookeeper {
         self.session
     }
 
-    /// Returns whether this node still leads or has a resignation in flight. A graceful shutdown
-    /// waits for this to end.
+    /// Returns whether this node is still the controller or has a resignation in flight. A graceful
+    /// shutdown waits until this is false.
     #[must_use]
     pub fn is_handing_over(&self) -> bool {
         !matches!(self.role, Role::Standby)
@@ -410,3 +411,7 @@ impl Store for Zookeeper {
         elect_at.min(may_end_at).min(waits)
     }
 }
+// RENAME all lead active
+// RENAME all asked purpose
+// RENAME all may_end_at session_deadline
+// RENAME all waits other_deadline

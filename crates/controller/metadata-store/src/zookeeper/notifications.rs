@@ -73,3 +73,5 @@ impl Zookeeper {
         }
     }
 }
+// RENAME all lead active
+// RENAME all is_one is_notification

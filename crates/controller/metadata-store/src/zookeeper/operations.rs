@@ -14,6 +14,7 @@ use crate::Effects;
 
 /// The purpose of an in-flight operation, which selects the handler for its result.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Purpose OperationPurpose
 pub(super) enum Purpose {
     /// Creates one of the znodes that every cluster starts with.
     CreateInitialZnode(String),
@@ -147,8 +148,8 @@ impl Zookeeper {
         }
     }
 
-    /// Initializes a new connection. It inherits no watches, so everything is watched first and
-    /// then read.
+    /// Initializes a new connection. Watches do not survive a reconnect, so the znodes are watched
+    /// again before they are read.
     fn begin_connection(&mut self, effects: &mut Effects) {
         match self.cluster_id {
             Some(_) => self.join_cluster(effects),
@@ -378,3 +379,6 @@ fn with_chroot(chroot: &str, operation: Operation) -> Operation {
         }
     }
 }
+// RENAME all lead active
+// RENAME all under prefixed
+// RENAME all mark marker_writes

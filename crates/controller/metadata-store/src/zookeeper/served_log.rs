@@ -224,3 +224,7 @@ impl Zookeeper {
         })
     }
 }
+// RENAME all lead active
+// RENAME all refusal rejection
+// RENAME all own is_same_epoch
+// RENAME all most len_max

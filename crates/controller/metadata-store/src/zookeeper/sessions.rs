@@ -189,3 +189,7 @@ impl Zookeeper {
         }
     }
 }
+// RENAME all own session_id
+// RENAME all known previous_zxid
+// RENAME all gone expired
+// RENAME all waits is_waiting

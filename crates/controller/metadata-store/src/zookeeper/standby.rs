@@ -149,3 +149,4 @@ impl Zookeeper {
         self.synced && self.pending_reads == 0 && matches!(self.role, Role::Loading(_))
     }
 }
+// RENAME all needed scope

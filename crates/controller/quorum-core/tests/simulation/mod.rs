@@ -15,6 +15,7 @@ use types::{BrokerId, Instant, LeaderEpoch, Offset};
 pub(crate) const SNAPSHOT_BYTES: u64 = 100;
 const CHUNK_BYTES: u64 = 40;
 const RECORDS_PER_FETCH: usize = 5;
+// RENAME POLL FETCH_MAX_WAIT
 const POLL: Duration = Duration::from_millis(400);
 
 /// A record: the epoch in which it was written and a unique number.
@@ -299,7 +300,7 @@ impl Simulation {
         self.flush_later(id);
     }
 
-    /// Sends a crafted vote request to the member `of`.
+    /// Sends a crafted vote request to the member `voter`.
     pub(crate) fn send_vote_request(
         &mut self,
         of: BrokerId,
@@ -735,3 +736,12 @@ impl Simulation {
 fn as_u64(number: usize) -> u64 {
     u64::try_from(number).expect("small")
 }
+// RENAME all what description
+// RENAME all won leaders
+// RENAME all of voter
+// RENAME all answer result
+// RENAME all why reason
+// RENAME all own leader_entries
+// RENAME all news new_entries
+// RENAME all refusal error
+// RENAME all here has_snapshot

@@ -135,6 +135,7 @@ impl Simulation {
 
     /// Asserts the invariants that must hold after every decision.
     #[track_caller]
+    // RENAME check check_invariants
     pub(crate) fn check(&self) {
         for topic in self.image.topics().iter() {
             let minimum = self.min_isr(topic);
@@ -247,7 +248,7 @@ impl Simulation {
         }
     }
 
-    /// Registers a new incarnation of a broker that remembers the epoch `previous`.
+    /// Registers a new incarnation of a broker, with `previous` as its previous broker epoch.
     #[track_caller]
     pub(crate) fn start(
         &mut self,
@@ -474,6 +475,7 @@ impl Simulation {
 }
 
 /// Returns liveness data that allows unfencing, with all brokers fully caught up.
+// RENAME alive all_caught_up
 pub(crate) fn alive() -> Liveness {
     Liveness {
         may_unfence: true,
@@ -516,3 +518,10 @@ impl Random {
         }
     }
 }
+// RENAME all answer result
+// RENAME all led counts
+// RENAME all own topic_value
+// RENAME all all cluster_value
+// RENAME all was old
+// RENAME all is new
+// RENAME all enough min_isr

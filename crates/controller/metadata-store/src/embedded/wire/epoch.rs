@@ -219,3 +219,6 @@ pub(crate) fn end_response(
         node_endpoints: endpoint.into_iter().collect(),
     }
 }
+// RENAME all ours is_metadata_log
+// RENAME all named successors
+// RENAME all top top_level_error

@@ -374,3 +374,8 @@ pub fn snapshot_error_response(error: ErrorCode) -> fetch_snapshot::FetchSnapsho
         ..fetch_snapshot::FetchSnapshotResponse::default()
     }
 }
+// RENAME all ours is_metadata_log
+// RENAME all top top_level_error
+// RENAME all refused rejected
+// RENAME all refusal error
+// RENAME all mark high_watermark

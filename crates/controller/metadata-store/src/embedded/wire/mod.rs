@@ -218,3 +218,5 @@ fn leader_endpoint(leader: Option<BrokerId>, voters: &Voters) -> Option<(i32, Te
     let endpoint = voters.get(&leader)?;
     Some((leader.0, endpoint.host.as_str().into(), endpoint.port))
 }
+// RENAME all refusal error
+// RENAME all known matching

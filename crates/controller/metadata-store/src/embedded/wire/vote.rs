@@ -147,3 +147,5 @@ mod tests {
         assert!(!is_accepted(BrokerId(3)));
     }
 }
+// RENAME all sensible is_valid
+// RENAME all top top_level_error

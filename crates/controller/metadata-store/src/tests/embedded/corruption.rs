@@ -90,3 +90,6 @@ fn corrupt_or_missing_snapshot_is_rewritten() {
         assert_eq!(kept, &content);
     }
 }
+// RENAME all kept restored
+// RENAME all keep save_snapshot
+// RENAME all is_gone is_missing

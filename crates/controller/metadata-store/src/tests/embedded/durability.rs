@@ -127,3 +127,6 @@ fn leader_with_hung_flush_resigns_only_if_it_blocks_commits() {
         }
     }
 }
+// RENAME all of owner
+// RENAME all won elected_epochs
+// RENAME all kept result

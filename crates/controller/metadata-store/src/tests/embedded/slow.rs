@@ -129,3 +129,5 @@ fn election_succeeds_when_one_voter_has_a_slow_disk() {
 fn election_succeeds_when_a_round_trip_takes_800_ms() {
     assert_fails_over([ms(1); 2], ms(400), ms(10_000));
 }
+// RENAME all takes duration
+// RENAME all won elected_epoch

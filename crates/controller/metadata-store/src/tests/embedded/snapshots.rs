@@ -102,3 +102,5 @@ fn lagging_member_fetches_snapshot() {
         },
     );
 }
+// RENAME all kept restored
+// RENAME all behind lagging

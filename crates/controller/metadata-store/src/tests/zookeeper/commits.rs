@@ -127,3 +127,7 @@ fn commit_completes_after_its_response_is_lost() {
         );
     }
 }
+// RENAME all instances test_cluster
+// RENAME all found count
+// RENAME all end outcome
+// RENAME all moment step

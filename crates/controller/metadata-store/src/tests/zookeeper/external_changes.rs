@@ -189,3 +189,5 @@ fn notifications_are_retained_for_15_minutes_then_deleted() {
     instances.advance(Duration::from_secs(30 * 60));
     assert_eq!(instances.znode(path), None);
 }
+// RENAME all instances cluster
+// RENAME all cut rejected

@@ -387,6 +387,7 @@ fn outcome_of(reported: &[StoreEvent], wanted: Ticket) -> Option<StoreEvent> {
 }
 
 /// Waits for a controller with an epoch greater than `above`, without inspecting the records.
+// RENAME local instances cluster
 fn wait_for_controller(
     instances: &mut ZookeeperCluster,
     above: ControllerEpoch,
@@ -409,3 +410,8 @@ fn wait_for_controller(
     }
     panic!("no controller was elected");
 }
+// RENAME all answer result
+// RENAME all holder leader
+// RENAME all wanted expected
+// RENAME all won elected
+// RENAME all is_end is_outcome

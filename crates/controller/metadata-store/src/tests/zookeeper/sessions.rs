@@ -175,3 +175,4 @@ fn controller_reports_expired_broker_session() {
         SessionEpoch::None
     );
 }
+// RENAME all instances test_cluster

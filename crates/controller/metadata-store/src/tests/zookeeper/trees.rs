@@ -383,3 +383,10 @@ fn running_node_survives_deletion_of_cluster_id_znode() {
     assert!(!instances.instances[0].is_registered());
     assert_eq!(instances.znode("/controller"), None);
 }
+// RENAME all instances cluster
+// RENAME all stranger foreign
+// RENAME all survey plan
+// RENAME all wrong cases
+// RENAME all won is_elected
+// RENAME all wins election_count
+// RENAME all asked requests_before

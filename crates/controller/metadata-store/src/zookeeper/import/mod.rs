@@ -310,6 +310,7 @@ fn skipped_znodes(tree: &ZnodeTree) -> Vec<SkippedZnodes> {
 }
 
 /// Returns whether a top-level znode belongs to Kafka, Highwater or ZooKeeper.
+// RENAME is_known is_known_root
 fn is_known(path: &str) -> bool {
     let kafkas = [
         paths::ACLS,
@@ -361,3 +362,17 @@ fn import_writes(tree: &ZnodeTree, survey: &ImportPlan) -> Vec<Vec<Write>> {
 /// Maximum number of znodes created per write. Each takes about 100 bytes of ZooKeeper's default
 /// limit of 1 MB.
 const CREATIONS_PER_WRITE_MAX: usize = 1_000;
+// RENAME all why reason
+// RENAME all obstacles blockers
+// RENAME all obstacle blocker
+// RENAME all picture cache
+// RENAME all survey plan
+// RENAME all who description
+// RENAME all place expected
+// RENAME all wrong error
+// RENAME all nobody has_no_candidate
+// RENAME all left skipped
+// RENAME all say add
+// RENAME all is_one is_match
+// RENAME all kafkas acl_roots
+// RENAME all foundations initial_znodes

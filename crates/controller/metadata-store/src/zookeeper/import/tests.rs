@@ -339,3 +339,10 @@ fn random_corruption_never_panics() {
         }
     }
 }
+// RENAME all survey plan
+// RENAME all found blockers
+// RENAME all why reason
+// RENAME all left skipped
+// RENAME all whole original
+// RENAME all place index
+// RENAME all needed required

@@ -247,3 +247,6 @@ fn read_entry(value: &Value) -> ParseResult<AclEntry> {
             .ok_or_else(|| unknown("permissionType", permission))?,
     })
 }
+// RENAME all is_refused is_forbidden
+// RENAME all known acls
+// RENAME all of_pattern matching

@@ -77,6 +77,7 @@ pub(super) fn field<'a>(object: &'a Map<String, Value>, name: &str) -> ParseResu
         .ok_or_else(|| format!("the field \"{name}\" is missing"))
 }
 
+// RENAME integer parse_integer
 pub(super) fn integer<T: TryFrom<i64>>(value: &Value, name: &str) -> ParseResult<T> {
     let number = value.as_i64().and_then(|number| T::try_from(number).ok());
     number.ok_or_else(|| format!("\"{name}\" is {value}, not a number in its range"))
@@ -107,6 +108,7 @@ pub(super) fn parse_uuid(text: &str) -> ParseResult<Uuid> {
     text.parse::<Uuid>()
 }
 
+// RENAME list parse_list
 pub(super) fn list<'a>(value: &'a Value, name: &str) -> ParseResult<&'a Vec<Value>> {
     value
         .as_array()
@@ -137,6 +139,7 @@ pub(super) fn uuid_strings(ids: &[Uuid]) -> Vec<String> {
 }
 
 /// Encodes `/cluster/id`.
+// RENAME cluster_id encode_cluster_id
 pub(crate) fn cluster_id(id: &str) -> Bytes {
     json_bytes(&json!({"version": "1", "id": id}))
 }
@@ -146,6 +149,7 @@ pub(crate) fn read_cluster_id(data: &[u8]) -> ParseResult<String> {
 }
 
 /// Encodes `/controller` in the format of Kafka 3.4 and later.
+// RENAME controller encode_controller
 pub(crate) fn controller(broker: BrokerId, now_ms: i64) -> Bytes {
     json_bytes(&json!({
         "version": 2,
@@ -160,6 +164,7 @@ pub(crate) fn read_controller(data: &[u8]) -> ParseResult<BrokerId> {
 }
 
 /// Encodes `/controller_epoch` as a decimal number.
+// RENAME controller_epoch encode_controller_epoch
 pub(crate) fn controller_epoch(epoch: ControllerEpoch) -> Bytes {
     Bytes::from(epoch.0.to_string())
 }
@@ -172,12 +177,14 @@ pub(crate) fn read_controller_epoch(data: &[u8]) -> ParseResult<ControllerEpoch>
     }
 }
 
-/// Encodes `/feature` as a ZooKeeper-mode cluster without finalized features has it.
+/// Encodes `/feature` for a ZooKeeper-mode cluster that has no finalized features.
+// RENAME no_features encode_empty_features
 pub(crate) fn no_features() -> Bytes {
     json_bytes(&json!({"version": 2, "status": 1, "features": {}}))
 }
 
 /// Encodes `/highwater/commit`.
+// RENAME commit encode_commit
 pub(crate) fn commit(epoch: ControllerEpoch, sequence: u64) -> Bytes {
     json_bytes(&json!({"version": 1, "controller_epoch": epoch.0, "sequence": sequence}))
 }
@@ -198,6 +205,7 @@ pub(crate) fn read_commit(data: &[u8]) -> ParseResult<Option<(ControllerEpoch, u
 
 /// Encodes `/brokers/topics/T` in version 3. `later` lists partitions that are assigned now but
 /// created by a later write.
+// RENAME topic encode_topic
 pub(crate) fn topic(topic: &Topic, later: &[&PartitionRecord]) -> Bytes {
     let mut partitions = Map::new();
     let (mut adding, mut removing) = (Map::new(), Map::new());
@@ -278,6 +286,7 @@ pub(crate) fn read_topic(data: &[u8]) -> ParseResult<(TopicId, Assignments)> {
 }
 
 /// Encodes `/brokers/topics/T/partitions/P/state`.
+// RENAME state encode_state
 pub(crate) fn state(partition: &PartitionRegistration, epoch: ControllerEpoch) -> Bytes {
     let mut state = json!({
         "controller_epoch": epoch.0,
@@ -322,6 +331,7 @@ pub(crate) fn read_state(data: &[u8]) -> ParseResult<PartitionState> {
 
 /// Encodes `/highwater/topics/T`. The topic ID ties the child znodes to one incarnation of the
 /// topic.
+// RENAME topic_extras encode_topic_extras
 pub(crate) fn topic_extras(topic: TopicId) -> Bytes {
     json_bytes(&json!({"version": 1, "topic_id": topic.to_string()}))
 }
@@ -332,6 +342,7 @@ pub(crate) fn read_topic_extras(data: &[u8]) -> ParseResult<TopicId> {
 
 /// Encodes `/highwater/topics/T/P`, which holds the partition fields that Kafka's `state` znode
 /// lacks.
+// RENAME partition_extras encode_partition_extras
 pub(crate) fn partition_extras(partition: &PartitionRegistration) -> Bytes {
     json_bytes(&json!({
         "version": 1,
@@ -341,7 +352,7 @@ pub(crate) fn partition_extras(partition: &PartitionRegistration) -> Bytes {
     }))
 }
 
-/// See [`partition_extras`].
+/// The partition fields that Kafka's `state` znode lacks.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct PartitionExtras {
     pub(crate) directories: Vec<Uuid>,
@@ -359,6 +370,7 @@ pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras>
 }
 
 /// Encodes a configuration znode such as `/config/topics/T`.
+// RENAME config encode_config
 pub(crate) fn config(config: Option<&Config>) -> Bytes {
     let keys = config.into_iter().flatten();
     let keys: Map<_, _> = keys
@@ -390,6 +402,7 @@ pub(crate) fn read_config(data: &[u8]) -> ParseResult<Config> {
 }
 
 /// Encodes `/latest_producer_id_block`.
+// RENAME producer_ids encode_producer_ids
 pub(crate) fn producer_ids(broker: i32, first: i64, next: i64) -> Bytes {
     json_bytes(&json!({
         "version": 1,
@@ -415,6 +428,7 @@ pub(crate) fn read_producer_ids(data: &[u8]) -> ParseResult<Option<i64>> {
 }
 
 /// Encodes `/highwater/producer_ids`.
+// RENAME next_producer_id encode_next_producer_id
 pub(crate) fn next_producer_id(next: i64) -> Bytes {
     json_bytes(&json!({"version": 1, "next_producer_id": next}))
 }
@@ -424,6 +438,7 @@ pub(crate) fn read_next_producer_id(data: &[u8]) -> ParseResult<i64> {
 }
 
 /// Encodes `/highwater/features`.
+// RENAME features encode_features
 pub(crate) fn features(levels: &BTreeMap<Arc<str>, i16>) -> Bytes {
     let levels: Map<_, _> = levels
         .iter()
@@ -448,6 +463,7 @@ pub(crate) fn read_features(data: &[u8]) -> ParseResult<BTreeMap<String, i16>> {
 }
 
 /// Encodes a znode under `/highwater/security`: the record's metadata log encoding, in hexadecimal.
+// RENAME record encode_record
 pub(crate) fn record(record: &Record) -> Result<Bytes, String> {
     let encoded = record.encode().map_err(|error| error.to_string())?;
     let digits: String = encoded.iter().map(|byte| format!("{byte:02x}")).collect();

@@ -285,3 +285,8 @@ fn read_credential(user: &str, hash: Hash, text: &str) -> ParseResult<UserScramC
         iterations,
     })
 }
+// RENAME all is_ours is_managed
+// RENAME all is_whole is_integer
+// RENAME all known current
+// RENAME all found stored
+// RENAME all is_it matches_key

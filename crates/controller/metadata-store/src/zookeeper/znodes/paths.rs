@@ -74,8 +74,10 @@ pub(crate) const INITIAL_ZNODES: [&str; 28] = [
 ];
 
 /// Paths that Kafka leaves writable by anyone, because old consumers create znodes under them.
+// RENAME OPEN WORLD_WRITABLE_PATHS
 const OPEN: [&str; 1] = ["/consumers"];
 /// Paths that may contain credentials, keys or broker passwords.
+// RENAME SECRET SECRET_PATHS
 const SECRET: [&str; 4] = [
     USER_CONFIGS,
     BROKER_CONFIGS,
@@ -328,3 +330,5 @@ mod tests {
         );
     }
 }
+// RENAME all folder parent
+// RENAME all kafkas kafka_encodings

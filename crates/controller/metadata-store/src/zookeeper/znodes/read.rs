@@ -151,8 +151,8 @@ pub(crate) fn read_records_lenient(
     let read = reading.read_producer_ids();
     reading.ok_or_collect(read);
     reading.read_shared();
-    // An earlier release also stored ACLs, users and quotas here. They are newer than the ones in
-    // Kafka's znodes.
+    // An earlier release also stored ACLs, users and quotas here. These entries are newer than
+    // those in Kafka's znodes.
     for (path, _, (data, _)) in children(picture, paths::SECURITY) {
         let read = reading.ok_or_collect(with_path(path, content::read_record(data)));
         reading.records.extend(read);
@@ -422,3 +422,17 @@ fn partition_record(
         last_known_elr: unless_empty(last_known),
     }
 }
+// RENAME all picture cache
+// RENAME all reading reader
+// RENAME all given kafka_next_id
+// RENAME all own backup_path
+// RENAME all known backup_next_id
+// RENAME all extras_are_its_own extras_match_topic
+// RENAME all found cached
+// RENAME all nothing empty
+// RENAME all folder parent
+// RENAME all different distinct
+// RENAME all is_stranger is_non_replica
+// RENAME all stranger non_replica
+// RENAME all is_wrong is_invalid
+// RENAME all of_replicas retain_replicas

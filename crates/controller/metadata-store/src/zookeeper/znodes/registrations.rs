@@ -64,6 +64,7 @@ fn read_feature_ranges(value: &Value) -> ParseResult<BTreeMap<Arc<str>, FeatureR
 }
 
 /// Encodes `/highwater/brokers/N`, the registration that outlives a broker's session.
+// RENAME broker encode_broker
 pub(crate) fn broker(broker: &BrokerRegistration) -> Bytes {
     json_bytes(&json!({
         "version": 1,
@@ -120,6 +121,7 @@ pub(crate) fn read_broker(broker: BrokerId, data: &[u8]) -> ParseResult<BrokerRe
 }
 
 /// Encodes `/highwater/controllers/N`.
+// RENAME controller_registration encode_controller_registration
 pub(crate) fn controller_registration(controller: &ControllerRegistration) -> Bytes {
     json_bytes(&json!({
         "version": 1,
@@ -152,6 +154,7 @@ pub struct BrokerAddress {
 }
 
 /// Encodes `/brokers/ids/N` in version 5.
+// RENAME broker_address encode_broker_address
 pub(crate) fn broker_address(address: &BrokerAddress, now_ms: i64) -> Bytes {
     let protocol = |protocol: SecurityProtocol| match protocol {
         SecurityProtocol::SSL => "SSL",

@@ -25,6 +25,7 @@ const ACLS_BYTES_MAX: usize = 900_000;
 
 /// The resource pattern or quota entity that a shared znode describes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+// RENAME Subject ZnodeSubject
 pub(crate) enum Subject {
     /// The ACLs of one resource pattern.
     Pattern(ResourcePattern),
@@ -350,7 +351,7 @@ impl<'a> SharedPlan<'a> {
                 version,
             });
             self.changed.insert(path.to_owned(), None);
-            // ACL parents are kept, and so is a user that has its own configuration.
+            // Parent znodes of ACLs are kept. A user's znode is kept if it has a configuration.
             let Some((parent, _)) = path.rsplit_once('/') else {
                 return;
             };
@@ -417,3 +418,7 @@ impl<'a> SharedPlan<'a> {
         }
     }
 }
+// RENAME all picture cache
+// RENAME all known existing
+// RENAME all found stored
+// RENAME all made changed_below

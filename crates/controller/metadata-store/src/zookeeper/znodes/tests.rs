@@ -598,3 +598,6 @@ fn broker_address_round_trips() {
     let written = registrations::broker_address(&address, 5);
     assert_eq!(registrations::read_broker_address(&written), Ok(address));
 }
+// RENAME all picture cache
+// RENAME all place position
+// RENAME all left remaining

@@ -456,3 +456,6 @@ pub(crate) fn topic_cleanup(topic: &str, known: &BTreeSet<String>) -> Vec<Write>
     });
     writes
 }
+// RENAME all known existing
+// RENAME all picture cache
+// RENAME all own backup

@@ -186,7 +186,7 @@ fn malformed_znode_is_not_overwritten() {
 }
 
 #[test]
-fn user_znode_holds_credentials_and_quotas_and_keeps_unknown_keys() {
+fn updating_user_znode_preserves_unknown_config_keys() {
     let data = json!({"version": 1,
         "config": {"SCRAM-SHA-256": CREDENTIAL, "producer_byte_rate": "1024", "other": "x"}});
     let kafkas = cache_of(&[("/config/users/CN%3Da", &data.to_string())]);
@@ -331,3 +331,10 @@ pub(in crate::zookeeper::znodes) fn random_entity(random: &mut Random) -> Vec<En
     };
     kinds.iter().map(part).collect()
 }
+// RENAME all known existing
+// RENAME all kafkas kafka_cache
+// RENAME all refused rejected
+// RENAME all made created
+// RENAME all there cache
+// RENAME all kept credentials
+// RENAME all found credential
