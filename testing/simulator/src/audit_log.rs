@@ -23,7 +23,7 @@ thread_local! {
     static EVENTS: RefCell<Option<Vec<AuditEvent>>> = const { RefCell::new(None) };
 }
 
-/// Returns a number that is larger than all earlier ones on this thread.
+/// Returns the next value of this thread's increasing sequence counter.
 pub(crate) fn next_sequence() -> u64 {
     SEQUENCE.replace(SEQUENCE.get() + 1)
 }
@@ -53,6 +53,7 @@ impl AuditEvent {
 }
 
 /// The `tracing` layer that collects the events. It must be filtered to the audit target.
+// RENAME Capture AuditCaptureLayer
 pub(crate) struct Capture;
 
 impl<S: Subscriber> Layer<S> for Capture {
@@ -71,8 +72,9 @@ impl<S: Subscriber> Layer<S> for Capture {
     }
 }
 
-/// One resource of a request, in the terms of the audit log.
+/// One resource that a request accesses, described as in the audit log.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Subject AuditSubject
 pub(crate) struct Subject {
     pub(crate) api: ApiKey,
     /// The type and name, such as `TOPIC orders`.
@@ -105,8 +107,9 @@ impl Subject {
     }
 }
 
-/// The conclusion that a client can draw from a response.
+/// What a client can infer about its request from the response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Conclusion RequestOutcome
 pub(crate) enum Conclusion {
     /// This request changed the metadata.
     Changed,
@@ -114,8 +117,9 @@ pub(crate) enum Conclusion {
     Succeeded,
     /// The request failed with an authorization error.
     Denied,
-    /// There was no response, or another error. The change may have been made even so: a broker
-    /// retries a forwarded request, and the retry may fail because the first attempt succeeded.
+    /// No response arrived, or the request failed with another error. The change may still have
+    /// been applied: a broker retries a forwarded request, and the retry may fail because the first
+    /// attempt succeeded.
     Unknown,
 }
 
@@ -136,7 +140,7 @@ impl Conclusion {
 #[derive(Clone, Debug)]
 pub(crate) struct AuditedRequest {
     pub(crate) subject: Subject,
-    /// The sequence numbers at which it was sent and completed.
+    /// The sequence numbers at which the request was sent and completed.
     pub(crate) period: Range<u64>,
     pub(crate) conclusion: Conclusion,
 }

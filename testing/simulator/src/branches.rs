@@ -32,10 +32,12 @@ pub(crate) const BRANCHES: [&str; 21] = [
 ];
 
 thread_local! {
+    // RENAME REACHED COUNTS
     static REACHED: RefCell<BTreeMap<&'static str, u64>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 /// Returns and resets the counts of this thread. A history runs entirely on one thread.
+// RENAME take take_counts
 pub(crate) fn take() -> BTreeMap<&'static str, u64> {
     REACHED.take()
 }

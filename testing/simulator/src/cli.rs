@@ -240,7 +240,8 @@ fn print_digests(options: &Options, count: u64) {
     }
 }
 
-/// A run of at least this duration must reach every fault class and recovery branch.
+/// A run that lasts at least this long fails unless it covers every fault class and recovery
+/// branch.
 const FULL_COVERAGE_DURATION: Duration = Duration::from_secs(600);
 
 fn median(numbers: &mut [u64]) -> u64 {
@@ -249,6 +250,7 @@ fn median(numbers: &mut [u64]) -> u64 {
 }
 
 /// Prints the summary. Returns the fault classes and recovery branches that no history reached.
+// RENAME report print_summary
 fn report(sum: &mut Summary, edition: u32, took: Duration) -> Vec<&'static str> {
     let minutes = took.as_secs_f64() / 60.0;
     println!(
@@ -359,3 +361,12 @@ pub fn main() -> ExitCode {
         }
     }
 }
+// RENAME all what name
+// RENAME all ran result
+// RENAME all under_way watchdog
+// RENAME all began start
+// RENAME all sum summary
+// RENAME all took elapsed
+// RENAME all never unreached
+// RENAME all small shrunk
+// RENAME all again shrunk_outcome

@@ -61,7 +61,7 @@ pub struct Cluster {
 pub(crate) const PORT: u16 = 9092;
 const CONTROLLER_PORT: u16 = 9093;
 const DATA: &str = "/data";
-/// The cluster ID for metadata stores that do not persist one.
+/// The cluster ID used with metadata stores that do not persist a cluster ID.
 const CLUSTER_ID: Uuid = Uuid::from_u128(0x6d65_6d6f_7279_0000_0000_0000_0000_0001);
 
 fn host(member: usize) -> String {
@@ -80,6 +80,7 @@ fn controller_id(member: usize) -> BrokerId {
 }
 
 /// Returns the value of `controller.quorum.voters`, with consecutive IDs from `first`.
+// RENAME local first first_id
 fn voters(first: usize, controllers: usize) -> String {
     let voter = |voter| format!("{}@{}:{CONTROLLER_PORT}", first + voter, host(voter));
     (0..controllers).map(voter).collect::<Vec<_>>().join(",")
@@ -131,6 +132,7 @@ fn listener(member: usize, name: &str, port: u16, privileged: bool) -> SimListen
 }
 
 /// Returns the broker's listeners, excluding the controller listeners.
+// RENAME local own listeners
 fn broker_listeners(member: usize, config: &BrokerConfig) -> Vec<SimListener> {
     let all = config.listeners.iter();
     let own = all.filter(|it| !config.controller_listener_names.contains(&it.name));
@@ -144,6 +146,7 @@ fn broker_listeners(member: usize, config: &BrokerConfig) -> Vec<SimListener> {
     .collect()
 }
 
+// RENAME node_ports node_environment
 fn node_ports(ports: environment_sim::SimEnvironment) -> node::NodeEnvironment {
     node::NodeEnvironment {
         disk: Arc::new(ports.disk),
@@ -162,6 +165,7 @@ fn voter_lookups(config: &BrokerConfig) -> Vec<Output> {
 }
 
 /// Creates a controller that uses the in-memory store.
+// RENAME local run incarnation_id
 fn new_in_memory_controller(
     config: &BrokerConfig,
     ports: &node::NodeEnvironment,
@@ -275,7 +279,12 @@ impl Cluster {
         store.is_some()
     }
 
-    /// Gives a stopped node the ID of another node, as if its configuration had been copied.
+    /// Gives the stopped node `member` the ID of node `source`, as if its configuration had been
+    /// copied.
+    // RENAME copy_id copy_node_id
+    // RENAME local of source
+    // RENAME local own old_line
+    // RENAME local copied new_line
     pub fn copy_id(&mut self, member: usize, of: usize) {
         let (own, copied) = (
             format!("node.id={}\n", member + 1),
@@ -314,6 +323,7 @@ impl Cluster {
     }
 
     /// Creates a node's controller if it has a handle to the in-memory store.
+    // RENAME local place position
     fn in_memory_controller(
         &self,
         member: usize,
@@ -340,6 +350,7 @@ impl Cluster {
 
     /// Selects whether a node advertises the API versions of the previous release after its next
     /// start.
+    // RENAME change_release set_previous_release
     pub fn change_release(&mut self, member: usize, is_older: bool) {
         self.members[member].runs_previous_release = is_older;
     }
@@ -376,6 +387,7 @@ impl Cluster {
     }
 
     /// Starts a node. On failure, returns the error message that the process would print.
+    // RENAME local own local
     pub fn start(&mut self, member: usize) -> Result<(), String> {
         let process = self.process(member);
         let parsed = Properties::parse(&self.members[member].properties);
@@ -453,6 +465,7 @@ impl Cluster {
     }
 
     /// Cleans up after a node whose process exited on its own, and returns the exit reason.
+    // RENAME local gone exited
     pub fn reap(&mut self, member: usize) -> Option<String> {
         let reason = self.simulation.exited(self.process(member))?.to_owned();
         let gone = &mut self.members[member];
@@ -463,8 +476,8 @@ impl Cluster {
         Some(reason)
     }
 
-    /// Returns the number of components in a member's process. The broker is the last one,
-    /// and is stopped first.
+    /// Returns the number of components (controller, broker) in a node's process. The broker is the
+    /// last component and is stopped first.
     #[must_use]
     pub fn component_count(&self, member: usize) -> usize {
         self.members[member].component_count
@@ -577,3 +590,11 @@ impl Cluster {
         consumers
     }
 }
+// RENAME all ports environment
+// RENAME all made controller
+// RENAME all ensemble zookeeper
+// RENAME all known node
+// RENAME all seen observations
+// RENAME all logins credentials
+// RENAME all first initial_outputs
+// RENAME all listens endpoint_of

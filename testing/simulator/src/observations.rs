@@ -44,7 +44,7 @@ impl NodeObservations {
         decoded.collect()
     }
 
-    /// Returns the latest connection limits set by a member's `node`, such as `controller`.
+    /// Returns the latest connection limits set by a member's component, such as `controller`.
     #[must_use]
     pub fn connection_limits(&self, member: usize, node: &'static str) -> Option<ConnectionLimits> {
         lock(&self.limits).get(&(member, node)).cloned()
@@ -52,7 +52,7 @@ impl NodeObservations {
 }
 
 impl NodeObservations {
-    /// Returns the latest connection rate limits set by a member's `node`.
+    /// Returns the latest connection rate limits set by a member's component.
     #[must_use]
     pub fn connection_rates(&self, member: usize, node: &'static str) -> Option<ConnectionRates> {
         lock(&self.rates).get(&(member, node)).cloned()

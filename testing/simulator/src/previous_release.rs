@@ -10,7 +10,8 @@ use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::{ApiKey, decode_request_header, decode_response, encode_response};
 use types::Now;
 
-/// Kafka 4.0's highest versions of the APIs for which this release supports higher ones.
+/// The highest versions that Kafka 4.0 supports, for each API in which this release supports newer
+/// versions.
 const MAX_VERSIONS: [(ApiKey, i16); 5] = [
     (ApiKey::Fetch, 17),
     (ApiKey::ListOffsets, 10),
@@ -101,3 +102,5 @@ impl Node for PreviousReleaseNode {
         self.rewrite_responses(out);
     }
 }
+// RENAME all asked pending
+// RENAME all found entry

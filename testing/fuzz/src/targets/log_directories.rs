@@ -28,8 +28,10 @@ const NOW: Now = Now {
     wall: Timestamp(1_700_000_000_000),
 };
 /// Number of batches in the intact log.
+// RENAME BATCHES BATCH_COUNT
 const BATCHES: i64 = 30;
 
+// RENAME CLOSED CLOSED_DIRECTORY
 pub(super) const CLOSED: Target = Target {
     name: "closed-log-directories",
     about: "a log directory that was closed cleanly",
@@ -39,6 +41,7 @@ pub(super) const CLOSED: Target = Target {
     base_bytes: 64 << 20,
 };
 
+// RENAME KILLED KILLED_DIRECTORY
 pub(super) const KILLED: Target = Target {
     name: "killed-log-directories",
     about: "a log directory whose process was killed",
@@ -279,3 +282,6 @@ fn read_all(log: &mut PartitionLog, start: Offset, end: Offset) {
         from = next;
     }
 }
+// RENAME all whole intact
+// RENAME all again reopened
+// RENAME all is_known is_second_pass

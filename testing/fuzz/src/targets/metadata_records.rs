@@ -19,7 +19,7 @@ pub(super) const RECORDS: Target = Target {
     base_bytes: 256 << 10,
 };
 
-/// Returns valid records that Kafka serialized, with frames added.
+/// Returns valid records that Kafka serialized, each wrapped in a record frame.
 fn valid_records() -> &'static [Vec<u8>] {
     static VALID: OnceLock<Vec<Vec<u8>>> = OnceLock::new();
     VALID.get_or_init(|| {
@@ -56,3 +56,4 @@ fn parse(input: &Bytes) -> bool {
     );
     true
 }
+// RENAME all again round_trip

@@ -25,6 +25,7 @@ const HASH: Hash = Hash::Sha256;
 const USER: &str = "a,b=c";
 const PASSWORD: &str = "secret";
 
+// RENAME OneUser SingleUserStore
 struct OneUser(ScramKeys);
 
 impl CredentialStore for OneUser {
@@ -74,6 +75,7 @@ static TRANSCRIPT: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| {
     transcript
 });
 
+// RENAME peers new_client_and_server
 fn peers() -> (SaslClient, SaslServer) {
     let credentials = Credentials {
         mechanism: Mechanism::Scram(HASH),

@@ -106,3 +106,5 @@ mod tests {
         assert!((PRODUCER_SNAPSHOTS.parse)(&Bytes::from_static(whole)));
     }
 }
+// RENAME all again round_trip
+// RENAME all whole snapshot

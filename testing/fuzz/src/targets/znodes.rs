@@ -32,7 +32,7 @@ const HIGHWATER_ZNODES: &str = r#"/highwater/features 1 {"version":1,"features":
 /controller 0 {"version":2,"brokerid":2,"timestamp":"1","kraftControllerEpoch":-1}
 "#;
 
-/// Returns Kafka's tree before and after Highwater has taken it over.
+/// Returns Kafka's znode tree before and after its migration to Highwater.
 fn valid_trees() -> &'static [Vec<u8>] {
     static VALID: OnceLock<Vec<Vec<u8>>> = OnceLock::new();
     VALID.get_or_init(|| {
@@ -89,3 +89,7 @@ fn check_tree(input: &Bytes) -> bool {
         }
     }
 }
+// RENAME all survey plan
+// RENAME all ours migrated
+// RENAME all adds creates_new_znode
+// RENAME all obstacles errors

@@ -20,3 +20,4 @@ pub fn acknowledged_never_lost(observed: &WorkloadSummary) -> Vec<String> {
     });
     lost.collect()
 }
+// RENAME all place key

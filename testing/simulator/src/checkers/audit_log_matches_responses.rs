@@ -34,7 +34,8 @@ const DENIABLE_APIS: [ApiKey; 4] = [
 #[derive(Debug)]
 pub(crate) struct AuditChecker {
     client_principal: &'static str,
-    /// The only active controller's epoch at the latest observation.
+    /// The epoch of the active controller at the latest observation, or `None` unless exactly one
+    /// was active.
     current_epoch: Option<ControllerEpoch>,
     /// Ranges of sequence numbers without a controller failover.
     stable_periods: Vec<Range<u64>>,
@@ -96,12 +97,12 @@ impl AuditChecker {
         violations
     }
 
-    /// Returns whether the plan allows a denial of this request with the clients' principal.
+    /// Returns whether the plan expects that a client may be denied the request in this event.
     fn may_be_denied(&self, event: &AuditEvent) -> bool {
         let is_deniable = |api: &ApiKey| api.name() == event.field("request");
         let is_for_guarded_topic = event.field("resource") == Resource::topic(GUARDED).to_string();
-        // Without authentication nodes are not super users, and a controller that has not loaded
-        // the ACLs yet denies everyone instead of applying this setting.
+        // Without authentication, nodes are not super users. A controller that has not loaded the
+        // ACLs yet denies them, regardless of `allow.everyone.if.no.acl.found`.
         let lacked_acls = self.client_principal == ANONYMOUS
             && event.field("resource") == Resource::CLUSTER.to_string()
             && event
@@ -110,9 +111,11 @@ impl AuditChecker {
         (is_for_guarded_topic && DENIABLE_APIS.iter().any(is_deniable)) || lacked_acls
     }
 
-    /// `CreateAcls` also succeeds if the ACL exists, so its event may belong to any attempt since
-    /// the ACL was last deleted. After a failover it may be missing altogether: a controller can
-    /// crash between writing and recording a change, and a deposed one can respond from stale
+    /// Returns a violation for each successful `CreateAcls` request without an audit event.
+    ///
+    /// The request also succeeds if the ACL exists, so the event may belong to any attempt since
+    /// the ACL was last deleted. After a failover the event may be missing: a controller can crash
+    /// between writing and logging a change, and a deposed controller can respond from stale
     /// metadata.
     fn missing_acl_creations(
         &self,
@@ -137,8 +140,8 @@ impl AuditChecker {
     }
 }
 
-/// Returns a sequence number that precedes the creation of the ACL that `creation` acknowledged:
-/// the start of its last confirmed deletion, or else of the first attempt to create it.
+/// Returns a sequence number at which the ACL of `creation` did not exist yet: the start of its
+/// last confirmed deletion, or else of the first attempt to create it.
 fn last_known_absence(creation: &AuditedRequest, requests: &[AuditedRequest]) -> u64 {
     let attempts = requests.iter().filter(|it| it.subject == creation.subject);
     let first_attempt = attempts.map(|it| it.period.start).min();
@@ -151,10 +154,10 @@ fn last_known_absence(creation: &AuditedRequest, requests: &[AuditedRequest]) ->
     starts.max().unwrap_or(0)
 }
 
-/// Every authorization error and every confirmed change needs an event of its own.
+/// Returns a violation for each authorization error or confirmed change that has no matching event.
 ///
-/// Each request takes the earliest unused event in its period. Since requests are ordered by
-/// completion, this finds an assignment whenever one exists.
+/// Each request is matched with the earliest unused event in its period. Since requests are ordered
+/// by completion, this finds a matching whenever one exists.
 fn missing_events(events: &[&AuditEvent], requests: &[AuditedRequest]) -> Vec<String> {
     let mut used = BTreeSet::new();
     let mut violations = Vec::new();
@@ -177,8 +180,8 @@ fn missing_events(events: &[&AuditEvent], requests: &[AuditedRequest]) -> Vec<St
     violations
 }
 
-/// A recorded change needs an earlier request that was not denied. A topic ID is created and
-/// deleted only once, so a repeated event belongs to a request that the controller rejected.
+/// Returns a violation for each logged change that no permitted request can explain. A topic ID is
+/// created and deleted only once, so a repeated event must come from a rejected request.
 fn rejected_changes(events: &[&AuditEvent], requests: &[AuditedRequest]) -> Vec<String> {
     let mut topic_changes = BTreeSet::new();
     let mut violations = Vec::new();
@@ -260,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn each_authorization_error_needs_its_own_event_before_the_response() {
+    fn each_denial_must_be_logged_before_its_response() {
         let write = on_guarded_topic(ApiKey::Produce, None);
         let requests = [request(&write, 3..6, Denied), request(&write, 1..9, Denied)];
         let denials = |sequences: [u64; 2]| sequences.map(|it| event(&write, it, "denied"));
@@ -270,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn change_is_accepted_unless_all_requests_were_denied() {
+    fn logged_change_is_violation_if_all_requests_were_denied() {
         let grow = on_guarded_topic(ApiKey::CreatePartitions, Some("create_partitions"));
         let events = [event(&grow, 2, "denied"), event(&grow, 20, "changed")];
         assert_eq!(violations(&events, &[request(&grow, 1..3, Denied)]), 1);

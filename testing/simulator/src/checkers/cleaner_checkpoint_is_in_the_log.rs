@@ -8,11 +8,13 @@ use environment::Disk as _;
 use super::ClusterView;
 use super::committed_never_changes::CommittedNeverChanges;
 
-/// The compacted topic that is deleted and recreated during a cleaning.
+/// The compacted topic that is deleted and recreated while it is being compacted.
+// RENAME RECREATED RECREATED_COMPACTED_TOPIC
 pub const RECREATED: &str = "recreated";
 const CHECKPOINT: &str = "/data/cleaner-offset-checkpoint";
 
-/// Checks that no replica of the topic is marked as clean beyond the records that it ever had.
+/// Checks that no replica's cleaner checkpoint is beyond the highest offset that the topic has
+/// reached.
 pub(super) fn cleaner_checkpoint_is_in_the_log(
     view: &ClusterView<'_>,
     committed: &CommittedNeverChanges,

@@ -75,11 +75,13 @@ impl CommittedLog {
         u64::try_from(before - self.end).unwrap_or(0)
     }
 
-    /// Returns the offset of the first committed batch whose epoch is newer than that of the next
-    /// of `batches`.
+    /// Returns the offset of the first committed batch that `batches` has replaced. Such a batch
+    /// has a newer epoch than the first entry of `batches` at or after its offset.
     ///
-    /// Epochs never decrease within a log. The replica therefore never had that batch, even if
-    /// compaction has removed what it had there.
+    /// Epochs never decrease within a log, so the replica never had that batch. This holds even if
+    /// compaction has removed the replica's own records at that offset.
+    // RENAME first_replaced first_replaced_offset
+    // RENAME local known committed
     fn first_replaced(&self, batches: &[BatchSummary]) -> Option<i64> {
         let replaced = self.batches.iter().find(|known| {
             let next = batches.partition_point(|batch| batch.base < known.base);
@@ -124,6 +126,7 @@ impl CommittedLog {
 
     /// Compares one batch with the reference log. `cursor` is the index after the previous match,
     /// which usually avoids a search.
+    // RENAME local known committed
     fn compare_batch(&self, cursor: &mut usize, batch: &BatchSummary) -> Option<String> {
         if self.batches.get(*cursor) == Some(batch) {
             *cursor += 1;
@@ -185,6 +188,8 @@ impl CommittedNeverChanges {
 
     /// Detects unclean elections. The partition is in the `Recovering` state until its new leader
     /// reports recovery (KIP-704).
+    // RENAME local known registration
+    // RENAME local holder elected
     fn detect_unclean_elections(&mut self, view: &ClusterView<'_>) {
         let Some(image) = view.newest_image() else {
             return;
@@ -195,8 +200,8 @@ impl CommittedNeverChanges {
                     continue;
                 }
                 let log = self.logs.entry((topic.id, *partition)).or_default();
-                // The elected leader may fail before it is observed. It is then the first ELR
-                // member.
+                // If the elected leader fails before the checker observes it, it is now the first
+                // ELR member.
                 let (epoch, holder) = match known.leader {
                     BrokerId::NONE => (
                         LeaderEpoch(known.leader_epoch.0 - 1),
@@ -235,3 +240,5 @@ impl CommittedNeverChanges {
         u64::try_from(ends.sum::<i64>()).unwrap_or(0)
     }
 }
+// RENAME all place cursor
+// RENAME all there present

@@ -17,6 +17,7 @@ use super::committed_never_changes::CommittedNeverChanges;
 use super::{ClusterView, NodeView};
 
 /// The name of the compacted topic.
+// RENAME COMPACTED COMPACTED_TOPIC
 pub const COMPACTED: &str = "compacted";
 /// The check reads all records, so it runs less often than the others.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -26,6 +27,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct CompactionKeepsLatest {
     records: BTreeMap<i64, Record>,
     /// The offset of the latest record of each key.
+    // RENAME newest latest_offsets
     newest: BTreeMap<Bytes, i64>,
     checked_at: Option<Instant>,
     /// The newest metadata position observed. A restarted controller's older image has an outdated
@@ -54,6 +56,7 @@ fn read_records(node: &NodeView<'_>, name: &TopicPartition) -> Vec<Record> {
 }
 
 impl CompactionKeepsLatest {
+    // RENAME local known registration
     pub(super) fn check(
         &mut self,
         view: &ClusterView<'_>,
@@ -100,6 +103,8 @@ impl CompactionKeepsLatest {
         }
     }
 
+    // RENAME compare check_replica
+    // RENAME local known committed
     fn compare(
         &mut self,
         node: &NodeView<'_>,
@@ -157,3 +162,6 @@ impl CompactionKeepsLatest {
         self.removed
     }
 }
+// RENAME all there present
+// RENAME all is_there is_present
+// RENAME all lacks missing

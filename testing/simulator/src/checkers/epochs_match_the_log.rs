@@ -8,7 +8,8 @@ use types::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 use super::committed_never_changes::CommittedNeverChanges;
 use super::{BatchSummary, ClusterView};
 
-/// Remembers each replica's epochs, to compare its batches only when the epochs have changed.
+/// Remembers each replica's leader epochs, so that its batches are compared only after the epochs
+/// change.
 #[derive(Debug, Default)]
 pub(super) struct EpochsMatchTheLog {
     compared: BTreeMap<(BrokerId, TopicPartition), EpochState>,
@@ -88,3 +89,7 @@ impl EpochsMatchTheLog {
         }
     }
 }
+// RENAME all known cached
+// RENAME all place index
+// RENAME all ever committed_batches
+// RENAME all now current

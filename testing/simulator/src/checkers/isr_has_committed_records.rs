@@ -10,6 +10,7 @@ use super::{BatchSummary, ClusterView, NodeView, is_being_copied};
 #[derive(Debug, Default)]
 pub(super) struct IsrHasCommittedRecords {
     /// The newest metadata position observed. A restarted controller's image may be older.
+    // RENAME newest newest_position
     newest: Option<Position>,
 }
 
@@ -38,9 +39,10 @@ fn find_missing_records(
     differs.or_else(|| is_dense.then(|| log.find_gap(&batches, start)).flatten())
 }
 
-/// Returns whether a replica was emptied for a new copy, and the controller cannot elect it. It may
-/// be in the ISR until the controller receives its next report, because the leader adds a replica
-/// again for as long as its old log is caught up.
+/// Returns whether a replica is being rebuilt from scratch and cannot be elected. It may appear in
+/// the ISR until the controller receives the broker's next report, because the leader keeps adding
+/// the replica back while its old log is caught up.
+// RENAME is_blocked_copy is_unelectable_while_copying
 fn is_blocked_copy(
     node: &NodeView<'_>,
     name: &TopicPartition,
@@ -52,8 +54,9 @@ fn is_blocked_copy(
         && is_being_copied(node.disk, &name.to_string())
 }
 
-/// Returns the offset from which a replica must be complete: its log start offset. If the broker is
-/// down, this is the highest requested deletion offset, or the first batch that retention has left.
+/// Returns the offset from which a replica must be complete, which is its log start offset. If the
+/// broker is down, uses the highest requested deletion offset, or the first batch that retention
+/// has not deleted.
 fn required_start_offset(
     node: &NodeView<'_>,
     topic: TopicId,
@@ -118,3 +121,9 @@ impl IsrHasCommittedRecords {
         }
     }
 }
+// RENAME all known registration
+// RENAME all what problem
+// RENAME all holders members
+// RENAME all holder member
+// RENAME all unknown start_if_down
+// RENAME all all_gone log_end

@@ -23,3 +23,4 @@ pub(super) fn isr_members_are_active(view: &ClusterView<'_>, violations: &mut Ve
         }
     }
 }
+// RENAME all known registration

@@ -42,10 +42,10 @@ impl LastStableOffsetIsMonotonic {
                     .replicas
                     .get(&place)
                     .filter(|it| it.incarnation == now.incarnation);
-                // The offset may decrease with the high watermark, when a replica starts over. It
-                // may also decrease on truncation: the producer snapshot of a clean shutdown does
-                // not record which markers are committed, and truncating a marker reopens its
-                // transaction.
+                // The offset may decrease together with the high watermark when a replica is
+                // rebuilt. It may also decrease on truncation: the producer snapshot of a clean
+                // shutdown does not record which markers are committed, and truncating a marker
+                // reopens its transaction.
                 let goes_back = before.filter(|before| {
                     now.last_stable < before.last_stable
                         && now.high_watermark >= before.high_watermark
@@ -82,3 +82,7 @@ pub fn open_transactions(view: &ClusterView<'_>) -> Vec<String> {
     };
     hidden.map(line).collect()
 }
+// RENAME all place key
+// RENAME all goes_back regressed_from
+// RENAME all now current
+// RENAME all hidden blocked

@@ -30,6 +30,7 @@ pub(super) struct LogStartOffsetChecker {
     leaders: BTreeMap<PartitionId, Leadership>,
     /// Number of acknowledged deletions checked so far.
     checked_deletions: usize,
+    // RENAME newest newest_position
     newest: Option<Position>,
     retention: RetentionChecker,
 }
@@ -101,9 +102,9 @@ impl LogStartOffsetChecker {
         }
     }
 
-    /// Checks that a deletion has reached the ISR. This applies only if the acknowledging broker
-    /// has been the leader since before the request, because a stale leader cannot vouch for other
-    /// replicas.
+    /// Checks that every ISR member has applied a deletion. The check applies only if the
+    /// acknowledging broker was already the leader before the request, because a stale leader does
+    /// not know the current ISR.
     fn check_deletion(
         &self,
         deletion: &Deletion,
@@ -190,3 +191,12 @@ fn check_replicas(
     }
     all
 }
+// RENAME all place partition_id
+// RENAME all seen state
+// RENAME all known registration
+// RENAME all led leadership
+// RENAME all counts applies
+// RENAME all was_there was_in_sync
+// RENAME all asked requested
+// RENAME all held non_empty
+// RENAME all all states

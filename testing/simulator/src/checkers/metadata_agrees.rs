@@ -13,6 +13,7 @@ use super::ClusterView;
 pub(super) struct MetadataAgrees {
     records: BTreeMap<Position, Vec<Record>>,
     checked: BTreeSet<(Position, BrokerId)>,
+    // RENAME newest newest_position
     newest: Option<Position>,
     topics: BTreeSet<TopicId>,
     deleted: BTreeSet<TopicId>,
@@ -62,3 +63,4 @@ impl MetadataAgrees {
         self.topics = topics;
     }
 }
+// RENAME all known expected

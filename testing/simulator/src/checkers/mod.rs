@@ -59,7 +59,8 @@ pub(crate) use replicas_serve_same_data::ReplicasServeSameData;
 use crate::WorkloadSummary;
 use crate::clients::TABLE;
 
-/// Returns whether a topic that clients create is compacted, so that its replicas differ in bytes.
+/// Returns whether a client topic is compacted. Replicas of such a topic are not byte-for-byte
+/// identical.
 fn is_compacted(topic: &str) -> bool {
     [COMPACTED, TABLE, RECREATED].contains(&topic)
 }
@@ -145,3 +146,4 @@ impl ClusterChecker {
         self.committed.records()
     }
 }
+// RENAME all found violations

@@ -57,3 +57,4 @@ impl OneLeaderPerEpoch {
         self.leaders.len() as u64
     }
 }
+// RENAME all see record_leader

@@ -97,3 +97,4 @@ impl QuorumAgrees {
         }
     }
 }
+// RENAME all known previous

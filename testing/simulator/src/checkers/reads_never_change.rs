@@ -17,3 +17,4 @@ pub fn reads_never_change(observed: &WorkloadSummary) -> Vec<String> {
     }
     violations
 }
+// RENAME all place key

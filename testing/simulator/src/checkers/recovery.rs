@@ -95,3 +95,7 @@ pub fn replica_differences(view: &ClusterView<'_>) -> Vec<String> {
     }
     violations
 }
+// RENAME all known registration
+// RENAME all there expected
+// RENAME all here last
+// RENAME all is_same is_comparable

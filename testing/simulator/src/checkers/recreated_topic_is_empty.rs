@@ -13,8 +13,8 @@ pub(super) struct RecreatedTopicIsEmpty {
 }
 
 impl RecreatedTopicIsEmpty {
-    /// Checks that recreated topics are empty. Apart from [`RECREATED`] they have no producers, so
-    /// any record comes from the predecessor.
+    /// Checks that recreated topics are empty. Except for [`RECREATED_COMPACTED_TOPIC`] they have
+    /// no producers, so any record must come from the deleted topic.
     pub(super) fn check(&mut self, view: &ClusterView<'_>, violations: &mut Vec<String>) {
         for image in view.nodes.iter().filter_map(|node| node.image.as_ref()) {
             for topic in image.topics().iter() {
@@ -39,3 +39,4 @@ impl RecreatedTopicIsEmpty {
         }
     }
 }
+// RENAME all known ids

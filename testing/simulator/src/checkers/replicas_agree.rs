@@ -60,3 +60,4 @@ fn first_difference(one: &[Bytes], other: &[Bytes]) -> Option<usize> {
     let differs = one.iter().zip(other).position(|(one, other)| one != other);
     differs.or_else(|| (one.len() != other.len()).then(|| one.len().min(other.len())))
 }
+// RENAME all of log_partition

@@ -1,8 +1,8 @@
 //! All in-sync replicas serve the same data to a `read_committed` consumer, and it is the data that
 //! the clients committed.
 //!
-//! Clients scan every replica ([`Scan`]). This module selects the scans that the promise covers and
-//! compares the replicas with each other; [`expectations`] checks a single scan.
+//! Clients scan every replica ([`Scan`]). This module selects the scans that the guarantee applies
+//! to, and compares the replicas with each other; [`expectations`] checks a single scan.
 
 mod expectations;
 
@@ -21,10 +21,12 @@ pub(crate) struct ReplicasServeSameData {
     allows_loss: bool,
     has_wrong_clocks: bool,
     outcomes: Outcomes,
+    // RENAME latest latest_scans
     latest: BTreeMap<(ScannedPartition, BrokerId), Scan>,
     /// Replicas of the table topic that lost data and have not rejoined the ISR.
     recovering: BTreeSet<(i32, BrokerId)>,
-    /// Partitions in which a known limit may have let a replica miss tombstones or markers.
+    /// Partitions that are not checked, because a known limitation may have caused a replica to
+    /// miss tombstones or markers.
     exempt: BTreeSet<ScannedPartition>,
     newest_metadata: Option<Position>,
 }
@@ -79,7 +81,8 @@ impl ReplicasServeSameData {
 
     fn check_scan(&mut self, scan: &Scan, history: &TableHistory) -> Result<(), String> {
         check_markers(scan)?;
-        // Only one transaction writes here, so no later commit can adopt its records.
+        // Only one transaction writes to this partition, so no later commit marker can make its
+        // records visible.
         if scan.partition == (TABLE, IDLE_PARTITION) {
             check_aborted_values(scan, history)?;
         }
@@ -91,9 +94,9 @@ impl ReplicasServeSameData {
         Ok(())
     }
 
-    /// A replica that lost data may have lost a tombstone that has expired elsewhere. The broker
-    /// detects that by its clock, and copies the log again only if two other replicas are in sync
-    /// (see "Known limits" in `docs/guarantees.md`).
+    /// Exempts partitions that hit a known limitation (see `docs/guarantees.md`). A replica that
+    /// lost data may be missing a tombstone that has expired elsewhere. The broker relies on its
+    /// clock to detect this, and rebuilds the log only if two other replicas are in sync.
     fn update_exemptions(&mut self, view: &ClusterView<'_>, image: Option<&Image>) {
         for index in [0, IDLE_PARTITION] {
             let partition = image.and_then(|image| registration(image, (TABLE, index)));
@@ -117,7 +120,7 @@ impl ReplicasServeSameData {
         }
     }
 
-    /// Whether a known limit has suspended the comparison for some partition.
+    /// Returns whether any partition is exempt from the comparison.
     pub(crate) fn has_exemptions(&self) -> bool {
         !self.exempt.is_empty()
     }
@@ -156,6 +159,7 @@ impl ReplicasServeSameData {
     }
 }
 
+// RENAME compare compare_scans
 fn compare<'a>(
     scans: impl Iterator<Item = (BrokerId, Option<&'a Scan>)>,
     log_end: i64,

@@ -5,20 +5,22 @@ use std::path::Path;
 use environment::Lane;
 use environment_sim::{BlockingFlush, Simulation, Thread, Trigger};
 
-/// Flushes that have not been moved off a serving thread.
+/// A flush that is still allowed on a request, timer or control thread.
+// RENAME Exception AllowedFlush
 struct Exception {
     applies: fn(&BlockingFlush) -> bool,
     /// File name suffixes, without `.tmp`. The exception also covers the parent directories.
     files: &'static [&'static str],
 }
 
+// RENAME EXCEPTIONS ALLOWED_FLUSHES
 const EXCEPTIONS: &[Exception] = &[
     // Startup: a broker saves its first registration before sending it, and has no clients yet.
     Exception {
         applies: |call| !is_controller(call),
         files: &[".highwater-asked"],
     },
-    // A new log directory joins the cluster, once.
+    // A new log directory stores the cluster ID. This happens once.
     Exception {
         applies: |call| call.thread == Thread::Control,
         files: &["meta.properties"],
@@ -34,8 +36,8 @@ const EXCEPTIONS: &[Exception] = &[
         applies: |call| is_controller(call) && call.trigger == Trigger::Tick,
         files: &["quorum-state", "voter-state"],
     },
-    // The first append creates a log. Its topic id must be durable before any record, and the
-    // checkpoints must not contain an earlier log of that name.
+    // The first append creates a log. Its topic ID must be durable before any record, and the
+    // checkpoints must not refer to an earlier log with the same name.
     Exception {
         applies: |call| call.created_directory,
         files: &[
@@ -54,7 +56,8 @@ const EXCEPTIONS: &[Exception] = &[
             "-offset-checkpoint",
         ],
     },
-    // A follower marks its log as compacted, once, before it appends after a gap inside a response.
+    // A follower marks its log as compacted before it first appends a fetch response with an offset
+    // gap.
     Exception {
         applies: |call| {
             matches!(
@@ -84,6 +87,7 @@ pub fn serving_threads_never_flush(simulation: &Simulation) -> Vec<String> {
     calls.filter_map(violation).collect()
 }
 
+// RENAME violation find_violation
 fn violation(call: &BlockingFlush) -> Option<String> {
     let BlockingFlush {
         node,
@@ -109,8 +113,8 @@ fn violation(call: &BlockingFlush) -> Option<String> {
     ))
 }
 
-/// Writing the log start offsets begins by flushing the partition directories with deleted
-/// segments.
+/// Returns whether `path` is a partition directory that is flushed before the log start offset
+/// checkpoint is written, to make its segment deletions durable.
 fn is_prerequisite(path: &Path, excepted: &[&Path]) -> bool {
     let suffix = path.to_str().and_then(|path| path.rsplit_once('-'));
     let is_partition = suffix.is_some_and(|(_, index)| index.parse::<u32>().is_ok());
@@ -118,6 +122,7 @@ fn is_prerequisite(path: &Path, excepted: &[&Path]) -> bool {
     is_partition && excepted.contains(&checkpoint.as_path())
 }
 
+// RENAME is_excepted is_allowed
 fn is_excepted(call: &BlockingFlush, path: &str) -> bool {
     let path = path.strip_suffix(".tmp").unwrap_or(path);
     let exceptions = EXCEPTIONS.iter().filter(|it| (it.applies)(call));
@@ -146,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn exception_covers_only_its_files_and_their_directories() {
+    fn allowed_flush_covers_only_listed_files_and_their_directories() {
         let (id, segment) = ("/data/t-0/partition.metadata", "/data/t-0/0.log");
         assert!(!is_reported(Thread::Request, true, &[id, "/data/t-0"]));
         assert!(is_reported(Thread::Request, false, &[id, "/data/t-0"]));

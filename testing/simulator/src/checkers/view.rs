@@ -60,6 +60,7 @@ pub struct NodeView<'a> {
     /// Whether the disk has lost data since the broker last registered.
     pub has_lost_data: bool,
     /// Whether the offsets topic is being compacted in this history.
+    // RENAME compacts_groups compacts_offsets_topic
     pub compacts_groups: bool,
 }
 
@@ -71,7 +72,8 @@ pub struct ClusterView<'a> {
     pub now: Instant,
     /// The true wall-clock time.
     pub wall: Timestamp,
-    /// The maximum amount by which any node's wall clock has been ahead.
+    /// The largest amount by which any node's wall clock has been ahead of the true time.
+    // RENAME clocks_ahead max_clock_skew
     pub clocks_ahead: Duration,
     /// The record deletions that clients have requested.
     pub deletions: Deletions,
@@ -79,8 +81,11 @@ pub struct ClusterView<'a> {
     pub retention: Option<Retention>,
 }
 
+// RENAME DATA DATA_DIR
 const DATA: &str = "/data";
+// RENAME GROUPS OFFSETS_TOPIC
 const GROUPS: &str = CONSUMER_OFFSETS;
+// RENAME TRANSACTIONS TRANSACTION_STATE_TOPIC
 const TRANSACTIONS: &str = TRANSACTION_STATE;
 
 /// A cache of the batch headers on one node's disk, so that each check parses only the bytes that
@@ -172,8 +177,8 @@ impl NodeView<'_> {
     }
 
     /// Returns the log end offset on disk. If all records were deleted, this is the base offset of
-    /// the empty last segment. If a crash lost that segment or restored older ones, it is the
-    /// checkpointed log start offset.
+    /// the empty last segment. If a crash lost that segment or restored older ones, the
+    /// checkpointed log start offset is used.
     #[must_use]
     pub fn log_end_offset(&self, name: &TopicPartition, batches: &[BatchSummary]) -> i64 {
         let directory = Path::new(DATA).join(name.to_string());
@@ -209,8 +214,8 @@ pub(crate) fn is_being_copied(disk: &SimDisk, partition: &str) -> bool {
     disk.exists(&Path::new(DATA).join(partition).join("incomplete-copy"))
 }
 
-/// Updates the cached batches of a segment that changed from byte `from`, up to the first invalid
-/// batch.
+/// Reparses a segment that changed from byte `from` onward, and updates its cached batches. Stops
+/// at the first invalid batch.
 fn parse_changed_batches(known: &mut Vec<(usize, BatchSummary)>, from: usize, bytes: &[u8]) {
     // Only start positions are compared, so the last batch before the change is parsed again.
     let keep = known.partition_point(|(position, _)| *position < from);
@@ -274,3 +279,11 @@ impl ClusterView<'_> {
         images.max_by_key(|image| image.position())
     }
 }
+// RENAME all known cached
+// RENAME all seen has_name
+// RENAME all looked_at entry
+// RENAME all found batches
+// RENAME all damaged corrupt
+// RENAME all is_cut is_truncated
+// RENAME all mark summary
+// RENAME all is_it is_match

@@ -8,8 +8,8 @@
 //! - it contains a majority of the partition's replicas, which is `min.insync.replicas`. One of
 //!   them therefore has every committed record.
 //!
-//! The view that the nodes have of each other plays no part. Faults of name servers and connections
-//! that go silent impair no node. The time limit starts again with each injected fault.
+//! Health is defined by the injected faults, not by what the nodes believe. DNS faults and silently
+//! dropped connections do not count as impairments. Each injected fault restarts the time limit.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -34,7 +34,7 @@ pub(crate) enum Impairment {
 #[derive(Clone, Debug)]
 pub(crate) struct Topology {
     pub(crate) nodes: usize,
-    /// The number of nodes, starting with the first, that are voters. `None` with ZooKeeper.
+    /// Number of voters, which are the first nodes. `None` with ZooKeeper.
     pub(crate) voters: Option<usize>,
     pub(crate) replicas: BTreeMap<PartitionKey, Vec<usize>>,
 }
@@ -45,6 +45,7 @@ pub(crate) struct Impairments(pub(crate) Vec<Impairment>);
 
 impl Impairments {
     /// Returns the partitions that have a healthy majority.
+    // RENAME local place partition
     pub(crate) fn available_partitions(&self, topology: &Topology) -> Vec<PartitionKey> {
         let has_majority = |replicas: &[usize]| {
             (0..1_u32 << topology.nodes).any(|set| {
@@ -78,6 +79,7 @@ pub(crate) struct WritesResume {
 impl WritesResume {
     /// Checks the partitions that had a healthy majority from `start` to `end`, and returns the
     /// violations.
+    // RENAME local place partition
     pub(crate) fn check(
         &mut self,
         (start, end): (Instant, Instant),
@@ -121,6 +123,7 @@ mod tests {
     use super::Impairment::{Link, Node};
     use super::*;
 
+    // RENAME place test_partition
     fn place() -> PartitionKey {
         ("t".into(), 0)
     }
@@ -130,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn healthy_majority_is_one_connected_set_of_voters_and_replicas() {
+    fn healthy_majority_must_connect_voters_and_replicas() {
         for (voters, impairments, expected) in [
             (Some(3), vec![Node(2)], true),
             (Some(3), vec![Link(2, 3), Link(2, 4)], true),
@@ -158,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_part_of_a_wait_within_the_period_counts() {
+    fn wait_time_outside_checked_period_is_ignored() {
         for (since, until, violations) in [
             (at(20), at(30), 0),
             (at(20), at(31), 1),

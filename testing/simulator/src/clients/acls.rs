@@ -13,8 +13,8 @@ use super::wire::encode;
 /// The principal of clients in plans with authentication.
 pub(crate) const CLIENT_PRINCIPAL: &str = "User:client";
 
-/// Prefixes of the other topics. A wildcard would also cover the guarded topic, whose permission
-/// must be revocable.
+/// Prefixes that match all topics except the ACL-protected one. A wildcard would include that
+/// topic, and its permission could then not be revoked.
 const TOPIC_PREFIXES: [&str; 5] = ["t", "ledger", "compacted", "re", "__"];
 
 /// An ACL that applies to all hosts.
@@ -46,16 +46,18 @@ impl Acl {
         ..Self::ALLOW_WRITE
     };
 
-    /// Keeps `allow.everyone.if.no.acl.found` from opening the guarded topic when its other ACLs
-    /// are deleted.
+    /// A placeholder ACL. Without it, `allow.everyone.if.no.acl.found` would open the protected
+    /// topic to everyone once its other ACLs are deleted.
+    // RENAME GUARD PLACEHOLDER
     pub(crate) const GUARD: Self = Self {
         principal: "User:somebody",
         operation: Operation::Read,
         ..Self::ALLOW_WRITE
     };
 
-    /// Returns ACLs that leave the brokers with `ClusterAction` only. A resource with an ACL for
-    /// the clients is closed to the brokers despite `allow.everyone.if.no.acl.found`.
+    /// Returns ACLs that restrict the brokers to `ClusterAction`. Once a resource has an ACL for
+    /// the clients, `allow.everyone.if.no.acl.found` no longer grants the brokers access to it.
+    // RENAME restricting_brokers broker_restrictions
     pub(crate) fn restricting_brokers() -> Vec<Self> {
         let for_clients = |resource_type, name, pattern| Self {
             resource_type,

@@ -72,6 +72,7 @@ pub(super) struct Admin {
     operations: VecDeque<AdminOperation>,
     attempts: u32,
     /// The audit sequence number at which the latest request was sent.
+    // RENAME sent sent_sequence
     sent: u64,
 }
 
@@ -152,7 +153,7 @@ impl AdminOperation {
         }
     }
 
-    /// Returns the resources of the request in the terms of the audit log.
+    /// Returns the resources that the request accesses, described as in the audit log.
     fn audit_subjects(&self) -> Vec<Subject> {
         let on_topic = |api, action, topic| Subject::new(api, Resource::topic(topic), Some(action));
         let on_cluster = |api| Subject::new(api, Resource::CLUSTER, None);
@@ -182,7 +183,8 @@ impl AdminOperation {
         }]
     }
 
-    /// Decodes the response. A success proves a change only for requests that are not idempotent.
+    /// Decodes the response. Success proves that the metadata changed only if the request is not
+    /// idempotent.
     fn decode_outcome(&self, response: Bytes) -> Result<Conclusion, Failure> {
         let mut is_change = matches!(
             self,
@@ -356,3 +358,8 @@ impl Task for Admin {
         Duration::from_millis(100)
     }
 }
+// RENAME all wish operation
+// RENAME all wishes operations
+// RENAME all answer response
+// RENAME all place partition
+// RENAME all is_settled is_finished

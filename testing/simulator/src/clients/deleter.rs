@@ -34,6 +34,7 @@ pub struct Deletions {
 impl Deletions {
     /// Returns the highest offset in a deletion request for a partition, or 0.
     #[must_use]
+    // RENAME local place key
     pub fn highest_requested(&self, topic: &str, partition: i32) -> i64 {
         let of = |(place, below): (&PartitionKey, &i64)| {
             (&*place.0 == topic && place.1 == partition).then_some(*below)
@@ -42,11 +43,13 @@ impl Deletions {
     }
 }
 
-/// Queries a partition's end offset and then deletes a share of its records, once.
+/// A one-shot client that queries a partition's end offset and then deletes a percentage of its
+/// records.
 pub(super) struct Deleter {
     name: Arc<str>,
     partition: PartitionKey,
-    /// The percentage to delete, or `None` for a random share.
+    /// The percentage to delete, or `None` for a random percentage.
+    // RENAME share percent
     share: Option<u8>,
     below: Option<i64>,
     last_request: Option<(BrokerId, Instant)>,
@@ -89,6 +92,7 @@ impl Deleter {
 
     /// Chooses the deletion offset. It is chosen once, so that retries after a lost response repeat
     /// it.
+    // RENAME on_end on_end_offset
     fn on_end(&mut self, context: &mut Context<'_>, end: i64) {
         let share = self.share.map_or_else(
             || i64::try_from(context.random.below(101)).unwrap_or(0),
@@ -165,3 +169,10 @@ impl Task for Deleter {
         Duration::ZERO
     }
 }
+// RENAME all place partition
+// RENAME all share percent
+// RENAME all asked requested
+// RENAME all by broker
+// RENAME all asked_at requested_at
+// RENAME all why reason
+// RENAME all of offset_if_match

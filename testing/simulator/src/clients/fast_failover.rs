@@ -1,7 +1,7 @@
-//! Producers with the fast-failover settings that the manual gives for franz-go.
+//! Producers with the fast-failover settings that the manual recommends for franz-go.
 //!
-//! Metadata is refreshed every 500 ms from the next broker in turn, whether that broker is healthy
-//! or not. A producer resends its batch as soon as it learns of another leader.
+//! Metadata is refreshed every 500 ms from the brokers in round-robin order, whether they are
+//! healthy or not. A producer resends its batch as soon as it learns of a new leader.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ const SHORT_TIMEOUT: Duration = Duration::from_millis(500);
 /// The timeout of a Produce request on the broker, and on the client.
 const BROKER_TIMEOUT_MS: i32 = 8_000;
 const CLIENT_TIMEOUT: Duration = Duration::from_millis(8_500);
-/// Longer than in the manual, which saves events.
+/// Longer than the manual recommends, to reduce the number of simulation events.
 const RECONNECT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// The time that one write waited for its acknowledgement, including all retries.
@@ -63,8 +63,8 @@ impl Task for MetadataRefresher {
     }
 }
 
-/// Adds connection setup and other timeouts to a [`Producer`], and records how long its writes
-/// wait.
+/// Wraps a [`Producer`] to add connection setup and shorter timeouts, and records how long its
+/// writes wait.
 pub(super) struct FastFailoverProducer {
     producer: Producer,
     partition: PartitionKey,
@@ -155,3 +155,5 @@ impl Task for FastFailoverProducer {
         self.current_leader(shared) != self.leader
     }
 }
+// RENAME all patience timeout
+// RENAME all turn action

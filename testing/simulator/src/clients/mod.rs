@@ -142,7 +142,8 @@ pub(crate) struct SharedState {
     brokers: i32,
     leaders: BTreeMap<PartitionKey, Leader>,
     needs_metadata: bool,
-    /// Clients do not negotiate versions, so tests with older nodes have to lower this one.
+    /// The `ListOffsets` version to send. Clients do not negotiate versions, so tests with older
+    /// nodes must lower it.
     list_offsets_version: i16,
     /// Whether producers must stop sending new batches.
     pub(crate) is_stopping: bool,
@@ -163,7 +164,7 @@ pub(crate) struct SharedState {
     permission: PermissionChecker,
     /// Requests to compare with the audit log, in the order of their completion.
     audited: Vec<AuditedRequest>,
-    /// The writes of the fast-failover producers, for each partition in order.
+    /// The wait times of the fast-failover producers' writes, by partition, in send order.
     write_waits: BTreeMap<PartitionKey, Vec<WriteWait>>,
 }
 
@@ -183,6 +184,8 @@ impl SharedState {
         }
     }
 
+    // RENAME any_broker random_broker
+    // RENAME local place index
     pub(crate) fn any_broker(&self, random: &mut Random) -> BrokerId {
         let place = random.below(u64::try_from(self.brokers).unwrap_or(1));
         BrokerId(i32::try_from(place).unwrap_or(0) + 1)
@@ -274,11 +277,13 @@ impl Clients {
     }
 
     /// Adds a producer. A client added to a running node starts at the node's next tick.
+    // RENAME produce start_producer
     pub fn produce(&self, settings: ProducerSettings) {
         self.add(Box::new(Producer::new(settings)));
     }
 
-    /// Adds producers with the fast-failover settings of the manual, at most one per partition.
+    /// Adds producers that use the fast-failover settings recommended in the manual, at most one
+    /// per partition.
     pub fn produce_with_fast_failover(
         &self,
         producers: impl IntoIterator<Item = ProducerSettings>,
@@ -306,7 +311,8 @@ impl Clients {
         self.add(Box::new(FinalReader::new(name, place)));
     }
 
-    /// Deletes `share` percent of a partition's committed records, or a random share if `None`.
+    /// Deletes `percent` percent of a partition's committed records, or a random percentage if
+    /// `None`.
     pub fn delete_records(&self, place: PartitionKey, share: Option<u8>) {
         self.state().shared.unfinished += 1;
         self.add(Box::new(Deleter::new(place, share)));
@@ -318,6 +324,7 @@ impl Clients {
     }
 
     /// Adds a `read_committed` consumer that tails a partition of the ledger topic.
+    // RENAME read_ledger start_ledger_reader
     pub fn read_ledger(&self, partition: i32) {
         self.add(Box::new(LedgerReader::tailing(partition)));
     }
@@ -335,12 +342,13 @@ impl Clients {
     }
 
     /// Adds a reader that scans the replicas of one broker.
+    // RENAME scan_replicas start_replica_reader
     pub fn scan_replicas(&self, settings: ReplicaReaderSettings) {
         self.add(Box::new(ReplicaReader::new(settings)));
     }
 
-    /// Passes the scans that have completed since the last call, and the history of the table
-    /// topic.
+    /// Calls `check` with the scans completed since the last call and the table topic's client
+    /// history.
     pub(crate) fn take_scans<T>(&self, check: impl FnOnce(Vec<Scan>, &TableHistory) -> T) -> T {
         let shared = &mut self.state().shared;
         check(std::mem::take(&mut shared.scans), &shared.table)
@@ -359,7 +367,7 @@ impl Clients {
         written.iter().filter(|it| it.outcome == outcome).count() as u64
     }
 
-    /// Adds clients that continuously access the guarded topic.
+    /// Adds clients that continuously access the ACL-protected topic.
     pub fn start_permission_probes(&self) {
         for writes in [true, false] {
             self.add(Box::new(PermissionProbe::new(writes)));
@@ -384,7 +392,7 @@ impl Clients {
         self.state().shared.permission.denied
     }
 
-    /// Returns the administrative and the denied requests, in the order of their completion.
+    /// Returns the admin requests and the denied requests, in completion order.
     pub(crate) fn audited_requests(&self) -> Vec<AuditedRequest> {
         self.state().shared.audited.clone()
     }
@@ -451,7 +459,7 @@ impl State {
         self.due.insert((at, self.next_id), task);
     }
 
-    /// Calls `act` with a task and its context. Returns `None` if the task has terminated.
+    /// Calls `action` with a task and its context. Returns `None` if the task has terminated.
     fn with_task<T>(
         &mut self,
         number: usize,
@@ -604,3 +612,16 @@ impl Task for MetadataUpdater {
         }
     }
 }
+// RENAME all place partition
+// RENAME all known cached
+// RENAME all what violation
+// RENAME all who client
+// RENAME all share percent
+// RENAME all standing applied
+// RENAME all wish operation
+// RENAME all wishes operations
+// RENAME all answer response
+// RENAME all turn action
+// RENAME all ask request
+// RENAME all act action
+// RENAME all written transactions

@@ -16,6 +16,7 @@ use super::{ClientRequest, Context, Failure, Task, TaskAction, wire};
 use crate::audit_log::{Conclusion, Subject, next_sequence};
 
 /// The topic whose write permission is granted and revoked.
+// RENAME GUARDED PROTECTED_TOPIC
 pub const GUARDED: &str = "guarded";
 /// The producer number in the record values.
 const PRODUCER_NUMBER: u32 = 5000;
@@ -28,7 +29,7 @@ pub struct AppliedPermission {
     pub since: Instant,
 }
 
-/// A client that sends Produce or Metadata requests for the guarded topic.
+/// A client that sends Produce or Metadata requests for the ACL-protected topic.
 pub(super) struct PermissionProbe {
     writes: bool,
     /// Whether the latest request was a Produce request.
@@ -36,6 +37,7 @@ pub(super) struct PermissionProbe {
     next: u64,
     sent_at: Instant,
     /// The audit sequence number at which the latest request was sent.
+    // RENAME sent sent_sequence
     sent: u64,
 }
 
@@ -166,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn request_is_checked_against_permission_applied_before_it() {
+    fn result_must_match_permission_applied_before_request() {
         for (given, since, used, is_wrong) in [
             (false, 10, true, true),
             (false, 10, false, false),
@@ -189,3 +191,14 @@ mod tests {
         }
     }
 }
+// RENAME all form shape
+// RENAME all place partition
+// RENAME all answer response
+// RENAME all heard result
+// RENAME all used was_allowed
+// RENAME all wrong violation
+// RENAME all standing applied
+// RENAME all asked sent
+// RENAME all given is_granted
+// RENAME all least min
+// RENAME all most max

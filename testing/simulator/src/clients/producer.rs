@@ -47,6 +47,7 @@ struct PendingBatch {
 pub(super) struct Producer {
     settings: ProducerSettings,
     name: Arc<str>,
+    // RENAME next next_value
     next: u64,
     identity: Option<(ProducerId, ProducerEpoch)>,
     sequence: i32,
@@ -287,3 +288,11 @@ impl Task for Producer {
         }
     }
 }
+// RENAME all form shape
+// RENAME all why reason
+// RENAME all who client
+// RENAME all again should_retry
+// RENAME all late is_expired
+// RENAME all refused is_rejected
+// RENAME all patience timeout
+// RENAME all least min

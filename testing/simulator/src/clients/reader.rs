@@ -49,7 +49,7 @@ enum RequestKind {
     WrongEpoch(i32),
 }
 
-/// Added to the leader epoch to get one that cannot exist yet.
+/// Added to the leader epoch to produce an epoch that cannot exist yet.
 const FUTURE_EPOCH_DELTA: i32 = 1_000_000;
 
 impl Reader {
@@ -130,6 +130,7 @@ impl Reader {
     }
 }
 
+// RENAME poll poll_operation
 fn poll(place: &PartitionKey, offset: i64, last: bool) -> Operation {
     Operation::Poll {
         topic: place.0.clone(),
@@ -261,7 +262,7 @@ impl Task for Reader {
     }
 }
 
-/// Reads a partition from its start up to the end offset of its first query.
+/// Reads a partition from its start up to the end offset that the reader queried at the beginning.
 pub(super) struct FinalReader {
     name: Arc<str>,
     partition: PartitionKey,
@@ -300,11 +301,13 @@ impl FinalReader {
         }
     }
 
+    // RENAME on_end on_end_offset
     fn on_end(&mut self, context: &mut Context<'_>, end: i64) {
         self.end = Some(end);
         self.record_empty_poll(context, end);
     }
 
+    // RENAME on_start on_start_offset
     fn on_start(&mut self, context: &mut Context<'_>, start: i64) {
         self.needs_log_start = false;
         self.position = self.position.max(start);
@@ -377,3 +380,8 @@ impl Task for FinalReader {
         }
     }
 }
+// RENAME all place partition
+// RENAME all answer response
+// RENAME all why reason
+// RENAME all asked target
+// RENAME all nothing empty_poll

@@ -22,6 +22,7 @@ impl Recorder {
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    // RENAME local what event
     fn push(&self, now: Instant, client: &Arc<str>, op: u64, what: ClientEvent) {
         let entry = Entry {
             at: now.0,
@@ -55,6 +56,7 @@ impl Recorder {
     }
 
     /// Adds an annotation, such as an injected fault.
+    // RENAME local what message
     pub fn note(&self, now: Instant, what: String) {
         self.push(now, &Arc::from("world"), 0, ClientEvent::Note(what));
     }
@@ -76,3 +78,4 @@ impl Recorder {
         std::mem::take(&mut self.history().entries)
     }
 }
+// RENAME all why reason

@@ -26,6 +26,7 @@ use super::{Failure, Leader, PartitionKey, SharedState};
 const INFLATED_BYTES_MAX: u64 = 1 << 20;
 
 /// Returns the highest version of a request that does not require topic IDs.
+// RENAME version_of request_version
 fn version_of<R: Request>() -> i16 {
     R::KEY.versions().highest.min(match R::NAME {
         "ProduceRequest" | "FetchRequest" => 12,
@@ -152,6 +153,7 @@ pub(super) struct RecordShape {
     pub(super) padding: usize,
 }
 
+// RENAME batch build_batch
 pub(super) fn batch(
     now: Now,
     values: impl Iterator<Item = Value>,
@@ -315,7 +317,7 @@ pub(super) fn list_earliest_offset(
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
-/// The response has the same format in all versions that are used.
+/// Builds a `ListOffsets` request. All versions in use have the same response format.
 fn list_offsets(
     shared: &SharedState,
     place: &PartitionKey,
@@ -377,3 +379,7 @@ pub(super) fn decode_list_offsets(response: Bytes) -> Result<i64, Failure> {
     check_error_code(partition.error_code)?;
     Ok(partition.offset)
 }
+// RENAME all what field
+// RENAME all place key
+// RENAME all form shape
+// RENAME all odd malformed

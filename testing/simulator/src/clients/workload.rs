@@ -224,8 +224,8 @@ impl Workload {
     }
 }
 
-/// Follows a partition until the producers have stopped, and then reads it again from the start.
-/// The two phases never overlap, so the final pass has to contain every record read before it.
+/// Tails a partition until the producers have stopped, and then rereads it from the start. The two
+/// phases never overlap, so the final pass must contain every record that was read earlier.
 struct Consumer {
     topic: Arc<str>,
     tail: Reader,
@@ -259,3 +259,4 @@ impl Task for Consumer {
         self.current_reader().on_response(context, outcome)
     }
 }
+// RENAME all place key

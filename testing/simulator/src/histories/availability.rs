@@ -1,4 +1,5 @@
-//! Plans with lasting partial faults, default broker timeouts and little traffic.
+//! Plans that test availability: long-lasting partial faults, default broker timeouts and little
+//! traffic.
 
 use std::num::NonZeroU32;
 use std::time::Duration;
@@ -9,20 +10,22 @@ use super::fault::{Target, random_target};
 use super::lasting_fault::{Flow, LastingDiskFault, LastingFault};
 use super::plan::{Durability, Plan, ProducerPlan, TopicPlan, pick, random_millis};
 
-/// Seeds that are multiples of this number have such a plan.
+/// Seeds that are multiples of this number produce an availability plan.
+// RENAME ONE_IN SEED_INTERVAL
 pub(super) const ONE_IN: u64 = 4;
+// RENAME EPISODES EPISODE_COUNT
 const EPISODES: usize = 2;
-/// A request memory that a single large batch exhausts.
+/// A value of `queued.max.request.bytes` that a single large batch exhausts.
 const SMALL_REQUEST_MEMORY: u64 = 20_000;
 
-/// Faults that begin in a healthy cluster and end together.
+/// A group of faults that are injected into a healthy cluster and all end at the same time.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Episode {
-    /// Each fault, with the pause before it.
+    /// The faults, each with the delay before its injection.
     pub faults: Vec<(Duration, LastingFault)>,
 }
 
-/// The part of a plan that the liveness checker applies to.
+/// The lasting faults of a plan. The liveness checker verifies that writes resume during them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AvailabilityPlan {
     /// `queued.max.request.bytes`, if it is not the default. Such plans also have producers of
@@ -44,7 +47,7 @@ impl Plan {
         self.availability.as_ref().map_or(&[], |it| &it.episodes)
     }
 
-    /// Replaces the cluster, the clients and the faults of a first-edition plan.
+    /// Turns a base plan into an availability plan by replacing its cluster, clients and faults.
     pub(super) fn with_lasting_faults(self, random: &mut Random) -> Self {
         let (nodes, voters) = pick(random, &[(3, 3), (3, 3), (4, 3), (5, 3), (5, 5)]);
         let ensemble = (random.below(3) == 0).then(|| SimZookeeperSettings {
@@ -101,12 +104,13 @@ impl Plan {
     }
 }
 
+// RENAME episode random_episode
 fn episode(random: &mut Random, nodes: usize, has_zookeeper: bool) -> Episode {
     let mut faults = vec![(
         random_millis(random, 2_000, 4_000),
         fault(random, nodes, has_zookeeper),
     )];
-    // A name server matters only once another fault requires new connections.
+    // A DNS fault has an effect only if a second fault forces nodes to reconnect.
     if matches!(faults[0].1, LastingFault::NameServer(_)) || random.below(2) == 0 {
         let pause_max = pick(random, &[0, 2_000, 8_000]);
         faults.push((
@@ -117,6 +121,7 @@ fn episode(random: &mut Random, nodes: usize, has_zookeeper: bool) -> Episode {
     Episode { faults }
 }
 
+// RENAME fault random_lasting_fault
 fn fault(random: &mut Random, nodes: usize, has_zookeeper: bool) -> LastingFault {
     let target = random_target(random, nodes);
     let flows = [
@@ -147,6 +152,7 @@ fn fault(random: &mut Random, nodes: usize, has_zookeeper: bool) -> LastingFault
     }
 }
 
+// RENAME disk_fault random_disk_fault
 fn disk_fault(random: &mut Random, target: Target) -> LastingFault {
     let operations = [
         DiskOperation::Read,
@@ -164,3 +170,4 @@ fn disk_fault(random: &mut Random, target: Target) -> LastingFault {
     };
     LastingFault::Disk(target, fault)
 }
+// RENAME all ensemble zookeeper_settings

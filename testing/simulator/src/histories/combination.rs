@@ -1,5 +1,5 @@
-//! Fault sequences that reproduce known failure scenarios, which independent random faults rarely
-//! produce.
+//! Fault sequences that reproduce known failure scenarios. Independent random faults would rarely
+//! produce these scenarios.
 
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use super::plan::{Durability, pick, random_millis};
 pub(super) type FaultSequence = Vec<(Duration, Fault)>;
 
 /// Returns a random fault sequence.
+// RENAME combination random_fault_sequence
 pub(super) fn combination(
     random: &mut Random,
     controllers: usize,
@@ -49,8 +50,8 @@ fn leader_crash_with_unreplicated_tail(random: &mut Random) -> FaultSequence {
     ]
 }
 
-/// KAFKA-7128: a replica restarts together with the others but lacks the records committed in its
-/// absence, and all checkpointed high watermarks are older still.
+/// KAFKA-7128: a follower is down while records are committed, and then restarts together with all
+/// other nodes. Every checkpointed high watermark is below the follower's log end offset.
 fn full_crash_while_follower_is_down(random: &mut Random) -> FaultSequence {
     let all = random_millis(random, 300, 6_000);
     let away = all + random_millis(random, 100, 1_000);
@@ -110,6 +111,7 @@ fn old_leader_returns_first(random: &mut Random) -> FaultSequence {
 }
 
 /// A delayed `AlterPartition` request tries to add a replica that has since left the ISR.
+// RENAME late_proposals delayed_isr_proposals
 fn late_proposals(random: &mut Random) -> FaultSequence {
     let cut = random_millis(random, 1_500, 4_000);
     vec![
@@ -129,7 +131,7 @@ fn late_proposals(random: &mut Random) -> FaultSequence {
     ]
 }
 
-/// The active controller crashes just as a voter that lacks committed metadata returns.
+/// The active controller crashes just as a voter that is missing committed metadata comes back.
 fn controller_crash_while_voter_lags(random: &mut Random) -> FaultSequence {
     let away = random_millis(random, 1_000, 5_000);
     let lags = if random.below(2) == 0 {
@@ -194,8 +196,9 @@ fn leader_crash_below_min_isr(random: &mut Random) -> FaultSequence {
     ]
 }
 
-/// Returns a random fault sequence that is effective only with single-batch fetches or an `acks=1`
-/// producer.
+/// Returns a random fault sequence that has an effect only if each fetch returns a single batch, or
+/// if a producer uses `acks=1`.
+// RENAME rare_combination random_rare_fault_sequence
 pub(super) fn rare_combination(
     random: &mut Random,
     controllers: usize,
@@ -211,8 +214,8 @@ pub(super) fn rare_combination(
     }
 }
 
-/// KAFKA-7128: the leader restarts with an old high watermark, which a follower has reached
-/// although it lacks committed records.
+/// KAFKA-7128: the leader restarts with a stale high watermark. A follower that is missing
+/// committed records has already reached that offset, so it appears to be caught up.
 fn isr_join_at_stale_high_watermark(random: &mut Random) -> FaultSequence {
     let all = random_millis(random, 3_000, 8_000);
     let down = random_millis(random, 100, 800);
@@ -225,7 +228,7 @@ fn isr_join_at_stale_high_watermark(random: &mut Random) -> FaultSequence {
             Fault::Slow(Target::Behind, slow, down * 8),
         ),
         (all, Fault::AllCrash(Crash::Process, down)),
-        // Pause the complete follower, so that the lagging one may or may not catch up first.
+        // Pause the up-to-date follower, so that it races with the lagging follower to catch up.
         (
             all + down + Duration::from_millis(1),
             Fault::Pause(Target::Follower, random_millis(random, 100, 900)),
@@ -233,7 +236,9 @@ fn isr_join_at_stale_high_watermark(random: &mut Random) -> FaultSequence {
     ]
 }
 
-/// KIP-279: two successive leaders each have a tail in an epoch that the other has never seen.
+/// KIP-279: two successive leaders each write unreplicated records in an epoch that the other
+/// leader has never seen.
+// RENAME unknown_epochs divergent_leader_epochs
 fn unknown_epochs(random: &mut Random) -> FaultSequence {
     let first = Duration::from_millis(50);
     let second = first + random_millis(random, 1_000, 2_500);
@@ -250,7 +255,9 @@ fn unknown_epochs(random: &mut Random) -> FaultSequence {
     ]
 }
 
-/// Two voters that cannot reach each other request the third one's vote at about the same time.
+/// Two voters that cannot reach each other both request the third voter's vote at about the same
+/// time.
+// RENAME two_candidates competing_candidates
 fn two_candidates(random: &mut Random) -> FaultSequence {
     let time = random_millis(random, 2_000, 6_000);
     let slow = random_millis(random, 20, 120);
@@ -291,6 +298,7 @@ fn data_loss_after_isr_proposal(random: &mut Random) -> FaultSequence {
 }
 
 /// Returns a random fault sequence that involves `DeleteRecords`.
+// RENAME deleting_combination random_deletion_sequence
 pub(super) fn deleting_combination(random: &mut Random, durability: Durability) -> FaultSequence {
     match random.below(3) {
         0 => deletion_while_follower_is_down(random, durability),
@@ -313,8 +321,8 @@ fn deletion_while_follower_is_down(random: &mut Random, durability: Durability) 
     ]
 }
 
-/// Records are deleted while a follower is partitioned. It may then lose unflushed data after
-/// restarting its log at the new offset.
+/// Records are deleted while a follower is partitioned. The follower resets its log to the new
+/// start offset, and may then lose its unflushed data in a crash.
 fn deletion_while_follower_is_partitioned(random: &mut Random) -> FaultSequence {
     let cut = random_millis(random, 9_000, 16_000);
     let deleted = cut - random_millis(random, 20, 1_500);
@@ -372,3 +380,14 @@ pub(super) fn data_loss_during_isr_expansion(random: &mut Random) -> FaultSequen
         ),
     ]
 }
+// RENAME all cut partition_time
+// RENAME all dies crash_at
+// RENAME all all all_crash_at
+// RENAME all away absence
+// RENAME all back returns_at
+// RENAME all unheard link_delay
+// RENAME all lost loss_at
+// RENAME all deleted delete_at
+// RENAME all lags lag_fault
+// RENAME all share percent
+// RENAME all slow slowdown

@@ -4,13 +4,14 @@ use environment_sim::Random;
 
 use super::plan::{Plan, pick, random_millis};
 
-/// The lowest `log.cleaner.io.max.bytes.per.second`.
+/// The lowest `log.cleaner.io.max.bytes.per.second` that a plan uses.
+// RENAME THROTTLED THROTTLED_CLEANER_RATE
 const THROTTLED: &str = "20000";
 
 impl Plan {
-    /// Adds a compacted topic whose segments roll every few seconds. Corruption is never injected
-    /// into it: the batches of a cleaned replica do not fit another replica's corrupt range, so the
-    /// end of the repair could not be detected.
+    /// Adds a compacted topic whose segments roll every few seconds. This topic is never corrupted:
+    /// replicas are compacted independently, so a repair would not overwrite the same bytes, and
+    /// the simulator could not tell when it has finished.
     pub(super) fn add_compaction(&mut self, random: &mut Random) {
         let rate = pick(random, &[THROTTLED, "1000000", "1.7976931348623157E308"]);
         for line in [
@@ -30,13 +31,16 @@ impl Plan {
         ]));
     }
 
-    /// Recreates a compacted topic if the cleaner pauses long enough between its steps.
+    /// Enables the recreation of a compacted topic during compaction. This requires a throttled
+    /// cleaner, which pauses between its steps.
     pub(super) fn add_recreation(&mut self) {
         let throttled = format!("log.cleaner.io.max.bytes.per.second={THROTTLED}");
         self.recreates_compacted = self.properties.contains(&throttled);
     }
 
-    /// Returns the first topic's settings, with `settings` in place of its segment settings.
+    /// Returns the first topic's configuration without its segment settings, extended by
+    /// `settings`.
+    // RENAME configs_with topic_configs_with
     pub(super) fn configs_with(&self, settings: &[(&str, &str)]) -> Vec<(String, String)> {
         let mut configs = self.topics[0].configs.clone();
         configs.retain(|(key, _)| !matches!(key.as_str(), "segment.ms" | "file.delete.delay.ms"));

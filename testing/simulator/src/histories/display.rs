@@ -1,4 +1,4 @@
-//! Formats a plan for humans.
+//! Formats a plan as readable text.
 
 use std::fmt;
 
@@ -64,3 +64,6 @@ impl fmt::Display for Plan {
         Ok(())
     }
 }
+// RENAME all ensemble zookeeper
+// RENAME all again recreated
+// RENAME all transactor producer

@@ -9,18 +9,18 @@ use environment_sim::{Crash, DiskOperation, Random};
 
 use super::lasting_fault::LastingFault;
 
-/// The node that a fault affects, resolved at the time of injection.
+/// The node that a fault affects. Roles are resolved to a node when the fault is injected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Target {
     /// The node with this index.
     Node(usize),
     /// The leader of the first partition of the first topic.
     Leader,
-    /// An in-sync follower of that partition.
+    /// An in-sync follower of the same partition as [`Self::Leader`].
     Follower,
-    /// A replica of that partition that is not in the ISR.
+    /// An out-of-sync replica of the same partition as [`Self::Leader`].
     Behind,
-    /// A member of that partition's ELR.
+    /// An ELR member of the same partition as [`Self::Leader`].
     Eligible,
     /// The active controller.
     Controller,
@@ -53,7 +53,7 @@ pub enum TransientDiskFault {
     Gone(Duration),
     /// The node crashes and restarts with an old copy of its disk.
     Stale(Duration),
-    /// The process dies, and its volume loses unflushed data and is mounted again without a reboot.
+    /// The process crashes, and its volume is remounted without a reboot, losing unflushed data.
     Remounted(Duration),
     /// The index files of the transactional partitions are deleted while the node is down.
     LostIndexes(Duration),
@@ -79,7 +79,7 @@ pub enum ZookeeperFault {
     NoMajority(Duration),
     /// An operator deletes `/controller`.
     ControllerRemoved,
-    /// For this duration, connections break and lose their requests or responses.
+    /// For this duration, ZooKeeper connections break at random, losing a request or a response.
     LosesReplies(Duration),
 }
 
@@ -96,7 +96,8 @@ pub enum Fault {
     AllCrash(Crash, Duration),
     /// A process is paused, as with SIGSTOP and SIGCONT.
     Pause(Target, Duration),
-    /// A process is slowed down by the first duration, and recovers after the second.
+    /// A process is slowed down. The first duration is the added delay; the second is how long the
+    /// fault lasts.
     Slow(Target, Duration, Duration),
     /// A node can neither send nor receive.
     Isolate(Target, Duration),
@@ -110,7 +111,7 @@ pub enum Fault {
     CutFollower(Duration),
     /// Two followers of the first partition of the first topic cannot reach each other.
     CutFollowers(Duration),
-    /// A node's traffic to the active controller is held back.
+    /// Packets from a node to the active controller are delayed for this duration.
     Unheard(Target, Duration),
     /// The network is partitioned into two halves, and only the last node can reach both.
     Bridge(Duration),
@@ -130,7 +131,7 @@ pub enum Fault {
     Disk(Target, TransientDiskFault),
     /// A ZooKeeper fault, if the cluster uses ZooKeeper.
     Ensemble(ZookeeperFault),
-    /// The in-memory store deposes the active controller.
+    /// The in-memory metadata store revokes the active controller's leadership.
     Deposed,
     /// The first partition of the first topic is reassigned.
     Reassign,
@@ -144,15 +145,15 @@ pub enum Fault {
     ShortTopic(Duration),
     /// A partition is added to the first topic.
     Grow,
-    /// This percentage of the committed records of the first topic's first partition is deleted; a
-    /// random share if `None`.
+    /// Deletes this percentage of the committed records in the first topic's first partition, or a
+    /// random percentage if `None`.
     DeleteRecords(Option<u8>),
-    /// The write permission for the guarded topic is granted (`true`) or revoked.
+    /// Grants (`true`) or revokes the write permission on the ACL-protected topic.
     Permission(bool),
 }
 
 impl Fault {
-    /// Returns the name under which the fault is counted.
+    /// Returns the name of the fault's counter in the run statistics.
     #[must_use]
     pub fn class(&self) -> &'static str {
         match self {
@@ -291,3 +292,5 @@ pub(super) fn random_target(random: &mut Random, nodes: usize) -> Target {
         _ => Target::Node(usize::try_from(random.below(nodes as u64)).unwrap_or(0)),
     }
 }
+// RENAME all trouble fault
+// RENAME all ensemble zookeeper

@@ -1,4 +1,4 @@
-//! Partial faults that last until the end of their episode.
+//! Partial faults that stay in effect until their `Episode` ends.
 
 use std::num::NonZeroU32;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use environment_sim::{Crash, DiskOperation, NameServer};
 
 use super::fault::Target;
 
-/// The traffic that a fault drops, as seen from its target.
+/// The traffic that a fault drops, from the point of view of the affected node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Flow {
     /// All packets.
@@ -16,7 +16,7 @@ pub enum Flow {
     Received,
     /// The packets that the target sends.
     Sent,
-    /// The connections that others open to the target.
+    /// Connections that other processes open to the target.
     IncomingConnections,
     /// The connections that the target opens.
     OutgoingConnections,
@@ -35,7 +35,7 @@ pub enum LastingDiskFault {
     HungFlushes,
 }
 
-/// A fault during which writes must resume.
+/// A long-lasting fault. Writes must resume while it is still in effect.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LastingFault {
     /// The process or its machine is down.
@@ -50,21 +50,22 @@ pub enum LastingFault {
     CutLink(Target, Target, Flow),
     /// A node loses its link to ZooKeeper.
     CutFromZookeeper(Target),
-    /// The open connections of a node go silent. New connections work.
+    /// A node's open connections silently drop all data. New connections work.
     SilentConnections(Target),
     /// A node's links to the other nodes carry this many bytes per second in each direction.
     SlowLinks(Target, NonZeroU32),
-    /// The name server of all nodes is slow or fails.
+    /// DNS lookups are slow or fail on all nodes.
     NameServer(NameServer),
     /// A node's disk fails.
     Disk(Target, LastingDiskFault),
 }
 
 impl LastingFault {
-    /// The first edition of plans with these faults.
+    /// The first plan edition that includes lasting faults.
+    // RENAME EDITION FIRST_EDITION
     pub(crate) const EDITION: u32 = 16;
 
-    /// The names under which these faults are counted.
+    /// The counter names of these faults in the run statistics.
     pub(crate) const CLASSES: [&str; 13] = [
         "lasting: crash",
         "lasting: pause",

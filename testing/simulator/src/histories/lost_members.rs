@@ -9,7 +9,7 @@ use super::fault::Fault;
 use super::plan::{Durability, Plan};
 
 impl Plan {
-    /// Adds faults whose random timing rarely hits the pending expansion.
+    /// Adds randomly timed faults, which only occasionally coincide with a pending ISR expansion.
     pub(super) fn add_losses_during_expansion(&mut self, random: &mut Random) {
         if !self.may_lose_members() || random.below(2) == 0 {
             return;
@@ -26,7 +26,8 @@ impl Plan {
         }
     }
 
-    /// Adds faults that control when the leader requests the expansion, and so hit it more often.
+    /// Adds faults that control when the leader requests the ISR expansion, so that the data loss
+    /// usually happens while the request is pending.
     pub(super) fn add_stale_expansions(&mut self, random: &mut Random) {
         if !self.may_lose_members() {
             return;
@@ -37,6 +38,7 @@ impl Plan {
         }
     }
 
+    // RENAME may_lose_members allows_follower_data_loss
     fn may_lose_members(&self) -> bool {
         self.durability == Durability::PageCache && self.controllers > 1
     }
@@ -46,3 +48,5 @@ impl Plan {
         random.between(Duration::from_secs(2), last)
     }
 }
+// RENAME all one_by_one single_batch_fetches
+// RENAME all together sequence

@@ -9,6 +9,7 @@ use super::fault::Fault;
 use super::plan::random_millis;
 
 /// One in this many histories without ZooKeeper uses the in-memory store.
+// RENAME ONE_IN MEMORY_STORE_ONE_IN
 const ONE_IN: u64 = 6;
 
 /// Returns the store's fault settings if this history uses it, and adds controller failovers to
@@ -25,10 +26,11 @@ pub(super) fn plan_memory_store(
         let at = random.between(Duration::from_secs(1), faulty_for - Duration::from_secs(2));
         faults.push((at, Fault::Deposed));
     }
-    // Partial commits stay disabled, because neither real store splits a commit where this one
-    // would.
+    // Partial commits stay disabled: the in-memory store would split a commit at points where
+    // neither the quorum nor ZooKeeper does.
     Some(MemoryFaults {
         delay_max: random_millis(random, 1, 60),
         ..MemoryFaults::default()
     })
 }
+// RENAME all faulty_for fault_duration

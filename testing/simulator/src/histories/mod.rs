@@ -1,4 +1,4 @@
-//! Seeded runs of whole clusters, called histories.
+//! Randomized simulations of a whole cluster. One seeded run is called a *history*.
 //!
 //! A seed determines a [`Plan`]: the nodes, their settings, the clients and a schedule of faults.
 //! [`run`] executes the plan in two phases. While faults are injected, the safety invariants must

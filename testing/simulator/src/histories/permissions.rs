@@ -16,6 +16,7 @@ use crate::checkers::AuditChecker;
 use crate::clients::{Acl, AdminOperation, AppliedPermission, GUARDED};
 
 /// Resources without ACLs are open to everyone, so clients of other topics need no ACLs.
+// RENAME AUTHORIZER AUTHORIZER_SETTINGS
 const AUTHORIZER: [&str; 2] = [
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found=true",
@@ -39,13 +40,14 @@ const SASL_SETTINGS: [&str; 10] = [
      required username=\"node\" password=\"secret\" user_node=\"secret\";",
 ];
 
-/// Brokers authenticate to each other as a user of their own. The controller listener keeps the
-/// super user, because a quorum has to form before any ACL is known.
+/// Brokers authenticate to each other as a dedicated user. The controller listener still uses the
+/// super user, because the quorum must form before any ACL is loaded.
 const BROKER_LOGIN: &str = "listener.name.plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
                             required username=\"broker\" password=\"secret\";";
 
 impl Plan {
-    /// Leaves the brokers with `ClusterAction` only, in half of the plans with authentication.
+    /// Restricts the brokers to the `ClusterAction` permission in half of the plans that use
+    /// authentication.
     pub(super) fn restrict_brokers(&mut self, random: &mut Random) {
         self.restricts_brokers =
             self.has_permissions && self.memory.is_none() && random.below(2) == 0;
@@ -54,8 +56,8 @@ impl Plan {
         }
     }
 
-    /// Adds requests for the audit checker, and revokes the permission with a deny ACL in half of
-    /// the plans.
+    /// Adds requests for the audit checker. In half of the plans, the write permission is revoked
+    /// by adding a deny ACL.
     pub(super) fn add_audited_requests(&mut self, random: &mut Random) {
         self.sends_audited_requests = self.has_permissions;
         self.revokes_with_deny_acl = self.has_permissions && random.below(2) == 0;
@@ -100,10 +102,11 @@ impl Plan {
 /// Tracks the propagation of permission changes to the brokers.
 #[derive(Debug, Default)]
 pub(super) struct PermissionTracker {
-    /// The newest metadata position of any controller, and whether the permission is granted there.
+    /// The newest metadata position of any controller, and whether the permission is granted at
+    /// that position.
     newest: Option<(Position, bool)>,
-    /// The first metadata that was seen with the current permission. A broker with older metadata
-    /// may agree only because it has yet to apply two changes.
+    /// The first metadata position observed with the current permission. A broker at an earlier
+    /// position may show the same permission only because it is two changes behind.
     changed_at: Option<Position>,
     /// The brokers that have applied the current permission. They remain in the set across
     /// restarts.
@@ -176,7 +179,7 @@ impl Run {
                 (true, false) => AdminOperation::CreateAcls(vec![Acl::DENY_ALL]),
             });
         if self.plan.sends_audited_requests {
-            // No ACL ever allows the two changes to the guarded topic.
+            // No ACL allows these two changes to the protected topic, so they must be denied.
             self.clients.submit_in_order([
                 AdminOperation::CreatePartitions {
                     topic: GUARDED.into(),
@@ -214,7 +217,7 @@ impl Run {
         }
     }
 
-    /// Updates the clients with the permission state that all brokers have applied.
+    /// Tells the clients which permission state all brokers have applied.
     pub(super) fn track_permission(&mut self) {
         if !self.plan.has_permissions {
             return;
@@ -227,6 +230,7 @@ impl Run {
         self.clients.set_applied_permission(self.permission.applied);
     }
 
+    // RENAME count_permission_uses count_authorization_results
     pub(super) fn count_permission_uses(&mut self) {
         let uses = [
             self.clients.allowed_requests(),
@@ -240,3 +244,6 @@ impl Run {
         }
     }
 }
+// RENAME all given is_granted
+// RENAME all what name
+// RENAME all moments fault_times

@@ -1,8 +1,8 @@
 //! Derives the plan of a history from its seed.
 //!
-//! Plans are versioned by *edition*. Each addition applies only from its own edition onward, so a
-//! seed and an edition identify the same plan forever, and failing seeds can serve as regression
-//! tests.
+//! The plan generator is versioned, and a version is called an *edition*. A new feature applies
+//! only from the edition that introduced it. A seed and an edition therefore always produce the
+//! same plan, and failing seeds can serve as regression tests.
 
 use std::time::Duration;
 
@@ -56,8 +56,9 @@ pub struct ProducerPlan {
     pub padding_max: u64,
 }
 
-/// A topic that is written to, deleted and recreated. The deletion waits until no request for the
-/// topic can still arrive; a network partition delays a request by less than 20 seconds.
+/// A topic that is written to, deleted and recreated. The deletion is postponed until no delayed
+/// request for the topic can still arrive. A network partition delays a request by less than 20
+/// seconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RecreatedTopicPlan {
     /// How long the producers write to the topic.
@@ -66,7 +67,8 @@ pub struct RecreatedTopicPlan {
     pub recreated_after: Duration,
 }
 
-/// The newest edition of plans, which is the default.
+/// The latest version of the plan generator, which is used by default.
+// RENAME EDITION LATEST_EDITION
 pub const EDITION: u32 = 17;
 
 /// The cluster, clients and faults of a history.
@@ -76,16 +78,18 @@ pub struct Plan {
     pub seed: u64,
     /// Number of nodes.
     pub nodes: usize,
-    /// Number of voters, starting with the first node.
+    /// Number of controller quorum voters. The first nodes are the voters.
     pub controllers: usize,
     /// The ZooKeeper model, if the cluster uses ZooKeeper instead of a quorum. Every node is then a
     /// controller.
     pub zookeeper: Option<SimZookeeperSettings>,
     /// The faults of the in-memory store, if the cluster uses it instead of a quorum.
+    // RENAME memory memory_store_faults
     pub memory: Option<MemoryFaults>,
     pub durability: Durability,
     /// Whether unclean leader election is enabled. Acknowledged records may then be lost, but all
     /// other invariants hold.
+    // RENAME unclean allows_unclean_election
     pub unclean: bool,
     /// `server.properties` lines for all nodes.
     pub properties: Vec<String>,
@@ -94,39 +98,45 @@ pub struct Plan {
     /// Whether consumers set `client.rack` and fetch from followers.
     pub follower_reads: bool,
     /// Whether the consumer group workload runs.
+    // RENAME group has_consumer_group
     pub group: bool,
     /// The network settings in the absence of faults.
     pub network: NetworkSettings,
     /// The minimum and maximum duration of a flush.
+    // RENAME flush flush_latency
     pub flush: (Duration, Duration),
     /// The duration of the fault phase.
     pub fault_duration: Duration,
     /// The topic that is deleted and recreated, if any.
     pub recreated_topic: Option<RecreatedTopicPlan>,
     /// The settings of the compacted topic, if any.
+    // RENAME compacted compacted_topic_configs
     pub compacted: Option<Vec<(String, String)>>,
-    /// The topic with retention, if any.
+    /// The topic that exercises retention, if any.
+    // RENAME retained retention_topic
     pub retained: Option<RetainedTopic>,
-    /// Whether the offsets topic rolls often enough to be compacted.
+    /// Whether `__consumer_offsets` rolls segments often enough to be compacted.
+    // RENAME compacts_groups compacts_offsets_topic
     pub compacts_groups: bool,
     /// The transactional producers.
     pub transactional_producers: Vec<TransactionalProducerPlan>,
-    /// Whether a permission is granted and revoked.
+    /// Whether the plan grants and revokes a write permission through ACLs.
+    // RENAME has_permissions uses_acls
     pub has_permissions: bool,
     /// Whether brokers have only `ClusterAction`, instead of being super users.
     pub restricts_brokers: bool,
     /// Whether the permission is revoked by adding a deny ACL, instead of deleting the allow ACL.
     pub revokes_with_deny_acl: bool,
-    /// Whether each permission change is accompanied by forbidden topic changes and a new SCRAM
-    /// credential.
+    /// Whether each permission change is accompanied by unauthorized topic changes and a SCRAM
+    /// credential update, to exercise the audit log.
     pub sends_audited_requests: bool,
     /// The compacted topic that transactions write to, if any.
     pub table: Option<TablePlan>,
-    /// Whether a compacted topic is deleted and recreated during a cleaning.
+    /// Whether a compacted topic is deleted and recreated while the log cleaner is working on it.
     pub recreates_compacted: bool,
     /// The lasting faults during which writes must resume, if any.
     pub availability: Option<AvailabilityPlan>,
-    /// The faults, each with its delay from the start of the clients.
+    /// The faults, each with its injection time relative to the start of the clients.
     pub faults: Vec<(Duration, Fault)>,
 }
 
@@ -209,7 +219,7 @@ impl Plan {
         plan
     }
 
-    /// Returns the plan of edition 1.
+    /// Returns the base plan (edition 1), which later editions extend.
     fn first_edition(seed: u64, random: &mut Random) -> Self {
         let nodes = pick(random, &[3, 3, 3, 4, 5]);
         let controllers = pick(random, if nodes == 5 { &[1, 3, 5] } else { &[1, 3, 3] });
@@ -275,10 +285,10 @@ impl Plan {
     }
 }
 
-/// Additions of later editions.
+/// Features added by later editions.
 impl Plan {
-    /// Adds fault sequences that rarely have an effect, with the settings and the producer that
-    /// they need.
+    /// Adds fault sequences that need special conditions, along with the settings and the producer
+    /// that create those conditions.
     fn add_rare_faults(&mut self, random: &mut Random) {
         if random.below(2) == 0 {
             return;
@@ -342,9 +352,9 @@ impl Plan {
         self.faults.iter().any(|(_, fault)| is_damage(fault))
     }
 
-    /// Adds record deletions, with segments that roll often enough for files to be deleted. Plans
-    /// with corruption are excluded: corruption below the log start offset is never read or
-    /// repaired, so the end of the repair could not be detected.
+    /// Adds `DeleteRecords` requests, and rolls segments often enough for files to be deleted.
+    /// Skips plans with corruption: corrupt data below the log start offset is never read or
+    /// repaired, so the run would wait for the repair forever.
     fn add_deletions(&mut self, random: &mut Random) {
         if self.has_corruption() || random.below(2) == 0 {
             return;
@@ -583,3 +593,12 @@ fn random_disk_fault(
     };
     Fault::Disk(target, trouble)
 }
+// RENAME all least min
+// RENAME all most max
+// RENAME all faulty_for fault_duration
+// RENAME all ensemble zookeeper_settings
+// RENAME all together sequence
+// RENAME all trouble disk_fault
+// RENAME all is_damage is_corruption
+// RENAME all share percent
+// RENAME all may_lose may_lose_data

@@ -7,6 +7,7 @@ use environment_sim::Random;
 use super::plan::{Plan, pick, random_millis};
 
 /// The topic whose producers exceed its retention limits.
+// RENAME RETAINED RETENTION_TOPIC
 pub const RETAINED: &str = "retained";
 
 /// The retention limits.
@@ -22,15 +23,17 @@ pub struct Retention {
 
 /// A topic with retention.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME RetainedTopic RetentionTopicPlan
 pub struct RetainedTopic {
     pub limits: Retention,
     pub configs: Vec<(String, String)>,
 }
 
 impl Plan {
-    /// Adds a topic whose producers exceed its retention limits, and sometimes applies the limits
-    /// to the compacted topic too. Its tombstones are kept for longer than any clock error. Also
-    /// enables compaction of the offsets topic, unless the plan injects corruption.
+    /// Adds a topic whose producers exceed its retention limits, and sometimes applies the same
+    /// limits to the compacted topic. The compacted topic keeps tombstones for longer than any
+    /// injected clock skew. Also enables compaction of the offsets topic, unless the plan injects
+    /// corruption.
     pub(super) fn add_retention(&mut self, random: &mut Random) {
         let limits = Retention {
             age_max: random_millis(random, 3_000, 15_000),
@@ -80,3 +83,6 @@ impl Plan {
 
 /// 30 days.
 const DELETE_RETENTION_MS: &str = "2592000000";
+// RENAME all known existing
+// RENAME all both limit_configs
+// RENAME all files segment_configs

@@ -51,8 +51,8 @@ pub struct Outcome {
     pub acknowledged: u64,
     /// Number of partition leader epochs observed.
     pub leaderships: u64,
-    /// The longest time that a write waited although its partition had a healthy majority, in plans
-    /// with lasting faults.
+    /// The longest time that a write waited while its partition had a healthy majority. Measured
+    /// only in plans with lasting faults.
     pub longest_write_wait: Duration,
     /// Number of occurrences of each fault class, recovery branch and other notable event.
     pub counters: BTreeMap<&'static str, u64>,
@@ -86,6 +86,7 @@ enum Action {
 /// A graceful shutdown in progress.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Shutdown {
+    // RENAME part component
     part: usize,
     since: Instant,
     downtime: Duration,
@@ -98,7 +99,8 @@ struct Shutdown {
 struct DataLoss {
     /// The broker's incarnation at the time of the loss, or `None` if it was down.
     incarnation: Option<IncarnationId>,
-    /// Whether a later incarnation has registered, which informs the controller of the loss.
+    /// Whether the broker has restarted and registered again, which tells the controller about the
+    /// loss.
     is_reported: bool,
 }
 
@@ -115,20 +117,24 @@ pub struct Run {
     pub(super) audit: Option<AuditChecker>,
     segment_caches: Vec<SegmentCache>,
     actions: BTreeMap<(Instant, u64), Action>,
+    // RENAME next next_action_id
     next: u64,
     stopping: BTreeMap<usize, Shutdown>,
     /// The nodes that have lost data since the cluster was last fully in sync.
     data_losses: BTreeMap<usize, DataLoss>,
     disk_copies: BTreeMap<usize, DiskCopy>,
     /// Nodes whose index files are deleted before their next start.
+    // RENAME losing_indexes pending_index_losses
     losing_indexes: BTreeSet<usize>,
-    /// Until this time, a cleaning of the recreated topic triggers its deletion.
+    /// Deadline for recreating the compacted topic. Until then, the start of its compaction
+    /// triggers the recreation.
     recreate_until: Option<Instant>,
-    /// The maximum amount by which any node's wall clock has been ahead.
+    /// The largest amount by which any node's wall clock has been ahead of the true time.
+    // RENAME clocks_ahead max_clock_skew
     clocks_ahead: Duration,
     /// The partition states last written to the trace, by partition name.
     traced_partitions: BTreeMap<String, String>,
-    /// The metadata position of those states.
+    /// The metadata position at which `traced_partitions` was last updated.
     traced_position: Option<Position>,
     random: Random,
     pub(super) permission: PermissionTracker,
@@ -228,16 +234,20 @@ impl Run {
         self.actions.insert(key, action);
     }
 
+    // RENAME count increment_counter
+    // RENAME local what name
     fn count(&mut self, what: &'static str) {
         *self.outcome.counters.entry(what).or_default() += 1;
     }
 
+    // RENAME local what message
     fn note(&mut self, what: String) {
         self.cluster.simulation.note(format_args!("{what}"));
         let now = self.now();
         self.recorder.note(now, what);
     }
 
+    // RENAME local what violation
     fn report_violation(&mut self, what: String) {
         self.outcome.violations.push(what);
     }
@@ -282,8 +292,10 @@ impl Run {
         }
     }
 
-    /// Returns the newest controller epoch known to a node, and its leader. With ZooKeeper the two
-    /// are read separately, so only the active controller knows that they belong together.
+    /// Returns the newest controller epoch that a node knows, and the leader of that epoch. With
+    /// ZooKeeper, epoch and leader are read separately, so only the active controller's pair is
+    /// reliable.
+    // RENAME leader_known_to known_controller_leader
     fn leader_known_to(&self, member: usize) -> Option<(ControllerEpoch, Option<BrokerId>)> {
         let controller = self.cluster.controller(member)?;
         let counts = self.plan.zookeeper.is_none() || controller.is_active();
@@ -291,6 +303,7 @@ impl Run {
     }
 
     /// Marks a loss as reported once the node has registered again.
+    // RENAME local run incarnation
     fn update_reported_losses(&mut self) {
         if self.data_losses.values().all(|loss| loss.is_reported) {
             return;
@@ -312,8 +325,9 @@ impl Run {
         }
     }
 
-    /// A disk error counts as a loss from its injection until the node restarts. If the error never
-    /// occurred, the node does not restart and its replicas must be checked like any others.
+    /// Cancels the data loss recorded for an injected disk error that never triggered. Such a node
+    /// does not restart, so its replicas must be checked like any others.
+    // RENAME cancel_averted_loss cancel_untriggered_data_loss
     fn cancel_averted_loss(&mut self, member: usize) {
         let disk = self.cluster.simulation.disk(self.cluster.process(member));
         let current = self.cluster.broker(member).map(|it| it.incarnation());
@@ -399,6 +413,7 @@ impl Run {
     }
 
     /// Schedules a restart for each node that has exited on its own.
+    // RENAME reap restart_exited_nodes
     fn reap(&mut self) {
         for member in 0..self.plan.nodes {
             if let Some(why) = self.cluster.reap(member) {
@@ -464,6 +479,7 @@ impl Run {
         self.cluster.simulation.set_network(network);
     }
 
+    // RENAME local what name
     fn into_outcome(mut self) -> Outcome {
         let mut outcome = std::mem::take(&mut self.outcome);
         outcome
@@ -494,3 +510,11 @@ impl Run {
         outcome
     }
 }
+// RENAME all ensemble zookeeper
+// RENAME all why reason
+// RENAME all known registration
+// RENAME all watch checker
+// RENAME all served scan_checker
+// RENAME all pulse detector
+// RENAME all stirred has_changed
+// RENAME all counts is_reliable

@@ -59,3 +59,5 @@ pub fn shrink(plan: &Plan, runs_max: usize) -> Plan {
     }
     smallest
 }
+// RENAME all breaks still_fails
+// RENAME all number index

@@ -9,7 +9,8 @@ use super::fault::{Fault, Target, TransientDiskFault};
 use super::plan::{Durability, Plan, pick, random_millis};
 use crate::clients::IDLE_PARTITION;
 
-/// Time for a leader to notice an open transaction and query the coordinators twice.
+/// Time that a leader needs to notice an open transaction and query its coordinator twice.
+// RENAME HANGING_CHECK HANGING_CHECK_DURATION
 const HANGING_CHECK: Duration = Duration::from_secs(55);
 
 /// The table topic and its clients.
@@ -21,7 +22,8 @@ pub struct TablePlan {
     pub long_transaction: Option<LongTransaction>,
 }
 
-/// A transaction that the hanging transaction check examines. Times count from the clients' start.
+/// A long-running transaction that exercises the hanging transaction check. Times are relative to
+/// the start of the clients.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LongTransaction {
     /// A healthy transaction that commits at this time. The check must leave it open.
@@ -53,7 +55,8 @@ impl Plan {
         if self.unclean {
             self.add_lost_marker(&mut table, random);
         } else if self.restricts_brokers && random.below(2) == 0 {
-            // Faults restart the check by moving leaders, so the transaction outlasts them.
+            // Each leader change restarts the check, so keep the transaction open until after the
+            // faults end.
             let commit_at = self.fault_duration + HANGING_CHECK;
             table.long_transaction = Some(LongTransaction::Healthy(commit_at));
         }
@@ -61,8 +64,9 @@ impl Plan {
         self.add_table_faults(random);
     }
 
-    /// The follower is down when a transaction aborts, and then wins an unclean election. With two
-    /// replicas, that leaves a majority of the controllers running.
+    /// Adds faults that lose an abort marker: the follower is down when the transaction aborts, and
+    /// then wins an unclean election. The topic has two replicas, so a majority of the controllers
+    /// keeps running.
     fn add_lost_marker(&mut self, table: &mut TablePlan, random: &mut Random) {
         table.replication_factor = 2;
         for (key, value) in &mut table.configs {
@@ -101,13 +105,14 @@ impl Plan {
             let fault = pick(random, &[crash, Fault::Stop, Fault::Isolate]);
             add(random, fault, absence);
         }
-        // These restarts are short, because a replica that is copied again loses the evidence.
+        // Keep these restarts short: after a long outage the replica is copied again, which would
+        // hide any bug.
         for _ in 0..random.below(3) {
             let down = random_millis(random, 50, 800);
             let fault = |target, down| Fault::Disk(target, TransientDiskFault::LostIndexes(down));
             add(random, fault, down);
         }
-        // After an unclean election, no replica may be left to repair the corruption.
+        // After an unclean election, there may be no intact replica to repair the corruption from.
         let corruptions = if self.unclean { 0 } else { random.below(3) };
         for _ in 0..corruptions {
             let down = random_millis(random, 50, 800);
@@ -119,8 +124,8 @@ impl Plan {
         }
     }
 
-    /// A volume is remounted while another replica is down, so its broker would remain eligible if
-    /// it reported a warm restart.
+    /// Remounts a volume while another replica is down. If the broker wrongly reported that it lost
+    /// no data, it would remain eligible for leadership.
     fn add_remount(&mut self, random: &mut Random) {
         let last = self.fault_duration - Duration::from_secs(8);
         let at = random.between(Duration::from_secs(2), last);

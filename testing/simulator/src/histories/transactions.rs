@@ -13,13 +13,14 @@ use crate::clients::{
     TransactionalProducerSettings,
 };
 
-/// The number of the first transactional producer.
+/// The producer number of the first transactional producer.
 const FIRST_PRODUCER: u32 = 3000;
 
 /// A transactional producer to run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TransactionalProducerPlan {
-    /// The number in the transactional ID. Producers that share it repeatedly fence each other.
+    /// The numeric suffix of the transactional ID. Producers with the same ID repeatedly fence each
+    /// other.
     pub id: u32,
     /// Whether the producer uses `transaction.version` 1, and so adds partitions explicitly.
     pub uses_transaction_v1: bool,
@@ -128,3 +129,6 @@ impl Run {
         }
     }
 }
+// RENAME all transactor producer
+// RENAME all ending outcome
+// RENAME all found violations

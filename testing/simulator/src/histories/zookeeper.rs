@@ -8,8 +8,10 @@ use super::fault::{Fault, ZookeeperFault, random_target};
 use super::plan::{pick, random_millis};
 
 /// One in this many histories uses ZooKeeper.
+// RENAME ONE_IN ZOOKEEPER_ONE_IN
 const ONE_IN: u64 = 5;
-/// Seeds a separate random generator, so that the other histories are unaffected.
+/// Mixed into the seed of a separate random generator, so that choosing ZooKeeper does not change
+/// the plans of other seeds.
 const SEED_SALT: u64 = 0x7a00_6b33_9e72_0000;
 /// The minimum number of nodes in any plan.
 const NODES_MIN: usize = 3;
@@ -48,3 +50,4 @@ fn random_fault(random: &mut Random) -> ZookeeperFault {
         _ => ZookeeperFault::LosesReplies(time),
     }
 }
+// RENAME all faulty_for fault_duration

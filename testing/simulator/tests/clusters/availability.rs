@@ -46,7 +46,7 @@ fn run_episode_with_pauses(
 }
 
 #[test]
-fn liveness_checker_measures_wait_and_keeps_healthy_majority() {
+fn liveness_checker_measures_write_wait_and_skips_fatal_faults() {
     let faults = [
         LastingFault::Isolate(Target::Leader, Flow::Both),
         LastingFault::Crash(Target::Follower, Crash::Process),
@@ -107,7 +107,7 @@ fn paused_follower_replaces_its_silent_connections() {
 }
 
 #[test]
-fn full_leader_hands_over_after_unreachable_follower_left_isr() {
+fn leader_with_full_disk_steps_down_after_isr_shrinks() {
     let faults = [
         LastingFault::CutLink(Target::Follower, Target::Leader, Flow::Both),
         LastingFault::Disk(Target::Leader, LastingDiskFault::Full),
@@ -120,14 +120,14 @@ fn full_leader_hands_over_after_unreachable_follower_left_isr() {
 /// Regression: the new controller waited a full broker session for the leader, on top of the old
 /// controller's ZooKeeper session.
 #[test]
-fn leader_failing_with_controller_is_replaced_in_time() {
+fn leader_is_replaced_in_time_when_controller_fails_too() {
     assert_seed_passes(1_798_292_186_000_060);
 }
 
-/// Regression: the broker was fenced while it still waited for the old controller behind a broken
-/// link.
+/// Regression: after a controller change, a broker was fenced while it was still waiting for the
+/// old controller over a broken link.
 #[test]
-fn single_report_does_not_fence_broker_after_controller_change() {
+fn broker_is_not_fenced_right_after_controller_change() {
     assert_seed_passes(400_444);
     assert_seed_passes(400_808);
 }
@@ -142,24 +142,24 @@ fn isolated_node_is_not_reelected_as_zookeeper_controller() {
     assert_seed_passes(401_788);
 }
 
-/// Regression: a commit needed the controller's own flush, because its link to another voter was
-/// down.
+/// Regression: the controller's link to one voter was down, so commits depended on the controller's
+/// own flush, which hung.
 #[test]
 fn controller_with_hung_disk_and_broken_link_resigns() {
     assert_seed_passes(402_684);
     assert_seed_passes(403_640);
 }
 
-/// Regression: the third replica was fenced only because it could not reach the controller on the
-/// leader's node.
+/// Regression: the third replica was fenced only because it could not reach the controller, which
+/// ran on the leader's node.
 #[test]
-fn leader_with_hung_flush_hands_over_to_only_follower() {
+fn leader_with_hung_flush_transfers_leadership_to_last_follower() {
     assert_seed_passes(406_292);
 }
 
 /// Regression: the high watermark waited for a replica that crashed while joining the ISR, and no
 /// later fetch advanced it.
 #[test]
-fn write_commits_when_joining_replica_is_fenced() {
+fn write_commits_after_replica_is_fenced_while_joining_isr() {
     assert_seed_passes(404_668);
 }

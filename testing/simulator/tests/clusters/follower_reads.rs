@@ -3,6 +3,7 @@
 use crate::workload_fixture::{WorkloadFixture, seeds};
 use environment_sim::{Crash, NetworkSettings};
 
+// RENAME BY_RACK RACK_AWARE_SELECTOR
 const BY_RACK: &str =
     "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
 
@@ -43,3 +44,6 @@ fn leader_serves_all_racks_without_replica_selector() {
     fixture.wait_for_acks(100, "at first");
     assert_eq!(fixture.finish_without_violations().observed.redirects, 0);
 }
+// RENAME all sent redirects
+// RENAME all read follower_records
+// RENAME all min min_isr

@@ -111,3 +111,5 @@ fn group_fails_over_with_its_offsets_partition() {
         assert_eq!(observed.contradictions, [""; 0], "seed {seed}");
     }
 }
+// RENAME all more extra_time
+// RENAME all away downtime_ms

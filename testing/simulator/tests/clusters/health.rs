@@ -9,6 +9,7 @@ use simulator::{Cluster, ClusterSettings};
 use crate::one_partition::Fixture;
 
 /// Returns the values of all series that start with `prefix`, from all nodes.
+// RENAME values metric_values
 fn values(cluster: &Cluster, prefix: &str) -> Vec<f64> {
     let mut values = Vec::new();
     for member in 0..cluster.len() {

@@ -33,7 +33,7 @@ fn same_seed_produces_same_trace() {
 }
 
 #[test]
-fn history_has_enough_events_and_records() {
+fn simulation_generates_enough_events_and_records() {
     let outcome = run(&Plan::from_seed(3), false);
     assert!(outcome.events >= 5_000, "{} events", outcome.events);
     assert!(outcome.simulated.as_secs() >= 60);
@@ -46,10 +46,10 @@ fn sample_seeds_violate_no_invariant() {
     (100..104).for_each(|seed| assert_seed_passes(EDITION, seed));
 }
 
-/// A machine that crashed again while no controller was running was treated as recovered from its
-/// first crash.
+/// A machine crashed twice while no controller was running, and was wrongly treated as having
+/// recovered from the first crash.
 #[test]
-fn machine_may_crash_twice_while_no_controller_runs() {
+fn repeated_machine_crash_without_controller_loses_no_records() {
     assert_seed_passes(1, 1_795_759_335_000_297);
 }
 
@@ -60,7 +60,7 @@ fn topic_recreated_while_broker_is_down_inherits_no_records() {
     assert_seed_passes(4, 183);
 }
 
-/// A corrupt leader gave up its partition just before its successors failed.
+/// A leader with a corrupt log gave up leadership just before the other replicas failed.
 #[test]
 fn corrupt_replica_is_reelected_if_no_other_replica_can_lead() {
     assert_seed_passes(14, 108_627_864_804_072);
@@ -74,16 +74,16 @@ fn corruption_is_repaired_at_any_position() {
     }
 }
 
-/// Two replicas that had lost data were still in the ISR, and the only complete replica was allowed
-/// to fail.
+/// Two replicas that had lost data were still in the ISR, and the simulator crashed the only
+/// complete replica.
 #[test]
-fn machine_crash_before_disk_loss_is_reported_loses_nothing() {
+fn machine_crash_after_unreported_disk_loss_loses_no_records() {
     assert_seed_passes(1, 1_795_784_939_001_126);
 }
 
 /// While all nodes are down, none of them can tell that a restored disk has outdated metadata.
 #[test]
-fn old_disk_copy_is_not_restored_while_no_controller_runs() {
+fn simulator_does_not_restore_stale_disk_without_controller() {
     for seed in [1_795_796_946_000_020, 7_000_930] {
         assert_seed_passes(1, seed);
     }
@@ -92,35 +92,35 @@ fn old_disk_copy_is_not_restored_while_no_controller_runs() {
 /// A leader tried to expand the ISR just after its ZooKeeper session had expired, and the change
 /// stayed pending forever.
 #[test]
-fn isr_change_of_unregistered_leader_is_retried() {
+fn isr_change_is_retried_after_leader_session_expires() {
     assert_seed_passes(1, 1_795_796_946_000_385);
 }
 
-/// A controller that was reelected during shutdown endlessly retried changes that its closed store
-/// discarded.
+/// A controller was reelected during shutdown. Its store was already closed and discarded every
+/// change, so it retried forever.
 #[test]
-fn controller_reelected_during_shutdown_terminates() {
+fn shutdown_completes_when_controller_is_reelected() {
     assert_seed_passes(1, 8_000_980);
 }
 
-/// The only complete broker crashed before it received its registration response. It was then
-/// treated as having lost data, like the replicas that really had.
+/// The only broker with a complete log crashed before it received its registration response. The
+/// controller then treated it like the replicas that had lost data.
 #[test]
-fn registration_is_repeated_unchanged_after_lost_response() {
+fn broker_resends_same_registration_after_lost_response() {
     assert_seed_passes(1, 51_000_319);
     assert_seed_passes(8, 810_711);
 }
 
 /// An uncleanly elected leader failed before its leadership was observed.
 #[test]
-fn unobserved_unclean_leader_violates_no_invariant() {
+fn checker_handles_unclean_leader_that_fails_immediately() {
     assert_seed_passes(1, 7_000_597);
 }
 
-/// A metadata update that the leader already knew from a response cleared its next pending ISR
-/// change, so the high watermark no longer waited for the joining replica.
+/// The leader received a metadata update that it had already seen in a response. The update cleared
+/// the next pending ISR change, so the high watermark no longer waited for the joining replica.
 #[test]
-fn pending_isr_member_limits_high_watermark_across_metadata_updates() {
+fn high_watermark_waits_for_joining_replica_after_metadata_update() {
     assert_seed_passes(4, 60_829);
 }
 
@@ -136,14 +136,14 @@ fn acked_record_deletion_survives_leader_failure() {
 /// A crash reverted the log start offset to its value before a deletion, but did not restore the
 /// leader epochs.
 #[test]
-fn records_restored_by_crash_keep_their_leader_epochs() {
+fn crash_that_undoes_deletion_also_restores_leader_epochs() {
     assert_seed_passes(5, 50_009);
 }
 
-/// A follower joined the ISR with a divergent tail in an epoch that the leader had deleted. A crash
-/// made the tail readable.
+/// A follower joined the ISR with divergent records from an epoch that the leader had already
+/// deleted. After a crash those records became readable.
 #[test]
-fn joining_follower_drops_records_that_leader_deleted() {
+fn follower_discards_deleted_records_before_joining_isr() {
     for seed in [50_431, 52_081, 52_131] {
         assert_seed_passes(5, seed);
     }
@@ -151,25 +151,25 @@ fn joining_follower_drops_records_that_leader_deleted() {
 
 /// Records written after an unclean election were below a stale high watermark checkpoint.
 #[test]
-fn stale_high_watermark_does_not_survive_second_crash() {
+fn stale_high_watermark_checkpoint_is_not_used_after_second_crash() {
     assert_seed_passes(4, 41_423);
 }
 
 /// The last flushed write was misdirected, and crash recovery mistook it for the end of the log and
 /// truncated there.
 #[test]
-fn misdirected_last_write_loses_nothing_after_crash() {
+fn crash_recovery_loses_no_records_if_last_write_was_misdirected() {
     assert_seed_passes(6, 91_790);
 }
 
 /// After a crash, a follower that had reset its log reloaded its old leader epochs and truncated
 /// below its log start offset.
 #[test]
-fn reset_log_has_no_old_leader_epochs_after_crash() {
+fn crash_after_log_reset_does_not_restore_old_leader_epochs() {
     assert_seed_passes(6, 91_026);
 }
 
-/// A crash lost the directory entry of the only segment of a log that had been reset.
+/// A log was reset, and a crash then lost the directory entry of its only segment.
 #[test]
 fn empty_log_keeps_start_offset_after_crash() {
     assert_seed_passes(6, 310_102);
@@ -181,42 +181,43 @@ fn retention_ignores_time_index_zeroed_by_crash() {
     assert_seed_passes(6, 310_569);
 }
 
-/// A leader with a wrong clock kept rejecting a batch until its topic was recreated.
+/// A leader with a skewed clock kept rejecting a batch, so the producer was still retrying when the
+/// topic was recreated.
 #[test]
-fn topic_is_recreated_only_after_producers_have_stopped() {
+fn simulator_recreates_topic_only_after_producers_stop() {
     assert_seed_passes(5, 50_046);
 }
 
 /// A node kept using a disk after a failed flush and flushed it again. Then its machine crashed.
 #[test]
-fn data_of_failed_flush_is_lost_only_with_disk() {
+fn simulator_does_not_crash_machine_after_failed_flush() {
     assert_seed_passes(1, 1_795_823_435_001_872);
 }
 
-/// A new replica that received only the leader's log start offset and no records did not persist
-/// that offset.
+/// A new replica received the leader's log start offset but no records, and did not persist that
+/// offset.
 #[test]
-fn follower_of_empty_log_keeps_start_offset_after_restart() {
+fn empty_follower_keeps_log_start_offset_after_restart() {
     assert_seed_passes(6, 310_465);
     assert_seed_passes(6, 310_618);
 }
 
-/// The last ISR member withdrew because of a slow disk, and was not reelected when the disk
-/// recovered.
+/// The last ISR member gave up leadership because of a slow disk, and was not reelected when the
+/// disk recovered.
 #[test]
 fn last_isr_member_is_reelected_when_slow_disk_recovers() {
     assert_seed_passes(7, 100_106);
 }
 
-/// A leader's empty log started in the middle of a batch of the other replicas, one of which was
-/// then elected uncleanly.
+/// The leader's log was empty, and its start offset fell in the middle of a batch on the other
+/// replicas. One of those replicas was then elected uncleanly.
 #[test]
-fn unclean_leader_may_have_batch_spanning_old_log_start() {
+fn unclean_election_tolerates_log_start_offset_inside_batch() {
     assert_seed_passes(7, 400_430);
 }
 
-/// A follower that had reset its log truncated below its log start offset without persisting the
-/// new one.
+/// A follower reset its log and then truncated below its log start offset, but did not persist the
+/// new start offset.
 #[test]
 fn truncation_below_log_start_survives_crash() {
     assert_seed_passes(7, 401_276);
@@ -238,21 +239,21 @@ fn unclean_leader_may_lose_unflushed_records() {
 
 /// A replica was reassigned while its broker was down, and its corrupt log was left in place.
 #[test]
-fn log_reassigned_while_broker_is_down_is_marked_stray() {
+fn broker_marks_log_as_stray_if_reassigned_while_down() {
     assert_seed_passes(7, 401_608);
 }
 
-/// A follower that lost all records above a deletion adopts the log start offset of a leader that
-/// never saw the deletion.
+/// A follower lost all records above a deletion offset. It must adopt the log start offset of its
+/// new leader, which never saw the deletion.
 #[test]
-fn emptied_follower_adopts_log_start_offset_of_leader() {
+fn empty_follower_adopts_log_start_offset_of_leader() {
     assert_seed_passes(7, 412_181);
 }
 
 /// A crash restored the segments that a follower had deleted in a log reset, and lost the directory
 /// entry of the new segment.
 #[test]
-fn reset_log_starts_at_persisted_offset_after_crash() {
+fn crash_after_log_reset_keeps_new_start_offset() {
     assert_seed_passes(7, 415_707);
 }
 
@@ -262,8 +263,8 @@ fn corruption_found_on_full_disk_is_repaired() {
     assert_seed_passes(7, 434_090);
 }
 
-/// A broker that shut down before it could register was treated as possibly having lost data, while
-/// another broker really had.
+/// A broker that shut down before it could register was suspected of data loss, while another
+/// broker had really lost data.
 #[test]
 fn shutdown_before_registration_counts_as_clean() {
     assert_seed_passes(7, 413_952);
@@ -271,7 +272,7 @@ fn shutdown_before_registration_counts_as_clean() {
 
 /// A node with a full disk exited right after registering, while another node had lost data.
 #[test]
-fn disk_is_not_filled_during_join_while_another_node_lost_data() {
+fn simulator_skips_full_disk_fault_on_unregistered_broker() {
     assert_seed_passes(7, 415_397);
 }
 
@@ -284,63 +285,66 @@ fn leader_epochs_survive_machine_crash_after_clean_shutdown() {
 /// The controller added a replica to the ELR based on a `min.insync.replicas` value that the leader
 /// had not seen yet.
 #[test]
-fn raising_min_isr_during_isr_shrink_loses_nothing() {
+fn raising_min_isr_while_isr_shrinks_loses_no_records() {
     assert_seed_passes(7, 432_232);
 }
 
-/// A torn page restored one of the refetched batches to its state before the truncation.
+/// A torn page write reverted a refetched batch to its content from before the truncation.
 #[test]
-fn batches_refetched_with_new_epoch_keep_it_after_crash() {
+fn refetched_batches_keep_new_leader_epoch_after_crash() {
     assert_seed_passes(7, 411_911);
 }
 
-/// The first of three file ranges was overwritten while the last was already known to be corrupt.
+/// The first of three byte ranges in a segment was overwritten while the last range was already
+/// known to be corrupt.
 #[test]
-fn corruption_with_mismatched_position_and_offsets_is_repaired() {
+fn multiple_corrupt_ranges_in_one_segment_are_repaired() {
     assert_seed_passes(7, 1_795_847_828_001_953);
 }
 
-/// In a cleanly closed log, an emptied segment file regained its length but not its content.
+/// After a clean shutdown, a segment file that had been truncated to zero reappeared with its old
+/// length but without its content.
 #[test]
 fn fully_truncated_segment_stays_empty() {
     assert_seed_passes(7, 1_795_847_828_003_135);
 }
 
-/// The part of the corrupt range that remained after the truncation contained a valid batch.
+/// After a truncation, the remainder of the corrupt range still contained a valid batch.
 #[test]
-fn truncation_inside_corrupt_range_rolls_new_segment() {
+fn log_rolls_new_segment_after_truncating_inside_corrupt_range() {
     assert_seed_passes(7, 1_795_847_828_004_689);
 }
 
-/// A leader epoch checkpoint that did not fit on the disk failed the log directory of the last
-/// complete replica.
+/// The disk had no space for the leader epoch checkpoint, which took the log directory of the last
+/// complete replica offline.
 #[test]
 fn full_disk_during_flush_does_not_stop_node() {
     assert_seed_passes(7, 309);
 }
 
-/// The new batches started where another batch had ended, and were followed by the stale batches
-/// that they replaced.
+/// Replacement batches were written at an old batch boundary, and the stale batches that they
+/// replaced still followed them in the file.
 #[test]
 fn replacement_batches_are_distinguished_from_stale_batches() {
     assert_seed_passes(8, 822_202);
 }
 
-/// The first bytes of a batch, which the CRC does not cover, were correct, but the rest belonged to
-/// another, shorter batch.
+/// A batch had a correct prefix, which the CRC does not cover, but its remaining bytes came from a
+/// different, shorter batch.
 #[test]
 fn misplaced_batch_with_correct_base_offset_is_repaired() {
     assert_seed_passes(7, 456);
 }
 
-/// A follower had to truncate its log after a corrupt range that scrubbing had not found yet.
+/// A follower had to truncate its log at a position beyond a corrupt range that scrubbing had not
+/// found yet.
 #[test]
 fn truncation_detects_corruption_before_changing_log() {
     assert_seed_passes(8, 167);
 }
 
-/// A follower truncated to its log start offset. The records below it had a later epoch than those
-/// it fetched next.
+/// A follower truncated to its log start offset. The records below that offset had a newer epoch
+/// than the records it fetched next.
 #[test]
 fn records_below_log_start_do_not_affect_leader_epochs() {
     assert_seed_passes(9, 1_795_900_000_005_757);
@@ -352,15 +356,15 @@ fn dropped_leader_epoch_is_not_reloaded() {
     assert_seed_passes(9, 1_795_859_809_001_581);
 }
 
-/// There was no producer snapshot because no producer had an ID, so producer state was rebuilt from
-/// corrupt batches.
+/// No producer had an ID, so there was no producer snapshot, and the broker tried to rebuild
+/// producer state from corrupt batches.
 #[test]
 fn cleanly_closed_log_opens_despite_corruption() {
     assert_seed_passes(9, 1_795_861_479_003_065);
 }
 
-/// A machine crash lost the transaction index of a fully flushed segment, and one that recovery had
-/// rebuilt.
+/// A machine crash lost two transaction indexes: one of a fully flushed segment, and one that
+/// recovery had rebuilt.
 #[test]
 fn aborted_records_stay_hidden_after_machine_crash() {
     for seed in [16, 69] {
@@ -382,20 +386,22 @@ fn checker_ignores_metadata_of_deposed_controller() {
     assert_seed_passes(12, 1_798_022_429_000_186);
 }
 
-/// The leader had copied a log from which compaction had removed the first batches of an epoch.
+/// The leader had copied its log from a replica on which compaction had removed the first batches
+/// of an epoch.
 #[test]
 fn follower_of_compacted_log_truncates_uncommitted_records() {
     assert_seed_passes(12, 1_798_177_494_000_019);
 }
 
-/// An unclean election in `__transaction_state` left the coordinator with an older producer epoch
-/// than the partition has.
+/// After an unclean election in `__transaction_state`, the coordinator had an older producer epoch
+/// than the data partition.
 #[test]
-fn transaction_ends_after_coordinator_lost_producer_epoch() {
+fn transaction_completes_when_coordinator_has_stale_producer_epoch() {
     assert_seed_passes(12, 93_486_504_605_192);
 }
 
-/// Without writes, no partition activity tells the leader about the new registration.
+/// The partitions are idle, so no write prompts the leader to notice that the broker has registered
+/// again.
 #[test]
 fn broker_rejoins_idle_partitions_after_zookeeper_session_expiry() {
     let in_zookeeper = |plan: &Plan| plan.zookeeper.is_some();
@@ -417,8 +423,8 @@ fn failed_truncation_keeps_leader_epochs() {
     assert_seed_passes(12, 194_834_537_619_851);
 }
 
-/// The backoff grew to a minute while the other replicas were down, and applied to each later step
-/// of the repair.
+/// The repair backoff grew to a minute while the other replicas were down, and then delayed every
+/// later step of the repair.
 #[test]
 fn repair_resumes_soon_after_long_outage_of_other_replicas() {
     assert_seed_passes(16, 116_839_552_669_010);
@@ -427,13 +433,16 @@ fn repair_resumes_soon_after_long_outage_of_other_replicas() {
 /// The checker mistook batches of a newer epoch for batches that the uncleanly elected leader had
 /// compacted away.
 #[test]
-fn unclean_leader_with_compacted_log_replaces_newer_epoch_batches() {
+fn checker_accepts_truncation_by_unclean_leader_with_compacted_log() {
     assert_seed_passes(16, 1_798_297_984_000_261);
 }
 
-/// The checker did not allow a leader whose clock was an hour ahead to delete a record of the same
-/// millisecond.
+/// A leader whose clock was an hour ahead deleted a record in the millisecond in which it was
+/// written, and the checker wrongly reported a violation.
 #[test]
 fn retention_deletes_new_records_if_clock_is_far_ahead() {
     assert_seed_passes(16, 1_798_309_432_000_058);
 }
+// RENAME all again other_line
+// RENAME all without untraced
+// RENAME all in_zookeeper uses_zookeeper

@@ -10,13 +10,14 @@ use super::super::{BatchSummary, ClusterView};
 use super::CommittedNeverChanges;
 use crate::histories::{RETAINED, Retention};
 
-/// The observed state of the single partition of the topic with retention.
+/// Checks the single partition of the retention topic.
 #[derive(Debug, Default)]
 pub(super) struct RetentionChecker {
     /// The observed batches that have not been deleted, by base offset.
     batches: BTreeMap<i64, ObservedBatch>,
     /// Deletions below this offset have been checked.
     start: i64,
+    // RENAME newest newest_position
     newest: Option<Position>,
     partition: Option<(TopicId, TopicPartition)>,
 }
@@ -31,13 +32,15 @@ struct ObservedBatch {
 }
 
 impl RetentionChecker {
+    // RENAME local known registration
     pub(super) fn check(
         &mut self,
         view: &ClusterView<'_>,
         committed: &CommittedNeverChanges,
         violations: &mut Vec<String>,
     ) {
-        // Logs grow and are truncated also while no controller is active.
+        // Record batches first, because logs also grow and are truncated while no controller is
+        // active.
         if let Some((topic, name)) = self.partition.clone() {
             self.record_batches(view, topic, &name);
         }
@@ -101,6 +104,7 @@ impl RetentionChecker {
         }
     }
 
+    // RENAME local known observed
     fn record_batch(&mut self, batch: &BatchSummary, is_committed: bool) {
         let bytes = batch.bytes as u64;
         let known = self.batches.entry(batch.base).or_insert(ObservedBatch {
@@ -115,6 +119,7 @@ impl RetentionChecker {
 
     /// Checks that the newly deleted records had expired, or that the remaining log still reaches
     /// the size limit.
+    // RENAME local known observed
     fn check_limits(
         &mut self,
         view: &ClusterView<'_>,
@@ -149,3 +154,7 @@ impl RetentionChecker {
         self.batches = self.batches.split_off(&start);
     }
 }
+// RENAME all leads leader_replica
+// RENAME all gone deleted
+// RENAME all left remaining_bytes
+// RENAME all is_young is_unexpired

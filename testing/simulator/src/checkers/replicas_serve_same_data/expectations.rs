@@ -1,5 +1,5 @@
 //! Checks the scan of one replica against the markers in its log and against the client history.
-//! No expectation comes from a broker's indexes or producer state.
+//! The checks do not rely on a broker's indexes or producer state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +31,9 @@ pub(super) fn check_markers(scan: &Scan) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns the words for a record that is wrongly delivered or wrongly hidden.
+/// Returns the action and the outcome to print for a record that is wrongly delivered or wrongly
+/// hidden.
+// RENAME describe describe_mismatch
 fn describe(is_delivered: bool) -> (&'static str, &'static str) {
     match is_delivered {
         true => ("delivers", "aborted"),
@@ -85,9 +87,10 @@ pub(super) fn visible_records(scan: &Scan) -> BTreeSet<i64> {
     without_key.chain(live_keys(scan).into_values()).collect()
 }
 
-/// The outcomes that scans have shown for transactions whose producer does not know them. The first
-/// scan decides, and all later ones must agree.
+/// The outcomes that scans have revealed for transactions whose producer never learned the result.
+/// The first scan determines the outcome, and all later scans must agree.
 #[derive(Debug, Default)]
+// RENAME Outcomes ObservedOutcomes
 pub(super) struct Outcomes(BTreeMap<Value, bool>);
 
 impl Outcomes {

@@ -33,7 +33,7 @@ fn entry(offset: i64, content: Content) -> LogEntry {
     }
 }
 
-/// A scan with the records at these offsets, each either delivered or hidden.
+/// Builds a scan from `(offset, is_delivered)` pairs.
 fn scan(history: &TableHistory, records: &[(i64, bool)], last_stable: i64) -> Scan {
     let entries = records.iter().map(|&(offset, is_delivered)| {
         let (record, transaction) = history.writes[&(0, offset)];
@@ -86,7 +86,7 @@ fn scan_must_show_newest_committed_value() {
 }
 
 #[test]
-fn record_may_be_missing_until_scan_reaches_its_successor() {
+fn superseded_record_may_be_missing_below_last_stable_offset() {
     let history = history(&[
         (VALUE, Committed),
         (TOMBSTONE, Committed),
@@ -100,7 +100,7 @@ fn record_may_be_missing_until_scan_reaches_its_successor() {
 }
 
 #[test]
-fn replicas_must_agree_on_outcome_unknown_to_producer() {
+fn replicas_must_agree_on_unconfirmed_commit() {
     let history = history(&[(VALUE, CommitRequested)]);
     for is_delivered in [false, true] {
         let mut checker = ReplicasServeSameData::default();
@@ -134,3 +134,4 @@ fn replicas_may_differ_only_in_compaction_progress() {
         assert_eq!(compare(scans.into_iter(), 4).is_ok(), is_same, "{other:?}");
     }
 }
+// RENAME all found message

@@ -296,6 +296,7 @@ impl State {
 }
 
 impl GroupWorkload {
+    // RENAME local place target
     fn send_next_request(
         &self,
         state: &mut State,
@@ -464,3 +465,11 @@ impl Node for GroupWorkload {
         }
     }
 }
+// RENAME all most max_delay
+// RENAME all purpose kind
+// RENAME all what violation
+// RENAME all given assigned
+// RENAME all found coordinator
+// RENAME all held confirmed
+// RENAME all answer response
+// RENAME all place index

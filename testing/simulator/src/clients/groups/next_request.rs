@@ -7,6 +7,7 @@ use types::BrokerId;
 use super::{Caller, GroupWorkload, Phase, RequestKind, State, requests};
 
 impl GroupWorkload {
+    // RENAME any_broker random_broker
     fn any_broker(&self, state: &mut State) -> Option<(BrokerId, Endpoint)> {
         let place = usize::try_from(state.random.below(self.bootstrap.len() as u64)).unwrap_or(0);
         let endpoint = self.bootstrap.get(place).cloned()?;
@@ -14,6 +15,7 @@ impl GroupWorkload {
     }
 
     /// Returns a caller's next request and its target, or `None` to skip this turn.
+    // RENAME local place target
     pub(super) fn next_request(
         &self,
         state: &mut State,
@@ -167,3 +169,6 @@ fn assignments(members: &[String], partitions: i32) -> Vec<(String, String)> {
     }
     given
 }
+// RENAME all place index
+// RENAME all purpose kind
+// RENAME all given assigned

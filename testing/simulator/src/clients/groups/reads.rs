@@ -54,8 +54,8 @@ impl CommittedReads {
         }
     }
 
-    /// Returns the violations that an accepted commit confirms, since it proves that the broker is
-    /// the coordinator.
+    /// Handles a commit that a broker accepted. This proves that the broker is the coordinator, so
+    /// its suspected violations are confirmed and returned.
     pub(super) fn on_commit(&mut self, by: BrokerId) -> Vec<String> {
         self.suspicions.remove(&by).unwrap_or_default()
     }
@@ -104,3 +104,6 @@ mod tests {
         assert_eq!(reads.unresolved().count(), 4);
     }
 }
+// RENAME all by broker
+// RENAME all behind stale
+// RENAME all reported committed

@@ -23,6 +23,7 @@ use types::BrokerId;
 const GROUP: &str = "readers";
 
 /// Returns the highest version of a request that does not require topic IDs.
+// RENAME version_of request_version
 fn version_of<R: Request>() -> i16 {
     R::KEY.versions().highest.min(match R::NAME {
         "OffsetCommitRequest" | "OffsetFetchRequest" => 9,
@@ -273,3 +274,5 @@ pub(super) fn decode_offsets(response: Bytes) -> Result<BTreeMap<i32, i64>, Erro
     }
     Ok(offsets)
 }
+// RENAME all found coordinator
+// RENAME all given assigned

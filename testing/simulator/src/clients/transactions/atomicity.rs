@@ -38,6 +38,7 @@ impl Ledger {
     }
 
     /// Checks that a transaction is atomic. Returns whether any of its records are visible.
+    // RENAME local there visible_count
     fn check_transaction(
         &self,
         written: &FinishedTransaction,
@@ -89,6 +90,7 @@ impl Ledger {
 mod tests {
     use super::*;
 
+    // RENAME local there visible
     fn ledger(
         ending: TransactionOutcome,
         there: &[(i32, i64)],
@@ -111,6 +113,7 @@ mod tests {
     }
 
     #[test]
+    // RENAME local there visible
     fn partially_visible_transaction_is_violation() {
         let whole = [(0, 3), (1, 4)];
         for (ending, there, offset, wrong) in [
@@ -138,3 +141,12 @@ mod tests {
         }
     }
 }
+// RENAME all written transaction
+// RENAME all is_there is_visible
+// RENAME all is_right is_atomic
+// RENAME all seen visible
+// RENAME all gone missing
+// RENAME all ending outcome
+// RENAME all whole complete
+// RENAME all wrong expected
+// RENAME all found violations

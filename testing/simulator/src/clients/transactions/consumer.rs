@@ -50,6 +50,7 @@ fn malformed(error: impl std::fmt::Display) -> Failure {
 }
 
 /// Decodes the response to a fetch of one partition at offset `from`.
+// RENAME consume decode_committed_fetch
 pub(super) fn consume(response: FetchResponse, from: i64) -> Result<FetchedData, Failure> {
     check_error_code(response.error_code)?;
     let mut partitions = response.responses.into_iter().flat_map(|it| it.partitions);
@@ -107,3 +108,4 @@ pub(super) fn consume(response: FetchResponse, from: i64) -> Result<FetchedData,
         end,
     })
 }
+// RENAME all begins aborted_by_first_offset

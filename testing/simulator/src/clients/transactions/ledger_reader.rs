@@ -152,3 +152,7 @@ impl Task for LedgerReader {
         }
     }
 }
+// RENAME all asked target
+// RENAME all answered responder
+// RENAME all heard result
+// RENAME all answer response

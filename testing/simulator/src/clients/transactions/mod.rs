@@ -32,6 +32,7 @@ pub use table::{IDLE_PARTITION, TABLE, TABLE_PARTITIONS};
 pub(crate) use table::{TableHistory, TransactionStatus};
 
 /// The topic that transactional producers write to.
+// RENAME LEDGER LEDGER_TOPIC
 pub const LEDGER: &str = "ledger";
 pub const LEDGER_PARTITIONS: i32 = 3;
 
@@ -73,6 +74,7 @@ pub(crate) struct Ledger {
 
 impl Ledger {
     /// Records a delivery to a `read_committed` consumer.
+    // RENAME deliver record_delivery
     pub(crate) fn deliver(&mut self, partition: i32, offset: i64, value: Value) {
         let delivered = self.delivered.entry(partition).or_default();
         if let Some(before) = delivered.insert(offset, value)
@@ -87,6 +89,7 @@ impl Ledger {
 }
 
 /// Returns the group that a producer commits offsets for.
+// RENAME group_of producer_group_id
 fn group_of(number: u32) -> Arc<str> {
     format!("group-of-{number}").into()
 }

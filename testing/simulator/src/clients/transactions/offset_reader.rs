@@ -84,3 +84,4 @@ impl Task for OffsetReader {
         }
     }
 }
+// RENAME all answer response

@@ -380,8 +380,8 @@ impl TransactionalProducer {
     fn on_failure(&mut self, context: &mut Context<'_>, failure: &Failure) -> Duration {
         context.shared.record_failure("transactor", failure);
         let asked_for_end = self.request_kind == RequestKind::EndTxn;
-        // With transaction version 1, a delayed request could end the next transaction. That is a
-        // documented limit, which a new epoch avoids.
+        // With transaction version 1, a delayed `EndTxn` request could end the next transaction. A
+        // new epoch avoids this documented limitation.
         self.needs_new_epoch |= asked_for_end && self.settings.script == Script::Table;
         if !matches!(failure, Failure::Unexpected(_)) && wire::is_retriable(failure) {
             match self.request_kind {
@@ -480,3 +480,14 @@ impl Task for TransactionalProducer {
         }
     }
 }
+// RENAME all is_under_way is_in_flight
+// RENAME all is_unsure may_be_in_flight
+// RENAME all ending result
+// RENAME all place key
+// RENAME all asked_for_end was_end_txn
+// RENAME all asked kind
+// RENAME all ask request
+// RENAME all heard result
+// RENAME all answer response
+// RENAME all least min
+// RENAME all most max

@@ -32,14 +32,14 @@ pub(crate) struct Scan {
 #[derive(Clone, Debug)]
 pub struct ReplicaReaderSettings {
     pub broker: BrokerId,
-    /// The broker's disk. A scan is discarded if a segment was replaced meanwhile: like any slow
-    /// consumer, it could have read a value and then missed its expired tombstone.
+    /// The broker's disk. A scan is discarded if a segment was replaced while it ran: like any slow
+    /// consumer, the reader could have read a value and then missed its expired tombstone.
     pub disk: SimDisk,
     /// The partitions, which are scanned in rotation.
     pub partitions: Vec<ScannedPartition>,
     /// The maximum pause between two scans.
     pub pause_max: Duration,
-    /// Whether it keeps running after the producers have stopped.
+    /// Whether the reader keeps running after the producers have stopped.
     pub is_final: bool,
 }
 

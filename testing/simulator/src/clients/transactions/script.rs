@@ -6,7 +6,7 @@ use types::Instant;
 use super::table::{IDLE_PARTITION, KeyedRecord, TABLE};
 use super::{LEDGER, LEDGER_PARTITIONS};
 
-/// Large enough that many keys are not written again for several seconds.
+/// Number of distinct keys. It is large enough that many keys go several seconds without an update.
 const TABLE_KEYS: u64 = 64;
 
 /// The transactions that a producer runs.

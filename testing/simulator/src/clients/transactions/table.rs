@@ -1,14 +1,15 @@
-//! The client history of the table topic, which is compacted and written in transactions.
+//! Client-side record of the writes to `table`, a compacted topic that transactions write to.
 
 use std::collections::BTreeMap;
 
 use history::Value;
 
 /// The compacted topic that transactions write to.
+// RENAME TABLE TABLE_TOPIC
 pub const TABLE: &str = "table";
 /// Number of partitions of the table topic. Partition 0 is written continuously.
 pub const TABLE_PARTITIONS: i32 = 2;
-/// The partition for long transactions, which would stop compaction in partition 0.
+/// The partition used for long transactions. In partition 0 they would block compaction.
 pub const IDLE_PARTITION: i32 = 1;
 
 /// A record of the table topic. Unless it is a tombstone, its value identifies its transaction.
@@ -28,10 +29,10 @@ pub(crate) enum TransactionStatus {
     Aborted,
 }
 
-/// The acknowledged writes and the state of their transactions.
+/// The acknowledged writes and the status of their transactions.
 ///
-/// A producer requests a commit only after all its batches were acknowledged, so this includes
-/// every record that a `read_committed` consumer may receive.
+/// A producer commits only after all its batches are acknowledged, so `writes` includes every
+/// record that a `read_committed` consumer may receive.
 #[derive(Debug, Default)]
 pub(crate) struct TableHistory {
     /// Each record and its transaction, by partition and offset.

@@ -41,6 +41,7 @@ pub(super) type ProducerIdAndEpoch = (ProducerId, ProducerEpoch);
 
 /// Returns the highest version of a request that does not require topic IDs. Transaction version 1
 /// also excludes the versions that bump the epoch after each transaction.
+// RENAME version_of request_version
 fn version_of<R: Request>(version: TransactionVersion) -> i16 {
     R::KEY.versions().highest.min(match (R::NAME, version) {
         ("ProduceRequest", V1) => 11,
@@ -145,6 +146,7 @@ pub(super) fn decode_add_partition(response: Bytes) -> Result<(), Failure> {
 }
 
 /// Builds a transactional batch. All records except tombstones have the same value.
+// RENAME batch build_batch
 pub(super) fn batch(
     now: Now,
     value: Value,
@@ -280,8 +282,8 @@ pub(super) fn end_txn(
     )
 }
 
-/// Decodes an `EndTxn` response. Returns the producer ID and epoch for the next transaction, if it
-/// has them.
+/// Decodes an `EndTxn` response. Returns the producer ID and epoch for the next transaction, if the
+/// response contains them.
 pub(super) fn decode_end_txn(
     version: TransactionVersion,
     response: Bytes,
@@ -375,3 +377,4 @@ pub(super) fn is_retriable(failure: &Failure) -> bool {
         Failure::Unexpected(_) => false,
     }
 }
+// RENAME all found coordinator

@@ -10,21 +10,26 @@ use crate::checkers::{Impairments, Topology, WritesResume, health_problems};
 use crate::clients::{PartitionKey, ProducerSettings};
 use crate::histories::availability::Episode;
 
-/// Counts the partitions that were checked during a lasting fault for longer than a write may wait.
+/// Name of the counter for partitions that were checked under a lasting fault for longer than the
+/// maximum write wait.
 pub(crate) const LIVENESS_CHECKED: &str = "liveness checked: partition with a healthy majority";
+// RENAME TWO_FAULTS TWO_FAULTS_CHECKED
 const TWO_FAULTS: &str = "liveness checked: two faults at once";
+// RENAME NO_MAJORITY SKIPPED_NO_MAJORITY
 const NO_MAJORITY: &str = "lasting fault skipped: it would leave no healthy majority";
-/// A known limit of the product: a leader steps down only if its followers get no response at all.
+/// Name of the counter for faults skipped because of a known limitation: a leader steps down only
+/// if its followers get no response at all.
+// RENAME SLOW_LEADER SKIPPED_SLOW_LEADER
 const SLOW_LEADER: &str =
     "lasting fault skipped: a leader's links would be too slow for its writes";
 
-/// How long the faults of an episode last after the last one has begun. This also reveals a wait
-/// that begins late.
+/// How long an episode continues after its last fault is injected. It is long enough to detect a
+/// write stall that starts late.
 const FAULT_DURATION: Duration = Duration::from_secs(20);
-/// The number of the first fast-failover producer.
+/// The producer number of the first fast-failover producer.
 const FIRST_PRODUCER: u32 = 4000;
 
-/// A time span in which no fault begins.
+/// A time span during which the set of active faults does not change.
 struct Period {
     start: Instant,
     /// The partitions that have a healthy majority.
@@ -101,7 +106,7 @@ impl Run {
         if injected > 1 {
             self.count(TWO_FAULTS);
         }
-        // The end of the faults must not stop writes either.
+        // Writes must also continue while the faults are being removed.
         period.start = self.now();
         self.end_lasting_faults();
         self.check_writes(&period, checker);
@@ -147,3 +152,5 @@ impl Run {
         }
     }
 }
+// RENAME all places partitions
+// RENAME all place partition

@@ -10,7 +10,8 @@ use types::ControllerEpoch;
 
 use crate::Cluster;
 
-/// A baseline of the controllers' positions and the disks' truncation counts.
+/// A snapshot of the controllers' metadata positions and the disks' truncation counts, to detect
+/// changes against.
 pub(super) struct ChangeDetector {
     controllers: Vec<(Arc<Controller>, ControllerProgress)>,
     disks: Vec<(SimDisk, u64)>,

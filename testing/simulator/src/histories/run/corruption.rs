@@ -21,11 +21,14 @@ use crate::clients::{TABLE, TABLE_PARTITIONS};
 use crate::histories::fault::TransientDiskFault;
 
 const RECOVERY_POINTS: &str = "/data/recovery-point-offset-checkpoint";
+// RENAME SECTOR SECTOR_BYTES
 const SECTOR: u64 = 512;
 /// Maximum number of sectors in one write.
 const SECTORS_MAX: u64 = 8;
 /// The byte ranges of the base offset and the leader epoch within a batch.
+// RENAME BASE_OFFSET BASE_OFFSET_BYTES
 const BASE_OFFSET: Range<u64> = 0..8;
+// RENAME EPOCH LEADER_EPOCH_BYTES
 const EPOCH: Range<u64> = 12..16;
 
 /// The flushed and committed part of a segment.
@@ -40,8 +43,8 @@ impl DurableSegment {
         self.batches.last().map_or(0, |batch| batch.end)
     }
 
-    /// Returns how many of the `len` bytes at `start` may be corrupted. The range must not end
-    /// within the first fields of a batch.
+    /// Returns how many of the `len` bytes at `start` may be corrupted. The range is shortened if
+    /// it would end inside a batch's base offset, length or leader epoch.
     fn clamp_length(&self, start: u64, len: u64) -> u64 {
         let end = (start + len).min(self.end());
         let is_cut =
@@ -52,10 +55,13 @@ impl DurableSegment {
 }
 
 /// Returns whether a path is a segment of a log that is still in use.
+// RENAME is_live is_live_segment
 fn is_live(path: &str) -> bool {
     path.ends_with(".log") && !path.contains("-delete") && !path.contains("-stray")
 }
 
+// RENAME batches_below batch_ranges_below
+// RENAME local found ranges
 pub(super) fn batches_below(bytes: &[u8], end: i64) -> Vec<Range<u64>> {
     let mut found = Vec::new();
     let mut at = 0;
@@ -74,6 +80,7 @@ pub(super) fn batches_below(bytes: &[u8], end: i64) -> Vec<Range<u64>> {
 }
 
 /// Reads the recovery point checkpoint of a disk.
+// RENAME recovery_points read_recovery_points
 fn recovery_points(disk: &SimDisk) -> Vec<(String, i64)> {
     let read = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let text = disk.inspect(Path::new(RECOVERY_POINTS), read);
@@ -93,7 +100,8 @@ impl Run {
         disk.corrupted_files().iter().any(|(path, _)| is_live(path))
     }
 
-    /// Returns whether a node has no corruption, and is not copying a replica of the table topic.
+    /// Returns whether a node has no corrupt file and is not rebuilding a replica of the table
+    /// topic.
     pub(super) fn is_intact(&self, member: usize) -> bool {
         let disk = self.cluster.simulation.disk(self.cluster.process(member));
         let is_copied = |partition| is_being_copied(disk, &format!("{TABLE}-{partition}"));
@@ -105,6 +113,7 @@ impl Run {
     }
 
     /// Describes each file that is still corrupt.
+    // RENAME local place position
     pub(super) fn corrupt_files(&self) -> Vec<String> {
         let lines = (0..self.plan.nodes).flat_map(|member| {
             let disk = self.cluster.simulation.disk(self.cluster.process(member));
@@ -128,6 +137,8 @@ impl Run {
     }
 
     /// Returns the flushed and committed parts of a node's segments, for the topics in the plan.
+    // RENAME local found segments
+    // RENAME local point recovery_point
     fn durable_segments(&self, member: usize) -> Vec<DurableSegment> {
         let disk = self.cluster.simulation.disk(self.cluster.process(member));
         let replicas = self.cluster.broker(member);
@@ -225,3 +236,13 @@ impl Run {
         })
     }
 }
+// RENAME all damaged corrupted
+// RENAME all trouble fault
+// RENAME all settled segments
+// RENAME all damage corruption
+// RENAME all place index
+// RENAME all over destination
+// RENAME all is_apart is_disjoint
+// RENAME all is_cut is_split
+// RENAME all cut split_batch
+// RENAME all done result

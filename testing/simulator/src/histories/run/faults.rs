@@ -18,9 +18,11 @@ use crate::histories::plan::Durability;
 /// A node that takes longer to shut down is killed, as an operator would do.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
 /// An upper bound on the simulated duration of a history.
+// RENAME HISTORY_MAX HISTORY_DURATION_MAX
 const HISTORY_MAX: Duration = Duration::from_secs(300);
 
 impl Run {
+    // RENAME perform perform_action
     pub(super) fn perform(&mut self, action: Action) {
         match action {
             Action::InjectPlanned(number) => {
@@ -228,8 +230,8 @@ impl Run {
         true
     }
 
-    /// Returns whether a node may lose its disk now. It may not while another node is recovering
-    /// from a loss.
+    /// Returns whether a node may lose its disk now. This is not allowed while another node is
+    /// recovering from data loss.
     pub(super) fn may_lose_disk(&mut self, member: usize) -> bool {
         if self.plan.durability == Durability::ProcessesOnly {
             return false;
@@ -241,8 +243,9 @@ impl Run {
             && (self.data_losses.contains_key(&member) || self.is_fully_in_sync())
     }
 
-    /// Returns whether all other voters have all committed metadata. A voter restored from an old
-    /// disk copy loses records that it acknowledged, and no node can detect that.
+    /// Returns whether all voters other than `member` have all committed metadata. This must hold
+    /// before a disk is restored from an old copy, because that voter silently loses records that
+    /// it acknowledged.
     fn are_other_voters_caught_up(&self, member: usize) -> bool {
         if self.plan.zookeeper.is_some() || self.plan.memory.is_some() {
             return true;
@@ -256,12 +259,13 @@ impl Run {
         others.all(|voter| known(voter) == Some(newest))
     }
 
-    /// Returns whether a machine may lose its unflushed data now. Each of its partitions needs
-    /// another complete replica, and no other loss may be unreported: two replicas with unreported
-    /// losses could form a minimum ISR, which the complete replica could then leave.
+    /// Returns whether a machine may lose its unflushed data now. Each of its partitions must have
+    /// another complete replica, and all earlier losses must have been reported. Otherwise two
+    /// replicas with unreported losses could satisfy the minimum ISR after the complete replica
+    /// leaves it.
     fn may_lose_unflushed(&mut self, member: usize) -> bool {
-        // If a node restarted after a failed flush, later flushes reported data as durable that is
-        // not on disk.
+        // After a failed flush and a restart, later flushes report success for data that never
+        // reached the disk.
         let process = self.cluster.process(member);
         let is_to_be_replaced = self.cluster.simulation.disk(process).has_lost_pages();
         if self.plan.durability == Durability::ProcessesOnly || is_to_be_replaced {
@@ -309,6 +313,7 @@ impl Run {
         self.data_losses.values().all(|loss| loss.is_reported)
     }
 
+    // RENAME local run incarnation
     pub(super) fn record_data_loss(&mut self, member: usize) {
         let run = self.cluster.broker(member).map(|it| it.incarnation());
         let is_informed = false;
@@ -321,9 +326,11 @@ impl Run {
         );
     }
 
-    /// Returns whether a full disk could make this node appear to have lost data while another node
-    /// really has. That happens before registration completes, if the broker has no space to save
-    /// its request. If all members are suspect, the last known leader is elected (KIP-966).
+    /// Returns whether a full disk could make the controller suspect this node of data loss while
+    /// another node has really lost data. An unregistered broker is suspected if it has no space to
+    /// save its registration request. If all replicas are suspected, the last known leader is
+    /// elected (KIP-966).
+    // RENAME would_be_suspected would_appear_to_lose_data
     fn would_be_suspected(&self, member: usize) -> bool {
         let broker = self.cluster.broker(member);
         !self.data_losses.is_empty() && broker.is_none_or(|broker| !broker.is_registered())
@@ -331,6 +338,7 @@ impl Run {
 
     /// Returns whether the plan allows a node to lose its page cache now, and if so records the
     /// loss.
+    // RENAME admit_page_cache_loss try_record_page_cache_loss
     pub(super) fn admit_page_cache_loss(&mut self, member: usize) -> bool {
         // In-sync replicas have flushed every committed record; an uncleanly elected leader may not
         // have. A corrupt marker above the recovery point would be truncated like a torn write.
@@ -367,6 +375,7 @@ impl Run {
     }
 
     /// Restarts a node, and then continues the rolling restart with the next one.
+    // RENAME roll restart_and_continue_roll
     fn roll(&mut self, member: usize) -> bool {
         self.begin_shutdown(member, Duration::from_millis(100), true)
     }
@@ -533,3 +542,19 @@ impl Run {
         true
     }
 }
+// RENAME all ways links
+// RENAME all way link
+// RENAME all trouble disk_fault
+// RENAME all done is_injected
+// RENAME all is_back is_in_sync
+// RENAME all known position_of
+// RENAME all place index
+// RENAME all is_to_be_replaced has_lost_pages
+// RENAME all keeps is_complete
+// RENAME all is_informed is_reported
+// RENAME all rolls is_rolling
+// RENAME all given is_granted
+// RENAME all share percent
+// RENAME all by amount
+// RENAME all by_ms amount_ahead
+// RENAME all part component

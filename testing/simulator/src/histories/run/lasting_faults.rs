@@ -7,12 +7,12 @@ use super::Run;
 use crate::checkers::Impairment;
 use crate::histories::lasting_fault::{Flow, LastingDiskFault, LastingFault};
 
-/// A fault with the nodes that its targets stand for at the time of injection.
+/// A fault whose targets have been resolved to node indexes.
 #[derive(Debug)]
 pub(super) struct ResolvedFault {
     fault: LastingFault,
     member: usize,
-    /// The other end, if the fault cuts one link.
+    /// The node at the other end of the link, for faults that affect a single link.
     peer: usize,
 }
 

@@ -17,6 +17,7 @@ pub(super) enum Direction {
 }
 
 impl Run {
+    // RENAME cut_links partition_links
     pub(super) fn cut_links(&mut self, ways: Vec<(ProcessId, ProcessId)>, time: Duration) {
         for (from, to) in &ways {
             self.cluster.simulation.partition_one_way(*from, *to);
@@ -24,6 +25,7 @@ impl Run {
         self.schedule(time, Action::RestoreLinks(ways));
     }
 
+    // RENAME cut_pair partition_pair
     pub(super) fn cut_pair(&mut self, one: usize, other: usize, time: Duration) -> bool {
         let (from, to) = (self.cluster.process(one), self.cluster.process(other));
         if one != other {
@@ -32,6 +34,7 @@ impl Run {
         one != other
     }
 
+    // RENAME cut_followers partition_followers
     pub(super) fn cut_followers(&mut self, time: Duration) -> bool {
         let view = self.view();
         let partition = view.newest_image().and_then(|image| {
@@ -117,3 +120,6 @@ impl Run {
         self.schedule(time, Action::RestoreNetwork);
     }
 }
+// RENAME all ways links
+// RENAME all places indexes
+// RENAME all most max

@@ -20,13 +20,14 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
 const RECREATED_TOPIC: &str = "again";
 const RECREATED_PARTITIONS: i32 = 2;
 const FIRST_RECREATED_PRODUCER: u32 = 1000;
-/// The first producer numbers of the compacted topic and of the topic with retention.
+/// The first producer numbers for the compacted topic and the retention topic.
 const FIRST_COMPACTED_PRODUCER: u32 = 2000;
 const FIRST_RETAINED_PRODUCER: u32 = 3000;
 
 /// An upper bound on the time that a network partition delays a request.
 const REQUEST_DELAY_MAX: Duration = Duration::from_secs(20);
 
+// RENAME recreated_topic_creation create_recreated_topic_operation
 fn recreated_topic_creation() -> AdminOperation {
     AdminOperation::CreateTopic {
         topic: RECREATED_TOPIC.into(),
@@ -58,6 +59,8 @@ impl Run {
 
     /// Waits until `problems` returns nothing. On timeout, reports the remaining problems as
     /// violations.
+    // RENAME wait wait_until_resolved
+    // RENAME local found remaining
     pub(in crate::histories) fn wait(
         &mut self,
         phase: &str,
@@ -183,8 +186,8 @@ impl Run {
         }
     }
 
-    /// Starts the producers of the compacted topic and of the topic with retention. Plans with
-    /// retention also get `acks=1` producers.
+    /// Starts the producers of the compacted topic and the retention topic. Plans with retention
+    /// also get `acks=1` producers.
     fn start_cleanup_topic_producers(&mut self) {
         let has_retention = self.plan.retained.is_some();
         let compacted = ProducerSettings {
@@ -249,7 +252,9 @@ impl Run {
         self.schedule(again.recreated_after, Action::Recreate);
     }
 
-    /// Recreates the topic, or postpones this while a request for it may still arrive.
+    /// Recreates the topic, or reschedules the recreation if a delayed request for the topic may
+    /// still arrive.
+    // RENAME recreate recreate_topic
     pub(super) fn recreate(&mut self) {
         let quiet = self.clients.idle_since(RECREATED_TOPIC);
         if quiet.is_none_or(|since| self.now().since(since) < REQUEST_DELAY_MAX) {
@@ -291,6 +296,7 @@ impl Run {
         }
     }
 
+    // RENAME local found problems
     fn await_recovery(&mut self) {
         self.wait("recovery", |run| {
             let mut found = health_problems(&run.view());
@@ -301,6 +307,7 @@ impl Run {
         self.wait("client shutdown", Self::unfinished_requests);
     }
 
+    // RENAME local found contradictions
     fn read_and_verify(&mut self) {
         if self.has_violations() {
             return;
@@ -337,3 +344,8 @@ impl Run {
         }
     }
 }
+// RENAME all again recreation
+// RENAME all place partition
+// RENAME all hasty with_acks_one
+// RENAME all quiet idle_since
+// RENAME all promises guarantees

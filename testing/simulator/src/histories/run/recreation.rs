@@ -1,4 +1,4 @@
-//! Deletes and recreates a compacted topic while a cleaning waits for its last step.
+//! Deletes and recreates a compacted topic just before the log cleaner's last step.
 
 use std::path::Path;
 use std::time::Duration;
@@ -10,11 +10,13 @@ use crate::checkers::RECREATED;
 use crate::clients::{AdminOperation, ProducerSettings};
 
 const FIRST_PRODUCER: u32 = 7000;
+// RENAME SEGMENT SEGMENT_ROLL_INTERVAL
 const SEGMENT: Duration = Duration::from_secs(1);
-/// Long enough for the first cleaning to finish.
+/// Long enough for the first compaction to finish.
 const WRITE_DURATION: Duration = Duration::from_secs(9);
 
 impl Run {
+    // RENAME recreated_topic create_compacted_topic_operation
     fn recreated_topic(&self) -> AdminOperation {
         let segment_ms = SEGMENT.as_millis().to_string();
         let settings = [("cleanup.policy", "compact"), ("segment.ms", &*segment_ms)];
@@ -32,8 +34,8 @@ impl Run {
         }
     }
 
-    /// Starts a burst that fills the first segment, which makes the throttled cleaner pause after
-    /// writing it, and a slow producer that also writes to the new topic.
+    /// Starts two producers. A short burst fills the first segment, so that the throttled cleaner
+    /// pauses after rewriting it. A slow producer keeps writing, including to the recreated topic.
     pub(super) fn start_recreated_topic_producers(&mut self) {
         if !self.plan.recreates_compacted {
             return;
@@ -42,7 +44,8 @@ impl Run {
         let slow = ProducerSettings {
             number: FIRST_PRODUCER,
             partition: (RECREATED.into(), 0),
-            // The client history cannot tell the offsets of the two topics apart.
+            // Use acks=0, because the history checker cannot distinguish offsets of the old and the
+            // new topic.
             acks: 0,
             idempotent: false,
             batch_records_max: 1,
@@ -63,8 +66,8 @@ impl Run {
         self.recreate_until = Some(until);
     }
 
-    /// Recreates the topic as soon as a broker has replaced a segment. The replaced file exists
-    /// until the next step of the cleaning.
+    /// Recreates the topic as soon as a broker's cleaner has replaced a segment. The replaced file
+    /// remains visible until the cleaner's next step.
     pub(super) fn recreate_during_cleaning(&mut self) {
         if self.recreate_until.is_none_or(|until| until < self.now()) {
             return;

@@ -13,13 +13,15 @@ use super::table::transactional_partitions;
 use super::{Action, Run};
 use crate::histories::{Fault, Target, TransientDiskFault};
 
+// RENAME directory partition_directory
 fn directory((topic, partition): (&str, i32)) -> PathBuf {
     Path::new("/data").join(format!("{topic}-{partition}"))
 }
 
-/// Returns the positions of the committed markers that can be corrupted. Recovery cannot tell a
-/// corrupt last batch from a torn write. The start of a leader epoch whose first batch is corrupt
-/// may be wrong until the repair, which the checker of epochs does not allow.
+/// Returns the byte ranges of the committed transaction markers that may be corrupted. The last
+/// batch is excluded because recovery would mistake it for a torn write. The first batch of a
+/// leader epoch is excluded because the epoch's start offset could be wrong until the repair, which
+/// the epoch checker would report.
 fn committed_markers(segment: &[u8], high_watermark: i64) -> Vec<Range<u64>> {
     let header = |batch: &Range<u64>| {
         let bytes = segment.get(usize::try_from(batch.start).ok()?..)?;
@@ -58,7 +60,8 @@ impl Run {
         is_stopping
     }
 
-    /// Deletes the `*index` files of the transactional partitions, if that is scheduled.
+    /// Deletes the `*index` files of the transactional partitions if [`Self::lose_indexes`]
+    /// scheduled it.
     pub(super) fn delete_lost_indexes(&mut self, member: usize) {
         if !self.losing_indexes.remove(&member) {
             return;
@@ -78,7 +81,8 @@ impl Run {
     /// Kills the broker and flips one bit of a marker in an active segment, which recovery scans.
     /// This is postponed until all other replicas are intact and in sync.
     pub(super) fn corrupt_marker(&mut self, member: usize, down: Duration) -> bool {
-        // Before its registration a broker has no warm restart, and would truncate the marker.
+        // A broker that crashes before it registers cannot restart warm (trusting its unflushed
+        // data), and would truncate the marker.
         let broker = self.cluster.broker(member);
         let is_registered = broker.is_some_and(|broker| broker.is_registered());
         if !is_registered || !self.may_corrupt(member) {
@@ -136,3 +140,5 @@ impl Run {
         segments.collect()
     }
 }
+// RENAME all damage corruption
+// RENAME all damaged result

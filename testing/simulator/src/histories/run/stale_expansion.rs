@@ -8,11 +8,14 @@ use types::BrokerId;
 use super::{Action, Run};
 use crate::histories::fault::{Fault, Target, TransientDiskFault};
 
-/// The follower has registered and is unfenced by then, and the leader knows it.
+/// When the follower starts to catch up. By then it is registered and unfenced, and the leader
+/// knows this.
 const CATCHES_UP_AT: Duration = Duration::from_millis(2_000);
-/// The leader has requested the expansion by then.
+/// When the follower loses its records. By then the leader has requested the ISR expansion.
 const LOSES_RECORDS_AT: Duration = Duration::from_millis(2_400);
-/// Long enough for the follower to register again, and shorter than the leader's session.
+/// How long the request is delayed: long enough for the follower to register again, but shorter
+/// than the leader's session timeout.
+// RENAME DELAY REQUEST_DELAY
 const DELAY: Duration = Duration::from_millis(1_400);
 const DOWNTIME: Duration = Duration::from_millis(50);
 
@@ -64,3 +67,5 @@ impl Run {
         })
     }
 }
+// RENAME all found index
+// RENAME all cut partition_link

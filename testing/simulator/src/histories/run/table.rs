@@ -12,11 +12,12 @@ use crate::clients::{
 };
 use crate::histories::table::LongTransaction;
 
-/// The number of the first producer.
+/// The producer number of the first table producer.
 const FIRST_PRODUCER: u32 = 6000;
+// RENAME BUSY BUSY_PARTITION
 const BUSY: ScannedPartition = (TABLE, 0);
 
-/// Returns the partitions that are scanned, apart from [`BUSY`].
+/// Returns the scanned partitions other than [`BUSY_PARTITION`].
 fn other_partitions() -> impl Iterator<Item = ScannedPartition> {
     let ledger = (0..LEDGER_PARTITIONS).map(|partition| (LEDGER, partition));
     ledger.chain([(TABLE, IDLE_PARTITION)])
@@ -39,7 +40,8 @@ impl Run {
         }
     }
 
-    /// Starts one producer of each transaction version, the long transaction and the readers.
+    /// Starts one producer per transaction version, the producer of the long transaction, and the
+    /// replica readers.
     pub(super) fn start_table_clients(&self) {
         let Some(table) = &self.plan.table else {
             return;
@@ -102,3 +104,4 @@ impl Run {
         }
     }
 }
+// RENAME all is_old uses_v1

@@ -87,3 +87,6 @@ impl Run {
         simulation.with_zookeeper(|ensemble, _| ensemble.set_breaks(model.breaks_one_in));
     }
 }
+// RENAME all trouble fault
+// RENAME all ensemble zookeeper
+// RENAME all reached was_connected
