@@ -23,7 +23,6 @@ pub struct Retention {
 
 /// A topic with retention.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME RetainedTopic RetentionTopicPlan
 pub struct RetainedTopic {
     pub limits: Retention,
     pub configs: Vec<(String, String)>,

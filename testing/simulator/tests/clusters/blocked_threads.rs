@@ -9,6 +9,7 @@ use types::BrokerId;
 
 use crate::one_partition::{Fixture, LIMIT};
 
+// RENAME fixture start_fixture
 fn fixture(properties: &str, flush_messages: &str) -> Fixture {
     let cluster = Cluster::new(&ClusterSettings {
         nodes: 3,

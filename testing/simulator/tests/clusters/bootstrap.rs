@@ -10,8 +10,10 @@ use simulator::{Cluster, ClusterSettings};
 use types::BrokerId;
 
 const NODES: usize = 3;
+// RENAME META META_PROPERTIES
 const META: &str = "/data/meta.properties";
 
+// RENAME cluster new_cluster
 fn cluster(seed: u64) -> Cluster {
     let simulation = SimulationSettings {
         seed,
@@ -52,6 +54,7 @@ fn run_until_unfenced(cluster: &mut Cluster, seed: u64) {
     panic!("seed {seed}: not all brokers were unfenced");
 }
 
+// RENAME meta_properties read_meta_properties
 fn meta_properties(cluster: &Cluster, member: usize) -> String {
     let disk = cluster.simulation.disk(cluster.process(member));
     let content = disk.read(Path::new(META)).expect("meta.properties");
@@ -79,7 +82,7 @@ fn empty_nodes_agree_on_cluster_id_and_persist_it() {
 }
 
 #[test]
-fn crashes_during_bootstrap_yield_single_cluster_id() {
+fn crashes_during_bootstrap_still_produce_one_cluster_id() {
     for seed in 0..20 {
         let mut cluster = cluster(seed);
         start_all(&mut cluster);
@@ -100,7 +103,7 @@ fn crashes_during_bootstrap_yield_single_cluster_id() {
 }
 
 #[test]
-fn two_of_three_empty_nodes_do_not_bootstrap_cluster() {
+fn cluster_does_not_bootstrap_until_all_empty_voters_start() {
     let mut cluster = cluster(1);
     cluster.start(0).expect("the node starts");
     cluster.start(1).expect("the node starts");
@@ -131,7 +134,8 @@ fn all_nodes_shut_down_one_by_one() {
         start_all(&mut cluster);
         run_until_unfenced(&mut cluster, seed);
         for member in 0..NODES {
-            // The last two nodes cannot rely on a controller majority to transfer leadership.
+            // When the last two nodes stop, there is no controller majority to transfer their
+            // leaderships.
             let stopped = cluster.stop(member, Duration::from_secs(10));
             assert!(stopped, "seed {seed}: node {member} did not stop");
         }
@@ -198,3 +202,4 @@ fn broker_without_controlled_shutdown_stops_immediately() {
     assert!(!stops_within("", limit), "it waits for a controller");
     assert!(stops_within("controlled.shutdown.enable=false\n", limit));
 }
+// RENAME all more delay_ms

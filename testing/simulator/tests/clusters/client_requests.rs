@@ -29,13 +29,14 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp, Uuid};
 
 const CLIENT_PORT: u16 = 9092;
 const INTER_BROKER_PORT: u16 = 9094;
-/// Uses topic names, and its response includes the current leader.
+/// A Produce version that uses topic names and reports the current leader.
 const PRODUCE_VERSION: i16 = 10;
-/// Uses topic IDs, and its response includes the current leader.
+/// A Fetch version that uses topic IDs and reports the current leader.
 const FETCH_VERSION: i16 = 16;
 
 /// Starts nodes with separate client and inter-broker listeners, and creates a topic with the given
 /// assignment.
+// RENAME cluster start_cluster
 fn cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes,
@@ -121,6 +122,7 @@ fn produce_request(acks: i16, topic: &str, records: Records) -> ProduceRequest {
 
 /// Returns a consumer's Fetch request in a session. `from` lists partitions and their fetch
 /// offsets.
+// RENAME local named fetch_topic
 fn fetch_request(topic: Uuid, (id, epoch): (i32, i32), from: &[(i32, i64)]) -> FetchRequest {
     let partition = |&(partition, offset): &(i32, i64)| FetchPartition {
         partition,
@@ -156,7 +158,8 @@ fn next_offsets(response: FetchResponse) -> Vec<(i32, i64)> {
 }
 
 #[test]
-fn leader_hint_uses_listener_of_request() {
+// RENAME local named ports
+fn leader_hint_uses_same_listener_as_request() {
     let (mut cluster, topic) = cluster(2, &[&[1]]);
     for port in [CLIENT_PORT, INTER_BROKER_PORT] {
         let response = produce(&mut cluster, (1, port), 0, 10);
@@ -173,7 +176,7 @@ fn leader_hint_uses_listener_of_request() {
 }
 
 #[test]
-fn delayed_fetch_names_new_leader_after_reassignment() {
+fn waiting_fetch_reports_new_leader_after_reassignment() {
     let (mut cluster, topic) = cluster(2, &[&[1]]);
     let request = FetchRequest {
         max_wait_ms: 600_000,
@@ -294,7 +297,7 @@ fn list_offsets_rejects_duplicate_partition() {
 }
 
 #[test]
-fn dead_broker_stays_in_topic_metadata_for_one_session() {
+fn dead_broker_stays_in_metadata_until_session_timeout() {
     let (mut cluster, _) = cluster(3, &[&[1, 2, 3]]);
     let topic = MetadataRequestTopic {
         name: Some("read".into()),
@@ -451,7 +454,7 @@ fn invalid_batch_takes_precedence_over_not_leader_error() {
 }
 
 #[test]
-fn aborted_transactions_are_null_on_error_of_known_partition() {
+fn failed_fetch_of_known_partition_has_null_aborted_transactions() {
     let (mut cluster, topic) = cluster(2, &[&[1]]);
     let missing = Uuid([7; 16]);
     for (topic, error, is_null) in [
@@ -473,3 +476,6 @@ fn aborted_transactions_are_null_on_error_of_known_partition() {
         );
     }
 }
+// RENAME all place partition_response
+// RENAME all seen fetched
+// RENAME all gone error_code

@@ -1,4 +1,5 @@
-//! Replicas of a compacted topic serve the same keys after an absence, corruption or a restore.
+//! Replicas of a compacted topic serve the same keys after downtime, corruption or a restore from
+//! backup.
 
 use std::path::Path;
 use std::time::Duration;
@@ -32,7 +33,7 @@ fn tombstone_is_kept_until_offline_replica_has_it() {
 }
 
 #[test]
-fn replica_restored_from_before_expired_tombstone_is_recopied() {
+fn restored_replica_that_missed_expired_tombstone_is_rebuilt() {
     let mut fixture = Fixture::new(&[("delete.retention.ms", "500")]);
     fixture.put("gone", Some("private"));
     fixture.put("kept", Some("1"));
@@ -56,7 +57,7 @@ fn replica_restored_from_before_expired_tombstone_is_recopied() {
 }
 
 #[test]
-fn replica_reassigned_away_and_back_while_down_is_recopied() {
+fn replica_reassigned_away_and_back_while_down_is_rebuilt() {
     let mut fixture = Fixture::new(&[("delete.retention.ms", "500")]);
     fixture.put("gone", Some("private"));
     fixture.put("kept", Some("1"));
@@ -72,7 +73,7 @@ fn replica_reassigned_away_and_back_while_down_is_recopied() {
 }
 
 #[test]
-fn new_replica_restarts_copy_if_next_leader_compacted_further() {
+fn new_replica_starts_over_if_new_leader_has_compacted_more() {
     let mut fixture = Fixture::with_replicas(&[1, 2], &[("delete.retention.ms", "500")]);
     fixture.restart_with(0, "log.cleaner.enable=false\n");
     fixture.restart_with(FOLLOWER, "replica.fetch.max.bytes=1\n");
@@ -92,7 +93,7 @@ fn new_replica_restarts_copy_if_next_leader_compacted_further() {
 }
 
 #[test]
-fn corrupt_follower_keeps_log_if_leader_has_only_other_copy() {
+fn corrupt_follower_keeps_its_log_if_only_two_replicas_exist() {
     let mut fixture = Fixture::with_replicas(&[1, 3], &[("min.compaction.lag.ms", "5000")]);
     for key in ["a", "b", "c"] {
         fixture.put(key, Some("old"));
@@ -117,7 +118,8 @@ fn repair_needs_only_cluster_action_permission() {
     for key in ["a", "b", "c"] {
         fixture.put(key, Some("1"));
     }
-    // The cluster has no ACL, so ClusterAction stays allowed while the topic is restricted.
+    // The cluster resource has no ACL, so ClusterAction stays allowed while the topic is
+    // restricted.
     let creations = vec![AclCreation {
         resource_type: 2,
         resource_name: "*".into(),
@@ -135,7 +137,7 @@ fn repair_needs_only_cluster_action_permission() {
 }
 
 #[test]
-fn follower_is_recopied_if_leader_compacted_away_corrupt_record() {
+fn corrupt_follower_is_rebuilt_if_leader_compacted_the_record() {
     let mut fixture = Fixture::new(&[("min.compaction.lag.ms", "5000")]);
     for key in ["a", "b", "c"] {
         fixture.put(key, Some("old"));
@@ -150,7 +152,7 @@ fn follower_is_recopied_if_leader_compacted_away_corrupt_record() {
 }
 
 #[test]
-fn follower_without_first_segment_is_recopied() {
+fn follower_that_lost_first_segment_is_rebuilt() {
     let mut fixture = Fixture::new(&[]);
     fixture.put("first", Some("1"));
     fixture.churn();
@@ -160,7 +162,7 @@ fn follower_without_first_segment_is_recopied() {
 }
 
 #[test]
-fn emptied_replica_cannot_lead_after_restart_until_caught_up() {
+fn rebuilding_replica_stays_unelectable_across_restart() {
     let mut fixture = Fixture::new(&[]);
     fixture.begin_copy();
     fixture.kill(FOLLOWER);
@@ -176,7 +178,7 @@ fn emptied_replica_cannot_lead_after_restart_until_caught_up() {
 }
 
 #[test]
-fn leader_that_crashes_during_copy_is_reelected() {
+fn leader_is_reelected_if_it_crashes_while_follower_rebuilds() {
     let mut fixture = Fixture::with_replicas(&[1, 3], &[("min.insync.replicas", "2")]);
     fixture.begin_copy();
     fixture.cluster.crash(0, Crash::Machine);
@@ -186,7 +188,7 @@ fn leader_that_crashes_during_copy_is_reelected() {
 }
 
 #[test]
-fn returning_follower_keeps_log_if_leader_has_only_other_copy() {
+fn returning_follower_keeps_its_log_if_only_two_replicas_exist() {
     let mut fixture = Fixture::with_replicas(
         &[1, 3],
         &[("delete.retention.ms", "500"), ("min.insync.replicas", "1")],
@@ -235,7 +237,7 @@ fn followers_keep_records_that_their_leader_lost() {
     let mut fixture = Fixture::new(&[]);
     fixture.put("first", Some("1"));
     fixture.churn();
-    // Broker 1 is the last one in the ISR, so it leads again.
+    // Broker 1 is the last ISR member, so it becomes the leader again.
     for follower in [1, 2] {
         assert!(fixture.cluster.stop(follower, Duration::from_secs(60)));
         if follower == 1 {
@@ -257,7 +259,7 @@ fn followers_keep_records_that_their_leader_lost() {
 }
 
 #[test]
-fn idle_partition_removes_deleted_value_and_tombstone() {
+fn idle_partition_is_compacted_and_tombstone_expires() {
     let mut fixture = Fixture::new(&[
         ("max.compaction.lag.ms", "1000"),
         ("delete.retention.ms", "1000"),
@@ -271,7 +273,7 @@ fn idle_partition_removes_deleted_value_and_tombstone() {
 }
 
 #[test]
-fn replica_without_current_metadata_keeps_tombstones() {
+fn replica_with_stale_metadata_keeps_tombstones() {
     let settings = ClusterSettings {
         nodes: 4,
         properties: "log.cleaner.backoff.ms=100\n\

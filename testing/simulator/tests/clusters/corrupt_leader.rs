@@ -11,7 +11,8 @@ const LEADER_EPOCH_BYTE: u64 = 14;
 const RECORD_BYTE: u64 = 65;
 
 /// Returns a stopped cluster in which both followers have lost their first segment. Every fetch
-/// returns one batch, and the leader starts scrubbing 60 s after it has started.
+/// returns one batch, and the leader's first scrub runs 60 s after startup.
+// RENAME without_first_segments fixture_without_first_segments
 fn without_first_segments(policy: &str) -> Fixture {
     let configs = [
         ("cleanup.policy", policy),
@@ -44,6 +45,7 @@ fn start_with_corrupt_leader(fixture: &mut Fixture, base: i64, (byte, bit): (u64
     fixture.run(20);
 }
 
+// RENAME assert_heals assert_cluster_recovers
 fn assert_heals(fixture: &mut Fixture) {
     fixture.run(130);
     fixture.assert_replicas_serve(&KEYS);
@@ -59,7 +61,7 @@ fn count_files(fixture: &Fixture, member: usize, extension: &str) -> usize {
 }
 
 #[test]
-fn corrupt_leader_is_repaired_from_followers_during_recopy() {
+fn rebuilding_followers_can_repair_corrupt_leader() {
     for policy in ["delete", "compact"] {
         let mut fixture = without_first_segments(policy);
         start_with_corrupt_leader(&mut fixture, 2, (RECORD_BYTE, 0));
@@ -92,7 +94,7 @@ fn corrupt_leader_epoch_is_not_copied() {
 }
 
 #[test]
-fn previous_segments_are_kept_after_unclean_election() {
+fn rebuilding_followers_keep_old_segments_after_unclean_election() {
     let mut fixture = without_first_segments("delete");
     start_with_corrupt_leader(&mut fixture, 2, (RECORD_BYTE, 0));
     fixture.cluster.crash(0, Crash::Machine);
@@ -108,11 +110,11 @@ fn previous_segments_are_kept_after_unclean_election() {
 }
 
 #[test]
-fn previous_segments_are_deleted_if_two_other_replicas_are_in_sync() {
+fn rebuilding_follower_deletes_old_segments_if_two_replicas_in_sync() {
     let mut fixture = fixture_with_segments(&[1, 2, 3], &[("cleanup.policy", "delete")]);
     assert!(fixture.cluster.stop(FOLLOWER, LIMIT));
     remove_segment(&fixture, FOLLOWER, 0);
-    // The copy cannot get past this record.
+    // The follower's rebuild cannot get past this corrupt record.
     fixture.corrupt_segment(0, 2);
     fixture.start(FOLLOWER);
     assert!(fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));

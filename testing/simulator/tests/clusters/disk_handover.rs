@@ -17,7 +17,9 @@ use crate::test_client::{send_request, single_batch_fetch};
 use crate::workload_fixture::member;
 
 const LEADER: usize = 0;
+// RENAME HUNG HUNG_FLUSH_DELAY
 const HUNG: Duration = Duration::from_secs(3600);
+// RENAME UNFLUSHED NO_FORCED_FLUSH
 const UNFLUSHED: (&str, &str) = ("flush.messages", "1000000");
 const MIN_ISR_2: (&str, &str) = ("min.insync.replicas", "2");
 const MIN_ISR_1: (&str, &str) = ("min.insync.replicas", "1");
@@ -31,6 +33,7 @@ fn settings() -> ClusterSettings {
 }
 
 /// Creates a topic with one record, led by broker 1.
+// RENAME fixture_in start_fixture_in
 fn fixture_in(cluster: Cluster, replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
     let plain = [("cleanup.policy", "delete"), ("segment.ms", "3600000")];
     let mut fixture = Fixture::in_cluster(cluster, replicas, &[&plain, configs].concat());
@@ -38,11 +41,12 @@ fn fixture_in(cluster: Cluster, replicas: &[i32], configs: &[(&str, &str)]) -> F
     fixture
 }
 
+// RENAME fixture start_fixture
 fn fixture(configs: &[(&str, &str)]) -> Fixture {
     fixture_in(Cluster::new(&settings()), &[1, 2, 3], configs)
 }
 
-/// Leaves less than the reserve, so that only the metadata log can grow.
+/// Fills a disk until less than the reserve is free, so that only the metadata log can grow.
 fn fill_disk(fixture: &Fixture, member: usize) {
     // The reserve is limited to a fraction of the volume.
     fixture.write_file(member, Path::new("/data/ballast"), &vec![0; 6_000_000]);
@@ -86,7 +90,7 @@ fn delay_flushes(fixture: &mut Fixture, member: usize, flush: Duration) {
 }
 
 #[test]
-fn full_leader_hands_over_and_rejoins_after_space_is_freed() {
+fn leader_with_full_disk_steps_down_and_rejoins_when_space_is_freed() {
     let zookeeper = Cluster::on_zookeeper(&settings(), SimZookeeperSettings::default());
     for cluster in [Cluster::new(&settings()), zookeeper] {
         let mut fixture = fixture_in(cluster, &[1, 2, 3], &[UNFLUSHED, MIN_ISR_2]);
@@ -104,7 +108,7 @@ fn full_leader_hands_over_and_rejoins_after_space_is_freed() {
 }
 
 #[test]
-fn leader_without_any_space_hands_over() {
+fn leader_with_no_free_space_steps_down() {
     let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
     fixture.disk(LEADER).set_free_space(0);
     assert_writes_resume(&mut fixture, 6);
@@ -127,7 +131,7 @@ fn exceeded_disk_quota_is_treated_as_full_volume() {
 }
 
 #[test]
-fn full_follower_leaves_isr_and_still_deletes_records() {
+fn follower_with_full_disk_leaves_isr_but_still_deletes_records() {
     let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
     fill_disk(&fixture, FOLLOWER);
     assert_writes_resume(&mut fixture, 3);
@@ -138,7 +142,7 @@ fn full_follower_leaves_isr_and_still_deletes_records() {
 }
 
 #[test]
-fn partition_stays_readable_and_deletable_when_all_replicas_are_full() {
+fn reads_and_deletions_work_when_all_disks_are_full() {
     for min_isr in [MIN_ISR_1, MIN_ISR_2] {
         let mut fixture = fixture(&[UNFLUSHED, min_isr]);
         (0..3).for_each(|member| fill_disk(&fixture, member));
@@ -156,7 +160,7 @@ fn partition_stays_readable_and_deletable_when_all_replicas_are_full() {
 }
 
 #[test]
-fn full_replica_is_reelected_if_no_other_replica_can_lead() {
+fn replica_with_full_disk_is_reelected_if_no_other_can_lead() {
     let mut fixture = fixture_in(Cluster::new(&settings()), &[1, 2], &[UNFLUSHED, MIN_ISR_1]);
     fill_disk(&fixture, LEADER);
     assert_eq!(produce(&mut fixture), Some(ErrorCode::KafkaStorageError));
@@ -177,7 +181,7 @@ fn writes_resume_within_ten_seconds_if_required_flush_hangs() {
 }
 
 #[test]
-fn background_flush_causes_handover_only_if_it_hangs() {
+fn leader_steps_down_for_hung_background_flush_but_not_slow_one() {
     let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
     let before = fixture.partition();
     delay_flushes(&mut fixture, LEADER, Duration::from_secs(20));

@@ -13,6 +13,7 @@ use protocol::messages::list_offsets::{
 };
 use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings};
 
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(30);
 
 fn start_with_workload(properties: &str) -> (Cluster, Arc<Workload>) {
@@ -27,6 +28,7 @@ fn start_with_workload(properties: &str) -> (Cluster, Arc<Workload>) {
     (cluster, workload)
 }
 
+// RENAME write wait_for_acks
 fn write(cluster: &mut Cluster, workload: &Workload, records: usize) {
     let wanted = workload.acknowledged() + records;
     let written = cluster
@@ -35,6 +37,7 @@ fn write(cluster: &mut Cluster, workload: &Workload, records: usize) {
     assert!(written, "{:?}", workload.observed().errors);
 }
 
+// RENAME log_start log_start_offset
 fn log_start(cluster: &mut Cluster) -> i64 {
     const EARLIEST: i64 = -2;
     let request = ListOffsetsRequest {
@@ -60,7 +63,7 @@ fn retention_keeps_running_with_short_check_interval() {
          log.roll.ms=100\n",
     );
     let mut before = 0;
-    // From the first pass on, a deleted segment is always awaiting removal.
+    // After the first retention pass, some deleted segment is always waiting to be removed.
     for _ in 0..3 {
         write(&mut cluster, &workload, 50);
         cluster.simulation.run_for(Duration::from_secs(1));
@@ -96,3 +99,4 @@ fn full_volume_reports_zero_usable_bytes_until_space_is_freed() {
     cluster.simulation.run_for(Duration::from_secs(2));
     assert!(usable(&mut cluster) > 0);
 }
+// RENAME all wanted target

@@ -39,6 +39,7 @@ fn start_with_duplicate(seed: u64) -> Cluster {
 }
 
 /// Returns the node that holds the unfenced registration for the duplicated ID.
+// RENAME owner id_owner
 fn owner(cluster: &Cluster) -> Option<usize> {
     let controller = cluster.controller(CONTROLLER)?;
     let image = controller.image();
@@ -82,7 +83,7 @@ fn running_broker_keeps_id_despite_disconnects_and_pauses() {
 }
 
 #[test]
-fn restarted_broker_regains_id_but_duplicate_waits_for_session() {
+fn restarted_broker_regains_id_before_duplicate_can_take_it() {
     for seed in 0..5 {
         let mut cluster = start_with_duplicate(seed);
         cluster.crash(BROKER, Crash::Process);
@@ -100,3 +101,5 @@ fn restarted_broker_regains_id_but_duplicate_waits_for_session() {
         );
     }
 }
+// RENAME all at_once is_immediate
+// RENAME all early is_early

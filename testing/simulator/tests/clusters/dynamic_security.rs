@@ -1,5 +1,5 @@
-//! Dynamic SASL settings on both stores: which node validates them, and how ZooKeeper stores
-//! passwords.
+//! Dynamic SASL settings with KRaft and ZooKeeper: which node validates them, and how ZooKeeper
+//! stores passwords.
 
 use std::time::Duration;
 
@@ -17,6 +17,7 @@ use types::PartitionIndex;
 
 use crate::test_client::{send_request, start_request};
 
+// RENAME BROKER BROKER_RESOURCE_TYPE
 const BROKER: i8 = 4;
 const JAAS: &str = "listener.name.users.plain.sasl.jaas.config";
 const SCRAM_JAAS: &str = "listener.name.users.scram-sha-256.sasl.jaas.config";
@@ -30,6 +31,7 @@ enum Store {
 }
 
 /// Returns a login module whose only user has the password `hunter2`.
+// RENAME module plain_login_module
 fn module(user: &str) -> String {
     format!(
         "org.apache.kafka.common.security.plain.PlainLoginModule required user_{user}=\"hunter2\";"
@@ -81,6 +83,7 @@ fn restart(cluster: &mut Cluster, lines: &str) {
 }
 
 /// Returns the PLAIN users of a broker, or `None` if its listener is closed.
+// RENAME users plain_users
 fn users(cluster: &Cluster, member: usize) -> Option<String> {
     let security = cluster.broker(member).expect("running").listener_security();
     let users = security.sasl("USERS")?.users;
@@ -89,6 +92,7 @@ fn users(cluster: &Cluster, member: usize) -> Option<String> {
 }
 
 /// Returns a request that sets the keys that have a value and deletes the others.
+// RENAME change alter_request
 fn change(broker: &str, values: &[(&str, Option<&str>)]) -> IncrementalAlterConfigsRequest {
     let configs = values.iter().map(|(key, value)| AlterableConfig {
         name: (*key).into(),
@@ -105,6 +109,7 @@ fn change(broker: &str, values: &[(&str, Option<&str>)]) -> IncrementalAlterConf
     }
 }
 
+// RENAME outcome to_result
 fn outcome(code: i16, message: Option<protocol::Text>) -> Result<(), String> {
     if code == ErrorCode::None.code() {
         return Ok(());
@@ -131,6 +136,7 @@ fn set_user(cluster: &mut Cluster, member: usize, user: &str) -> Result<(), Stri
 }
 
 /// Replaces all dynamic settings of broker 2 with AlterConfigs.
+// RENAME replace replace_configs
 fn replace(cluster: &mut Cluster, jaas: &str, validate_only: bool) -> Result<(), String> {
     let request = AlterConfigsRequest {
         resources: vec![alter_configs::request::AlterConfigsResource {
@@ -153,6 +159,7 @@ fn assert_rejected(outcome: Result<(), String>, reason: &str) {
     assert!(message.contains(reason), "{message}");
 }
 
+// RENAME znode read_config_znode
 fn znode(cluster: &Cluster, broker: usize) -> String {
     let ensemble = cluster.simulation.zookeeper().expect("an ensemble");
     let znode = ensemble.get(&format!("/config/brokers/{broker}"));
@@ -174,7 +181,8 @@ fn store_unvalidated(cluster: &mut Cluster, jaas: &str) {
     assert!(written.is_ok());
 }
 
-/// Returns a login module for a node that authenticates as `own` and accepts `users`.
+/// Returns a login module for a node that authenticates as `username` and accepts `users`.
+// RENAME node_module node_login_module
 fn node_module(own: &str, users: &[&str]) -> String {
     let users = users.iter().map(|it| format!("user_{it}=\"hunter2\""));
     format!(
@@ -224,7 +232,7 @@ fn invalid_change_is_rejected_and_valid_change_applies_immediately() {
 #[test]
 fn deletion_that_leaves_invalid_settings_is_rejected() {
     let cluster = &mut start(Store::Kraft);
-    // The SCRAM module is wrong, but unused while the listener has only PLAIN.
+    // The SCRAM login module is invalid, but it is unused while the listener enables only PLAIN.
     let plain = module("alice");
     let request = change(
         "2",
@@ -238,7 +246,7 @@ fn deletion_that_leaves_invalid_settings_is_rejected() {
 }
 
 #[test]
-fn other_nodes_accept_only_deletion_of_all_security_settings() {
+fn other_nodes_can_only_reset_a_brokers_security_settings() {
     for (store, port) in [
         (Store::Kraft, 9092),
         (Store::Kraft, 9093),
@@ -275,7 +283,7 @@ fn other_nodes_accept_only_deletion_of_all_security_settings() {
 }
 
 #[test]
-fn denied_change_is_not_validated() {
+fn unauthorized_change_is_denied_before_validation() {
     let cluster = &mut start(Store::Kraft);
     // Only broker 2 has an authorizer, so the controller would store whatever is forwarded.
     let authorizer =
@@ -317,8 +325,8 @@ fn zookeeper_passwords_are_encrypted_with_per_broker_secret() {
         assert_eq!(users(cluster, member).as_deref(), Some("alice"));
     }
 
-    // With a wrong secret the listener does not fall back to the file. Setting the value again
-    // repairs it.
+    // With a wrong secret, the listener does not fall back to the static configuration. Setting the
+    // value again repairs it.
     restart(cluster, "password.encoder.secret=secret1");
     assert_eq!(users(cluster, 1), None);
     assert_eq!(set_user(cluster, 1, "bob"), Ok(()));
@@ -339,7 +347,7 @@ fn old_encoder_secret_is_needed_for_one_restart_only() {
 }
 
 #[test]
-fn missing_encoder_secret_allows_plaintext_but_no_new_passwords() {
+fn missing_encoder_secret_rejects_new_passwords_but_reads_plaintext() {
     let cluster = &mut start(Store::Zookeeper);
     assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
     store_unvalidated(cluster, &module("bob"));
@@ -365,7 +373,8 @@ fn inter_broker_listener_ignores_invalid_stored_settings() {
             Ok(())
         );
         store_unvalidated(cluster, &invalid);
-        // A simulated broker has no local copy, like a broker that has just been upgraded.
+        // A simulated broker has no locally cached copy of its settings, like a broker that has
+        // just been upgraded.
         restart(cluster, "");
         assert_eq!(users(cluster, 1).as_deref(), Some("a"));
         assert_eq!(send(cluster, 1, &change("2", &[(JAAS, None)])), Ok(()));
@@ -455,3 +464,7 @@ fn broker_with_closed_listener_does_not_lead() {
     assert_eq!(set_user(cluster, 1, "bob"), Ok(()));
     assert_eq!(leaders_after(cluster, 330), [1, 2]);
 }
+// RENAME all more extra
+// RENAME all own username
+// RENAME all ensemble zookeeper
+// RENAME all clear plaintext

@@ -19,6 +19,7 @@ const NODES: usize = 3;
 const TOPIC: &str = "events";
 const STEP: Duration = Duration::from_millis(1);
 
+// RENAME id broker_id
 fn id(member: usize) -> BrokerId {
     BrokerId(i32::try_from(member + 1).expect("a small number"))
 }
@@ -91,8 +92,8 @@ impl Fixture {
         (0..NODES).find(is_active).expect("an active controller")
     }
 
-    /// Kills a node and returns the time until the other nodes see it removed from all leaderships
-    /// and ISRs.
+    /// Kills a node and returns how long it takes until the other nodes see that it is neither a
+    /// leader nor in any ISR.
     fn kill(&mut self, victim: usize) -> Duration {
         self.cluster.crash(victim, Crash::Process);
         let others: Vec<_> = (0..NODES).filter(|member| *member != victim).collect();
@@ -114,13 +115,13 @@ fn killed_broker_is_replaced_once_connections_are_refused() {
         let mut fixture = Fixture::start(seed);
         let victim = (fixture.active_controller() + 1) % NODES;
         let took = fixture.kill(victim);
-        // 50 ms of connection probes, and one commit.
+        // The bound allows for 50 ms of connection probes and one commit.
         assert!(took < Duration::from_millis(100), "seed {seed}: {took:?}");
     }
 }
 
 #[test]
-fn killed_active_controller_is_fenced_by_first_commit_of_successor() {
+fn new_controller_fences_killed_controller_in_first_commit() {
     for seed in 0..20 {
         let mut fixture = Fixture::start(seed);
         let victim = fixture.active_controller();
@@ -149,7 +150,7 @@ fn paused_active_controller_is_replaced_without_fencing_others() {
                 && partitions
                     .all(|partition| partition.has_leader() && partition.leader != id(victim))
         });
-        // The quorum fetch timeout, an election and a broker session.
+        // The bound allows for the quorum fetch timeout, an election and a broker session.
         let limit = Duration::from_millis(1_000 + 500 + 3_000 + 300);
         assert!(took < limit, "seed {seed}: {took:?}");
         for member in others {
@@ -173,13 +174,13 @@ fn graceful_shutdown_transfers_leadership_without_heartbeat_delay() {
         let began = fixture.cluster.simulation.now();
         assert!(fixture.cluster.stop(victim, Duration::from_secs(10)));
         let took = fixture.cluster.simulation.now().since(began);
-        // Two commits, with one heartbeat from each broker in between.
+        // The bound allows for two commits, with one heartbeat from each broker in between.
         assert!(took < Duration::from_millis(150), "seed {seed}: {took:?}");
     }
 }
 
-/// A client that polls one broker for metadata, and records the send time and the leaders of each
-/// request.
+/// A client that polls one broker for metadata. For each request it records the send time and the
+/// returned leaders.
 struct MetadataPoller {
     endpoint: Endpoint,
     responses: Mutex<Vec<(Instant, Vec<i32>)>>,
@@ -244,7 +245,7 @@ impl Node for MetadataPoller {
 }
 
 #[test]
-fn metadata_requested_after_crash_never_names_dead_leader() {
+fn metadata_response_after_crash_never_lists_dead_leader() {
     for seed in 0..10 {
         let mut fixture = Fixture::start(seed);
         let victim = (fixture.active_controller() + 1) % NODES;
@@ -286,3 +287,7 @@ fn metadata_requested_after_crash_never_names_dead_leader() {
         assert_eq!(named, 0, "seed {seed}: {reported:?}");
     }
 }
+// RENAME all took elapsed
+// RENAME all began start
+// RENAME all died crashed_at
+// RENAME all named stale_responses

@@ -1,5 +1,5 @@
-//! Replication and control traffic are isolated from clients, from replicas that are catching up,
-//! and from dead connections.
+//! Replication and control traffic are not delayed by clients, by replicas that are catching up, or
+//! by dead connections.
 
 use std::time::Duration;
 
@@ -120,7 +120,7 @@ fn produce(cluster: &mut Cluster, topic: &str, value_bytes: usize) -> Duration {
     cluster.simulation.now().since(start)
 }
 
-/// Makes every connection that is used within a second drop all further bytes.
+/// Makes every connection that is used in the next second silently drop all further data.
 fn silence_connections(cluster: &mut Cluster) {
     cluster.simulation.set_network(NetworkSettings {
         stall_per_million: 1_000_000,
@@ -152,7 +152,7 @@ fn add_follower(cluster: &mut Cluster, topic: &str) {
 }
 
 #[test]
-fn waiting_produce_request_drops_its_buffer() {
+fn broker_releases_request_buffer_while_produce_waits_for_acks() {
     let cluster = replicated_cluster("");
     let request = produce_request(&cluster, "orders", 100_000);
     let frame = encode_request(9, 1, Some("producer"), &request).unwrap();
@@ -190,7 +190,7 @@ fn follower_replaces_silent_connection() {
 }
 
 #[test]
-fn follower_rarely_reconnects_to_stalled_leader() {
+fn follower_backs_off_reconnecting_to_paused_leader() {
     let mut cluster = replicated_cluster(LONG_TIMEOUTS);
     let dials = |cluster: &Cluster| count_trace_lines(cluster, "n3/broker dials n2:9092");
     let before = dials(&cluster);
@@ -275,3 +275,5 @@ fn new_replica_uses_separate_fetch_session_until_caught_up() {
     cluster.simulation.run_for(SECOND);
     assert_eq!(dials(&cluster), before + 1);
 }
+// RENAME all seen observations
+// RENAME all dials connection_attempts

@@ -35,7 +35,7 @@ fn lagging_follower_leaves_and_rejoins_isr() {
         fixture.cluster.simulation.partition_one_way(one, other);
         fixture.cluster.simulation.partition_one_way(other, one);
         fixture.wait_for_partition("a smaller ISR", partition, |it| it.in_sync.len() == 2);
-        let after = fixture.partition(partition).expect("it exists");
+        let after = fixture.partition(partition).expect("the partition exists");
         assert!(
             member(after.leader) == leader && !after.in_sync.iter().any(|it| member(*it) == third)
         );
@@ -50,7 +50,7 @@ fn lagging_follower_leaves_and_rejoins_isr() {
 }
 
 #[test]
-fn partition_below_min_isr_accepts_and_exposes_no_new_records() {
+fn partition_below_min_isr_rejects_writes_and_serves_nothing_new() {
     for seed in seeds(5) {
         let min = [("min.insync.replicas", "3")];
         let mut fixture = WorkloadFixture::start(seed, NetworkSettings::default(), "", &min);
@@ -84,3 +84,5 @@ fn partition_below_min_isr_accepts_and_exposes_no_new_records() {
         fixture.finish_without_violations();
     }
 }
+// RENAME all apart with_other_leader
+// RENAME all min min_isr

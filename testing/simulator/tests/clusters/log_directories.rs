@@ -21,14 +21,19 @@ use protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogD
 use protocol::messages::metadata::{MetadataRequest, MetadataResponse};
 use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings, WorkloadSummary, checkers};
 
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(30);
+// RENAME FIRST FIRST_DIR
 const FIRST: &str = "/data";
+// RENAME SECOND SECOND_DIR
 const SECOND: &str = "/data2";
 
+// RENAME cluster new_cluster
 fn cluster(seed: u64, nodes: usize) -> Cluster {
     cluster_with(seed, nodes, "")
 }
 
+// RENAME cluster_with new_cluster_with
 fn cluster_with(seed: u64, nodes: usize, more: &str) -> Cluster {
     let simulation = SimulationSettings {
         seed,
@@ -404,7 +409,7 @@ fn startup_without_usable_directory_reports_every_error() {
     }
 }
 
-/// KAFKA-16157: the returning disk holds replicas of a deleted topic with the same name.
+/// KAFKA-16157: the disk comes back with replicas of a deleted topic that had the same name.
 #[test]
 fn topic_recreated_while_disk_is_offline_keeps_new_records() {
     let (mut cluster, first) = start_with_workload(6);
@@ -443,7 +448,8 @@ fn topic_recreated_while_disk_is_offline_keeps_new_records() {
     cluster.simulation.run_for(Duration::from_secs(5));
     read_back(&mut cluster, &second);
     assert_eq!(partitions_in(&cluster, FIRST), [0, 1, 2, 3]);
-    // The old topic's replicas are deleted, because the metadata records the removal of its ID.
+    // The old topic's replicas are deleted, because the metadata shows that their topic ID was
+    // removed.
     assert_eq!((old.len(), partitions_in(&cluster, SECOND).len()), (2, 0));
     let results = describe_log_dirs(&mut cluster).results;
     assert!(
@@ -467,3 +473,9 @@ fn machine_crash_after_failed_flush_loses_no_acked_record() {
         read_back(&mut cluster, &workload);
     }
 }
+// RENAME all more properties
+// RENAME all place key
+// RENAME all places acknowledged
+// RENAME all found states
+// RENAME all of partition_count
+// RENAME all here matching

@@ -1,4 +1,4 @@
-//! A replica that lost segment files gets its records back, and no other replica deletes them.
+//! A replica that lost segment files recovers its records, and no other replica deletes them.
 
 use environment::Disk;
 use environment_sim::Crash;
@@ -11,7 +11,7 @@ use crate::test_client::send_request;
 
 pub(crate) const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
-/// Writes each key into a segment of its own, and waits for a checkpoint.
+/// Creates a topic, writes each key to a separate segment, and waits for a checkpoint.
 pub(crate) fn fixture_with_segments(replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
     let mut fixture = Fixture::with_replicas(replicas, configs);
     for key in KEYS {
@@ -43,7 +43,7 @@ pub(crate) fn remove_segment(fixture: &Fixture, member: usize, base: i64) {
 }
 
 #[test]
-fn replica_without_directory_does_not_lead_after_cluster_restart() {
+fn replica_that_lost_its_directory_does_not_lead_after_restart() {
     for min_isr in ["1", "2"] {
         let configs = [
             ("cleanup.policy", "delete"),
@@ -89,7 +89,8 @@ fn partition_is_available_if_all_replicas_lost_same_segment() {
     }
 }
 
-/// Stops the replicas 3 and 1 in that order, removes the first segment of 1, and starts it again.
+/// Stops broker 3 and then broker 1, deletes the first segment of broker 1, and restarts broker 1.
+// RENAME lose_start_of_last_leader restart_leader_without_first_segment
 fn lose_start_of_last_leader(configs: &[(&str, &str)]) -> Fixture {
     let mut fixture = fixture_with_segments(&[1, 3], configs);
     assert!(fixture.cluster.stop(2, LIMIT));
@@ -101,7 +102,7 @@ fn lose_start_of_last_leader(configs: &[(&str, &str)]) -> Fixture {
 }
 
 #[test]
-fn lost_segment_is_remembered_across_another_restart() {
+fn broker_remembers_lost_segment_across_restart() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "2")];
     let mut fixture = lose_start_of_last_leader(&configs);
     assert!(fixture.cluster.stop(0, LIMIT));
@@ -130,7 +131,7 @@ fn replica_with_lost_files_can_be_elected_uncleanly() {
 }
 
 #[test]
-fn unclean_recovery_prefers_intact_log_over_missing_first_segment() {
+fn unclean_recovery_prefers_replica_with_intact_log() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "1")];
     let mut fixture = fixture_with_segments(&[1, 3], &configs);
     assert!(fixture.cluster.stop(2, LIMIT));

@@ -10,8 +10,11 @@ use environment::Disk;
 use environment_sim::{Crash, DiskCopy, SimDisk, SimulationSettings};
 use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings, checkers};
 
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(60);
+// RENAME DATA DATA_DIR
 const DATA: &str = "/data";
+// RENAME METADATA METADATA_DIR
 const METADATA: &str = "/data/__cluster_metadata-0";
 const TOPIC: &str = "events";
 
@@ -70,7 +73,7 @@ impl Fixture {
         );
     }
 
-    /// Returns a node's segment files of the topic, including those in stray directories.
+    /// Returns the topic's segment files on a node, including those in stray directories.
     fn segments(&self, member: usize) -> BTreeMap<String, Vec<u8>> {
         let disk = self.disk(member);
         let all = disk.files_below(Path::new(DATA)).into_iter();
@@ -155,7 +158,7 @@ fn directory_with_partitions_but_no_meta_properties_is_rejected() {
 }
 
 #[test]
-fn voter_refetches_lost_metadata_but_total_loss_does_not_bootstrap() {
+fn voter_refetches_lost_metadata_but_no_new_cluster_is_bootstrapped() {
     for seed in 0..3 {
         let mut fixture = Fixture::start(seed, 3, "");
         let member = usize::try_from(seed).expect("a small number");
@@ -222,3 +225,7 @@ fn corrupt_metadata_log_is_detected_and_replaced_by_snapshot() {
         fixture.verify();
     }
 }
+// RENAME all own to_owned
+// RENAME all wanted target
+// RENAME all min min_isr
+// RENAME all filled files

@@ -14,10 +14,12 @@ use crate::test_client::send_request;
 use crate::workload_fixture::{NODES, WorkloadFixture};
 
 /// Clients use the plaintext listener. Nodes authenticate on the controller listener.
+// RENAME SECURED SASL_PROPERTIES
 const SECURED: &str = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
                        sasl.enabled.mechanisms=SCRAM-SHA-256\n\
                        sasl.mechanism.controller.protocol=SCRAM-SHA-256\n";
 
+// RENAME login jaas_config
 fn login(listener: &str, user: &str, password: &str) -> String {
     format!(
         "listener.name.{listener}.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
@@ -25,7 +27,7 @@ fn login(listener: &str, user: &str, password: &str) -> String {
     )
 }
 
-/// Starts a cluster whose nodes use `node` on the controller listener.
+/// Starts a cluster whose nodes authenticate as the user `node` on the controller listener.
 fn start() -> WorkloadFixture {
     let properties = format!("{SECURED}{}", login("controller", "node", "old"));
     let mut fixture = WorkloadFixture::start(1, NetworkSettings::default(), &properties, &[]);
@@ -33,7 +35,7 @@ fn start() -> WorkloadFixture {
     fixture
 }
 
-/// Restarts one node with more settings.
+/// Restarts one node with additional settings.
 fn restart(fixture: &mut WorkloadFixture, member: usize, settings: &str) {
     fixture.cluster.stop(member, Duration::from_secs(30));
     fixture.cluster.configure(member, settings);
@@ -41,6 +43,7 @@ fn restart(fixture: &mut WorkloadFixture, member: usize, settings: &str) {
     fixture.cluster.simulation.run_for(Duration::from_secs(3));
 }
 
+// RENAME alter alter_credentials
 fn alter(fixture: &mut WorkloadFixture, request: &AlterUserScramCredentialsRequest) -> Vec<i16> {
     let results = send_request(&mut fixture.cluster, 0, 0, request).results;
     results.iter().map(|result| result.error_code).collect()
@@ -72,6 +75,7 @@ fn deletion(user: &str) -> AlterUserScramCredentialsRequest {
     }
 }
 
+// RENAME rejected policy_violation_code
 fn rejected() -> i16 {
     ErrorCode::PolicyViolation.code()
 }
@@ -86,7 +90,8 @@ fn node_user_can_be_deleted_only_after_rolling_rotation() {
         restart(&mut fixture, member, &login("controller", "node2", "new"));
         fixture.wait_for_acks(100, "during the rotation");
         if member == 0 {
-            // The forwarding broker no longer has this user, but the active controller does.
+            // The forwarding broker no longer authenticates as this user, but the active controller
+            // still does.
             assert_ne!(fixture.active_controller(), Some(0));
             assert_eq!(alter(&mut fixture, &deletion("node")), [rejected()]);
         }
@@ -112,7 +117,7 @@ fn broker_rejects_deletion_of_its_own_user() {
 }
 
 #[test]
-fn new_configured_user_recovers_cluster_from_lost_password() {
+fn configuring_new_user_recovers_from_lost_password() {
     let mut fixture = start();
     assert_eq!(alter(&mut fixture, &upsertion("node", "forgotten")), [0]);
     for member in 0..NODES {
@@ -188,7 +193,7 @@ fn quorum_forms_with_per_node_users_in_snapshot() {
 }
 
 #[test]
-fn mistyped_node_password_keeps_quorum_and_can_be_corrected() {
+fn quorum_survives_mistyped_node_password() {
     let mut fixture = start();
     assert_eq!(alter(&mut fixture, &upsertion("node", "mistyped")), [0]);
     for member in 0..NODES {
@@ -198,3 +203,4 @@ fn mistyped_node_password_keeps_quorum_and_can_be_corrected() {
     assert_eq!(alter(&mut fixture, &upsertion("node", "old")), [0]);
     fixture.finish_without_violations();
 }
+// RENAME all own users

@@ -13,6 +13,7 @@ use protocol::messages::metadata::MetadataRequest;
 use simulator::{Cluster, ClusterSettings};
 
 const TOPIC: &str = "old";
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(30);
 
 /// A message of format 0 at offset 0, and one of format 1 at offset 1.
@@ -85,3 +86,4 @@ fn new_replica_copies_legacy_messages_byte_for_byte() {
         assert_eq!(log, MESSAGES.concat(), "node {member}");
     }
 }
+// RENAME all everything request

@@ -11,6 +11,7 @@ use environment::Disk;
 use environment_sim::{Crash, DiskFault, DiskOperation, NetworkSettings, SimulationSettings};
 use simulator::{Cluster, ClusterSettings, WorkloadSettings, WorkloadSummary, checkers};
 
+// RENAME FLUSHED FLUSH_EVERY_RECORD
 const FLUSHED: &[(&str, &str)] = &[("flush.messages", "1")];
 const SMALL_SEGMENTS: &[(&str, &str)] = &[("flush.messages", "1"), ("segment.bytes", "1048576")];
 
@@ -20,14 +21,18 @@ enum Termination {
     CleanShutdown,
 }
 
+// RENAME PROCESS PROCESS_CRASH
 const PROCESS: &[Termination] = &[Termination::Crash(Crash::Process)];
+// RENAME MACHINE MACHINE_CRASH
 const MACHINE: &[Termination] = &[Termination::Crash(Crash::Machine)];
+// RENAME ANY ANY_TERMINATION
 const ANY: &[Termination] = &[
     Termination::Crash(Crash::Process),
     Termination::Crash(Crash::Machine),
     Termination::CleanShutdown,
 ];
 
+// RENAME History RunResult
 struct History {
     observed: WorkloadSummary,
     lines: Vec<String>,
@@ -149,7 +154,7 @@ fn process_crash_loses_no_records() {
 }
 
 #[test]
-fn mixed_crashes_and_shutdowns_lose_nothing_across_segments() {
+fn mixed_crashes_and_shutdowns_lose_no_records_with_small_segments() {
     for seed in seeds(20) {
         let history = run_history(seed, ANY, SMALL_SEGMENTS);
         assert_eq!(
@@ -303,3 +308,9 @@ fn full_disk_rejects_writes_and_keeps_node_running() {
         read_back(&mut cluster, &workload, seed);
     }
 }
+// RENAME all few default_count
+// RENAME all ends terminations
+// RENAME all own to_owned
+// RENAME all wanted target
+// RENAME all more extra_time
+// RENAME all end termination

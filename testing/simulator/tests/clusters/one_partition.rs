@@ -1,4 +1,4 @@
-//! A cluster with one partition, whose files a test reads and changes. The topic is compacted
+//! A fixture with a single partition whose files tests can read and modify. The topic is compacted
 //! unless the test overrides `cleanup.policy`.
 
 use std::collections::BTreeMap;
@@ -32,6 +32,7 @@ use crate::workload_fixture::member;
 
 const TOPIC: &str = "users";
 const WALL_START_MS: i64 = 1_767_225_600_000;
+// RENAME LIMIT TIMEOUT
 pub(crate) const LIMIT: Duration = Duration::from_secs(60);
 pub(crate) const FOLLOWER: usize = 2;
 const PROPERTIES: &str = "log.cleaner.backoff.ms=100\nlog.initial.task.delay.ms=100\n";
@@ -48,6 +49,7 @@ pub(crate) struct Fixture {
     pub(crate) cluster: Cluster,
 }
 
+// RENAME directory partition_dir
 pub(crate) fn directory() -> PathBuf {
     Path::new("/data").join(format!("{TOPIC}-0"))
 }
@@ -108,6 +110,7 @@ impl Fixture {
         Self { cluster }
     }
 
+    // RENAME run run_for_secs
     pub(crate) fn run(&mut self, seconds: u64) {
         let duration = Duration::from_secs(seconds);
         self.cluster.simulation.run_for(duration);
@@ -121,8 +124,9 @@ impl Fixture {
             .image()
     }
 
-    /// Returns whether the controller sees the replica's directory as offline, which prevents it
-    /// from leading.
+    /// Returns whether the controller considers the replica's directory offline, which makes the
+    /// replica unelectable.
+    // RENAME is_blocked is_unelectable
     pub(crate) fn is_blocked(&self, member: usize) -> bool {
         let (image, id) = (self.image(), BrokerId(member as i32 + 1));
         let directory = self.partition().directory(id).expect("a replica");
@@ -132,6 +136,7 @@ impl Fixture {
             .has_online_directory(directory)
     }
 
+    // RENAME set_policy set_cleanup_policy
     pub(crate) fn set_policy(&mut self, policy: &str) {
         let request = IncrementalAlterConfigsRequest {
             resources: vec![AlterConfigsResource {
@@ -182,7 +187,9 @@ impl Fixture {
         assert_eq!(response.responses[0].partitions[0].error_code, 0);
     }
 
-    /// Starts the follower without its first segment, and runs until it has emptied its log.
+    /// Restarts the follower without its first segment, and runs until it has cleared its log to
+    /// rebuild it.
+    // RENAME begin_copy start_follower_rebuild
     pub(crate) fn begin_copy(&mut self) {
         self.put("first", Some("1"));
         self.churn();
@@ -201,7 +208,7 @@ impl Fixture {
         .clone()
     }
 
-    /// Writes one record, and lets enough time pass that the next one begins a segment.
+    /// Writes one record, and waits long enough that the next record starts a new segment.
     pub(crate) fn put(&mut self, key: &str, value: Option<&str>) {
         assert_eq!(self.try_put(key, value), 0);
     }
@@ -233,6 +240,7 @@ impl Fixture {
         response.responses[0].partition_responses[0].error_code
     }
 
+    // RENAME churn write_filler_records
     pub(crate) fn churn(&mut self) {
         for number in 0..10 {
             self.put("busy", Some(&number.to_string()));
@@ -267,6 +275,7 @@ impl Fixture {
     }
 
     /// Returns the latest stored value of each key, including tombstones.
+    // RENAME stored stored_values
     pub(crate) fn stored(&self, member: usize) -> KeyValues {
         let mut table = KeyValues::new();
         let files = self.files(member).into_iter();
@@ -324,8 +333,8 @@ impl Fixture {
         }
     }
 
-    /// Removes the segment at offset 0 as the compaction race of release 0.2.0 did, without a
-    /// trace.
+    /// Deletes the files of the segment at offset 0 and leaves no other evidence, as the compaction
+    /// race in release 0.2.0 did.
     pub(crate) fn lose_first_segment(&mut self, member: usize) {
         self.cluster.crash(member, Crash::Process);
         for suffix in ["log", "index", "timeindex"] {

@@ -29,6 +29,7 @@ use records::{BatchBuilder, Compression};
 use simulator::{Cluster, ClusterSettings};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
+// RENAME OFFSETS OFFSETS_TOPIC
 const OFFSETS: &str = "__consumer_offsets";
 
 fn start_broker() -> Cluster {
@@ -49,6 +50,7 @@ fn start_broker_with(properties: &str) -> Cluster {
     cluster
 }
 
+// RENAME create create_topic
 fn create(cluster: &mut Cluster, name: &str, configs: &[(&str, &str)]) {
     let config = |(key, value): &(&str, &str)| CreatableTopicConfig {
         name: (*key).into(),
@@ -69,6 +71,7 @@ fn create(cluster: &mut Cluster, name: &str, configs: &[(&str, &str)]) {
     assert_eq!(response.topics[0].error_code, 0, "{response:?}");
 }
 
+// RENAME produce_as produce_with_transactional_id
 fn produce_as(
     cluster: &mut Cluster,
     transactional_id: Option<&str>,
@@ -195,7 +198,7 @@ fn transactional_batch_without_transactional_id_fails_whole_request() {
 }
 
 #[test]
-fn open_transaction_from_kafka_ends_when_its_records_are_deleted() {
+fn inherited_open_transaction_ends_when_its_records_are_deleted() {
     let mut cluster = start_broker();
     create(&mut cluster, "orders", &[]);
     for _ in 0..6 {
@@ -293,6 +296,7 @@ fn size_limits_apply_to_recompressed_batch() {
 }
 
 /// Changes the dynamic default of a setting for all brokers.
+// RENAME set_for_brokers set_cluster_default
 fn set_for_brokers(cluster: &mut Cluster, name: &str, value: &str) {
     const BROKER: i8 = 4;
     let request = IncrementalAlterConfigsRequest {
@@ -312,7 +316,7 @@ fn set_for_brokers(cluster: &mut Cluster, name: &str, value: &str) {
 }
 
 #[test]
-fn producer_id_expiration_changes_without_restart() {
+fn producer_id_expiration_can_be_changed_without_restart() {
     let properties = "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
     let mut cluster = start_broker_with(properties);
     let stamped = [("message.timestamp.type", "LogAppendTime")];
@@ -333,3 +337,8 @@ fn producer_id_expiration_changes_without_restart() {
     set_for_brokers(&mut cluster, "producer.id.expiration.ms", "1000");
     assert_eq!(write(&mut cluster, 100), 0);
 }
+// RENAME all named indexes
+// RENAME all why message
+// RENAME all stamped log_append_time
+// RENAME all numbered batch_with_sequence
+// RENAME all many has_messages

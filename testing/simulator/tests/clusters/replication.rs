@@ -56,6 +56,7 @@ fn run_with_power_failures(seed: u64, configs: &[(&str, &str)]) -> History {
 }
 
 const MIN_ISR_2: &[(&str, &str)] = &[("min.insync.replicas", "2")];
+// RENAME FLUSHED FLUSH_EVERY_RECORD
 const FLUSHED: &[(&str, &str)] = &[("min.insync.replicas", "2"), ("flush.messages", "1")];
 
 fn bad_network() -> NetworkSettings {
@@ -158,3 +159,5 @@ fn inter_broker_listener_can_change_in_rolling_restart() {
         fixture.finish_without_violations();
     }
 }
+// RENAME all more extra_time
+// RENAME all between_brokers inter_broker_listener

@@ -7,6 +7,7 @@ use environment_sim::SimulationSettings;
 use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings, checkers};
 
 const NODES: usize = 3;
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(30);
 
 /// Runs until 20 more records are acknowledged.
@@ -75,3 +76,4 @@ fn rolling_upgrade_and_downgrade_lose_no_records() {
         upgrade_and_downgrade(seed);
     }
 }
+// RENAME all what phase

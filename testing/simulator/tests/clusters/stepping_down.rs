@@ -21,6 +21,7 @@ use crate::workload_fixture::member;
 
 const TOPIC: &str = "orders";
 const ACKS_ALL: i16 = -1;
+// RENAME BY_RACK RACK_AWARE_SELECTOR
 const BY_RACK: &str =
     "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
 
@@ -38,19 +39,22 @@ fn settings(nodes: usize, properties: &str) -> ClusterSettings {
     }
 }
 
+// RENAME index node_index
 fn index(node: i32) -> usize {
     member(BrokerId(node))
 }
 
 impl Fixture {
-    /// Node 1 is the only controller, and the replicas are on brokers 2, 3 and 4.
+    /// Starts a cluster in which node 1 is the only controller and brokers 2, 3 and 4 host the
+    /// replicas.
     fn new(properties: &str) -> Self {
         let mut fixture = Self::start(Cluster::with_controllers(&settings(4, properties), 1));
         fixture.create_topic(&[2, 3, 4]);
         fixture
     }
 
-    /// The first `controllers` nodes are not brokers, and the replicas are on the next three.
+    /// Starts `controllers` dedicated controllers, followed by three brokers that host the
+    /// replicas.
     fn with_dedicated_controllers(controllers: usize) -> Self {
         let mut cluster = Cluster::with_controllers(&settings(controllers + 3, ""), controllers);
         let voters: Vec<_> = (1..=controllers)
@@ -74,7 +78,8 @@ impl Fixture {
         fixture
     }
 
-    /// Three brokers, of which the controller is the last replica. Returns the replicas too.
+    /// Starts three brokers with ZooKeeper and returns the replica assignment. The last replica is
+    /// the active controller.
     fn on_zookeeper() -> (Self, [i32; 3]) {
         let cluster = Cluster::on_zookeeper(&settings(3, ""), SimZookeeperSettings::default());
         let mut fixture = Self::start(cluster);
@@ -132,6 +137,7 @@ impl Fixture {
         send_request(&mut self.cluster, index(node), 7, &request);
     }
 
+    // RENAME run run_for_secs
     fn run(&mut self, seconds: u64) {
         let duration = Duration::from_secs(seconds);
         self.cluster.simulation.run_for(duration);
@@ -167,6 +173,7 @@ impl Fixture {
     }
 
     /// Returns the leader and the sorted ISR.
+    // RENAME state leader_and_isr
     fn state(&self) -> (i32, Vec<i32>) {
         let partition = self.partition();
         let mut isr: Vec<_> = partition.in_sync.iter().map(|id| id.0).collect();
@@ -226,8 +233,8 @@ impl Fixture {
         send_request(&mut self.cluster, index(node), 12, &request)
     }
 
-    /// Asserts that one of `nodes` acknowledges a write within 8 s, which leaves clients 2 s to
-    /// find it.
+    /// Asserts that one of `nodes` acknowledges a write within 8 s. That leaves clients 2 s of the
+    /// 10 s guarantee to find the new leader.
     fn assert_writes_resume(&mut self, nodes: &[i32]) {
         let deadline = self.cluster.simulation.now() + Duration::from_secs(8);
         while self.cluster.simulation.now() < deadline {
@@ -240,6 +247,7 @@ impl Fixture {
         panic!("writes did not resume: {:?}", self.partition());
     }
 
+    // RENAME fenced fenced_brokers
     fn fenced(&self) -> Vec<i32> {
         let image = self.image();
         let fenced = image.brokers().values().filter(|broker| broker.fenced);
@@ -248,7 +256,7 @@ impl Fixture {
 }
 
 #[test]
-fn leader_without_followers_hands_over_and_rejoins() {
+fn leader_cut_off_from_followers_steps_down_and_later_rejoins() {
     let mut fixture = Fixture::new("");
     fixture.disconnect(2, &[3, 4]);
     fixture.assert_writes_resume(&[2, 3, 4]);
@@ -302,7 +310,7 @@ fn follower_that_cannot_reach_leader_leaves_isr_early() {
 }
 
 #[test]
-fn leader_losing_followers_one_by_one_hands_over_to_last() {
+fn leader_steps_down_after_losing_its_last_follower() {
     let mut fixture = Fixture::new("");
     fixture.disconnect(2, &[3]);
     fixture.assert_writes_resume(&[2]);
@@ -341,7 +349,7 @@ fn leader_stays_leader_when_followers_hang() {
 
 #[test]
 fn leader_stays_leader_when_followers_flush_slowly() {
-    // With this lag time the followers do not withdraw because of their disks.
+    // With this lag time, the slow disks do not make the followers leave the ISR.
     let mut fixture =
         Fixture::new("log.flush.interval.messages=1\nreplica.lag.time.max.ms=30000\n");
     for follower in [3, 4] {
@@ -382,7 +390,7 @@ fn isolated_leader_fails_pending_produce_requests() {
 }
 
 #[test]
-fn leader_without_controller_serves_while_follower_fetches() {
+fn leader_keeps_serving_without_controller_while_followers_fetch() {
     let mut fixture = Fixture::new("");
     let controller = fixture.cluster.process(0);
     let simulation = &mut fixture.cluster.simulation;
@@ -415,7 +423,7 @@ fn isolated_follower_redirects_consumers_until_back_in_sync() {
 }
 
 #[test]
-fn zookeeper_controller_without_peers_resigns() {
+fn zookeeper_controller_resigns_if_it_reaches_no_broker() {
     let (mut fixture, [leader, follower, controller]) = Fixture::on_zookeeper();
     fixture.disconnect(controller, &[leader, follower]);
     fixture.assert_writes_resume(&[leader]);
@@ -449,7 +457,7 @@ fn sole_controller_fences_no_broker_during_short_isolation() {
 }
 
 #[test]
-fn quorum_leader_without_brokers_resigns() {
+fn quorum_leader_resigns_if_it_reaches_no_broker() {
     let mut fixture = Fixture::with_dedicated_controllers(3);
     let isolated = fixture.active_controller();
     fixture.disconnect(isolated, &[4, 5, 6]);
@@ -524,7 +532,7 @@ fn repeated_pauses_do_not_extend_broker_session() {
 }
 
 #[test]
-fn broker_that_receives_no_metadata_is_fenced_until_it_does() {
+fn broker_is_fenced_while_it_receives_no_metadata() {
     for (mut fixture, [stale, other, _]) in [(Fixture::new(""), [2, 3, 4]), Fixture::on_zookeeper()]
     {
         let process = fixture.cluster.process(index(stale));
@@ -555,7 +563,7 @@ fn brokers_stay_unfenced_if_most_receive_no_metadata() {
 }
 
 #[test]
-fn only_recent_elr_member_replaces_unreachable_leader() {
+fn elr_member_replaces_unreachable_leader_only_after_short_absence() {
     for (absence, expected) in [(5, (4, vec![3, 4])), (60, (2, vec![2]))] {
         let mut fixture = Fixture::new("");
         for follower in [3, 4] {

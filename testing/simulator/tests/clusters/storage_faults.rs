@@ -21,6 +21,7 @@ use records::Batch;
 use simulator::checkers::{self, Logs};
 use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings};
 
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(60);
 const TOPIC: &str = "events";
 const PARTITIONS: i32 = 3;
@@ -99,8 +100,8 @@ impl Fixture {
         self.cluster.simulation.disk(self.cluster.process(member))
     }
 
-    /// Waits until a segment has more than five batches, and returns them. A partition gets records
-    /// late if its leader is the last to be unfenced.
+    /// Waits until a segment has more than five batches, and returns them. A partition receives
+    /// records late if its leader is the last broker to be unfenced.
     fn wait_for_batches(&mut self, member: usize, path: &Path) -> Vec<Batch> {
         for _ in 0..100 {
             let content = self.disk(member).read(path).unwrap_or_default();
@@ -386,7 +387,7 @@ fn full_disk_keeps_reserve_for_metadata_and_deletion() {
     }
 }
 
-/// The other voters keep committing, and the full voter catches up once it has space.
+/// The other voters keep committing, and the voter with the full disk catches up once it has space.
 #[test]
 fn voter_with_full_disk_keeps_running_and_catches_up() {
     for seed in seeds(4) {
@@ -422,7 +423,7 @@ fn voter_with_full_disk_keeps_running_and_catches_up() {
 }
 
 #[test]
-fn disk_restored_from_old_backup_does_not_lead_until_caught_up() {
+fn broker_restored_from_old_backup_does_not_lead_until_caught_up() {
     for seed in seeds(6) {
         let mut fixture = Fixture::start(seed, 3, "", 500);
         fixture.wait_for_acks(100);
@@ -466,7 +467,7 @@ fn clock_jumping_years_ahead_and_back_loses_no_records() {
 }
 
 #[test]
-fn leader_on_slow_disk_hands_over_and_rejoins_after_recovery() {
+fn leader_with_slow_disk_steps_down_and_later_rejoins() {
     for seed in seeds(4) {
         let mut fixture = Fixture::start(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
         fixture.wait_for_acks(200);
@@ -499,3 +500,13 @@ fn slow_leader_stays_leader_if_no_replica_can_replace_it() {
         fixture.verify();
     }
 }
+// RENAME all few default_count
+// RENAME all own to_owned
+// RENAME all wanted target
+// RENAME all min min_isr
+// RENAME all found entry
+// RENAME all broken problems
+// RENAME all whole verify
+// RENAME all made error_code
+// RENAME all knows is_caught_up
+// RENAME all left free_bytes

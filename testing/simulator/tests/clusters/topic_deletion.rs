@@ -8,6 +8,7 @@ use environment::{Disk, OpenMode};
 use environment_sim::{DiskDelay, SimulationSettings};
 use simulator::{Cluster, ClusterSettings, WorkloadSettings};
 
+// RENAME LIMIT TIMEOUT
 const LIMIT: Duration = Duration::from_secs(30);
 
 /// The partition directory is renamed before the flush reaches it.

@@ -24,6 +24,7 @@ use types::PartitionIndex;
 const NODES: usize = 5;
 const TOPIC: &str = "events";
 
+// RENAME cluster start_cluster
 fn cluster(seed: u64, unclean: &str, properties: &str) -> (Cluster, Arc<Workload>) {
     let simulation = SimulationSettings {
         seed,
@@ -60,6 +61,7 @@ fn partition(cluster: &Cluster) -> Option<PartitionRegistration> {
     Some((**registered).clone())
 }
 
+// RENAME local wanted condition
 fn wait_for_partition(
     cluster: &mut Cluster,
     what: &str,
@@ -74,6 +76,7 @@ fn wait_for_partition(
     panic!("timed out waiting for {what}, {:?}", partition(cluster));
 }
 
+// RENAME local wanted target
 fn wait_for_acks(cluster: &mut Cluster, workload: &Workload, records: usize) {
     let wanted = workload.acknowledged() + records;
     let limit = Duration::from_secs(60);
@@ -203,6 +206,7 @@ fn former_leader_reports_records_lost_in_unclean_election() {
 }
 
 /// Returns the differences between the replicas below the high watermark.
+// RENAME differences replica_differences
 fn differences(cluster: &Cluster, workload: &Workload) -> Vec<String> {
     let mut logs = Logs::new();
     for member in 0..NODES {
@@ -212,7 +216,7 @@ fn differences(cluster: &Cluster, workload: &Workload) -> Vec<String> {
     checkers::replicas_agree(&logs, &workload.high_watermarks())
 }
 
-/// Runs in steps shorter than any round trip, so that it stops as soon as the condition holds.
+/// Runs until `condition` holds, in steps shorter than any round trip so that it stops immediately.
 fn step_until(cluster: &mut Cluster, what: &str, holds: impl Fn(&Cluster) -> bool) {
     for _ in 0..1_000_000 {
         if holds(cluster) {
@@ -223,8 +227,8 @@ fn step_until(cluster: &mut Cluster, what: &str, holds: impl Fn(&Cluster) -> boo
     panic!("timed out waiting for {what}");
 }
 
-/// The replicas have no record in common, so the former leader deletes its log, and then has no
-/// space for the new first segment.
+/// The replicas have no record in common, so the former leader deletes its whole log. It then has
+/// no space to create a new first segment.
 #[test]
 fn follower_copies_whole_log_after_truncation_on_full_disk() {
     let (mut cluster, workload) = cluster(0, "true", "");
@@ -322,3 +326,9 @@ fn enabling_unclean_election_takes_effect_at_next_check() {
         assert_eq!(has_leader, Some(is_soon), "{property}");
     }
 }
+// RENAME all own to_owned
+// RENAME all what description
+// RENAME all holds condition
+// RENAME all place key
+// RENAME all old old_leader
+// RENAME all is_soon is_elected

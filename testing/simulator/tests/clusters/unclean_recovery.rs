@@ -64,8 +64,9 @@ fn copy_disks(fixture: &WorkloadFixture) -> Vec<DiskCopy> {
     (0..NODES).map(|node| disk(fixture, node).copy()).collect()
 }
 
-/// Reboots all machines. Only the replica of partition 0 at index `keeper` keeps its latest
-/// records. Returns that partition's leader, the complete follower and the other follower.
+/// Simulates a power failure of all machines. Only the replica of partition 0 at index `survivor`
+/// keeps its latest records. Returns the leader, the complete follower and the other follower.
+// RENAME fail_power simulate_power_failure
 fn fail_power(fixture: &mut WorkloadFixture, keeper: usize) -> [usize; 3] {
     let partition = fixture.partition(0).expect("it exists");
     assert_eq!(partition.leader, partition.replicas[0]);
@@ -84,7 +85,8 @@ fn fail_power(fixture: &mut WorkloadFixture, keeper: usize) -> [usize; 3] {
     [leader, complete, other]
 }
 
-/// Starts both followers. The partition waits for the old leader.
+/// Starts both followers, and asserts that the partition stays offline while the old leader is
+/// down.
 fn start_followers(fixture: &mut WorkloadFixture, [_, complete, other]: [usize; 3]) {
     fixture.restart(complete);
     fixture.restart(other);
@@ -138,7 +140,7 @@ fn recovery_with_missing_replica_survives_controller_restart() {
         let is_last_leader = member(waiting.last_known_eligible_leaders[0]) == other;
         let absent = if is_last_leader { leader } else { other };
         fixture.restart(leader);
-        // Steps shorter than a round trip stop the node before it can send a report.
+        // Use steps shorter than a round trip, to stop the node before it can report its log state.
         let has_empty_elr = (0..100_000).any(|_| {
             fixture
                 .cluster
@@ -165,7 +167,7 @@ fn recovery_with_missing_replica_survives_controller_restart() {
 }
 
 #[test]
-fn restore_from_rolling_backups_keeps_newest_copy() {
+fn restoring_staggered_backups_keeps_newest_log() {
     on_both_stores(|mut fixture| {
         let log = |fixture: &WorkloadFixture, node| {
             let log = fixture.cluster.log_on_disk(node, TOPIC, 0);
@@ -196,3 +198,5 @@ fn restore_from_rolling_backups_keeps_newest_copy() {
         }
     });
 }
+// RENAME all keeper survivor
+// RENAME all places acknowledged_records

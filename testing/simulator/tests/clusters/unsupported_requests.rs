@@ -14,6 +14,7 @@ use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use simulator::{Cluster, ClusterSettings};
 use types::Uuid;
 
+// RENAME cluster start_cluster
 fn cluster() -> Cluster {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes: 1,
@@ -84,7 +85,7 @@ fn unknown_topic_id_has_no_authorized_operations() {
 }
 
 #[test]
-fn rejected_token_response_names_owner_and_requester() {
+fn rejected_token_response_includes_owner_and_requester() {
     let cluster = &mut cluster();
     for (version, requester) in [(2, ""), (3, "ANONYMOUS")] {
         let response = send_request(
@@ -101,3 +102,4 @@ fn rejected_token_response_names_owner_and_requester() {
         assert_eq!(response.token_requester_principal_name.as_str(), requester);
     }
 }
+// RENAME all found actual

@@ -38,7 +38,7 @@ fn cluster_survives_crash_of_each_broker() {
     }
 }
 
-/// Returns the settings for two listeners, with `between_brokers` as the inter-broker listener.
+/// Returns the settings for two listeners, one of which is `inter_broker_listener`.
 fn listeners(member: usize, between_brokers: &str) -> String {
     let host = format!("n{}", member + 1);
     format!(
@@ -83,7 +83,7 @@ fn killed_controller_is_replaced_long_before_session_expires() {
             !it.in_sync.contains(&gone) && it.has_leader() && member(it.leader) != victim
         });
         let took = fixture.cluster.simulation.now().since(began);
-        // Connection probes, an election, a snapshot and one commit.
+        // The bound allows for connection probes, an election, a snapshot and one commit.
         assert!(took < Duration::from_millis(200), "seed {seed}: {took:?}");
         fixture.restart(victim);
         fixture.finish_without_violations();
@@ -115,14 +115,14 @@ fn paused_controller_is_replaced_after_session_expires() {
             }
         }
         let took = fixture.cluster.simulation.now().since(began);
-        // The session timeout, one ZooKeeper tick and the failover itself.
+        // The bound allows for the session timeout, one ZooKeeper tick and the failover itself.
         assert!(took < Duration::from_millis(8_300), "seed {seed}: {took:?}");
         fixture.finish_without_violations();
     }
 }
 
 #[test]
-fn writes_continue_without_controller_while_zookeeper_has_no_quorum() {
+fn writes_continue_while_zookeeper_has_no_quorum() {
     for seed in seeds(5) {
         let mut fixture = start_cluster(seed);
         fixture
@@ -181,3 +181,8 @@ fn restored_zookeeper_has_no_controller_until_epoch_is_raised() {
         fixture.finish_without_violations();
     }
 }
+// RENAME all gone victim_id
+// RENAME all took elapsed
+// RENAME all began start
+// RENAME all between_brokers inter_broker_listener
+// RENAME all ensemble zookeeper

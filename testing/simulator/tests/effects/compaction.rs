@@ -9,6 +9,7 @@ use crate::fixture::{ConfigSource, Fixture, START_TIME_MS, TOPIC};
 
 /// Enables compaction, and rolls a segment for each record that is a day newer than the previous
 /// one.
+// RENAME BASE BASE_PROPERTIES
 const BASE: &str = "log.cleanup.policy=compact\n\
                     log.roll.hours=23\n\
                     log.initial.task.delay.ms=100\n\
@@ -38,6 +39,7 @@ const fn case(
 }
 
 impl Case {
+    // RENAME with with_properties
     const fn with(mut self, others: &'static str) -> Self {
         self.extra_properties = others;
         self
@@ -116,6 +118,7 @@ fn write(fixture: &mut Fixture, topic: &str, days: i64, key: &str, value: Option
 }
 
 /// Returns the key of each stored record and whether it has a value.
+// RENAME keys stored_keys
 fn keys(fixture: &Fixture) -> Vec<(String, bool)> {
     let log = fixture.cluster.log_on_disk(0, TOPIC, 0);
     let log = log.expect("a readable disk").expect("a log");
@@ -128,17 +131,19 @@ fn keys(fixture: &Fixture) -> Vec<(String, bool)> {
         .collect()
 }
 
-/// Writes four versions of a key to four segments. Returns whether compaction soon leaves only the
-/// latest two, one of which is in the active segment.
+/// Writes four versions of a key to four segments. Returns whether compaction promptly removes all
+/// but the last two. The last version is in the active segment.
+// RENAME cleans compacts_log
 fn cleans(fixture: &mut Fixture) -> bool {
     versions_left(fixture) == 2
 }
 
-/// Like [`cleans`], but the overdue active segment is rolled and cleaned too.
+/// Like [`compacts_log`], but expects the overdue active segment to be rolled and compacted too.
 fn cleans_active_segment(fixture: &mut Fixture) -> bool {
     versions_left(fixture) == 1
 }
 
+// RENAME versions_left count_versions_after_compaction
 fn versions_left(fixture: &mut Fixture) -> usize {
     for days in -4..0 {
         write(fixture, TOPIC, days, "key", Some(&[b'.'; 1000]));
@@ -196,3 +201,7 @@ fn cleans_two_topics_at_once(fixture: &mut Fixture) -> bool {
     }
     most == 2
 }
+// RENAME all others properties
+// RENAME all soon backoff
+// RENAME all folder dir
+// RENAME all most max_concurrent

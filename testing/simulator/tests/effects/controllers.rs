@@ -12,6 +12,7 @@ use types::{BrokerId, Uuid};
 
 use crate::fixture::{ConfigSource, Fixture, Layout};
 
+// RENAME METADATA METADATA_DIR
 const METADATA: &str = "/data/__cluster_metadata-0";
 
 /// Runs until the condition holds and returns the elapsed milliseconds. Panics after a minute.
@@ -54,7 +55,7 @@ fn unresponsive_active_controller_is_replaced_after_fetch_timeout() {
 }
 
 #[test]
-fn candidate_without_responses_retries_after_election_timeout() {
+fn candidate_retries_after_election_timeout_if_no_voter_responds() {
     let count_attempts = |line: &str| {
         // Prevents retries within one election.
         let once = "controller.quorum.retry.backoff.ms=60000\n";
@@ -110,6 +111,7 @@ fn controller_backs_off_before_reconnecting_to_voter() {
 
 /// Creates topics for ten seconds, and returns the number of metadata log files with the given
 /// suffix.
+// RENAME metadata_files count_metadata_files
 fn metadata_files(line: &str, suffix: &str) -> usize {
     let mut fixture = Fixture::running(Layout::Combined(1), line);
     for number in 0..20 {
@@ -160,6 +162,7 @@ enum Failure {
 }
 
 /// Crashes or pauses a broker, and returns the milliseconds until it is fenced.
+// RENAME fenced_after millis_until_fenced
 fn fenced_after(layout: Layout, lines: &str, failure: Failure) -> u64 {
     let mut fixture = Fixture::running(layout, lines);
     fixture.run(2000);
@@ -188,7 +191,7 @@ fn fenced_after(layout: Layout, lines: &str, failure: Failure) -> u64 {
 }
 
 #[test]
-fn paused_broker_is_fenced_after_session_and_killed_broker_at_once() {
+fn fencing_waits_for_session_timeout_unless_broker_was_killed() {
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
         let silent = fenced_after(layout, "", Failure::Pause);
         assert!((2000..4000).contains(&silent), "{layout:?}: {silent}");
@@ -217,3 +220,11 @@ fn broker_sends_heartbeats_at_configured_interval() {
         assert!(sent.abs_diff(expected) <= 2, "{line}: {sent}");
     }
 }
+// RENAME all gone member
+// RENAME all rarely with_setting
+// RENAME all once no_retries
+// RENAME all none defaults
+// RENAME all longest backoff_max_ms
+// RENAME all dials count_connection_attempts
+// RENAME all silent paused_ms
+// RENAME all dead killed_ms

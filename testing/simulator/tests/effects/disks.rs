@@ -137,3 +137,9 @@ fn deleted_topic_is_removed_after_delay_without_retention_check() {
         );
     }
 }
+// RENAME all stamped log_append_time
+// RENAME all away offline
+// RENAME all is_there exists
+// RENAME all often short_interval
+// RENAME all slowly low_rate
+// RENAME all few with_limit

@@ -1,5 +1,5 @@
-//! Checks that every supported setting takes effect at every level at which it can be set.
-//! `crates/base/settings/tests/effects/table.rs` maps the settings to these tests.
+//! Checks that every supported setting takes effect, whether it is set statically, dynamically or
+//! on a topic. `crates/base/settings/tests/effects/table.rs` maps the settings to these tests.
 
 mod audit;
 mod compaction;

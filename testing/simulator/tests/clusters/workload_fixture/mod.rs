@@ -103,6 +103,7 @@ impl WorkloadFixture {
     }
 
     /// Runs until `records` more records are acknowledged. `phase` labels the failure message.
+    // RENAME local what phase
     pub(crate) fn wait_for_acks(&mut self, records: usize, what: &str) {
         let wanted = self.workload.acknowledged() + records;
         let workload = self.workload.clone();
@@ -192,6 +193,7 @@ impl WorkloadFixture {
 }
 
 /// The result of a run.
+// RENAME History RunResult
 pub(crate) struct History {
     pub(crate) violations: Vec<String>,
     pub(crate) observed: WorkloadSummary,
@@ -218,6 +220,7 @@ impl WorkloadFixture {
     }
 
     /// Runs until a partition satisfies `condition`.
+    // RENAME local what description
     pub(crate) fn wait_for_partition(
         &mut self,
         what: &str,
@@ -236,6 +239,10 @@ impl WorkloadFixture {
 }
 
 /// Converts a broker ID to a node index.
+// RENAME member member_index
 pub(crate) fn member(broker: BrokerId) -> usize {
     usize::try_from(broker.0 - 1).expect("a broker")
 }
+// RENAME all own to_owned
+// RENAME all wanted target
+// RENAME all is state
