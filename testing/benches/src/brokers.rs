@@ -1,4 +1,5 @@
-//! Starts the floor server, Highwater and Kafka as separate processes, and measures their CPU time.
+//! Starts Highwater, Kafka and the floor server (the minimal baseline) as separate processes, and
+//! measures their CPU time.
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -17,6 +18,7 @@ use crate::requests::{
 };
 
 /// Applied to both brokers, so that deleted topics free their disk space quickly.
+// RENAME SETTINGS SHORT_DELETE_DELAY
 const SETTINGS: [&str; 1] = ["log.segment.delete.delay.ms=1000"];
 
 /// Returns the release build of Highwater, or the binary named by `HIGHWATER_BINARY`.
@@ -82,6 +84,7 @@ impl Server {
     }
 
     /// Produces `bytes` to a new topic, fetches them `passes` times, and deletes the topic.
+    // RENAME burst run_burst
     pub(crate) fn burst(
         &self,
         topic: &str,
@@ -116,7 +119,8 @@ impl Server {
     }
 }
 
-/// Starts a floor server that waits for `followers` followers. Returns its process and address.
+/// Starts a floor (baseline) server that waits for `followers` followers. Returns its process and
+/// address.
 pub(crate) fn start_floor(
     directory: &Path,
     followers: usize,
@@ -141,6 +145,7 @@ pub(crate) fn start_floor(
 }
 
 /// Runs this executable in a child process that writes its output to a file in `directory`.
+// RENAME run_self spawn_self
 pub(crate) fn run_self(directory: &Path, arguments: &[&str]) -> Result<BackgroundProcess, Failure> {
     std::fs::create_dir_all(directory).map_err(|error| error.to_string())?;
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
@@ -177,3 +182,5 @@ impl Drop for Server {
         }
     }
 }
+// RENAME all named configured
+// RENAME all words args

@@ -23,7 +23,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) enum ServerKind {
     /// A broker, whose responses are decoded and checked.
     Broker,
-    /// The floor server, whose responses have a realistic size but no content.
+    /// The floor (baseline) server, whose responses have a realistic size but no content.
     Floor,
 }
 

@@ -25,13 +25,14 @@ const CLIENTS: i64 = 4;
 const MAX_IN_FLIGHT: i64 = 200;
 const TOPIC: &str = "commits";
 /// Puts all groups into one partition of `__consumer_offsets`.
+// RENAME SETTINGS SINGLE_OFFSETS_PARTITION
 const SETTINGS: [&str; 1] = ["offsets.topic.num.partitions=1"];
-/// The request versions use topic names and carry a single group.
+/// Request versions that use topic names and carry a single group.
 const OFFSET_COMMIT_VERSION: i16 = 8;
 const OFFSET_FETCH_VERSION: i16 = 7;
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Returns the name of each broker and the seconds from its start until it serves committed
+/// Returns, for each broker, its name and the seconds from startup until it serves committed
 /// offsets.
 pub(crate) fn run() -> Result<Vec<(String, f64)>, Failure> {
     let kinds = [Ok(highwater()), kafka()];
@@ -109,6 +110,7 @@ fn commit_all(bootstrap: &str, client: i64) -> Result<(), Failure> {
 
 /// Polls the committed offset of the first group until the request succeeds, and compares it with
 /// `expected`.
+// RENAME local found committed
 fn wait_for_committed_offset(bootstrap: &str, expected: Option<i64>) -> Result<(), Failure> {
     let request = OffsetFetchRequest {
         group_id: Text::from("group-0"),
@@ -140,6 +142,7 @@ fn wait_for_committed_offset(bootstrap: &str, expected: Option<i64>) -> Result<(
 }
 
 /// Waits for a coordinator. The first FindCoordinator request creates `__consumer_offsets`.
+// RENAME local found response
 fn find_coordinator(bootstrap: &str) -> Result<(), Failure> {
     let end = Instant::now() + TIMEOUT;
     loop {
@@ -157,3 +160,5 @@ fn find_coordinator(bootstrap: &str) -> Result<(), Failure> {
         thread::sleep(Duration::from_millis(10));
     }
 }
+// RENAME all ended results
+// RENAME all began start

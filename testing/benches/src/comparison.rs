@@ -21,13 +21,19 @@ const WARM_BYTES: usize = 2 << 30;
 /// costs several times as much as later writes, which would penalize the server that runs first.
 const WARM_BURST_BYTES: usize = 320 << 20;
 /// Number of unmeasured bursts per server.
+// RENAME WARM_ROUNDS WARM_UP_ROUNDS
 const WARM_ROUNDS: usize = 2;
 /// Window size, in bursts, for detecting that Kafka's JIT compilation has finished.
+// RENAME WARM_KAFKA_BURSTS WARM_UP_WINDOW_BURSTS
 const WARM_KAFKA_BURSTS: usize = 4;
-/// Kafka is warm once the median cost of a window is at least this fraction of the previous one.
+/// Kafka counts as warmed up once a window's median cost is at least this fraction of the previous
+/// window's.
+// RENAME WARM_KAFKA_GAIN WARM_UP_STABLE_RATIO
 const WARM_KAFKA_GAIN: f64 = 0.95;
 /// Bounds on the duration of Kafka's warm-up.
+// RENAME WARM_KAFKA_MIN KAFKA_WARM_UP_MIN
 const WARM_KAFKA_MIN: Duration = Duration::from_secs(40);
+// RENAME WARM_KAFKA_MAX KAFKA_WARM_UP_MAX
 const WARM_KAFKA_MAX: Duration = Duration::from_secs(150);
 
 /// The cost of each round, per server.
@@ -103,6 +109,7 @@ fn warm_kafka(kafka: &Server, batch: &Bytes) -> Result<usize, Failure> {
 
 /// Tracks the cost of warm-up bursts to decide when Kafka is warm.
 pub(crate) struct WarmUp {
+    // RENAME began started_at
     began: Instant,
     costs: Vec<f64>,
 }
@@ -156,3 +163,7 @@ pub(crate) fn warm_page_cache(bytes: usize) -> Result<(), Failure> {
     drop(std::fs::remove_file(&path));
     written.map_err(|error| format!("{}: {error}", path.display()))
 }
+// RENAME all pairs comparison
+// RENAME all warmed warm_up_round
+// RENAME all side server
+// RENAME all warmth warm_up

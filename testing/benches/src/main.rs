@@ -1,5 +1,6 @@
-//! Microbenchmarks, and benchmarks that compare whole brokers with Kafka and with the floor server,
-//! a minimal server that makes only the system calls that a broker needs.
+//! Microbenchmarks, and benchmarks that compare Highwater with Kafka and with the *floor server*.
+//! The floor server makes only the system calls that any broker needs, so its cost is a lower
+//! bound.
 //!
 //! Run them with `cargo xtask bench`. Most comparisons use CPU time instead of throughput, because
 //! CPU time is reproducible on a shared machine.

@@ -14,6 +14,7 @@ use crate::requests::{BATCH_BYTES, PRODUCE_VERSION, batch, create_topic, encode_
 
 const PARTITIONS: i32 = 100;
 /// Total bytes produced across all partitions.
+// RENAME BYTES TOTAL_BYTES
 const BYTES: usize = 200_000_000;
 /// Number of concurrent producer connections.
 const CLIENTS: usize = 4;
@@ -77,3 +78,7 @@ fn measure_broker(kind: Kind) -> Result<MemoryUsage, Failure> {
     let idle = resident_megabytes(process)?;
     Ok(MemoryUsage { idle, peak: loaded })
 }
+// RENAME all watch sampler
+// RENAME all most max
+// RENAME all loaded peak
+// RENAME all ended results

@@ -148,6 +148,7 @@ fn time_decoding<R: Request>(
     }))
 }
 
+// RENAME open open_log
 fn open(directory: &LogDirectory, number: usize) -> Result<PartitionLog, Failure> {
     let partition = TopicPartition {
         topic: TopicName::trusted("bench"),
@@ -235,3 +236,7 @@ mod tests {
         batch.validate_for_append(&limits).expect("valid");
     }
 }
+// RENAME all each run_once
+// RENAME all loops samples
+// RENAME all began start
+// RENAME all lines timings

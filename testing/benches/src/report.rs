@@ -1,4 +1,4 @@
-//! Runs the single-broker benchmarks and reports their results against the goals.
+//! Runs the single-broker benchmarks and compares the results with the performance goals.
 
 use std::fmt::Write as _;
 
@@ -17,7 +17,7 @@ use crate::{comparison, memory, micro, startup};
 
 const ROUNDS: usize = 20;
 
-/// A measurement and its upper limit.
+/// A performance goal: a measurement and its upper limit.
 struct Goal {
     name: &'static str,
     /// `None` if the measurement was not possible.
@@ -53,6 +53,7 @@ impl Goal {
 }
 
 /// Runs all benchmarks, writes the report and prints one line per goal.
+// RENAME one_broker run_one_broker
 pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
     let load_before = load_averages();
     eprintln!("microbenchmarks …");
@@ -149,6 +150,7 @@ fn ratio_goal(
     }
 }
 
+// RENAME goals evaluate_goals
 fn goals(pairs: &Comparison, starts: &StartupTimes, memory: MemoryUsage, load: &str) -> Vec<Goal> {
     let ratio = |to, of, what, at_most| ratio_goal(pairs, to, of, what, at_most);
     let plain = |what, values: &[f64], at_most, unit| Goal {
@@ -214,7 +216,7 @@ fn goals(pairs: &Comparison, starts: &StartupTimes, memory: MemoryUsage, load: &
     ]
 }
 
-/// Explains a missed ratio by giving the ratio that the floor server achieves.
+/// Explains a missed ratio goal by reporting the ratio that the floor server itself achieves.
 fn explain_missed_ratio(pairs: &Comparison, baseline: &[Cost], of: fn(&Cost) -> f64) -> String {
     match median(&ratios(
         &select_costs(&pairs.floor, of),
@@ -285,3 +287,9 @@ fn write_startup_and_memory_table(
     line("Highwater", &starts.highwater, Some(memory.0));
     line(&format!("Kafka {KAFKA_VERSION}"), &starts.kafka, memory.1);
 }
+// RENAME all of metric
+// RENAME all what name
+// RENAME all pairs comparison
+// RENAME all must requirement
+// RENAME all again noise
+// RENAME all to baseline_costs

@@ -52,3 +52,5 @@ mod tests {
         assert_eq!(replace_section(&both, Section::Cluster, "b\n"), both);
     }
 }
+// RENAME all part section
+// RENAME all one one_broker

@@ -24,7 +24,7 @@ pub(crate) const BATCH_BYTES: usize = 64 << 10;
 pub(crate) const FETCH_BYTES: usize = 1 << 20;
 /// Records in a batch, of about 1 KB each.
 pub(crate) const BATCH_RECORDS: i64 = 64;
-/// These versions are flexible and still use topic names.
+/// Flexible request versions that still use topic names.
 pub(crate) const PRODUCE_VERSION: i16 = 9;
 pub(crate) const FETCH_VERSION: i16 = 12;
 pub(crate) const METADATA_VERSION: i16 = 9;
@@ -65,8 +65,8 @@ pub(crate) fn batch() -> Bytes {
         }
         builder.build()
     };
-    // The last record pads the batch. Its length varints take two bytes at both sizes, so the
-    // difference is exact.
+    // The last record pads the batch to the exact size. Its length varints take two bytes with or
+    // without the padding.
     let short = build(1000);
     build(1000 + BATCH_BYTES - short.len())
 }
@@ -229,3 +229,6 @@ pub(crate) fn open_connections(bootstrap: &str, count: usize) -> Result<Vec<Conn
     };
     bootstrap.split(',').cycle().take(count).map(open).collect()
 }
+// RENAME all made topic_result
+// RENAME all passing code
+// RENAME all tries attempts

@@ -54,6 +54,7 @@ fn free_port() -> Result<u16, Failure> {
         .map_err(|error| error.to_string())
 }
 
+// RENAME start measure_startup
 fn start(kind: &Kind, batch: &Bytes) -> Result<f64, Failure> {
     let (port, controller) = (free_port()?, free_port()?);
     let directory = target().join("brokers").join(format!("start-{port}"));
@@ -140,3 +141,5 @@ fn log_tail(running: &BackgroundProcess) -> String {
     let tail = lines.iter().skip(lines.len().saturating_sub(5)).copied();
     tail.collect::<Vec<_>>().join(" | ")
 }
+// RENAME all made response
+// RENAME all began start

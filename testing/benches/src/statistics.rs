@@ -49,3 +49,5 @@ mod tests {
         assert_eq!(ratios(&[2.0, 3.0], &[1.0, 0.0]), [2.0]);
     }
 }
+// RENAME all to divisor
+// RENAME all of dividend

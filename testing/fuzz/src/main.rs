@@ -106,3 +106,4 @@ mod tests {
         }
     }
 }
+// RENAME all why reason

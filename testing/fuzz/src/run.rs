@@ -16,6 +16,7 @@ use crate::targets::Target;
 const INPUT_TIME_MAX: Duration = Duration::from_secs(60);
 const WATCHDOG_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of bytes of a failing input to print.
+// RENAME SHOWN_BYTES PRINTED_BYTES_MAX
 const SHOWN_BYTES: usize = 400;
 
 /// Inputs that once failed, one `TARGET NUMBER REASON` per line.
@@ -139,6 +140,7 @@ struct Watchdog {
     shared: Arc<Shared>,
 }
 
+// RENAME Shared WatchdogState
 struct Shared {
     /// The number of the current input plus one, or 0 between inputs.
     number: AtomicU64,
@@ -186,3 +188,9 @@ impl Drop for Watchdog {
         self.shared.stopped.store(1, Ordering::Relaxed);
     }
 }
+// RENAME all begun start
+// RENAME all why reason
+// RENAME all shown prefix
+// RENAME all read result
+// RENAME all taken is_accepted
+// RENAME all seen state

@@ -10,6 +10,7 @@ use crate::brokers::highwater;
 
 const STARTS: usize = 10;
 const TIMEOUT: Duration = Duration::from_secs(30);
+// RENAME READY READY_MESSAGE
 const READY: &str = "is ready";
 
 /// Returns the startup times in milliseconds.
@@ -17,6 +18,7 @@ pub(super) fn run() -> Result<Vec<f64>, Failure> {
     (0..STARTS).map(start).collect()
 }
 
+// RENAME start measure_startup
 fn start(number: usize) -> Result<f64, Failure> {
     let Kind::Highwater(program) = highwater() else {
         return Err("expected a Highwater binary".to_owned());
@@ -41,3 +43,5 @@ fn start(number: usize) -> Result<f64, Failure> {
     drop(std::fs::remove_file(&log));
     took.map(|took| took.as_secs_f64() * 1000.0)
 }
+// RENAME all begun start
+// RENAME all took elapsed

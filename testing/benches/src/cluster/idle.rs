@@ -54,3 +54,7 @@ pub(super) fn run() -> Result<IdleUsage, Failure> {
     }
     Ok(most)
 }
+// RENAME all whole is_in_sync
+// RENAME all begun start
+// RENAME all most max_usage
+// RENAME all used cpu_times

@@ -22,6 +22,7 @@ const BURST_BYTES: usize = 256 << 20;
 /// Bytes written and deleted before each burst, so that no server pays for first-touch page faults.
 const WARM_BURST_BYTES: usize = 900 << 20;
 /// Number of unmeasured bursts per cluster.
+// RENAME WARM_ROUNDS WARM_UP_ROUNDS
 const WARM_ROUNDS: usize = 2;
 
 /// CPU seconds per GB of all three processes, for each round.
@@ -105,3 +106,6 @@ fn warm_kafka(kafka: &Servers, batch: &Bytes) -> Result<usize, Failure> {
 fn median_or_zero(values: &[f64]) -> f64 {
     median(values).unwrap_or(0.0)
 }
+// RENAME all side servers
+// RENAME all warmed warm_up_round
+// RENAME all warmth warm_up

@@ -1,4 +1,4 @@
-//! Runs the three-broker benchmarks and reports their results against the goals.
+//! Runs the three-broker benchmarks and compares the results with the performance goals.
 
 use std::fmt::Write as _;
 
@@ -34,6 +34,7 @@ fn upper_limit_goal(figure: &str, goal: &str, measured: f64, limit: f64, shown: 
     Goal::new(figure, goal, shown, Verdict::of(measured < limit))
 }
 
+// RENAME goals evaluate_goals
 fn goals(costs: &Costs, idle: IdleUsage, dev: &[f64]) -> Vec<Goal> {
     let ratio = |figure: &str, to: &[f64], limit: f64| {
         let ratios = ratios(&costs.highwater, to);
@@ -122,3 +123,6 @@ fn format_report(date: &str, load_before: &str, costs: &Costs, goals: &[Goal]) -
     }
     text
 }
+// RENAME all shown formatted
+// RENAME all to baseline
+// RENAME all met verdict

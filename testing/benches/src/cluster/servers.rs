@@ -18,6 +18,7 @@ use crate::requests::{
 
 const REPLICAS: usize = 3;
 /// Makes deleted topics free their disk space quickly.
+// RENAME SETTING SHORT_DELETE_DELAY
 const SETTING: &str = "log.segment.delete.delay.ms=1000";
 
 pub(super) enum Servers {
@@ -72,6 +73,7 @@ impl Servers {
     }
 
     /// Produces `bytes` with `acks=all`, and returns the total CPU seconds per GB.
+    // RENAME burst run_burst
     pub(super) fn burst(&self, topic: &str, batch: &Bytes, bytes: usize) -> Result<f64, Failure> {
         let (bootstrap, server_kind) = match self {
             Self::Floor { bootstrap, .. } => {
@@ -114,3 +116,5 @@ impl Drop for Servers {
         }
     }
 }
+// RENAME all place new_topic
+// RENAME all words args

@@ -16,7 +16,7 @@ use monitor::{CleanerStats, Monitor};
 use updates::Updates;
 
 const TOPIC: &str = "updates";
-/// Applied to both brokers. They affect all topics, but the others are small.
+/// Settings for both brokers. They affect all topics, but the other topics are small.
 const SETTINGS: [&str; 4] = [
     "log.cleanup.policy=compact",
     "log.segment.bytes=16777216",
@@ -27,8 +27,8 @@ const SETTINGS: [&str; 4] = [
 const MAX_DISK_RATIO: f64 = 3.0;
 /// Maximum ratio of Highwater's CPU time to Kafka's.
 const MAX_CPU_RATIO: f64 = 0.5;
-/// The log counts as clean once the cleaner has read at most [`QUIET_BYTES`] for this long. Kafka's
-/// cleaner rereads its checkpoints even when it is idle.
+/// Compaction counts as finished once the cleaner reads at most [`QUIET_BYTES`] in this period.
+/// Kafka's cleaner rereads its checkpoints even when it is idle.
 const QUIET_PERIOD: Duration = Duration::from_secs(5);
 const QUIET_BYTES: u64 = 1 << 20;
 const CLEAN_TIMEOUT: Duration = Duration::from_secs(600);
@@ -144,6 +144,7 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     }
 }
 
+// RENAME goals evaluate_goals
 fn goals(all: &[Measurement]) -> Vec<Goal> {
     let Some(ours) = all.iter().find(|it| it.name == "Highwater") else {
         return Vec::new();
@@ -221,3 +222,9 @@ fn wait_until_clean(watch: &Monitor) -> Result<(), Failure> {
     }
     Ok(())
 }
+// RENAME all all measurements
+// RENAME all watch monitor
+// RENAME all watched stats
+// RENAME all processor cpu_time
+// RENAME all wrong error
+// RENAME all began start

@@ -9,8 +9,8 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
-/// Names of the cleaner threads. The kernel truncates Kafka's, and Highwater's threads also do
-/// other disk work.
+/// Names of the cleaner threads. The kernel truncates the name of Kafka's thread. Highwater's
+/// threads also do other disk work.
 const CLEANER_THREADS: [&str; 2] = ["kafka-log-clean", "disk"];
 
 #[derive(Clone, Copy, Default, Debug)]
@@ -115,3 +115,7 @@ fn sample_threads(process: u32, threads: &mut BTreeMap<PathBuf, ThreadUsage>) {
         }
     }
 }
+// RENAME all seen stats
+// RENAME all is_over is_stopped
+// RENAME all over stop_flag
+// RENAME all found metadata

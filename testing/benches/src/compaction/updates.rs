@@ -19,6 +19,7 @@ const BATCH_BYTES: usize = 64_000;
 pub(super) struct Updates {
     keys: u64,
     /// Sequence number of the latest update of each key, or 0 if there is none.
+    // RENAME newest latest_updates
     newest: Vec<u64>,
     next: u64,
     value: Vec<u8>,
@@ -120,3 +121,5 @@ impl Updates {
         }
     }
 }
+// RENAME all began start
+// RENAME all found actual

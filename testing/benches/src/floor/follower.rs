@@ -44,6 +44,7 @@ fn follow(leader: &str, directory: &Path) -> std::io::Result<()> {
 }
 
 /// Returns a fetch request, padded to the size of a broker's incremental fetch for one partition.
+// RENAME request build_fetch_request
 fn request(generation: u32, position: u64) -> Vec<u8> {
     let length = u32::try_from(REPLICATE_BYTES).unwrap_or(0);
     let mut request = length.to_be_bytes().to_vec();
@@ -68,3 +69,6 @@ fn receive(stream: &mut TcpStream, buffer: &mut [u8]) -> std::io::Result<usize> 
     }
     Ok(whole)
 }
+// RENAME all named leader_generation
+// RENAME all have received
+// RENAME all whole total

@@ -26,8 +26,8 @@ use log::Log;
 const PRODUCE: [u8; 2] = [0, 0];
 const FETCH: [u8; 2] = [0, 1];
 const CREATE_TOPICS: [u8; 2] = [0, 19];
-/// Private API key of a follower's fetch, which carries a log generation and the follower's end
-/// position.
+/// Private API key for follower fetches. The request carries a log generation and the follower's
+/// end position.
 const REPLICATE: [u8; 2] = [0, 99];
 const REPLICATE_BYTES: usize = 100;
 /// Size of a broker's Produce response.
@@ -366,3 +366,5 @@ fn parse_follower_fetch(request: &[u8]) -> Option<FollowerFetch> {
         position: u64::from_be_bytes(*position),
     })
 }
+// RENAME all name id
+// RENAME all held buffered

@@ -16,8 +16,8 @@ use crate::comparison::warm_page_cache;
 use crate::procfs::{cpu_seconds, resident_megabytes};
 use crate::requests::open_connections;
 
-/// Long timeouts keep sessions and ISRs intact during a pause. Deleted topics free their disk space
-/// quickly.
+/// The long timeouts keep sessions and ISRs intact while the brokers are paused. The short delays
+/// free the disk space of deleted topics quickly.
 const SETTINGS: [&str; 8] = [
     "broker.session.timeout.ms=3600000",
     "controller.quorum.fetch.timeout.ms=3600000",
@@ -34,7 +34,7 @@ const JAVA_OPTIONS: &str = "-Xms1g -Xmx1g -XX:-UseSerialGC -XX:+UseG1GC -XX:MaxG
 /// Duration of the idle measurement.
 const IDLE_TIME: Duration = Duration::from_secs(5);
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// Page cache to warm up, which exceeds the bytes that one measurement writes.
+/// Bytes of page cache to warm up. This is more than one measurement writes.
 const WARM_BYTES: usize = 800 << 20;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -49,7 +49,7 @@ pub(super) struct Sample {
 }
 
 impl Sample {
-    /// Returns a value that is proportional to the metric, for comparing samples of the same row.
+    /// Returns a value proportional to the metric, for comparing samples of the same workload.
     pub(super) fn value(&self, figure: Metric) -> f64 {
         match figure {
             Metric::Cpu => self.cpu_seconds,
@@ -139,7 +139,7 @@ impl Harness {
         ids.try_for_each(|id| act(self.cluster.node(id)?))
     }
 
-    /// Measures a row once, on a new topic. `pace` is in records per second.
+    /// Measures a workload once, on a new topic. `rate` is in records per second.
     pub(super) fn measure(&mut self, row: &Row, pace: u32) -> Result<Sample, Failure> {
         self.for_each_node(Node::resume)?;
         self.topics += 1;
@@ -250,7 +250,8 @@ fn measure_brokers(
     })
 }
 
-/// Waits until the topic's files are deleted, so that the next measurement does not pay for that.
+/// Waits until the topic's files are deleted, so that the deletion does not affect the next
+/// measurement.
 fn wait_for_topic_deletion(node: &Node) -> Result<(), Failure> {
     until(TIMEOUT, "a deleted topic leaves the disk", || {
         let listed = std::fs::read_dir(node.data()).map_err(|error| error.to_string())?;
@@ -282,3 +283,10 @@ mod tests {
         }
     }
 }
+// RENAME all figure metric
+// RENAME all side harness
+// RENAME all act action
+// RENAME all pace rate
+// RENAME all of measure
+// RENAME all each records_per_transaction
+// RENAME all printed output

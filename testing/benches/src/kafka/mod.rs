@@ -17,9 +17,9 @@ use rows::{BASE, Load, ROWS, Row};
 struct RunCounts {
     /// Unmeasured runs of the base load, during which the JVM compiles Kafka's code.
     warm_ups: usize,
-    /// Number of measured pairs for a row that has a goal.
+    /// Number of Highwater/Kafka run pairs for a workload that has a performance goal.
     pairs_with_goal: usize,
-    /// Number of measured pairs for other rows.
+    /// Number of run pairs for other workloads.
     pairs: usize,
 }
 
@@ -34,7 +34,7 @@ const QUICK: RunCounts = RunCounts {
     pairs: 1,
 };
 
-/// The samples of one row. Samples at the same index form a pair.
+/// The samples of one workload. The Highwater and Kafka samples at the same index form a pair.
 #[derive(Debug)]
 struct RowSamples {
     row: Row,
@@ -52,7 +52,7 @@ pub(crate) struct Options {
     rows: Vec<String>,
 }
 
-/// Measures the selected rows. A full run of all rows also updates the manual.
+/// Measures the selected workloads. A full run of all workloads also updates the manual.
 pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     let effort = if options.quick { QUICK } else { FULL };
     let names = &options.rows;
@@ -109,7 +109,7 @@ fn compare(rows: impl Iterator<Item = Row>, effort: RunCounts) -> Result<Vec<Row
     Ok(all)
 }
 
-/// Returns half of the median throughput of base row samples, in records per second.
+/// Returns half the median throughput of the base workload's samples, in records per second.
 fn half_rate(samples: &[Sample]) -> u32 {
     let rates: Vec<f64> = samples
         .iter()
@@ -117,3 +117,6 @@ fn half_rate(samples: &[Sample]) -> u32 {
         .collect();
     (median(&rates).unwrap_or(0.0) / 2.0) as u32
 }
+// RENAME all effort run_counts
+// RENAME all all results
+// RENAME all pace rate

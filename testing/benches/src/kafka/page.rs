@@ -13,11 +13,13 @@ use crate::procfs::describe_machine;
 use crate::statistics::{format_summary, median, ratios};
 
 const PAGE: &str = "docs/performance.md";
+// RENAME BEGIN SECTION_START
 const BEGIN: &str = "### Figures\n";
+// RENAME END SECTION_END
 const END: &str = "### CPU profile\n";
 
 impl RowSamples {
-    /// Returns the ratio of Highwater's figure to Kafka's for each pair of runs.
+    /// Returns the ratio of Highwater's result to Kafka's for each pair of runs.
     fn ratios(&self, figure: Metric) -> Vec<f64> {
         let of = |samples: &[Sample]| {
             samples
@@ -29,6 +31,7 @@ impl RowSamples {
     }
 
     /// Formats the medians as `Highwater / Kafka`.
+    // RENAME both format_medians
     fn both(&self, digits: usize, value: impl Fn(&Sample) -> f64) -> String {
         let medians = [&self.highwater, &self.kafka].map(|samples| {
             let values: Vec<f64> = samples.iter().map(&value).collect();
@@ -37,6 +40,7 @@ impl RowSamples {
         medians.join(" / ")
     }
 
+    // RENAME cost cost_columns
     fn cost(&self) -> [String; 4] {
         let records = f64::from(self.row.records);
         let gigabytes = records * f64::from(self.row.record_bytes) / 1e9;
@@ -58,6 +62,7 @@ impl RowSamples {
         ]
     }
 
+    // RENAME speed speed_columns
     fn speed(&self) -> [String; 5] {
         let [p50, p99, p999] = [0, 1, 2].map(|place| match self.row.load {
             Load::Consume => "–".to_owned(),
@@ -143,6 +148,7 @@ pub(super) fn write(tables: &str) -> Result<(), Failure> {
     std::fs::write(&path, page).map_err(failed)
 }
 
+// RENAME replaced replace_tables
 fn replaced(page: &str, tables: &str) -> Option<String> {
     let (before, rest) = page.split_once(BEGIN)?;
     let (_, after) = rest.split_once(END)?;
@@ -186,3 +192,9 @@ mod tests {
         );
     }
 }
+// RENAME all figure metric
+// RENAME all of values
+// RENAME all place index
+// RENAME all is_least is_minimum
+// RENAME all all results
+// RENAME all of_rows goals

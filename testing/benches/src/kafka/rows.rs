@@ -1,4 +1,5 @@
-//! The workloads of the comparison: a base row, and rows that vary its parameters.
+//! The workloads of the comparison, one per row of the result table: a base workload and variations
+//! of it.
 
 /// The client workload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -105,3 +105,5 @@ fn read(bootstrap: &str, offset: i64) -> Result<(), Failure> {
         },
     )
 }
+// RENAME all place index
+// RENAME all points checkpoint

@@ -46,6 +46,7 @@ pub(crate) fn run(scenario: Option<Scenario>) -> Result<(), Failure> {
     }
 }
 
+// RENAME step run_step
 fn step<T>(name: &str, run: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
     let begun = Instant::now();
     let result = run().map_err(|error| format!("{name}: {error}"))?;
@@ -64,6 +65,7 @@ fn print_memory(cluster: &Cluster) -> Result<(), Failure> {
 
 /// Restarts a single broker after a kill and after a clean shutdown. After each start, `check`
 /// waits until all data is available.
+// RENAME restart measure_restarts
 fn restart(
     cluster: &mut Cluster,
     check: impl Fn(&Cluster) -> Result<(), Failure>,
@@ -79,3 +81,4 @@ fn restart(
     step("clean stop", || cluster.node(0).and_then(Node::stop))?;
     start("start after a clean stop", cluster)
 }
+// RENAME all begun start

@@ -49,7 +49,8 @@ impl Topics {
         Ok(topics)
     }
 
-    /// Calls `send` for each leader's partitions until it has succeeded for all of them.
+    /// Calls `send` for each leader with its partitions, retrying until all partitions have
+    /// succeeded.
     fn for_each_leader(
         &self,
         cluster: &Cluster,
@@ -193,3 +194,6 @@ pub(super) fn on_three_brokers(partitions: i32) -> Result<(), Failure> {
         topics.wait_for_full_isr(&cluster)
     })
 }
+// RENAME all left remaining
+// RENAME all led led_partitions
+// RENAME all whole readable

@@ -76,3 +76,4 @@ fn parse(input: &Bytes) -> bool {
     }
     valid
 }
+// RENAME all again recompressed

@@ -48,7 +48,8 @@ fn read_jaas(input: &Bytes) -> bool {
     LoginModule::parse(&text).is_ok() | JaasFile::parse(&text).is_ok()
 }
 
-/// Without the store password the checksum is not verified, so that the parser sees the corruption.
+/// Parses a JKS store without its password. That skips the checksum, so the corruption reaches the
+/// parser.
 fn read_jks(input: &Bytes) -> bool {
     let has_key = tls::identity(input, None, Some("secret")).is_ok();
     tls::trusted(input, None).is_ok() || has_key

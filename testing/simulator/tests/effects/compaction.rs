@@ -66,7 +66,7 @@ impl Case {
 }
 
 #[test]
-fn topic_compaction_settings_apply_from_every_level() {
+fn compaction_settings_apply_from_every_config_source() {
     let cases = [
         case("delete.retention.ms", "100", removes_tombstones),
         case("max.compaction.lag.ms", "3600000", cleans_active_segment)
@@ -82,7 +82,7 @@ fn topic_compaction_settings_apply_from_every_level() {
 }
 
 #[test]
-fn log_cleaner_settings_apply_from_every_level() {
+fn log_cleaner_settings_apply_from_every_config_source() {
     let cases = [
         case("log.cleaner.enable", "false", |fixture| !cleans(fixture)),
         case("log.cleaner.backoff.ms", "100", |fixture| {

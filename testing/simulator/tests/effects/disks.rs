@@ -18,7 +18,7 @@ const FREQUENT_RETENTION_CHECKS: &str =
     "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
 
 #[test]
-fn producer_id_expiration_applies_from_every_level() {
+fn producer_id_expiration_applies_from_every_config_source() {
     let key = "producer.id.expiration.ms";
     let gap = ErrorCode::OutOfOrderSequenceNumber.code();
     let mut sources = vec![(ConfigSource::Unset, gap)];

@@ -10,7 +10,7 @@ use protocol::messages::incremental_alter_configs::request::{
 use crate::fixture::{BROKER_RESOURCE, ConfigSource, Fixture, Layout};
 
 #[test]
-fn connection_limits_reach_driver_from_every_level() {
+fn connection_limits_apply_from_every_config_source() {
     for (key, value, limited) in [
         ("max.connections", "70", (70, 2_147_483_647, 0)),
         ("max.connections.per.ip", "70", (2_147_483_647, 70, 0)),
@@ -48,7 +48,7 @@ fn connection_limits_reach_driver_from_every_level() {
 }
 
 #[test]
-fn thread_count_can_at_most_double_or_halve() {
+fn thread_count_update_is_limited_to_factor_of_two() {
     let mut fixture = Fixture::running(Layout::Separate(1), "num.io.threads=10\n");
     let rejected = ErrorCode::InvalidRequest.code();
     let mut change =
@@ -68,7 +68,7 @@ fn thread_count_can_at_most_double_or_halve() {
 }
 
 #[test]
-fn excessive_thread_count_change_fails_only_its_own_resource() {
+fn invalid_thread_count_does_not_fail_other_resources() {
     let mut fixture = Fixture::running(Layout::Separate(1), "num.io.threads=10\n");
     let resource = |name: &str, key: &str, value: &str| AlterConfigsResource {
         resource_type: BROKER_RESOURCE,
@@ -112,3 +112,5 @@ fn describe_configs_rejects_empty_group_name() {
     assert_eq!(describe(""), ErrorCode::InvalidRequest.code());
     assert_eq!(describe("g"), 0);
 }
+// RENAME all limited expected_limits
+// RENAME all of_host host_limit

@@ -1,4 +1,4 @@
-//! A small test cluster, and the levels at which a setting can be applied to it.
+//! A small test cluster, and the ways in which a setting can be applied to it.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -33,7 +33,7 @@ const TOPIC_RESOURCE: i8 = 2;
 /// The `BROKER` config resource type.
 pub(crate) const BROKER_RESOURCE: i8 = 4;
 
-/// A setting and the level at which it is applied.
+/// A setting and where it is configured.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum ConfigSource {
     /// The setting keeps its default.
@@ -57,7 +57,7 @@ impl ConfigSource {
         }
     }
 
-    /// Returns a source for each level at which a broker setting can be set.
+    /// Returns every way in which a broker setting can be configured.
     pub(crate) fn for_broker_setting(key: &str, value: &str) -> Vec<Self> {
         let setting = broker_setting(key).expect("a broker setting");
         let (name, value) = (|| key.to_owned(), || value.to_owned());
@@ -71,7 +71,8 @@ impl ConfigSource {
         sources
     }
 
-    /// Returns a source for the topic setting itself and for each level of each broker synonym.
+    /// Returns every way in which a topic setting can be configured: on the topic, or through a
+    /// broker synonym.
     pub(crate) fn for_topic_setting(key: &str, value: &str) -> Vec<Self> {
         let setting = topic_setting(key).expect("a topic setting");
         let mut sources = vec![Self::Topic(key.to_owned(), value.to_owned())];
@@ -97,6 +98,7 @@ pub(crate) enum Layout {
 /// A cluster whose first broker receives the test's requests.
 pub(crate) struct Fixture {
     pub(crate) cluster: Cluster,
+    // RENAME recorded observations
     pub(crate) recorded: Arc<NodeObservations>,
     pub(crate) first_broker: usize,
     /// Index of the node that [`ConfigSource::OneBroker`] applies to.
@@ -182,6 +184,7 @@ impl Fixture {
         (0..self.cluster.len()).find(is_active)
     }
 
+    // RENAME run run_for_ms
     pub(crate) fn run(&mut self, milliseconds: u64) {
         self.cluster
             .simulation
@@ -297,8 +300,8 @@ impl Fixture {
         start_request(&mut self.cluster, (self.first_broker, 9092), 9, &request)
     }
 
-    /// Writes a record of `bytes` with a timestamp of `hours` after the start. Returns whether it
-    /// was accepted.
+    /// Writes a record of `bytes` bytes, timestamped `hours` after the simulation start. Returns
+    /// whether it was accepted.
     pub(crate) fn write(&mut self, hours: i64, bytes: usize) -> bool {
         let batch = record(START_TIME_MS + hours * HOUR_MS, &vec![b'.'; bytes]);
         self.produce(TOPIC, batch).error_code == 0
@@ -325,8 +328,12 @@ impl Fixture {
 }
 
 /// Returns a batch with one record.
+// RENAME record single_record_batch
 pub(crate) fn record(time: i64, value: &[u8]) -> Bytes {
     let mut builder = BatchBuilder::new(Offset::ZERO);
     builder.append(Timestamp(time), Some(b"key"), Some(value), &[]);
     builder.build()
 }
+// RENAME all alone controller_only
+// RENAME all seen recorded
+// RENAME all folder dir

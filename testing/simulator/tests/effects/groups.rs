@@ -17,9 +17,11 @@ use crate::fixture::{ConfigSource, Fixture, Layout, TOPIC};
 use crate::test_client::start_request;
 
 const GROUP: &str = "billing";
+// RENAME OFFSETS SINGLE_OFFSETS_PARTITION
 const OFFSETS: &str = "offsets.topic.num.partitions=1\n";
 
 /// Starts a broker and waits until it coordinates the group.
+// RENAME coordinator start_coordinator
 fn coordinator(properties: &str) -> Fixture {
     let properties = format!("{OFFSETS}{properties}");
     let mut fixture = Fixture::single_node(&properties, &ConfigSource::Unset);
@@ -46,6 +48,7 @@ fn find_coordinator(fixture: &mut Fixture) -> i32 {
     panic!("there is no coordinator");
 }
 
+// RENAME own_id first_broker_id
 fn own_id(fixture: &Fixture) -> i32 {
     i32::try_from(fixture.first_broker).expect("a small number") + 1
 }
@@ -112,7 +115,7 @@ fn fetch_committed_offset(fixture: &mut Fixture) -> (i16, i64) {
 }
 
 #[test]
-fn join_is_rejected_outside_session_timeout_and_size_limits() {
+fn join_is_rejected_for_invalid_session_timeout_or_full_group() {
     let invalid = ErrorCode::InvalidSessionTimeout.code();
     let full = ErrorCode::GroupMaxSizeReached.code();
     for (line, timeout_ms, second) in [
@@ -241,3 +244,11 @@ fn offset_commit_times_out_waiting_for_replicas() {
         assert!((limit_ms..limit_ms + 500).contains(&took), "{line}: {took}");
     }
 }
+// RENAME all found response
+// RENAME all began start
+// RENAME all took elapsed_ms
+// RENAME all often frequent_check
+// RENAME all short short_retention
+// RENAME all loading_took load_time
+// RENAME all whole default_time
+// RENAME all by_batch small_buffer_time

@@ -1,5 +1,5 @@
-//! A partition leader ends a long-running transaction only if its coordinator confirms that it is
-//! not open.
+//! A partition leader ends a long-running transaction only if the coordinator confirms that the
+//! transaction is no longer open.
 
 use std::time::Duration;
 
@@ -45,6 +45,7 @@ enum Outcome {
 
 /// Starts a cluster whose first broker is the coordinator and whose second broker leads the test
 /// topic.
+// RENAME cluster start_cluster
 fn cluster() -> Fixture {
     let mut fixture = Fixture::running(
         Layout::Separate(2),
@@ -57,6 +58,7 @@ fn cluster() -> Fixture {
     wait_for_coordinator(fixture)
 }
 
+// RENAME at_leader with_leader_as_target
 fn at_leader(fixture: &mut Fixture, action: impl FnOnce(&mut Fixture)) {
     fixture.first_broker += 1;
     action(fixture);
@@ -103,7 +105,7 @@ fn add_other_topic(fixture: &mut Fixture, producer: &InitProducerIdResponse) {
     assert_eq!(state(fixture), (0, "Ongoing".to_owned()));
 }
 
-/// Version 5 of the request bumps the producer epoch; earlier versions do not.
+/// Commits the transaction. `EndTxn` version 5 bumps the producer epoch; earlier versions do not.
 fn commit(fixture: &mut Fixture, version: i16, producer: &InitProducerIdResponse) {
     let request = EndTxnRequest {
         transactional_id: TRANSACTIONAL_ID.into(),
@@ -115,6 +117,7 @@ fn commit(fixture: &mut Fixture, version: i16, producer: &InitProducerIdResponse
 }
 
 /// Gives the leader time to end the first transaction in the test topic, and returns its outcome.
+// RENAME outcome wait_for_outcome
 fn outcome(fixture: &mut Fixture) -> Outcome {
     fixture.run(DETECTION_MS);
     current_outcome(fixture)
@@ -169,7 +172,7 @@ fn transaction_of_unknown_producer_is_aborted() {
 }
 
 #[test]
-fn unfiltered_lookup_requires_cluster_action() {
+fn unfiltered_transaction_lookup_requires_cluster_action() {
     let unfiltered = "__highwater_unfiltered";
     let mut fixture = cluster();
     begin_transaction(&mut fixture, TIMEOUT_MS);
@@ -215,8 +218,8 @@ fn transaction_stays_open_if_producer_writes_during_lookup() {
         while lookups(&fixture) == 0 {
             fixture.run(50);
         }
-        // Lookups are ten seconds apart. The second one decides, and finds the coordinator paused
-        // for less than its session timeout.
+        // Lookups are ten seconds apart, and the second one decides the outcome. Pause the
+        // coordinator during that lookup, for less than its session timeout.
         fixture.run(9800);
         let coordinator = fixture.cluster.process(fixture.first_broker);
         let pause = Duration::from_millis(500);
@@ -247,7 +250,7 @@ fn commit_of_restarted_producer_does_not_commit_hanging_transaction() {
 }
 
 #[test]
-fn hanging_transaction_is_aborted_before_later_epoch_commits() {
+fn hanging_transaction_is_aborted_even_if_later_epoch_commits() {
     let mut fixture = cluster();
     let producer = init_producer(&mut fixture, TIMEOUT_MS);
     write_record(&mut fixture, &producer);
@@ -266,3 +269,4 @@ fn hanging_transaction_is_committed_if_commit_bumped_epoch() {
     commit(&mut fixture, 5, &producer);
     assert_eq!(outcome(&mut fixture), Outcome::Committed);
 }
+// RENAME all seen recorded

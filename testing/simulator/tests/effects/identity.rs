@@ -52,7 +52,7 @@ fn node_runs_configured_roles() {
 }
 
 #[test]
-fn metadata_advertises_address_of_request_listener() {
+fn metadata_returns_advertised_address_of_the_listener_used() {
     let lines = "log.dirs=/data\n\
                  controller.listener.names=CONTROLLER\n\
                  listeners=CLIENTS://n1:9092,BROKERS://n1:9094,CONTROLLER://n1:9093\n\
@@ -145,3 +145,5 @@ fn logs_and_metadata_are_stored_in_configured_directories() {
         assert!(has(&format!("{metadata}/__cluster_metadata-0")), "{lines}");
     }
 }
+// RENAME all own base
+// RENAME all folder dir

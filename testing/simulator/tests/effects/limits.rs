@@ -57,7 +57,7 @@ fn fetch_session_is_not_created_without_cache_slots() {
 }
 
 #[test]
-fn describe_topic_partitions_is_limited_by_partition_size_limit() {
+fn describe_topic_partitions_response_respects_partition_limit() {
     for (line, partitions) in [("", 5), ("max.request.partition.size.limit=2\n", 2)] {
         let mut fixture =
             Fixture::running(Layout::Combined(1), &format!("num.partitions=5\n{line}"));
@@ -99,3 +99,4 @@ fn forwarded_request_fails_after_request_timeout() {
         assert!(pending.is_finished(), "{line}");
     }
 }
+// RENAME all whole complete

@@ -53,3 +53,4 @@ fn snapshot_fetches_use_configured_max_bytes() {
         .collect();
     assert_eq!(sizes, [(false, 400), (true, 400)].into());
 }
+// RENAME all late lagging

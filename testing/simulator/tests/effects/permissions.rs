@@ -9,9 +9,10 @@ use crate::fixture::{Fixture, Layout, START_TIME_MS, TOPIC, record};
 
 pub(crate) const AUTHORIZER: &str =
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
-/// Allows access to resources without ACLs, so that a test can set itself up.
+/// Allows access to resources without ACLs, so that a test can create its topics and ACLs.
 pub(crate) const ALLOW_IF_NO_ACL: &str = "allow.everyone.if.no.acl.found=true\n";
 const GROUP: &str = "billing";
+// RENAME TOPICS TOPIC_RESOURCE_TYPE
 const TOPICS: i8 = 2;
 
 const TOPIC_DENIED: ErrorCode = ErrorCode::TopicAuthorizationFailed;
@@ -513,8 +514,8 @@ const UNCHECKED_APIS: [ApiKey; 13] = [
     ApiKey::StreamsGroupHeartbeat,
 ];
 
-/// Sends the requests of an API and, if access is denied, checks their errors. Returns `false` for
-/// an API that is missing here.
+/// Sends the requests of an API and, if access is denied, checks their errors. Returns `false` if
+/// this file has no request for the API.
 pub(crate) fn send_requests(fixture: &mut Fixture, api: ApiKey, access: Access) -> bool {
     let check = &mut ApiCheck {
         fixture,
@@ -561,7 +562,7 @@ fn super_user_needs_no_acl() {
 }
 
 #[test]
-fn follower_list_offsets_needs_only_cluster_action() {
+fn list_offsets_from_follower_needs_only_cluster_action() {
     let mut fixture = Fixture::running(
         Layout::Combined(1),
         &format!("{AUTHORIZER}{ALLOW_IF_NO_ACL}"),
@@ -604,7 +605,7 @@ fn repair_fetch_needs_cluster_action_but_not_read() {
     let image = fixture.cluster.broker(0).unwrap().image();
     let mut request = crate::test_client::single_batch_fetch(TOPIC, 0, 0);
     (request.topics[0].topic_id, request.max_wait_ms) = (image.topic(TOPIC).unwrap().id, 0);
-    // An ACL for another user closes the resource to the test client.
+    // Once a resource has an ACL for another user, the test client is denied access to it.
     for (resource_type, name, repair) in [
         (TOPICS, TOPIC, 0),
         (4, "kafka-cluster", TOPIC_DENIED.code()),

@@ -55,7 +55,8 @@ fn byte_rate_quotas_use_configured_windows() {
         let pending = fixture.begin_produce(TOPIC, batch_of_size(50_000));
         let response = pending.wait::<ProduceRequest>(&mut fixture.cluster);
         assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
-        // 50 KB take 50 s at this rate, minus the full windows that count from the start.
+        // At this rate 50 KB take 50 s. The quota windows count as already elapsed, so subtract
+        // them.
         let expected = 50_000 - seconds * 1000;
         let throttled = response.throttle_time_ms;
         assert!((throttled - expected).abs() < 1000, "{line}{throttled}");
@@ -112,7 +113,7 @@ fn controller_mutation_quota_uses_configured_windows() {
 }
 
 #[test]
-fn connection_rates_reach_driver_from_every_level() {
+fn connection_rate_limits_apply_from_every_config_source() {
     for source in ConfigSource::for_broker_setting("max.connection.creation.rate", "70") {
         let fixture = Fixture::single_node(
             "listener.name.plaintext.max.connection.creation.rate=7\n",
@@ -209,7 +210,7 @@ fn catches_up(fixture: &mut Fixture, seconds: u64) -> bool {
 }
 
 #[test]
-fn replication_throttles_apply_from_every_level() {
+fn replication_throttles_apply_from_every_config_source() {
     let mut fixture = start_reassignment("", &ConfigSource::Unset, 20, 1);
     assert!(catches_up(&mut fixture, 5), "nothing is throttled");
     for (key, one) in [
@@ -241,7 +242,7 @@ fn replication_throttle_uses_configured_windows() {
 }
 
 #[test]
-fn max_lag_metric_follows_throttled_replica() {
+fn max_lag_metric_reports_lag_of_throttled_replica() {
     let max_lag = |fixture: &Fixture| -> i64 {
         let mut text = metrics::Exposition::default();
         let follower = fixture.cluster.broker(2).expect("the broker is running");
@@ -259,3 +260,5 @@ fn max_lag_metric_follows_throttled_replica() {
     assert!(catches_up(&mut fixture, 40));
     assert_eq!(max_lag(&fixture), 0);
 }
+// RENAME all everybody default_user
+// RENAME all one node

@@ -14,11 +14,13 @@ use crate::fixture::{
 /// Keeps an unresponsive broker unfenced and in the ISR for a minute.
 const LONG_TIMEOUTS: &str = "broker.session.timeout.ms=60000\nreplica.lag.time.max.ms=60000\n";
 
+// RENAME two_replicas start_with_two_replicas
 fn two_replicas(properties: &str) -> Fixture {
     Fixture::with_replicas(Layout::Separate(2), 2, properties, &ConfigSource::Unset)
 }
 
 /// Returns the leader and the ISR of the test partition on the active controller.
+// RENAME state leader_and_isr
 fn state(fixture: &Fixture) -> (i32, Vec<i32>) {
     let active = fixture.active_controller().expect("an active controller");
     let image = fixture
@@ -33,6 +35,7 @@ fn state(fixture: &Fixture) -> (i32, Vec<i32>) {
 }
 
 #[test]
+// RENAME local number field
 fn follower_fetches_use_configured_limits() {
     type FetchField = fn(&FetchRequest) -> Option<i32>;
     let of_partition: FetchField = |request| {
@@ -67,6 +70,7 @@ fn follower_fetches_use_configured_limits() {
 }
 
 #[test]
+// RENAME local often count_connection_attempts
 fn follower_backs_off_between_connections_to_dead_leader() {
     let often = |line: &str| {
         let mut fixture = two_replicas(&format!(
@@ -140,6 +144,8 @@ fn high_watermark_is_checkpointed_at_configured_interval() {
 }
 
 #[test]
+// RENAME local often enabled
+// RENAME local never disabled
 fn auto_rebalance_restores_preferred_leader_if_enabled() {
     let often = "leader.imbalance.check.interval.seconds=5\n";
     let never = "leader.imbalance.check.interval.seconds=5\nauto.leader.rebalance.enable=false\n";
@@ -160,7 +166,7 @@ fn auto_rebalance_restores_preferred_leader_if_enabled() {
 }
 
 #[test]
-fn min_isr_applies_from_every_level() {
+fn min_isr_applies_from_every_config_source() {
     let key = "min.insync.replicas";
     let rejected = ErrorCode::NotEnoughReplicas.code();
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
@@ -187,7 +193,7 @@ fn min_isr_applies_from_every_level() {
 }
 
 #[test]
-fn unclean_election_setting_applies_from_every_level() {
+fn unclean_election_setting_applies_from_every_config_source() {
     let key = "unclean.leader.election.enable";
     for layout in [Layout::Separate(2), Layout::Combined(5)] {
         let mut sources = vec![(ConfigSource::Unset, false)];
@@ -219,3 +225,8 @@ fn unclean_election_setting_applies_from_every_level() {
         }
     }
 }
+// RENAME all of_partition partition_max_bytes
+// RENAME all rarely with_backoff
+// RENAME all gives_up times_out
+// RENAME all given_up timeouts
+// RENAME all marks checkpoint

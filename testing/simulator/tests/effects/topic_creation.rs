@@ -12,6 +12,7 @@ use crate::fixture::{ConfigSource, Fixture, Layout, TOPIC};
 use crate::test_client::delete_topic_request;
 
 /// Returns the metadata of a topic from the first broker. Creates the topic if it is missing.
+// RENAME topic topic_metadata
 fn topic(fixture: &mut Fixture, name: &str) -> MetadataResponseTopic {
     let request = MetadataRequest {
         topics: Some(vec![MetadataRequestTopic {
@@ -26,6 +27,8 @@ fn topic(fixture: &mut Fixture, name: &str) -> MetadataResponseTopic {
 
 /// Returns the partition count and replication factor of a topic, or zeros if it is not created in
 /// time.
+// RENAME topic_dimensions partition_and_replica_counts
+// RENAME local found metadata
 fn topic_dimensions(fixture: &mut Fixture, name: &str) -> (usize, usize) {
     for _ in 0..20 {
         let found = topic(fixture, name);
@@ -113,6 +116,7 @@ fn topic_config_value(fixture: &mut Fixture, topic: &str, key: &str) -> Option<T
 }
 
 #[test]
+// RENAME local found actual
 fn internal_topics_use_configured_settings() {
     let lines = "offsets.topic.num.partitions=2\n\
                  offsets.topic.replication.factor=1\n\
@@ -174,3 +178,5 @@ fn internal_topics_are_created_in_single_broker_cluster() {
     let minimum = topic_config_value(&mut fixture, "__transaction_state", "min.insync.replicas");
     assert_eq!(minimum.as_deref(), Some("1"));
 }
+// RENAME all of_file configured
+// RENAME all numbers counts

@@ -35,6 +35,7 @@ const fn case(
 }
 
 impl Case {
+    // RENAME with with_properties
     const fn with(mut self, others: &'static str) -> Self {
         self.extra_properties = others;
         self
@@ -42,13 +43,15 @@ impl Case {
 }
 
 /// Runs the retention check every 100 ms.
+// RENAME RETENTION FREQUENT_RETENTION
 const RETENTION: &str = "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
-/// Like [`RETENTION`], and rolls a segment when a record is a day newer than its first record.
+/// Like [`FREQUENT_RETENTION`], but also rolls a segment once a record is a day newer than the
+/// segment's first record.
 const DAILY_SEGMENTS: &str =
     "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\nlog.roll.hours=23\n";
 
 #[test]
-fn topic_settings_apply_from_every_level() {
+fn topic_settings_apply_from_every_config_source() {
     let cases = [
         case("cleanup.policy", "compact", rejects_keyless_records),
         case("compression.type", "zstd", stores_zstd),
@@ -138,8 +141,9 @@ fn stores_more_than_by_default(fixture: &mut Fixture) -> bool {
     fixture.file_size(TOPIC, SEGMENT) > fixture.file_size("reference", SEGMENT)
 }
 
-/// Returns whether a write is flushed soon. The injected flush error stops the node, which has only
-/// one disk.
+/// Returns whether a write is flushed within five seconds. The flush is detected through an
+/// injected error, which stops the single-disk node.
+// RENAME flushes flushes_writes
 fn flushes(fixture: &mut Fixture) -> bool {
     fixture.disk().inject(DiskFault {
         operation: DiskOperation::Flush,
@@ -225,3 +229,4 @@ fn rejects_large_decompressed_records(fixture: &mut Fixture) -> bool {
     builder.append(Timestamp(START_TIME_MS), Some(b"key"), Some(&value), &[]);
     fixture.produce(TOPIC, builder.build()).error_code != 0
 }
+// RENAME all others properties

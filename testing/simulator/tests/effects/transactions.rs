@@ -21,10 +21,12 @@ use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC};
 use crate::test_client;
 
 pub(crate) const TRANSACTIONAL_ID: &str = "payments";
+// RENAME TRANSACTION TRANSACTION_KEY_TYPE
 const TRANSACTION: i8 = 1;
 pub(crate) const SINGLE_STATE_PARTITION: &str = "transaction.state.log.num.partitions=1\n";
 
 /// Starts a broker and waits until it coordinates transactions.
+// RENAME coordinator start_coordinator
 fn coordinator(properties: &str) -> Fixture {
     let fixture = Fixture::single_node(
         &format!("{SINGLE_STATE_PARTITION}{properties}"),
@@ -81,6 +83,7 @@ pub(crate) fn begin_transaction(fixture: &mut Fixture, timeout_ms: i32) -> InitP
 }
 
 /// Writes the first record of a transaction with the timestamp `time`. Returns the error code.
+// RENAME write write_transactional
 pub(crate) fn write(
     fixture: &mut Fixture,
     version: i16,
@@ -114,6 +117,7 @@ pub(crate) fn produce_request((id, epoch): (i64, i16), sequence: i32, time: i64)
 }
 
 /// Returns the error code and the transaction state from DescribeTransactions.
+// RENAME state transaction_state
 pub(crate) fn state(fixture: &mut Fixture) -> (i16, String) {
     let request = DescribeTransactionsRequest {
         transactional_ids: vec![TRANSACTIONAL_ID.into()],
@@ -200,7 +204,7 @@ fn coordinator_loads_transactions_in_chunks_of_load_buffer_size() {
 }
 
 #[test]
-fn partition_verification_can_be_disabled_at_every_level() {
+fn partition_verification_can_be_disabled_from_every_config_source() {
     let key = "transaction.partition.verification.enable";
     let rejected = ErrorCode::InvalidTxnState.code();
     let mut sources = vec![(ConfigSource::Unset, rejected)];
@@ -210,8 +214,8 @@ fn partition_verification_can_be_disabled_at_every_level() {
         let mut fixture =
             wait_for_coordinator(Fixture::single_node(SINGLE_STATE_PARTITION, &source));
         let producer = init_producer(&mut fixture, 60_000);
-        // In this Produce version the client must add the partition to the transaction, and it has
-        // not.
+        // With this Produce version, the client must add the partition to the transaction itself.
+        // This client does not.
         let producer = (producer.producer_id, producer.producer_epoch);
         assert_eq!(
             write(&mut fixture, 9, producer, START_TIME_MS),
@@ -221,8 +225,8 @@ fn partition_verification_can_be_disabled_at_every_level() {
     }
 }
 
-/// The leader tries to add the partition to a new transaction while the previous one is still
-/// ending, because a paused follower keeps its marker uncommitted.
+/// The leader tries to add the partition to a new transaction while the previous transaction is
+/// still completing. A paused follower keeps the previous marker uncommitted.
 #[test]
 fn leader_retries_add_partitions_with_configured_backoff() {
     let count_requests = |lines: &str| {
@@ -268,7 +272,7 @@ fn leader_retries_add_partitions_with_configured_backoff() {
 }
 
 #[test]
-fn long_idle_transaction_is_counted_as_late() {
+fn idle_transaction_is_counted_in_late_transactions_metric() {
     let late = |fixture: &Fixture| {
         let mut text = metrics::Exposition::default();
         let broker = fixture
@@ -365,3 +369,13 @@ fn fetch_lists_only_aborted_transactions_of_returned_records() {
         assert_eq!(first_offsets, expected);
     }
 }
+// RENAME all began start
+// RENAME all often frequent_check
+// RENAME all short short_expiration
+// RENAME all gone not_found
+// RENAME all loading_took load_time
+// RENAME all whole default_time
+// RENAME all by_batch small_buffer_time
+// RENAME all seen requests
+// RENAME all seldom slower
+// RENAME all late late_count

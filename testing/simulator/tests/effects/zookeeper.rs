@@ -31,8 +31,8 @@ fn metadata_is_stored_under_configured_chroot() {
     }
 }
 
-/// The controller must respond to ApiVersions before the broker on the same listener serves
-/// requests.
+/// The controller must respond to ApiVersions even though the broker, which shares its listener, is
+/// not serving requests yet.
 #[test]
 fn single_node_registers_with_its_own_controller() {
     let cluster = start_cluster(1, "");
@@ -67,7 +67,7 @@ fn unresponsive_controller_is_replaced_after_session_timeout() {
 }
 
 #[test]
-fn connection_timeout_and_tls_protocols_reach_driver() {
+fn zookeeper_client_uses_configured_timeout_and_tls_protocols() {
     let opened = |lines: &str| {
         let text = format!(
             "broker.id=1\n\
@@ -90,3 +90,6 @@ fn connection_timeout_and_tls_protocols_reach_driver() {
         (50, false)
     );
 }
+// RENAME all takes failover_secs
+// RENAME all opened client_settings
+// RENAME all late with_long_session

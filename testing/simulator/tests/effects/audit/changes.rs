@@ -1,5 +1,5 @@
-//! The audit lines of every API that changes something. Where possible, a request also has an item
-//! that fails.
+//! Checks the audit lines of every API that changes state. Where possible, each request also
+//! includes an item that fails.
 
 use bytes::Bytes;
 use codec::Text;
@@ -20,6 +20,7 @@ const PROTECTED: &str = "payroll";
 
 /// Sends a request and asserts the summaries of its audit lines.
 #[track_caller]
+// RENAME expect assert_audit_lines
 fn expect<R: Request>(fixture: &mut Fixture, version: i16, request: &R, expected: &[&str]) {
     let summaries = audited(fixture, R::KEY, |fixture| {
         drop(fixture.send(version, request))
@@ -27,13 +28,14 @@ fn expect<R: Request>(fixture: &mut Fixture, version: i16, request: &R, expected
     assert_eq!(summaries, expected, "{}", R::KEY);
 }
 
+// RENAME automatic_creation check_auto_creation
 fn automatic_creation(fixture: &mut Fixture) {
     let topic = |name: &str| metadata::MetadataRequestTopic {
         name: Some(name.into()),
         ..Default::default()
     };
-    // Create and Delete on the cluster would override the ACLs of topics, so it allows only Alter,
-    // ClusterAction and AlterConfigs.
+    // Allow only Alter, ClusterAction and AlterConfigs on the cluster, because Create and Delete on
+    // the cluster would override the topic ACLs.
     let mut creations = [7, 9, 11]
         .map(|operation| acl((4, "kafka-cluster"), "User:*", operation, 3))
         .to_vec();
@@ -185,6 +187,7 @@ fn delete_offsets(fixture: &mut Fixture) {
     );
 }
 
+// RENAME acls check_acl_changes
 fn acls(fixture: &mut Fixture) {
     let details = "TOPIC invoices acl_host=* acl_principal=User:bob operation=READ \
                    pattern=LITERAL permission=ALLOW";
@@ -314,6 +317,7 @@ fn set_log_dir(fixture: &mut Fixture) {
     );
 }
 
+// RENAME quotas check_quota_changes
 fn quotas(fixture: &mut Fixture) {
     for (remove, action) in [(false, "set_quota"), (true, "delete_quota")] {
         let expected = format!("{action} QUOTA dave entity_types=user setting=producer_byte_rate");
@@ -326,6 +330,7 @@ fn quotas(fixture: &mut Fixture) {
     }
 }
 
+// RENAME credentials check_credential_changes
 fn credentials(fixture: &mut Fixture) {
     expect(
         fixture,
@@ -341,8 +346,9 @@ fn credentials(fixture: &mut Fixture) {
     );
 }
 
-/// Sends a request to the active controller as a broker forwards it, because simulated clients
-/// cannot authenticate here.
+/// Sends a request to the active controller in an envelope, as a forwarding broker would. This is
+/// needed because simulated clients cannot authenticate here.
+// RENAME forwarded send_forwarded
 fn forwarded<R: Request>(
     fixture: &mut Fixture,
     version: i16,
@@ -366,7 +372,7 @@ fn forwarded<R: Request>(
 }
 
 #[test]
-fn delegation_token_changes_name_the_owner() {
+fn audit_lines_of_delegation_tokens_include_owner() {
     let fixture = &mut open_cluster(Store::Kraft, 1);
     let creations = vec![acl((7, "User:root"), "User:other", 13, 3)];
     fixture.send(3, &create_acls::CreateAclsRequest { creations });
@@ -418,7 +424,7 @@ fn update_features(fixture: &mut Fixture) {
 }
 
 #[test]
-fn unregistration_names_the_node() {
+fn audit_line_of_unregistration_includes_node_id() {
     let fixture = &mut Fixture::running(Layout::Combined(3), "");
     let member = (1..3)
         .find(|member| fixture.active_controller() != Some(*member))
@@ -532,7 +538,7 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
 }
 
 #[test]
-fn every_api_records_exactly_its_changes() {
+fn every_api_logs_exactly_the_changes_it_makes() {
     for store in [Store::Kraft, Store::Zookeeper] {
         let fixture = &mut open_cluster(store, 2);
         fixture.create_topic(PROTECTED, 1, &[]);

@@ -12,6 +12,7 @@ use tracing_subscriber::layer::{Context, Layer, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 #[derive(Default, Debug)]
+// RENAME Lines CapturedLines
 pub(super) struct Lines {
     pub(super) audit: Vec<Value>,
     /// Denials and changes in the node's log.
@@ -22,6 +23,7 @@ thread_local! {
     static LINES: RefCell<Lines> = RefCell::default();
 }
 
+// RENAME Capture CaptureLayer
 struct Capture;
 
 impl<S: Subscriber> Layer<S> for Capture {
@@ -64,6 +66,7 @@ pub(super) fn field<'a>(line: &'a Value, name: &str) -> &'a str {
 
 /// Summarizes a line as its action or denied operation, its resource, and its details in
 /// alphabetical order.
+// RENAME summary summarize
 pub(super) fn summary(line: &Value) -> String {
     let resource = field(line, "resource");
     if line["event"] == "denied" {

@@ -51,6 +51,7 @@ fn start_fixture(mut cluster: Cluster) -> Fixture {
 }
 
 /// Starts a cluster whose authorizer allows access to resources without ACLs.
+// RENAME open_cluster start_permissive_cluster
 fn open_cluster(store: Store, nodes: usize) -> Fixture {
     let common = format!(
         "{ALLOW_IF_NO_ACL}offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\n"
@@ -95,7 +96,8 @@ fn served_apis(fixture: &mut Fixture, port: u16) -> Vec<ApiKey> {
         .collect()
 }
 
-/// Returns the administrative state in the metadata, as pairs of a resource and a fact about it.
+/// Returns the administrative state in the metadata as `(resource name, description)` pairs.
+// RENAME metadata_facts metadata_snapshot
 fn metadata_facts(fixture: &Fixture) -> BTreeSet<(String, String)> {
     let image = fixture.cluster.broker(0).expect("a broker").image();
     let security = image.security_and_quotas();
@@ -138,8 +140,10 @@ fn metadata_facts(fixture: &Fixture) -> BTreeSet<(String, String)> {
     facts
 }
 
-/// Runs `send`, checks that its audit lines name exactly the resources whose metadata changed, and
-/// returns their summaries.
+/// Runs `send`, checks that the resulting audit lines list exactly the resources whose metadata
+/// changed, and returns a summary of each line.
+// RENAME audited capture_audit
+// RENAME local named logged
 fn audited(fixture: &mut Fixture, api: ApiKey, send: impl FnOnce(&mut Fixture)) -> Vec<String> {
     let before = metadata_facts(fixture);
     lines::take();
@@ -309,7 +313,7 @@ fn every_denied_api_records_its_operation_and_resource() {
 }
 
 #[test]
-fn allowed_apis_record_no_denial_and_only_real_changes() {
+fn allowed_requests_log_only_actual_changes() {
     for store in [Store::Kraft, Store::Zookeeper] {
         let mut fixture = open_cluster(store, 1);
         for api in served_apis(&mut fixture, BROKER_PORT) {
@@ -382,7 +386,8 @@ fn denied_fetch_records_one_line_per_resource() {
 }
 
 #[test]
-fn large_request_lists_every_change_without_an_authorizer() {
+// RENAME local named logged
+fn large_request_logs_every_change_even_without_authorizer() {
     let mut fixture = Fixture::running(Layout::Combined(1), "");
     let users: Vec<_> = (0..1_200).map(|number| format!("user-{number}")).collect();
     lines::take();
@@ -403,7 +408,8 @@ fn large_request_lists_every_change_without_an_authorizer() {
 }
 
 #[test]
-fn partial_and_unconfirmed_commits_audit_only_possible_changes() {
+// RENAME local named resources_with
+fn partial_commits_log_only_changes_that_may_have_applied() {
     let faults = MemoryFaults {
         partial_one_in: 4,
         unknown_one_in: 4,
@@ -470,7 +476,7 @@ fn internal_topic_is_created_by_node_principal_without_acl() {
 }
 
 #[test]
-fn group_deletion_is_unconfirmed_if_its_commit_times_out() {
+fn group_deletion_is_logged_as_unconfirmed_on_commit_timeout() {
     let properties = "offsets.topic.num.partitions=1\n\
                       offsets.topic.replication.factor=2\n\
                       offsets.commit.timeout.ms=100\n";
@@ -517,3 +523,6 @@ fn group_deletion_is_unconfirmed_if_its_commit_times_out() {
         )]
     );
 }
+// RENAME all seen recorded
+// RENAME all facts entries
+// RENAME all fact description

@@ -1,4 +1,4 @@
-//! In a ZooKeeper cluster only the active controller has the metadata, and with it the ACLs.
+//! In a ZooKeeper cluster, only the active controller has the metadata, including the ACLs.
 
 use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
