@@ -115,6 +115,7 @@ impl fmt::Debug for Broker {
     }
 }
 
+// RENAME new_incarnation new_incarnation_id
 fn new_incarnation(entropy: &dyn Entropy) -> IncarnationId {
     let mut bytes = [0; 16];
     entropy.fill(&mut bytes);
@@ -252,6 +253,7 @@ impl Broker {
 
     /// Reports the outcome of an append or deletion to the request or coordinator that is waiting
     /// for it.
+    // RENAME on_settled on_wait_completed
     fn on_settled(
         &self,
         cx: &mut Context<'_>,
@@ -361,6 +363,7 @@ impl Broker {
     }
 
     /// Returns whether the connection uses the inter-broker listener of this or any other broker.
+    // RENAME is_for_brokers is_inter_broker_connection
     pub fn is_for_brokers(&self, from: &ConnectionInfo) -> bool {
         access::is_for_brokers(&self.shared, from)
     }
@@ -414,7 +417,8 @@ fn complete_call(
     call: CallId,
     response: Result<Response, CallError>,
 ) {
-    // Each part keeps its own calls in flight. Every part with a `Calls` field must be listed here.
+    // Each component tracks its own in-flight calls, so every component that has a `Calls` field
+    // must be listed here.
     macro_rules! deliver {
         ($part:ident) => {
             deliver!($part, |broker| &broker.$part)
@@ -441,6 +445,7 @@ fn complete_call(
 }
 
 /// Runs a response handler directly, or on the background thread if it opens or repairs logs.
+// RENAME route run_response_handler
 fn route(
     lane: Lane,
     broker: &Broker,
@@ -548,3 +553,9 @@ impl Node for Broker {
         self.shared.deadlines.request_wakeup(out);
     }
 }
+// RENAME all why reason
+// RENAME all run registration
+// RENAME all round effects
+// RENAME all until end_offset
+// RENAME all due event
+// RENAME all work disk_job

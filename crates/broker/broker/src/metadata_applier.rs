@@ -104,3 +104,6 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
     }
     broker.forwarding.release(cx);
 }
+// RENAME all acting catch_up
+// RENAME all is_first just_caught_up
+// RENAME all is_transferring is_in_controlled_shutdown

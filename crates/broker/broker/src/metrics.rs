@@ -28,6 +28,7 @@ impl Broker {
 
 /// Returns the value of Kafka's `BrokerState`: 1 (starting), 3 (running) or 6 (pending controlled
 /// shutdown).
+// RENAME state_number broker_state_code
 fn state_number(broker: &Broker, image: &Image) -> u64 {
     if broker.lifecycle.is_stopping() {
         6
@@ -80,3 +81,4 @@ fn expose_transactions(broker: &Broker, text: &mut Exposition) {
     let late = broker.hanging_transactions.late_partitions();
     text.value(&metric::LATE_TRANSACTIONS, late);
 }
+// RENAME all late backlog

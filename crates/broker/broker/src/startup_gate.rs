@@ -25,6 +25,7 @@ pub(crate) struct StartupGate {
 impl StartupGate {
     /// Queues the request and returns `None` if the gate is closed. Otherwise hands the request
     /// back.
+    // RENAME local early queue
     pub(crate) fn hold_if_closed(
         &self,
         from: &ConnectionInfo,
@@ -44,6 +45,8 @@ impl StartupGate {
     }
 
     /// Drops the queued requests of a closed connection.
+    // RENAME local early request
+    // RENAME forget remove_connection
     pub(crate) fn forget(&self, connection: ConnectionId) {
         if !self.open.load(Ordering::Acquire) {
             locked(&self.held).retain(|early| early.from.id != connection);
@@ -51,6 +54,7 @@ impl StartupGate {
     }
 
     /// Takes the queued requests, or opens the gate if there are none.
+    // RENAME local early queue
     fn take_or_open(&self) -> Vec<HeldRequest> {
         let mut early = locked(&self.held);
         if early.is_empty() {

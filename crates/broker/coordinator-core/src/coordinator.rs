@@ -169,3 +169,9 @@ impl<S: Shard> Coordinator<S> {
         }));
     }
 }
+// RENAME all answers responses
+// RENAME all answer response
+// RENAME all why failure
+// RENAME all by producer
+// RENAME all due ready
+// RENAME all act operation

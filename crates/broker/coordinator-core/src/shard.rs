@@ -143,3 +143,6 @@ pub enum WriteFailure {
     /// The log already has a marker from a newer coordinator epoch.
     CoordinatorFenced,
 }
+// RENAME all answer response
+// RENAME all why failure
+// RENAME all _why _failure

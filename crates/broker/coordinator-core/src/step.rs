@@ -14,6 +14,7 @@ type ReadResponse<S> = Box<dyn FnOnce(&S) -> <S as Shard>::Response + Send>;
 
 /// A response that has not been sent yet.
 pub(crate) enum PendingResponse<S: Shard> {
+    // RENAME Answer Ready
     Answer(Ticket, S::Response),
     /// The response is computed from the shard's state when it is released.
     Read(Ticket, ReadResponse<S>),
@@ -32,6 +33,7 @@ impl<S: Shard> PendingResponse<S> {
 pub struct Step<'a, S: Shard> {
     pub now: Now,
     writes: &'a mut PendingWrites<S>,
+    // RENAME due ready_responses
     due: Vec<PendingResponse<S>>,
     has_appended: bool,
 }
@@ -47,6 +49,7 @@ impl<'a, S: Shard> Step<'a, S> {
     }
 
     /// Returns the responses that can be sent immediately.
+    // RENAME into_due into_ready_responses
     pub(crate) fn into_due(self) -> Vec<PendingResponse<S>> {
         self.due
     }
@@ -108,3 +111,4 @@ impl<'a, S: Shard> Step<'a, S> {
         }
     }
 }
+// RENAME all answer response

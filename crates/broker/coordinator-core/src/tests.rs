@@ -20,6 +20,7 @@ struct Counters {
 }
 
 impl Counters {
+    // RENAME count increment
     fn count(&mut self, ticket: u64, name: &'static str, step: &mut Step<'_, Self>) {
         let value = self.value(name) + 1;
         step.append(vec![(name, value)]);
@@ -108,6 +109,7 @@ impl Fixture {
         }
     }
 
+    // RENAME count increment
     fn count(&mut self, ticket: u64, name: &'static str) -> Responses<Counters> {
         let count =
             |counters: &mut Counters, step: &mut Step<'_, _>| counters.count(ticket, name, step);
@@ -188,7 +190,8 @@ fn records_appended_by_commit_callback_are_written() {
     assert_eq!(running.coordinator.shard().value("prizes"), 1);
 }
 
-/// SplitMix64.
+/// Returns a pseudo-random number below `limit`, using SplitMix64.
+// RENAME below random_below
 fn below(state: &mut u64, limit: u64) -> u64 {
     *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
     let mut z = *state;
@@ -244,3 +247,14 @@ fn failover_keeps_acked_writes_and_responds_exactly_once() {
         assert!(highest > 10, "seed {seed} made too little progress");
     }
 }
+// RENAME all running fixture
+// RENAME all why failure
+// RENAME all answers responses
+// RENAME all answer response
+// RENAME all refused rejected
+// RENAME all seen outcomes
+// RENAME all late timed_out
+// RENAME all asked sent
+// RENAME all answered responded
+// RENAME all doing action
+// RENAME all reported completed

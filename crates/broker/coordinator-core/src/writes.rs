@@ -70,12 +70,13 @@ impl<S: Shard> PendingWrites<S> {
     }
 
     /// Returns the next batch to append.
+    // RENAME unwritten next_unwritten
     pub(crate) fn unwritten(&self) -> Option<Content<S::Record>> {
         let batch = self.batches.get(self.first_unwritten())?;
         Some(batch.content.clone())
     }
 
-    /// Records the end offset of the batch that [`PendingWrites::unwritten`] returned.
+    /// Records the end offset of the batch that [`PendingWrites::next_unwritten`] returned.
     pub(crate) fn mark_written(&mut self, written: AppendedBatch) {
         let place = self.first_unwritten();
         let before = place.checked_sub(1);
@@ -130,3 +131,5 @@ impl<S: Shard> PendingWrites<S> {
             .unwrap_or(Instant::NEVER)
     }
 }
+// RENAME all place index
+// RENAME all before previous

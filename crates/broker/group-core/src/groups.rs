@@ -21,6 +21,7 @@ pub struct Groups {
     pub(crate) groups: BTreeMap<GroupId, Group>,
     pub(crate) offsets: Offsets,
     timers: Timers,
+    // RENAME next_sweep next_expiry_check
     next_sweep: Instant,
 }
 
@@ -76,6 +77,7 @@ impl Groups {
         }
     }
 
+    // RENAME check_join validate_join
     fn check_join(&self, request: &Join) -> Result<(), GroupError> {
         let limits = &self.settings;
         if request.group.is_empty() {
@@ -417,3 +419,8 @@ fn visible_state(state: GroupState) -> GroupState {
         state
     }
 }
+// RENAME all found existing
+// RENAME all known entry
+// RENAME all why failure
+// RENAME all is_refused is_rejected
+// RENAME all answer response

@@ -77,6 +77,7 @@ pub enum GroupRecord {
 impl GroupRecord {
     /// Returns the approximate encoded size in bytes.
     pub(crate) fn size_estimate(&self) -> usize {
+        // RENAME FIXED OVERHEAD_BYTES
         const FIXED: usize = 64;
         match self {
             Self::Offset {
@@ -101,7 +102,7 @@ impl GroupRecord {
 
 /// Appends records, split into batches that stay below the log's size limit.
 pub(crate) fn append_in_batches(records: Vec<GroupRecord>, step: &mut Step<'_, Groups>) {
-    /// Well below any reasonable `max.message.bytes`.
+    /// Maximum batch size, well below any reasonable `max.message.bytes`.
     const BATCH_BYTES: usize = 256 * 1024;
     let mut batch = Vec::new();
     let mut bytes = 0;

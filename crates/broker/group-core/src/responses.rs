@@ -239,3 +239,4 @@ pub struct DescribedGroup {
     pub protocol: Arc<str>,
     pub members: Vec<DescribedMember>,
 }
+// RENAME all why failure

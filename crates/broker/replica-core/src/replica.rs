@@ -145,8 +145,8 @@ impl Replica {
         }
     }
 
-    /// Records whether a follower has lost contact with its leader, or a leader with both the
-    /// controllers and its followers. A new leader epoch clears the flag.
+    /// Records whether this replica has lost contact: a follower with its leader, or a leader with
+    /// both the controllers and its followers. A new leader epoch clears the flag.
     pub fn set_lost_contact(&mut self, has_lost_contact: bool) {
         self.has_lost_contact = has_lost_contact;
     }
@@ -176,9 +176,9 @@ impl Replica {
     /// Applies committed partition metadata. Outdated metadata is ignored, and applying the same
     /// metadata twice is harmless.
     ///
-    /// A new leader's caller must add the epoch to the log's leader epoch cache at
-    /// [`Leader::epoch_start`] *before* serving any request (KAFKA-7415). It must also complete the
-    /// requests that were waiting for the partition.
+    /// If this replica becomes the leader, the caller must add the epoch to the log's leader epoch
+    /// cache at [`Leader::epoch_start`] *before* serving any request (KAFKA-7415). It must also
+    /// complete the requests that were waiting for the partition.
     pub fn apply_assignment(
         &mut self,
         now: Instant,
@@ -275,6 +275,7 @@ impl Replica {
     /// watermark reaches the start of its epoch, it can be lower than the one that the previous
     /// leader reported.
     #[must_use]
+    // RENAME may_report_end may_report_latest_offset
     pub fn may_report_end(&self) -> bool {
         self.leader()
             .is_some_and(|leader| self.offsets.high_watermark >= leader.epoch_start())
@@ -323,6 +324,7 @@ impl Replica {
 
     /// Records the deletion of offsets below `log_start`, and returns the resulting log start
     /// offset.
+    // RENAME on_log_start advance_log_start
     pub fn on_log_start(&mut self, log_start: Offset) -> Offset {
         self.offsets.log_start = self
             .offsets
@@ -371,3 +373,7 @@ impl Replica {
         }
     }
 }
+// RENAME all is_known is_state_known
+// RENAME all moved effects
+// RENAME all same is_unchanged
+// RENAME all own_end local_end

@@ -9,12 +9,14 @@ use types::{BrokerEpoch, BrokerId, Instant, LeaderEpoch, Offset, PartitionEpoch}
 
 use crate::*;
 
+// RENAME LAG LAG_MAX
 const LAG: Duration = Duration::from_secs(10);
 
 fn ids(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().map(|&id| BrokerId(id)).collect()
 }
 
+// RENAME second at_second
 fn second(at: u64) -> Instant {
     Instant(at * 1_000_000_000)
 }
@@ -148,7 +150,7 @@ fn record_commits_when_all_isr_members_have_it() {
 }
 
 #[test]
-fn under_min_isr_commits_nothing_and_rejects_acks_all() {
+fn leader_under_min_isr_commits_nothing_and_rejects_acks_all() {
     let mut fixture = Fixture::leader(&[1], 0, 2);
     let _ = fixture.append(10);
     assert_eq!(fixture.watermark(), 0, "not even for acks=1");
@@ -230,8 +232,8 @@ fn isr_shrink_advances_high_watermark_only_after_metadata_update() {
     assert_eq!(fixture.watermark(), 10);
 }
 
-/// The controller raised `min.insync.replicas` before it committed the shrink, so it keeps broker 2
-/// in the ELR.
+/// The controller raised `min.insync.replicas` before it committed the ISR shrink, so broker 2 is
+/// now in the ELR.
 #[test]
 fn min_isr_raised_during_shrink_blocks_high_watermark() {
     let mut fixture = Fixture::leader(&[1, 2], 0, 1);
@@ -349,7 +351,7 @@ fn fenced_follower_joins_after_unfencing_without_new_fetch() {
 
 /// An AlterPartition response can deliver a partition state before the metadata log does.
 #[test]
-fn already_known_metadata_keeps_pending_proposal() {
+fn repeated_metadata_does_not_discard_pending_proposal() {
     let mut fixture = Fixture::leader(&[1], 0, 2);
     let _ = fixture.append(10);
     let first = fixture.fetch(2, 4).and_then(|c| c.proposal).expect("joins");
@@ -450,7 +452,7 @@ fn pending_append_survives_epoch_bump_of_same_leader() {
 }
 
 #[test]
-fn unknown_outcome_resends_proposal_and_stale_outcome_is_ignored() {
+fn proposal_is_resent_on_unknown_outcome_and_stale_outcome_is_ignored() {
     let mut fixture = Fixture::leader(&[1], 0, 1);
     let proposal = fixture.fetch(2, 0).and_then(|c| c.proposal).expect("joins");
     let again = fixture
@@ -519,7 +521,7 @@ fn flushed_durability_commits_only_flushed_records() {
 }
 
 #[test]
-fn new_leader_hides_latest_offset_until_epoch_start_commits() {
+fn new_leader_reports_latest_offset_only_after_reaching_epoch_start() {
     let mut fixture = Fixture::leader(&[1, 2], 10, 1);
     assert!(!fixture.replica.may_report_end());
     let _ = fixture.fetch(2, 10);
@@ -555,3 +557,11 @@ fn follower_leaves_isr_early_only_if_enough_members_remain() {
         }
     }
 }
+// RENAME all answer outcome
+// RENAME all refusal rejection
+// RENAME all refused rejected
+// RENAME all terms condition
+// RENAME all open pending
+// RENAME all again resent
+// RENAME all answered committed
+// RENAME all written_under write_epoch

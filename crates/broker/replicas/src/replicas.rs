@@ -35,8 +35,9 @@ use crate::runtime::watched_lock::WatchedLock;
 pub struct Replicas {
     pub(crate) shared: Arc<Shared>,
     pub partitions: PartitionTable,
-    /// In the order of `log.dirs`; `None` for one that failed or is closed. The lock is held during
-    /// disk I/O, so requests and timers use [`Self::online_directories`] instead.
+    /// The log directories in the order of `log.dirs`, with `None` for those that have failed or
+    /// are closed. The lock is held during disk I/O, so requests and timers use
+    /// [`Self::online_directories`] instead.
     pub directories: WatchedLock<Vec<Option<LogDirectory>>>,
     /// A handle for each entry of `directories`. A leaf lock, never held during I/O.
     pub(crate) directory_handles: Mutex<Vec<Option<DirectoryHandle>>>,
@@ -50,7 +51,7 @@ pub struct Replicas {
     pub(crate) slow_appends: SlowAppends,
     /// Directories in which appends have failed for lack of a file descriptor.
     pub(crate) without_descriptors: ImpairedDirectories,
-    /// The directories of all replicas, while a listener rejects all connections.
+    /// All directories that hold replicas, for as long as a listener rejects all connections.
     pub(crate) behind_closed_listener: ImpairedDirectories,
     /// Whether a thread is blocked on a disk.
     pub hung_disks: HungDisks,

@@ -149,6 +149,7 @@ impl PendingCompletions {
     }
 
     /// Schedules another attempt to append a transaction's completion record.
+    // RENAME record_later schedule_record_retry
     pub(crate) fn record_later(&mut self, now: Instant, id: &TransactionalId) {
         let at = now + BACKOFF_MAX;
         self.unrecorded.insert(id.clone(), at);
@@ -188,3 +189,5 @@ impl PendingCompletions {
         self.next_retry.unwrap_or(Instant::NEVER)
     }
 }
+// RENAME all ending completion
+// RENAME all again marker_retries

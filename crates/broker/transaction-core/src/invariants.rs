@@ -30,7 +30,8 @@ pub(crate) fn assert_transition(previous: Option<&Transaction>, record: &Transac
     );
 }
 
-/// Only an open transaction can be committed, and a prepared outcome never changes.
+/// Checks a state transition. Only an open transaction can be committed, and a prepared outcome
+/// never changes.
 fn is_valid_state(previous: State, next: State) -> bool {
     use State::{CompleteAbort, CompleteCommit, Empty, Ongoing, PrepareAbort, PrepareCommit};
     match previous {
@@ -41,7 +42,8 @@ fn is_valid_state(previous: State, next: State) -> bool {
     }
 }
 
-/// The epoch never decreases, and the producer id changes only between transactions.
+/// Checks that the epoch never decreases and that the producer ID changes only between
+/// transactions.
 fn is_valid_producer(previous: &Transaction, next: &Transaction) -> bool {
     let (old, new) = (previous.producer, next.producer);
     let is_same_id = new.id == old.id && new.epoch >= old.epoch;
@@ -56,7 +58,7 @@ fn is_valid_producer(previous: &Transaction, next: &Transaction) -> bool {
     }
 }
 
-/// A partition stays in the transaction until all markers are written.
+/// Checks that every partition stays in the transaction until all markers are written.
 fn are_valid_partitions(previous: &Transaction, next: &Transaction) -> bool {
     match next.state {
         State::Ongoing => next.partitions.is_superset(&previous.partitions),

@@ -79,3 +79,5 @@ impl ParkedRequests {
         first.map_or(Instant::NEVER, |(until, ..)| *until)
     }
 }
+// RENAME all place index
+// RENAME all until deadline

@@ -58,3 +58,4 @@ impl From<WriteFailure> for TransactionError {
         }
     }
 }
+// RENAME all why failure

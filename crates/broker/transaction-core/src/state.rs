@@ -80,3 +80,5 @@ impl State {
         matches!(self, Self::CompleteCommit | Self::CompleteAbort)
     }
 }
+// RENAME all found entry
+// RENAME all known candidate

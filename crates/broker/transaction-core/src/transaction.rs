@@ -64,7 +64,7 @@ impl Transaction {
         }
     }
 
-    /// Returns a copy with the fields updated that every transition changes.
+    /// Returns a copy in `state`, with the other fields that every transition changes also updated.
     fn transition_to(&self, state: State, now: Timestamp) -> Self {
         Self {
             previous_id: self.producer.id,
@@ -219,3 +219,4 @@ impl Transaction {
 fn bump_epoch(epoch: ProducerEpoch) -> ProducerEpoch {
     ProducerEpoch(epoch.0.saturating_add(1))
 }
+// RENAME all until deadline

@@ -157,8 +157,8 @@ impl Transactions {
         request: AddPartitions,
         step: &mut Step<'_, Self>,
     ) {
-        // Park before validating the producer: the request may already carry the ID and epoch that
-        // follow the completing transaction.
+        // Wait for the previous transaction before validating the producer, because the request may
+        // already carry the ID and epoch that apply after it completes.
         let known = self.by_id.get(&request.id);
         if known.is_some_and(|known| known.state.is_ending()) {
             let id = request.id.clone();
@@ -168,6 +168,7 @@ impl Transactions {
         self.add_for_all(&[ticket], &request, step);
     }
 
+    // RENAME add_for_all add_partitions_and_respond
     fn add_for_all(
         &mut self,
         tickets: &[Ticket],
@@ -343,6 +344,7 @@ fn check_producer(known: &Transaction, asked: Producer) -> Result<(), Transactio
 
 impl Transactions {
     /// Applies marker results and completes the transactions whose markers are all written.
+    // RENAME markers_written on_marker_results
     pub fn markers_written(&mut self, results: &[MarkerResult], step: &mut Step<'_, Self>) {
         let now = step.now.instant;
         let complete = results
@@ -428,7 +430,8 @@ impl Transactions {
             if let Ok(next) = self.fence(&known, now) {
                 // A parked request could otherwise resume before this record is written.
                 reject_parked(self.parked.take(&id).into_iter(), step);
-                // One batch each, because these records list all partitions and can be large.
+                // Each abort gets its own batch, because these records list all partitions and can
+                // be large.
                 step.append(vec![self.record(&id, Some(next))]);
             }
         }
@@ -466,6 +469,7 @@ impl Transactions {
         self.ids.next().ok_or(TransactionError::NoProducerId)
     }
 
+    // RENAME record build_record
     fn record(&self, id: &TransactionalId, value: Option<Transaction>) -> TransactionRecord {
         TransactionRecord {
             id: id.clone(),
@@ -508,6 +512,7 @@ impl Shard for Transactions {
         self.queue_markers(all.iter(), step);
     }
 
+    // RENAME local never deadline_if
     fn next_deadline(&self) -> Instant {
         let never = |is_needed: bool, at| if is_needed { at } else { Instant::NEVER };
         never(!self.ongoing.is_empty(), self.next_timeout_check)
@@ -584,3 +589,9 @@ impl Shard for Transactions {
         Err(why.into())
     }
 }
+// RENAME all known transaction
+// RENAME all answer response
+// RENAME all asked requested
+// RENAME all why failure
+// RENAME all is_repeated is_retry
+// RENAME all is_repeated_after_new_id is_retry_after_new_id

@@ -169,6 +169,10 @@ fn broker_resource(name: &str) -> ConfigResource {
 }
 
 /// Forwards a config change to the controller, omitting the resources that this broker rejects.
+// RENAME local why reason
+// RENAME local times occurrences
+// RENAME local is_once is_unique
+// RENAME local own_change local_change
 pub(crate) fn alter_configs<R: AlterRequest, B>(
     shared: &Arc<Shared>,
     security: &Arc<ListenerSecurity>,
@@ -235,6 +239,8 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
 
 /// Returns the new values of the broker resource at `index` if this broker must validate them, or
 /// `None` if the resource can be forwarded as it is.
+// RENAME local why reason
+// RENAME security_change security_values_to_validate
 fn security_change(
     shared: &Shared,
     request: &Request<'_>,
@@ -314,6 +320,8 @@ fn thread_count_error(shared: &Shared, name: &Text, values: &[(Text, Text)]) -> 
 }
 
 /// Merges the locally rejected resources into the controller's response.
+// RENAME local answer frame
+// RENAME local refused rejections
 fn merge_response<R: AlterRequest>(
     to: ReturnAddress,
     answer: Bytes,

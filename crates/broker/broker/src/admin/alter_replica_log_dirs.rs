@@ -22,6 +22,8 @@ use types::PartitionIndex;
 use crate::api::access::{Operation, Resource, topic_without_acl_check};
 use crate::api::request::Request;
 
+// RENAME local place assign
+// RENAME local answer partition_result
 pub(crate) fn alter_replica_log_dirs(
     shared: &Shared,
     replicas: &Replicas,
@@ -63,6 +65,8 @@ pub(crate) fn alter_replica_log_dirs(
 }
 
 /// Assigns a replica to the log directory `path` and returns the error code for its partition.
+// RENAME local named directory_index
+// RENAME local known entry
 fn assign_directory(
     shared: &Shared,
     replicas: &Replicas,

@@ -30,17 +30,20 @@ const CLIENT_METRICS: i8 = ConfigResourceType::CLIENT_METRICS.0;
 const TOPIC: i8 = ConfigResourceType::TOPIC.0;
 const BROKER: i8 = ConfigResourceType::BROKER.0;
 const GROUP: i8 = ConfigResourceType::GROUP.0;
-/// Prefix of a diagnostic topic key. Followed by a partition index, it requests that partition's
-/// data losses.
+/// Prefix of a pseudo config key for topics. A client appends a partition index to request that
+/// partition's data loss reports.
 const LOSSES_KEY_PREFIX: &str = "highwater.losses.";
-/// Diagnostic topic key that requests the problems of this broker's replicas.
+/// Pseudo config key for topics, which requests the problems of this broker's replicas.
+// RENAME PROBLEMS REPLICA_PROBLEMS_KEY
 const PROBLEMS: &str = "highwater.replica.problems";
-/// Diagnostic broker key that requests the listeners whose dynamic settings are unusable.
+/// Pseudo config key for brokers, which requests the listeners whose dynamic settings are unusable.
+// RENAME LISTENER_PROBLEMS LISTENER_PROBLEMS_KEY
 const LISTENER_PROBLEMS: &str = "highwater.listener.problems";
 
 /// Error code and message for a resource that cannot be described.
 type ResourceError = (ErrorCode, String);
 
+// RENAME local written_losses loss_reports
 pub(crate) fn describe_configs(
     shared: &Shared,
     replicas: &Replicas,
@@ -92,6 +95,7 @@ pub(crate) fn describe_configs(
 
 /// Checks that the client may describe a resource's configs. Broker and client metrics configs are
 /// authorized against the cluster resource.
+// RENAME may_describe authorize_describe
 fn may_describe(
     access: Access<'_>,
     resource: &DescribeConfigsResource,
@@ -124,6 +128,8 @@ fn describe_topic(
     Ok(describe_topic_configs(shared, image, name))
 }
 
+// RENAME local node broker_config
+// RENAME local all cluster_defaults
 fn describe_resource(
     shared: &Shared,
     image: &Image,
@@ -189,9 +195,11 @@ fn describe_resource(
     }
 }
 
-/// Returns the data losses of the local replicas whose diagnostic keys the request names. The keys
-/// are not configs, so they never appear otherwise. A broker that does not support them ignores
-/// them like any unknown key.
+/// Returns the data loss reports of the local replicas whose pseudo keys are in the request. These
+/// keys are not real configs, so they are returned only on explicit request. A broker that does not
+/// support them ignores them like any unknown key.
+// RENAME local asked entries
+// RENAME local written loss_reports
 fn requested_losses(
     replicas: &Replicas,
     image: &Image,
@@ -219,8 +227,9 @@ fn requested_losses(
     asked.collect()
 }
 
-/// Returns an entry `PARTITION KIND DESCRIPTION` for each problem, if the request names
-/// [`PROBLEMS`]. The first entry is empty, and shows the client that the key is supported.
+/// Returns an entry `PARTITION KIND DESCRIPTION` for each problem, if the request contains
+/// [`REPLICA_PROBLEMS_KEY`]. The first entry is empty, and shows the client that the key is
+/// supported.
 fn requested_problems(
     replicas: &Replicas,
     image: &Image,
@@ -240,8 +249,8 @@ fn requested_problems(
     entries.collect()
 }
 
-/// Returns an entry for each listener whose dynamic settings are unusable, if the request names
-/// [`LISTENER_PROBLEMS`].
+/// Returns an entry for each listener whose dynamic settings are unusable, if the request contains
+/// [`LISTENER_PROBLEMS_KEY`].
 fn requested_listener_problems(
     security: &ListenerSecurity,
     resource: &DescribeConfigsResource,
@@ -271,6 +280,9 @@ fn diagnostic_entry(key: &str, value: String) -> DescribeConfigsResourceResult {
 }
 
 /// Returns the effective configs of a topic.
+// RENAME local own topic_config
+// RENAME local node broker_config
+// RENAME local all cluster_defaults
 pub(crate) fn describe_topic_configs(
     shared: &Shared,
     image: &Image,
@@ -287,6 +299,9 @@ pub(crate) fn describe_topic_configs(
     )
 }
 
+// RENAME local known supported_types
+// RENAME local asked requested_types
+// RENAME local of is_requested
 pub(crate) fn list_config_resources(
     shared: &Shared,
     _: &mut Context<'_>,
@@ -350,6 +365,7 @@ pub(crate) fn list_config_resources(
     })
 }
 
+// RENAME look_up config_value
 fn look_up<'a>(config: Option<&'a Config>, key: &str) -> Option<&'a str> {
     config
         .and_then(|config| config.get(key))
@@ -430,3 +446,4 @@ fn type_code(kind: Kind) -> i8 {
         Kind::Password => 9,
     }
 }
+// RENAME all why message

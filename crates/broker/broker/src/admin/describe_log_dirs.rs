@@ -17,6 +17,8 @@ use replicas::runtime::context::Context;
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
+// RENAME local asked requested
+// RENAME local place index
 pub(crate) fn describe_log_dirs(
     replicas: &Replicas,
     _: &mut Context<'_>,
@@ -77,6 +79,7 @@ pub(crate) fn describe_log_dirs(
     })
 }
 
+// RENAME local asked partitions
 fn sizes_by_directory(
     replicas: &Replicas,
     requested: Option<&BTreeSet<(Text, i32)>>,

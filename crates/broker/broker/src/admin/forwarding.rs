@@ -152,6 +152,7 @@ impl Forwarding {
             });
     }
 
+    // RENAME on_forwarded on_envelope_response
     fn on_forwarded(
         &self,
         cx: &mut Context<'_>,
@@ -226,6 +227,7 @@ impl Forwarding {
     }
 
     /// Sends the held responses whose changes have been applied or whose deadline has passed.
+    // RENAME release send_ready_responses
     pub(crate) fn release(&self, cx: &mut Context<'_>) {
         let applied = self.shared.image.load().position().offset.next();
         let mut state = locked(&self.state);
@@ -294,6 +296,7 @@ impl Forwarding {
     }
 
     /// Drops the pending requests of a closed connection.
+    // RENAME forget remove_connection
     pub(crate) fn forget(&self, connection: environment::ConnectionId) {
         locked(&self.state)
             .pending
@@ -310,3 +313,10 @@ fn address_bytes(host: &str) -> Vec<u8> {
         Err(_) => vec![0; 4],
     }
 }
+// RENAME all answer result
+// RENAME all why reason
+// RENAME all left timeout
+// RENAME all answered response_frame
+// RENAME all again retries
+// RENAME all until required_offset
+// RENAME all idle awaiting_retry

@@ -123,3 +123,5 @@ fn reject_deletion(request: &Request<'_>, frame: Bytes) -> Reply {
         ..DeleteTopicsResponse::default()
     })
 }
+// RENAME all at_run_time cluster_default
+// RENAME all changed rewrite

@@ -36,6 +36,7 @@ pub(crate) fn requester(config: &BrokerConfig, from: &ConnectionInfo, api: ApiKe
 
 /// Returns whether the connection uses the inter-broker listener of this or any other broker. Two
 /// names are in use while a rolling restart changes `inter.broker.listener.name`.
+// RENAME is_for_brokers is_inter_broker_connection
 pub(crate) fn is_for_brokers(shared: &Shared, from: &ConnectionInfo) -> bool {
     from.privileged || shared.image.load().is_inter_broker_listener(&from.listener)
 }
@@ -61,6 +62,7 @@ impl<'a> Access<'a> {
     }
 
     /// Like [`Access::new`], with the authorizer that `config` specifies.
+    // RENAME of from_config
     pub(crate) fn of(config: &'a BrokerConfig, requester: &'a Requester, image: &'a Image) -> Self {
         Self::new(authorizer(config), requester, image)
     }
@@ -187,3 +189,4 @@ impl<'a> Topics<'a> {
 pub(crate) fn topic_without_acl_check<'a>(image: &'a Image, name: &str) -> Option<&'a Arc<Topic>> {
     image.topic(name)
 }
+// RENAME all by_default allow_by_default

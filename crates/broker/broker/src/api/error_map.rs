@@ -11,6 +11,7 @@ use transaction_core::TransactionError;
 use types::TopicPartition;
 
 /// Returns the error code and message for a failed append.
+// RENAME append_failure append_error
 pub(crate) fn append_failure(
     partition: &TopicPartition,
     failure: &AppendFailure,
@@ -23,6 +24,7 @@ pub(crate) fn append_failure(
     }
 }
 
+// RENAME append_refusal append_rejection_error
 fn append_refusal(partition: &TopicPartition, refusal: &AppendRejection) -> (ErrorCode, String) {
     match refusal {
         AppendRejection::NotLeader => (
@@ -48,6 +50,7 @@ fn append_refusal(partition: &TopicPartition, refusal: &AppendRejection) -> (Err
     }
 }
 
+// RENAME batch_kind batch_error
 pub(crate) fn batch_kind(kind: BatchErrorKind) -> ErrorCode {
     match kind {
         BatchErrorKind::Corrupt => ErrorCode::CorruptMessage,
@@ -84,6 +87,7 @@ pub(crate) fn log_error(error: &LogError) -> ErrorCode {
     }
 }
 
+// RENAME read_failure read_error
 pub(crate) fn read_failure(failure: &ReadFailure) -> ErrorCode {
     match failure {
         ReadFailure::NotLeader => ErrorCode::NotLeaderOrFollower,
@@ -95,6 +99,7 @@ pub(crate) fn read_failure(failure: &ReadFailure) -> ErrorCode {
 }
 
 /// Returns the error code and message for an append that has completed or timed out.
+// RENAME ack_outcome ack_error
 pub(crate) fn ack_outcome(
     partition: &TopicPartition,
     outcome: AckOutcome,
@@ -165,3 +170,5 @@ pub(crate) fn transaction_error(error: TransactionError) -> ErrorCode {
         TransactionError::NotAppended => ErrorCode::UnknownServerError,
     }
 }
+// RENAME all refusal rejection
+// RENAME all why message

@@ -6,6 +6,7 @@ use replicas::locked;
 use replicas::runtime::sync::Mutex;
 
 /// Collects the parts of a response from several coordinators.
+// RENAME Parts ResponseParts
 pub(crate) struct Parts<T> {
     /// The parts and the number that are still outstanding. A leaf lock.
     state: Mutex<(Vec<T>, usize)>,
@@ -50,3 +51,4 @@ impl<T> PartitionResult<T> {
         }
     }
 }
+// RENAME all open outstanding

@@ -24,6 +24,7 @@ const REPORTED_CLIENTS_MAX: usize = 1000;
 struct Quota {
     /// Whether any limit is configured. Lets requests skip the lock otherwise.
     is_set: AtomicBool,
+    // RENAME used usage
     used: Mutex<RateQuota>,
 }
 
@@ -47,6 +48,7 @@ impl Quota {
     }
 
     /// Runs `act` under the lock, or returns `T::default()` if no limit is configured.
+    // RENAME with with_quota
     fn with<T: Default>(&self, act: impl FnOnce(&mut RateQuota) -> T) -> T {
         match self.is_set() {
             true => act(&mut locked(&self.used)),
@@ -194,6 +196,9 @@ pub(crate) fn milliseconds(time: Duration) -> i32 {
 }
 
 #[allow(clippy::cast_precision_loss, reason = "a rate need not be exact")]
+// RENAME amount bytes_to_f64
 fn amount(bytes: u64) -> f64 {
     bytes as f64
 }
+// RENAME all most max_bytes
+// RENAME all per_cent percent

@@ -137,6 +137,7 @@ pub(super) fn is_committed(outcome: AckOutcome) -> bool {
 }
 
 /// Maps an append failure to the coordinator's error type.
+// RENAME not_committed to_write_failure
 fn not_committed(failure: &AppendFailure) -> WriteFailure {
     match failure {
         AppendFailure::Rejected(AppendRejection::NotLeader) => WriteFailure::NotCoordinator,
@@ -161,3 +162,4 @@ fn not_committed(failure: &AppendFailure) -> WriteFailure {
         AppendFailure::Log(_) => WriteFailure::Rejected,
     }
 }
+// RENAME all why reason

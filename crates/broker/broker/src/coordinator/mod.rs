@@ -164,6 +164,7 @@ trait AnyRuntime {
         delta: &Delta,
         partitions: &PartitionTable,
     );
+    // RENAME committed on_committed
     fn committed(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>, until: Offset);
     fn resign(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>);
     fn tick(&self, cx: &mut Context<'_>);
@@ -184,8 +185,8 @@ impl Schedule {
         }
     }
 
-    /// Clears the deadline and returns `true` if it has passed. Returns `false` for a timer that an
-    /// earlier one has superseded.
+    /// Clears the deadline and returns `true` if it has passed. Returns `false` if the timer that
+    /// fired is obsolete because an earlier timer replaced it.
     fn take_if_due(&self, now: Instant) -> bool {
         let is_due = Instant(self.next.load(Ordering::Relaxed)) <= now;
         if is_due {
@@ -194,3 +195,5 @@ impl Schedule {
         is_due
     }
 }
+// RENAME all kind runtime
+// RENAME all due event

@@ -1,9 +1,9 @@
 //! Runs the coordinators of one internal topic.
 //!
 //! Each partition that this broker leads goes from `Loading` to `Active` to `Resigned`. A new
-//! leader epoch starts again with empty state. Every request gets a ticket and is parked until the
-//! coordinator returns a result for that ticket, which may happen immediately, on a commit or on a
-//! timeout.
+//! leader epoch starts again with empty state. Every request is assigned a ticket and waits until
+//! the coordinator returns a result for that ticket, which may happen immediately, on a commit or
+//! on a timeout.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -94,8 +94,9 @@ impl<A> ParkedRequests<A> {
         ticket
     }
 
-    /// Sends the responses for `answers`, except that the reply for the `current` request is
-    /// returned.
+    /// Sends a response for each result. The reply to the `current` request is returned instead of
+    /// being sent.
+    // RENAME local now current_reply
     fn respond(
         &mut self,
         answers: Vec<(Ticket, A)>,
@@ -118,6 +119,7 @@ impl<A> ParkedRequests<A> {
     }
 }
 
+// RENAME send send_reply
 fn send(request: RequestId, reply: Reply, out: &mut Vec<Output>) {
     if !matches!(reply, Reply::Later) {
         out.push(Output::Reply(request, reply));
@@ -147,10 +149,12 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         }
     }
 
+    // RENAME all led_partitions
     fn all(&self) -> Vec<Arc<LedPartition<S>>> {
         locked(&self.partitions).values().cloned().collect()
     }
 
+    // RENAME coordinator_of coordinator_for_key
     fn coordinator_of(&self, key: &str) -> Option<Arc<LedPartition<S>>> {
         let image = self.schedule.shared.image.load();
         let partitions = image.topic(S::TOPIC)?.partition_count();
@@ -610,3 +614,9 @@ mod tests {
         assert_eq!(partition_of("console-consumer-12345", 1), PartitionIndex(0));
     }
 }
+// RENAME all answer result
+// RENAME all answers results
+// RENAME all asking requester
+// RENAME all is_it is_same_partition
+// RENAME all found entry
+// RENAME all begun started

@@ -69,3 +69,4 @@ pub(crate) fn describe_cluster(
         ..DescribeClusterResponse::default()
     })
 }
+// RENAME all why message

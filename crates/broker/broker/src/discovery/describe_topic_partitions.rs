@@ -19,6 +19,10 @@ use super::metadata::is_offline;
 use crate::api::access::{Access, OPERATIONS_OMITTED, Operation, Resource};
 use crate::api::request::Request;
 
+// RENAME local is_there is_requested
+// RENAME local asked requested_limit
+// RENAME local left remaining
+// RENAME local first start
 pub(crate) fn describe_topic_partitions(
     shared: &Shared,
     _: &mut Context<'_>,
@@ -91,6 +95,7 @@ pub(crate) fn describe_topic_partitions(
 }
 
 /// Builds a response that fails every requested topic with `error`.
+// RENAME local asked topic
 fn error_response(
     body: &DescribeTopicPartitionsRequest,
     error: ErrorCode,
@@ -160,6 +165,7 @@ fn describe_page(
     (described, next)
 }
 
+// RENAME local led has_leader
 fn describe_partition(
     image: &Image,
     listener: &str,

@@ -81,6 +81,7 @@ pub(crate) fn find_coordinator(
 }
 
 /// Returns the resource on which the client needs DESCRIBE permission.
+// RENAME resource acl_resource
 fn resource(key_type: i8, key: &str) -> Option<Resource<'_>> {
     match key_type {
         GROUP => Some(Resource::group(key)),
@@ -90,6 +91,7 @@ fn resource(key_type: i8, key: &str) -> Option<Resource<'_>> {
 }
 
 /// Returns the internal topic for a key type.
+// RENAME topic_of internal_topic_for
 pub(crate) fn topic_of(key_type: i8) -> Option<&'static str> {
     match key_type {
         GROUP => Some(CONSUMER_OFFSETS),
@@ -165,6 +167,7 @@ pub(crate) fn coordinator_response(
     }
 }
 
+// RENAME find_one find_for_key
 fn find_one(
     image: &Image,
     version: i16,
@@ -212,9 +215,15 @@ fn locate_coordinator(
     })
 }
 
+// RENAME message error_message
 fn message(error: ErrorCode) -> &'static str {
     match error {
         ErrorCode::CoordinatorNotAvailable => "The coordinator is not available.",
         _ => "This kind of coordinator is not supported.",
     }
 }
+// RENAME all why reason
+// RENAME all one single_key
+// RENAME all without unavailable
+// RENAME all place address
+// RENAME all at index

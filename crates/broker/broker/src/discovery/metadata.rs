@@ -137,9 +137,9 @@ fn describe_broker(broker: &BrokerRegistration, listener: &str) -> Option<Metada
     })
 }
 
-/// Reports no leader for the partitions whose leadership this broker may have lost without knowing
-/// it. Returns `true` if there are such partitions and this broker leads no other partition in
-/// `topics`.
+/// Reports no leader for each partition whose leadership this broker may have lost while it was
+/// isolated. Returns `true` if that applies to every partition in `topics` that this broker leads,
+/// and there is at least one.
 fn hide_isolated_leaderships(
     shared: &Shared,
     replicas: &Replicas,
@@ -357,3 +357,15 @@ fn describe_topic(image: &Image, listener: &str, topic: &Topic) -> MetadataRespo
         ..MetadataResponseTopic::default()
     }
 }
+// RENAME all is_unclear is_invalid
+// RENAME all asks_for_topics requests_topics
+// RENAME all creates auto_create
+// RENAME all once seen
+// RENAME all is_useless is_isolated
+// RENAME all disowns has_hidden
+// RENAME all leads leads_others
+// RENAME all known lookup
+// RENAME all unknown lookup_error
+// RENAME all without excluded_errors
+// RENAME all asked requested
+// RENAME all is_stored has_online_directory

@@ -38,6 +38,7 @@ impl Discovery {
     }
 
     /// Drops the waiting requests of a closed connection.
+    // RENAME forget remove_connection
     pub(crate) fn forget(&self, connection: ConnectionId) {
         self.leader_queries.forget(connection);
         self.topic_creation.forget(connection);

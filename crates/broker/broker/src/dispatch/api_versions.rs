@@ -89,3 +89,5 @@ fn versions_response(shared: &Shared, error: ErrorCode, version: i16) -> ApiVers
         ..ApiVersionsResponse::default()
     }
 }
+// RENAME all own cluster_id
+// RENAME all to_nodes controller_keys

@@ -1,7 +1,8 @@
-//! The table of supported APIs. Each row names a handler and the parts of the broker that it uses.
+//! The table of supported APIs. Each row names a handler and the broker components that it uses.
 //!
 //! To add an API, write its handler in the directory of its feature and add a row. A handler
-//! validates and authorizes the request, and then either responds or parks it.
+//! validates and authorizes the request, and then either responds at once or parks the request,
+//! which means storing it so that a later event can complete it.
 
 use bytes::Bytes;
 use environment::Reply;

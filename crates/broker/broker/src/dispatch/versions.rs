@@ -13,6 +13,7 @@ pub(crate) struct ApiVersionRange {
 }
 
 /// Returns the version ranges of all supported APIs.
+// RENAME served supported_versions
 pub(crate) fn served() -> impl Iterator<Item = ApiVersionRange> {
     APIS.iter().map(|api| stable_range(api.key))
 }
@@ -67,6 +68,7 @@ pub(crate) fn controller_apis() -> impl Iterator<Item = ApiVersionRange> {
 /// Returns the version ranges for ApiVersions responses. As in Kafka, Produce is advertised from
 /// version 0, because librdkafka infers the supported compression codecs from that range. Requests
 /// with versions 0 to 2 still close the connection.
+// RENAME advertised advertised_versions
 pub(crate) fn advertised() -> impl Iterator<Item = ApiVersionRange> {
     served().map(|served| match served.api {
         ApiKey::Produce => ApiVersionRange {
@@ -103,3 +105,6 @@ mod tests {
         }
     }
 }
+// RENAME all refusal message
+// RENAME all says expected
+// RENAME all known entry

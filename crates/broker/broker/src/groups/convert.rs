@@ -11,8 +11,9 @@ use protocol::ErrorCode;
 use crate::api::error_map;
 use crate::coordinator::Unavailable;
 
-/// Extracts the expected variant of a coordinator's result with `pick`, and maps failures to error
-/// codes.
+/// Extracts the expected variant of a coordinator's result with `extract`, and maps failures to
+/// error codes.
+// RENAME outcome_of extract_outcome
 pub(crate) fn outcome_of<T>(
     answer: Result<GroupResponse, Unavailable>,
     pick: impl FnOnce(GroupResponse) -> Option<Result<T, GroupError>>,
@@ -24,10 +25,12 @@ pub(crate) fn outcome_of<T>(
 }
 
 /// Copies bytes out of the request buffer, so that storing them does not keep that buffer alive.
+// RENAME detached copy_bytes
 pub(crate) fn detached(bytes: &Bytes) -> Bytes {
     Bytes::copy_from_slice(bytes)
 }
 
+// RENAME instance to_instance_id
 pub(crate) fn instance(text: Option<&Text>) -> Option<InstanceId> {
     text.map(|text| InstanceId::new(text))
 }
@@ -40,11 +43,13 @@ pub(crate) fn shared_str(text: &Text) -> Arc<str> {
     Arc::from(text.as_str())
 }
 
-/// Releases the memory of a request that waits for other members, whose requests may need it. The
-/// group has its own copy of the request's content.
+/// Frees the request buffer of a member that is waiting for the other members, because their
+/// requests may need that memory. The group has already copied the request's contents.
 pub(crate) fn release_buffer(reply: Reply) -> Reply {
     match reply {
         Reply::Later => Reply::Parked { held_bytes: 0 },
         reply => reply,
     }
 }
+// RENAME all answer result
+// RENAME all pick extract

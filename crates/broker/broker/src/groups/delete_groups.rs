@@ -76,3 +76,5 @@ pub(crate) fn delete_groups(
     }
     reply
 }
+// RENAME all place index
+// RENAME all answer group_response

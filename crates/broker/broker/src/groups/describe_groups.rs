@@ -52,6 +52,7 @@ pub(crate) fn describe_groups(
     })
 }
 
+// RENAME describe_one describe_group
 fn describe_one(
     group_coordinator: &GroupCoordinator,
     version: i16,
@@ -91,6 +92,7 @@ fn describe_one(
     }
 }
 
+// RENAME not_found not_found_response
 fn not_found(version: i16, group_id: &Text) -> DescribedGroup {
     let described = DescribedGroup {
         group_id: group_id.clone(),
@@ -106,3 +108,5 @@ fn not_found(version: i16, group_id: &Text) -> DescribedGroup {
         ..described
     }
 }
+// RENAME all may includes_operations
+// RENAME all found group

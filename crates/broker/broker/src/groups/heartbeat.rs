@@ -39,6 +39,7 @@ pub(crate) fn heartbeat(
     )
 }
 
+// RENAME response build_response
 fn response(answer: Result<GroupResponse, Unavailable>) -> HeartbeatResponse {
     let error_code = match answer {
         // Sessions restart once loading has finished, so no member can expire before then.
@@ -55,3 +56,4 @@ fn response(answer: Result<GroupResponse, Unavailable>) -> HeartbeatResponse {
         ..HeartbeatResponse::default()
     }
 }
+// RENAME all answer result

@@ -76,6 +76,7 @@ pub(crate) fn join_group(
     ))
 }
 
+// RENAME response build_response
 fn response(
     version: i16,
     requested: Text,
@@ -92,6 +93,7 @@ fn response(
     }
 }
 
+// RENAME failed error_response
 fn failed(version: i16, member_id: Text, error: ErrorCode) -> JoinGroupResponse {
     JoinGroupResponse {
         error_code: error.code(),
@@ -131,3 +133,6 @@ fn joined_response(version: i16, joined: JoinSuccess) -> JoinGroupResponse {
         ..JoinGroupResponse::default()
     }
 }
+// RENAME all answer result
+// RENAME all refused rejection
+// RENAME all requested member_id

@@ -56,6 +56,7 @@ pub(crate) fn leave_group(
     )
 }
 
+// RENAME response build_response
 fn response(version: i16, answer: Result<GroupResponse, Unavailable>) -> LeaveGroupResponse {
     let outcome = outcome_of(answer, |answer| match answer {
         GroupResponse::Leave(outcome) => Some(outcome),
@@ -92,3 +93,4 @@ fn response(version: i16, answer: Result<GroupResponse, Unavailable>) -> LeaveGr
         },
     }
 }
+// RENAME all answer result

@@ -58,3 +58,8 @@ pub(crate) fn list_groups(
     };
     request.reply(&response)
 }
+// RENAME all passes matches_filter
+// RENAME all wanted matching
+// RENAME all sees_all may_describe_all
+// RENAME all sees may_describe
+// RENAME all seen result

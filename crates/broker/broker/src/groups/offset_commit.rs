@@ -28,6 +28,12 @@ const NOT_FOUND_VERSION: i16 = 9;
 /// First version that identifies topics by ID.
 const TOPIC_ID_VERSION: i16 = 10;
 
+// RENAME local place entry
+// RENAME local asked slots
+// RENAME local known resolved
+// RENAME local at topic_index
+// RENAME local partition_at partition_index
+// RENAME local found checked
 pub(crate) fn offset_commit(
     shared: &Shared,
     group_coordinator: &GroupCoordinator,
@@ -115,6 +121,7 @@ pub(crate) fn offset_to_commit(
 }
 
 /// Looks up and authorizes a topic by name or ID, depending on the version.
+// RENAME local known topic_result
 fn find_topic<'a>(
     topics: Topics<'a>,
     version: i16,
@@ -148,6 +155,7 @@ fn response_template(body: &OffsetCommitRequest) -> OffsetCommitResponse {
     }
 }
 
+// RENAME local place entry
 fn set_error(response: &mut OffsetCommitResponse, slot: Slot, error: ErrorCode) {
     let topic = response.topics.get_mut(slot.topic);
     if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(slot.partition)) {
@@ -155,6 +163,8 @@ fn set_error(response: &mut OffsetCommitResponse, slot: Slot, error: ErrorCode) 
     }
 }
 
+// RENAME local place slot
+// RENAME local requested slots
 fn complete_response(
     version: i16,
     mut response: OffsetCommitResponse,
@@ -190,3 +200,5 @@ fn complete_response(
     }
     response
 }
+// RENAME all answer result
+// RENAME all is_old is_legacy_client

@@ -123,6 +123,7 @@ fn partition_result(partition: PartitionIndex, error: ErrorCode) -> OffsetDelete
     }
 }
 
+// RENAME response build_response
 fn response(
     rejected: Vec<OffsetDeleteResponseTopic>,
     outcome: Result<Vec<PartitionOutcome>, ErrorCode>,
@@ -160,3 +161,7 @@ fn response(
         ..OffsetDeleteResponse::default()
     }
 }
+// RENAME all answer result
+// RENAME all refused rejected
+// RENAME all known resolved
+// RENAME all wanted to_delete

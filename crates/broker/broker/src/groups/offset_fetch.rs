@@ -151,7 +151,8 @@ fn to_batched_group(body: OffsetFetchRequest) -> OffsetFetchRequestGroup {
     }
 }
 
-/// A request for all offsets omits the topics that the client may not describe.
+/// Returns whether the client may describe `topic`. A request for all offsets omits the other
+/// topics.
 fn may_describe(access: Access<'_>, topic: &TopicName) -> bool {
     access.may(Operation::Describe, Resource::topic(topic.as_str()))
 }
@@ -321,3 +322,10 @@ fn to_unbatched_partition(
         error_code: partition.error_code,
     }
 }
+// RENAME all answer result
+// RENAME all place index
+// RENAME all refused rejected
+// RENAME all asks_for_all fetches_all
+// RENAME all known resolved
+// RENAME all found lookup
+// RENAME all asked group_request

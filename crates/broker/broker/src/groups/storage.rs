@@ -287,3 +287,4 @@ mod tests {
         );
     }
 }
+// RENAME all until expiry

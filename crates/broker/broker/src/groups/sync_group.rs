@@ -50,6 +50,7 @@ pub(crate) fn sync_group(
     ))
 }
 
+// RENAME response build_response
 fn response(answer: Result<GroupResponse, Unavailable>) -> SyncGroupResponse {
     let outcome = outcome_of(answer, |answer| match answer {
         GroupResponse::Sync(outcome) => Some(outcome),
@@ -66,9 +67,13 @@ fn response(answer: Result<GroupResponse, Unavailable>) -> SyncGroupResponse {
     }
 }
 
+// RENAME failed error_response
 fn failed(error: ErrorCode) -> SyncGroupResponse {
     SyncGroupResponse {
         error_code: error.code(),
         ..SyncGroupResponse::default()
     }
 }
+// RENAME all answer result
+// RENAME all says_protocol has_protocol
+// RENAME all given entry

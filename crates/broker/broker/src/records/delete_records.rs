@@ -150,6 +150,7 @@ fn delete_from_partition(
 }
 
 /// Records the outcome for one partition, and sends the response if it was the last.
+// RENAME settle complete_partition
 pub(crate) fn settle(
     pending: &PendingDelete,
     slot: Slot,
@@ -219,3 +220,11 @@ fn delete_below(hosted: &mut PartitionState, now: Now, offset: i64) -> Result<Of
     }
     Ok(below)
 }
+// RENAME all answer completed
+// RENAME all topic_at topic_index
+// RENAME all partition_at partition_index
+// RENAME all asked requested
+// RENAME all known resolved
+// RENAME all due event
+// RENAME all terms condition
+// RENAME all waits is_waiting

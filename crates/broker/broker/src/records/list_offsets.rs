@@ -75,6 +75,7 @@ fn duplicate_partitions(body: &ListOffsetsRequest) -> BTreeSet<(&str, i32)> {
 }
 
 /// Builds a partition response without an offset.
+// RENAME failed error_response
 fn failed(partition: i32, error: ErrorCode) -> ListOffsetsPartitionResponse {
     ListOffsetsPartitionResponse {
         partition_index: partition,
@@ -101,7 +102,8 @@ pub(crate) fn list_offsets(
     } else {
         Isolation::ReadUncommitted
     };
-    // A follower that is below the log start sends this request, and may have only ClusterAction.
+    // A follower sends this request when it has fallen behind the leader's log start offset. It may
+    // have only the ClusterAction permission.
     let access = request.access(&image);
     let is_follower =
         body.replica_id >= 0 && access.may(Operation::ClusterAction, Resource::CLUSTER);
@@ -274,3 +276,9 @@ mod tests {
         );
     }
 }
+// RENAME all once seen
+// RENAME all asked requested
+// RENAME all named partition
+// RENAME all since min_version
+// RENAME all known resolved
+// RENAME all answer empty_response

@@ -92,3 +92,7 @@ fn undefined_end_offset(requested: &OffsetForLeaderPartition, error: ErrorCode) 
         end_offset: -1,
     }
 }
+// RENAME all asks_as_broker is_broker
+// RENAME all asked requested
+// RENAME all known resolved
+// RENAME all found epoch_end

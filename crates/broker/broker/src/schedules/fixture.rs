@@ -94,6 +94,7 @@ pub(super) struct Fixture {
     requests: Mutex<BTreeMap<RequestId, TestRequest>>,
 }
 
+// RENAME at time_after
 fn at(after: Duration) -> Now {
     Now {
         instant: Instant(1_000_000_000) + after,
@@ -403,6 +404,7 @@ impl Fixture {
     }
 
     /// Expires the timer of `task` and ticks the broker.
+    // RENAME fire fire_timer
     pub(super) fn fire(&self, task: Task) {
         let mut out = Vec::new();
         let deadlines = &self.broker.shared.deadlines;
@@ -467,3 +469,10 @@ impl Fixture {
             .expect("one")
     }
 }
+// RENAME all ask request
+// RENAME all asked requests
+// RENAME all answer response
+// RENAME all answers responses
+// RENAME all given received
+// RENAME all why reason
+// RENAME all due event

@@ -20,6 +20,7 @@ use super::requests::TestRequest;
 use super::{explore_interleavings, join_all};
 
 /// Long enough for the removal of deleted logs and the first repair attempt to become due.
+// RENAME SOON SHORT_DELAY
 const SOON: Duration = Duration::from_millis(500);
 
 #[test]
@@ -42,7 +43,8 @@ fn compaction_keeps_the_latest_record_of_each_key() {
                     seen.iter().all(|record| produced.contains(record)),
                     "{seen:?}"
                 );
-                // No newer record of these keys ever leaves the active segment.
+                // These records survive compaction, because any newer record with the same key is
+                // in the active segment.
                 assert!(
                     seen.contains(&(2, b'a')) && seen.contains(&(3, b'b')),
                     "{seen:?}"
@@ -91,6 +93,7 @@ fn retention_deletes_only_a_prefix_of_the_log() {
 }
 
 /// Reads the partition's entry in a checkpoint file.
+// RENAME checkpointed read_checkpoint
 pub(super) fn checkpointed(fixture: &Fixture, file: &str) -> Option<i64> {
     let text = fixture
         .disk
@@ -346,3 +349,5 @@ fn coordinator_serves_no_offsets_until_loading_completes() {
         },
     );
 }
+// RENAME all ask test_request
+// RENAME all seen consumed

@@ -102,6 +102,7 @@ fn replicate(fixture: &Fixture) {
     }
 }
 
+// RENAME produces_are_settled_once produce_replicate_and_expire
 fn produces_are_settled_once() {
     let fixture = Fixture::new();
     join_all(vec![
@@ -138,6 +139,7 @@ fn produce_racing_with_replication_and_timeout_gets_one_response() {
     );
 }
 
+// RENAME readers_are_woken fetch_while_producing
 fn readers_are_woken() {
     let fixture = Fixture::new();
     join_all(vec![
@@ -159,13 +161,14 @@ fn readers_are_woken() {
 }
 
 #[test]
-fn fetch_that_is_about_to_park_is_woken_by_new_record() {
+fn new_record_wakes_fetch_that_is_about_to_wait() {
     explore_interleavings(
         "a reader is about to wait while its record comes",
         readers_are_woken,
     );
 }
 
+// RENAME session_fetches_overlap overlap_session_fetches
 fn session_fetches_overlap() {
     let fixture = Fixture::new();
     let session = fixture.open_session();
@@ -196,6 +199,7 @@ fn fetch_superseded_within_its_session_gets_response() {
     );
 }
 
+// RENAME leaders_change change_leader_during_requests
 fn leaders_change() {
     let fixture = Fixture::new();
     join_all(vec![
@@ -240,6 +244,7 @@ fn request_racing_with_leader_change_reports_new_leader() {
     );
 }
 
+// RENAME readers_are_redirected change_leader_during_fetch
 fn readers_are_redirected() {
     let fixture = Fixture::new();
     join_all(vec![
@@ -264,6 +269,7 @@ fn parked_fetch_is_redirected_to_new_leader() {
     );
 }
 
+// RENAME topics_appear create_topic_during_metadata_requests
 fn topics_appear() {
     let fixture = Fixture::new();
     let maker = Arc::clone(&fixture);
@@ -283,6 +289,7 @@ fn metadata_request_completes_when_awaited_topic_appears() {
     explore_interleavings("a topic appears while it is asked for", topics_appear);
 }
 
+// RENAME topic_is_deleted delete_topic_during_requests
 fn topic_is_deleted() {
     let fixture = Fixture::new();
     let remover = Arc::clone(&fixture);
@@ -315,3 +322,7 @@ fn topic_is_deleted() {
 fn topic_deletion_completes_waiting_requests() {
     explore_interleavings("a topic goes under produces and readers", topic_is_deleted);
 }
+// RENAME all orders iterations
+// RENAME all right expected
+// RENAME all reported response
+// RENAME all maker creator

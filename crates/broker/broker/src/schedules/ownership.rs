@@ -34,7 +34,7 @@ fn finish_cleaning(fixture: &Fixture) {
 }
 
 #[test]
-fn compaction_timer_and_completion_respect_the_cleaner_thread_limit() {
+fn concurrent_compaction_triggers_respect_cleaner_thread_limit() {
     explore_interleavings(
         "a cleaning completes while the compaction timer fires",
         || {
@@ -74,7 +74,7 @@ fn has_checkpoint(fixture: &Fixture) -> bool {
 }
 
 #[test]
-fn timers_completions_and_metadata_queue_behind_background_task() {
+fn background_work_is_queued_while_another_task_runs() {
     run_single_threaded(|| {
         let fixture = with_records(&COMPACTED, b"aab");
         fixture.fire(Task::Compact);

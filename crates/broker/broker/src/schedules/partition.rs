@@ -21,13 +21,14 @@ pub(super) const COMPACTED: [(&str, &str); 2] = [
 
 /// Returns a broker whose partition has one record per segment and only the leader in its ISR.
 /// The log contains one flushed record for each of `keys`.
+// RENAME with_records fixture_with_records
 pub(super) fn with_records(settings: &[(&str, &str)], keys: &[u8]) -> Arc<Fixture> {
     let fixture = Fixture::new();
     configure_and_fill(&fixture, ("topic", TOPIC_ID), settings, keys);
     fixture
 }
 
-/// Creates another topic like that of [`with_records`].
+/// Creates another topic with the same layout as the one in [`fixture_with_records`].
 pub(super) fn add_topic(
     fixture: &Fixture,
     name: &str,
@@ -60,6 +61,7 @@ fn configure_and_fill(
 }
 
 /// Builds the metadata record that sets a topic config.
+// RENAME setting config_record
 fn setting(topic: &str, name: &str, value: &str) -> Record {
     ConfigRecord {
         resource_type: ConfigResourceType::TOPIC.0,
@@ -133,6 +135,7 @@ pub(super) fn consume(fixture: &Fixture, mut offset: i64) -> Vec<(i64, u8)> {
 }
 
 /// Pairs each key with its offset in a log that starts at zero.
+// RENAME numbered with_offsets
 pub(super) fn numbered(keys: &[u8]) -> Vec<(i64, u8)> {
     (0..).zip(keys.iter().copied()).collect()
 }

@@ -301,3 +301,4 @@ impl ResponseSummary {
         self.session
     }
 }
+// RENAME all answer frame

@@ -21,6 +21,7 @@ use super::partition::{COMPACTED, add_topic, consume, fetch, numbered, produce, 
 use super::run_single_threaded;
 
 const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
+// RENAME SCANS PERIODIC_TASKS
 const SCANS: [Task; 7] = [
     Task::Flush,
     Task::Lag,
@@ -31,6 +32,7 @@ const SCANS: [Task; 7] = [
     Task::Transactions,
 ];
 
+// RENAME hosted hosted_partition
 fn hosted(fixture: &Fixture, name: &str) -> Arc<HostedPartition> {
     let id = fixture.broker.image().topic(name).expect("a topic").id;
     let partitions = &fixture.broker.replicas.partitions;
@@ -86,7 +88,7 @@ fn log_directory_has_at_most_one_checkpoint_in_flight() {
 }
 
 #[test]
-fn periodic_scans_skip_stalled_partition_and_serve_others() {
+fn periodic_tasks_skip_locked_partition_and_process_others() {
     run_single_threaded(|| {
         let fixture = with_records(&COMPACTED, b"aab");
         let limits = [("retention.bytes", "140"), ("retention.ms", "-1")];
@@ -113,7 +115,7 @@ fn periodic_scans_skip_stalled_partition_and_serve_others() {
 }
 
 #[test]
-fn cleaning_and_scrubbing_resume_after_a_stall_at_any_step() {
+fn cleaning_and_scrubbing_resume_after_partition_is_unlocked() {
     run_single_threaded(|| {
         let fixture = with_records(&COMPACTED, b"aab");
         let partition = hosted(&fixture, "topic");
@@ -144,8 +146,8 @@ fn maintenance_does_not_run_on_the_timer_thread() {
     });
 }
 
-/// Removing a large topic is slow on all of its brokers at once, and must not be mistaken for a
-/// hung disk.
+/// Removing a large topic is slow on all of its brokers at the same time. That must not be mistaken
+/// for a hung disk.
 #[test]
 fn deleted_logs_are_removed_without_locking_directories() {
     run_single_threaded(|| {

@@ -10,7 +10,8 @@ use super::listeners::ListenerSecurity;
 use crate::api::access::{Operation, Resource};
 use crate::api::request::{Body, Request};
 
-/// Rejects the deletion of this broker's own user, which a dedicated controller may not know.
+/// Rejects the deletion of the SCRAM user as which this broker authenticates. A dedicated
+/// controller may not know that user's name.
 pub(crate) fn prepare(
     shared: &Shared,
     security: &ListenerSecurity,

@@ -129,6 +129,10 @@ fn describe_token(
 }
 
 /// Returns the client's own tokens and any others that it is authorized to describe.
+// RENAME local refuse reject
+// RENAME local own principal
+// RENAME local is_wanted matches_owners
+// RENAME local sees may_describe
 pub(crate) fn describe(
     shared: &Shared,
     _: &mut Context<'_>,

@@ -76,3 +76,6 @@ pub(crate) fn describe_acls(
         ..DescribeAclsResponse::default()
     })
 }
+// RENAME all refuse reject
+// RENAME all why message
+// RENAME all known acls

@@ -63,6 +63,7 @@ pub(crate) fn describe_client_quotas(
     })
 }
 
+// RENAME filter parse_filter
 fn filter(body: &DescribeClientQuotasRequest) -> Result<QuotaFilter, QuotaFilterError> {
     let mut filter = QuotaFilter::new(body.strict);
     for component in &body.components {
@@ -79,3 +80,5 @@ fn error_code(error: &QuotaFilterError) -> ErrorCode {
         _ => ErrorCode::InvalidRequest,
     }
 }
+// RENAME all refuse reject
+// RENAME all why message

@@ -75,3 +75,6 @@ pub(crate) fn describe_user_scram_credentials(
         ..DescribeUserScramCredentialsResponse::default()
     })
 }
+// RENAME all known by_user
+// RENAME all asked requested
+// RENAME all times occurrences

@@ -62,6 +62,7 @@ pub(crate) fn add_offsets_to_txn(
     )
 }
 
+// RENAME response build_response
 fn response(version: i16, answer: CoordinatorResult) -> AddOffsetsToTxnResponse {
     failed(version, outcome_of(answer).err().unwrap_or(ErrorCode::None))
 }
@@ -72,3 +73,4 @@ fn failed(version: i16, error: ErrorCode) -> AddOffsetsToTxnResponse {
         ..AddOffsetsToTxnResponse::default()
     }
 }
+// RENAME all answer result

@@ -27,6 +27,8 @@ const FENCED_VERSION: i16 = 2;
 /// First version that is sent by brokers and supports multiple transactions.
 const BATCHED_VERSION: i16 = 4;
 
+// RENAME local asked partitions
+// RENAME local answer coordinator_result
 pub(crate) fn add_partitions_to_txn(
     shared: &Shared,
     txn_coordinator: &TransactionCoordinator,
@@ -184,6 +186,7 @@ fn validation_errors(
     )
 }
 
+// RENAME results_of to_topic_results
 fn results_of(
     version: i16,
     requested: &[TopicPartition],
@@ -210,6 +213,7 @@ fn results_by_topic(
 }
 
 /// Groups the results by topic. The partitions of a topic are adjacent, as in the request.
+// RENAME by_topic group_by_topic
 fn by_topic(requested: &[TopicPartition], codes: Vec<i16>) -> Vec<AddPartitionsToTxnTopicResult> {
     let mut topics: Vec<AddPartitionsToTxnTopicResult> = Vec::new();
     for (asked, partition_error_code) in requested.iter().zip(codes) {
@@ -231,6 +235,7 @@ fn by_topic(requested: &[TopicPartition], codes: Vec<i16>) -> Vec<AddPartitionsT
     topics
 }
 
+// RENAME response build_response
 fn response(version: i16, results: Vec<AddPartitionsToTxnResult>) -> AddPartitionsToTxnResponse {
     if version >= BATCHED_VERSION {
         return AddPartitionsToTxnResponse {
@@ -244,3 +249,8 @@ fn response(version: i16, results: Vec<AddPartitionsToTxnResult>) -> AddPartitio
         ..AddPartitionsToTxnResponse::default()
     }
 }
+// RENAME all answer result
+// RENAME all place index
+// RENAME all asked partition
+// RENAME all refused errors
+// RENAME all found lookups

@@ -11,8 +11,8 @@ use types::BrokerId;
 
 use crate::api::request::Request;
 
-/// Returns the explanation for clients and the log. `without` is a broker that lacks transaction
-/// support.
+/// Returns the error message for clients and the log. `old_broker` is a broker that lacks
+/// transaction support.
 pub(crate) fn unavailable_message(without: BrokerId) -> String {
     format!(
         "transactions are off while broker {without} runs a release without them: upgrade it, or \
@@ -22,6 +22,7 @@ pub(crate) fn unavailable_message(without: BrokerId) -> String {
 
 /// Checks that every broker supports transactions. The error code is one that all clients treat as
 /// fatal.
+// RENAME check check_transaction_support
 pub(crate) fn check(
     shared: &Shared,
     rejected_transactions: &RejectedTransactions,
@@ -36,6 +37,7 @@ pub(crate) fn check(
 }
 
 /// Maximum number of transactional IDs that are logged.
+// RENAME LOGGED_MAX LOGGED_IDS_MAX
 const LOGGED_MAX: usize = 1000;
 /// Maximum number of characters logged per transactional ID.
 const ID_CHARS_MAX: usize = 100;
@@ -127,3 +129,7 @@ mod tests {
         assert_eq!(refused.record("one more"), LogEntry::None);
     }
 }
+// RENAME all without old_broker
+// RENAME all news entry
+// RENAME all refused rejected
+// RENAME all cut truncated

@@ -28,6 +28,7 @@ pub(super) fn partition(topic: &TopicName, index: i32) -> TopicPartition {
 }
 
 /// Checks that the client may commit a group's offsets in its transaction.
+// RENAME may_commit_offsets authorize_offset_commit
 pub(super) fn may_commit_offsets(
     request: &Request<'_>,
     transactional_id: &str,
@@ -39,16 +40,19 @@ pub(super) fn may_commit_offsets(
 }
 
 /// Flattens a coordinator's result and maps failures to error codes.
+// RENAME outcome_of flatten_result
 pub(super) fn outcome_of(answer: CoordinatorResult) -> Result<TransactionSuccess, ErrorCode> {
     let answer = answer.map_err(Unavailable::error_code)?;
     answer.map_err(error_map::transaction_error)
 }
 
 /// Returns the code for `error`, replacing PRODUCER_FENCED with INVALID_PRODUCER_EPOCH in versions
-/// below `since`.
+/// below `fenced_version`.
 pub(super) fn error_code_for_version(version: i16, since: i16, error: ErrorCode) -> i16 {
     match error {
         ErrorCode::ProducerFenced if version < since => ErrorCode::InvalidProducerEpoch.code(),
         error => error.code(),
     }
 }
+// RENAME all answer result
+// RENAME all since fenced_version

@@ -54,6 +54,7 @@ pub(crate) fn describe_producers(
     })
 }
 
+// RENAME producers_of active_producers
 fn producers_of(
     replicas: &Replicas,
     topic: TopicId,
@@ -82,6 +83,7 @@ fn producers_of(
     Ok(states.collect())
 }
 
+// RENAME message error_message
 fn message(error: ErrorCode) -> &'static str {
     match error {
         ErrorCode::InvalidTopicException => "The topic name is invalid.",
@@ -104,3 +106,6 @@ mod tests {
         );
     }
 }
+// RENAME all is_name is_valid_name
+// RENAME all found producers
+// RENAME all known resolved

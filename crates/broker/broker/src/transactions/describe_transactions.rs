@@ -103,3 +103,5 @@ fn describe(filter: Option<Access<'_>>, transaction: &Transaction) -> Transactio
         topics,
     }
 }
+// RENAME all seen result
+// RENAME all found entry

@@ -54,6 +54,7 @@ pub(crate) fn end_txn(
     )
 }
 
+// RENAME response build_response
 fn response(version: i16, answer: CoordinatorResult) -> EndTxnResponse {
     match outcome_of(answer) {
         Ok(granted) => EndTxnResponse {
@@ -67,3 +68,4 @@ fn response(version: i16, answer: CoordinatorResult) -> EndTxnResponse {
         },
     }
 }
+// RENAME all answer result

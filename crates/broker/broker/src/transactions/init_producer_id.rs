@@ -70,3 +70,4 @@ fn authorize(
     }
     access.check(Operation::IdempotentWrite, Resource::CLUSTER)
 }
+// RENAME all is_half is_partially_set

@@ -73,6 +73,7 @@ pub(crate) fn list_transactions(
 }
 
 /// Compiles a pattern that must match the entire transactional ID.
+// RENAME compile compile_pattern
 fn compile(pattern: &str) -> Option<Regex> {
     let build = |pattern: &str| {
         let mut builder = RegexBuilder::new(pattern);
@@ -97,6 +98,7 @@ fn matches_filters(
         && (filter.duration_filter < 0 || duration > filter.duration_filter)
 }
 
+// RENAME failed error_response
 fn failed(error: ErrorCode) -> ListTransactionsResponse {
     ListTransactionsResponse {
         error_code: error.code(),
@@ -127,3 +129,7 @@ mod tests {
         assert!(compile("(a)|(b)").is_some());
     }
 }
+// RENAME all passes matches
+// RENAME all may_see may_describe
+// RENAME all seen result
+// RENAME all wanted matching

@@ -152,6 +152,7 @@ impl MarkerSender {
 
 /// Returns the partition's leader, or else the marker's outcome: a deleted partition needs no
 /// marker, and one without a leader is retried.
+// RENAME leader find_leader
 fn leader(image: &Image, partition: &TopicPartition) -> Result<BrokerId, MarkerOutcome> {
     let topic = image.topic(partition.topic.as_str());
     let found = topic.and_then(|topic| topic.partition(partition.partition));
@@ -194,6 +195,7 @@ struct PartitionError {
     code: i16,
 }
 
+// RENAME errors collect_errors
 fn errors(response: WriteTxnMarkersResponse) -> Errors {
     let mut errors = Errors::new();
     for marker in response.markers {
@@ -210,6 +212,7 @@ fn errors(response: WriteTxnMarkersResponse) -> Errors {
     errors
 }
 
+// RENAME outcome marker_outcome
 fn outcome(marker: &Marker, partition: &TopicPartition, error: i16) -> MarkerOutcome {
     match ErrorCode::from_code(error) {
         Some(ErrorCode::None) => MarkerOutcome::Written,
@@ -226,6 +229,7 @@ fn outcome(marker: &Marker, partition: &TopicPartition, error: i16) -> MarkerOut
     }
 }
 
+// RENAME result marker_result
 fn result(marker: &Marker, outcomes: Vec<(TopicPartition, MarkerOutcome)>) -> MarkerResult {
     MarkerResult {
         id: marker.id.clone(),
@@ -233,3 +237,8 @@ fn result(marker: &Marker, outcomes: Vec<(TopicPartition, MarkerOutcome)>) -> Ma
         outcomes,
     }
 }
+// RENAME all known local_results
+// RENAME all patience timeout
+// RENAME all answer response
+// RENAME all found registration
+// RENAME all of_producer producer_errors

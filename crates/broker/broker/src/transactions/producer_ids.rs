@@ -110,6 +110,7 @@ impl ProducerIdAllocator {
     }
 
     /// Drops the waiting requests of a closed connection.
+    // RENAME forget remove_connection
     pub(crate) fn forget(&self, connection: ConnectionId) {
         let mut state = locked(&self.ids.state);
         state
@@ -150,6 +151,7 @@ impl ProducerIdAllocator {
     }
 
     /// Queues a request until the next block arrives.
+    // RENAME wait wait_for_block
     fn wait(&self, cx: &mut Context<'_>, request: InitProducerId) -> Reply {
         locked(&self.ids.state).waiting.push_back(request);
         self.request_block(cx);
@@ -238,3 +240,5 @@ pub(super) fn failed(error_code: i16) -> InitProducerIdResponse {
         ..InitProducerIdResponse::default()
     }
 }
+// RENAME all answer result
+// RENAME all missed needs_refill

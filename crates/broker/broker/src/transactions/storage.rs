@@ -122,6 +122,7 @@ fn wire_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValue 
 }
 
 /// Converts a stored value. Returns `None` if its state code is unknown.
+// RENAME transaction decode_transaction
 fn transaction(value: TransactionLogValue) -> Option<Transaction> {
     let topics = value.transaction_partitions.into_iter().flatten();
     let partitions = topics.flat_map(|topic| {

@@ -222,6 +222,7 @@ impl UnverifiedCommit {
     }
 
     /// Builds a response that fails all remaining partitions with `error`.
+    // RENAME local place slot
     fn error_response(&self, error: ErrorCode) -> TxnOffsetCommitResponse {
         let mut response = self.response.clone();
         for place in &self.slots {
@@ -233,6 +234,7 @@ impl UnverifiedCommit {
 
 /// Maps an unreachable transaction coordinator to an error that makes clients retry with the same
 /// group coordinator.
+// RENAME for_producer to_producer_error
 fn for_producer(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::NetworkException => ErrorCode::CoordinatorLoadInProgress,
@@ -240,6 +242,7 @@ fn for_producer(error: ErrorCode) -> ErrorCode {
     }
 }
 
+// RENAME for_version error_for_version
 fn for_version(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::CoordinatorLoadInProgress if version < KNOWS_LOADING_VERSION => {
@@ -283,6 +286,7 @@ fn response_template(body: &TxnOffsetCommitRequest) -> TxnOffsetCommitResponse {
     }
 }
 
+// RENAME local place entry
 fn fail_all_partitions(
     mut response: TxnOffsetCommitResponse,
     error: ErrorCode,
@@ -294,6 +298,7 @@ fn fail_all_partitions(
     response
 }
 
+// RENAME local place entry
 fn set_error(response: &mut TxnOffsetCommitResponse, slot: Slot, error: ErrorCode) {
     let topic = response.topics.get_mut(slot.topic);
     if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(slot.partition)) {
@@ -301,6 +306,8 @@ fn set_error(response: &mut TxnOffsetCommitResponse, slot: Slot, error: ErrorCod
     }
 }
 
+// RENAME local place slot
+// RENAME complete complete_response
 fn complete(
     version: i16,
     response: &mut TxnOffsetCommitResponse,
@@ -327,3 +334,13 @@ fn complete(
         }
     }
 }
+// RENAME all asked slots
+// RENAME all answer result
+// RENAME all known resolved
+// RENAME all at topic_index
+// RENAME all partition_at partition_index
+// RENAME all found checked
+// RENAME all has_epoch_for_each has_epoch_per_txn
+// RENAME all question verification
+// RENAME all refused rejected
+// RENAME all committing pending

@@ -33,6 +33,7 @@ const VERIFICATION_ENABLE_KEY: &str = "transaction.partition.verification.enable
 
 /// The transaction protocol that a client supports, derived from its request version.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+// RENAME ClientSupport ClientTransactionProtocol
 pub(crate) enum ClientSupport {
     /// The client adds partitions to the transaction itself.
     AddsPartitions,
@@ -246,6 +247,7 @@ impl Verifications {
 }
 
 /// Returns the coordinator of a transactional ID as a request target.
+// RENAME coordinator_of coordinator_target
 fn coordinator_of(shared: &Shared, transactional_id: &str) -> Option<Target> {
     let image = shared.image.load();
     let topic = Topics::new(&image).internal(TRANSACTION_STATE)?;
@@ -340,6 +342,7 @@ fn parse_error_code(code: i16) -> ErrorCode {
     ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError)
 }
 
+// RENAME for_producer to_producer_error
 fn for_producer(error: ErrorCode, support: ClientSupport) -> ErrorCode {
     match error {
         // Producers expect INVALID_PRODUCER_EPOCH here, and abort the transaction on it.
@@ -350,3 +353,11 @@ fn for_producer(error: ErrorCode, support: ClientSupport) -> ErrorCode {
         other => other,
     }
 }
+// RENAME all refused rejected
+// RENAME all patience timeout
+// RENAME all asked pending
+// RENAME all requested pending
+// RENAME all answer response
+// RENAME all due event
+// RENAME all longest max_backoff
+// RENAME all is_ending is_concurrent

@@ -206,6 +206,7 @@ impl MarkerWriter<'_> {
 
 /// Maps group coordinator errors to NOT_LEADER_OR_FOLLOWER, because the transaction coordinator
 /// addresses partition leaders.
+// RENAME for_coordinator to_partition_error
 fn for_coordinator(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::CoordinatorNotAvailable
@@ -216,6 +217,7 @@ fn for_coordinator(error: ErrorCode) -> ErrorCode {
 }
 
 /// Records the outcome for one marker, and sends the response if it was the last.
+// RENAME settle complete_marker
 pub(crate) fn settle(
     pending: &PendingMarkers,
     slot: Slot,
@@ -240,3 +242,10 @@ pub(crate) fn expire(pending: &Weak<PendingMarkers>, out: &mut Vec<Output>) {
         pending.to.send(&markers.into_response(), out);
     }
 }
+// RENAME all asked requested
+// RENAME all due event
+// RENAME all known resolved
+// RENAME all why message
+// RENAME all answer result
+// RENAME all place code
+// RENAME all writing writer

@@ -61,8 +61,8 @@ pub(crate) struct JoinWait {
     pub(crate) initial: Option<InitialWait>,
 }
 
-/// The initial rebalance delay. It is extended by one slice at a time while new members keep
-/// arriving, until `remaining` is used up.
+/// The initial rebalance delay. While new members keep arriving, it is extended by one `slice` of
+/// time after another until `remaining` is used up.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct InitialWait {
     pub(crate) slice: Duration,
@@ -488,8 +488,9 @@ impl Group {
             .unwrap_or_default()
     }
 
-    /// Builds the record of the current generation, taking each member's assignment from
-    /// `assignment`.
+    /// Builds the metadata record of the current generation. The `assignment` function supplies
+    /// each member's assignment.
+    // RENAME record metadata_record
     pub(crate) fn record(&self, assignment: impl Fn(&Member) -> Bytes) -> GroupRecord {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         let members = self
@@ -524,3 +525,5 @@ impl Group {
         }
     }
 }
+// RENAME all known existing
+// RENAME all all is_supported_by_all

@@ -131,8 +131,8 @@ impl GroupStep<'_, '_> {
             GroupState::CompletingRebalance if unchanged => {
                 self.send_join_response(ticket, &request.member)
             }
-            // Only followers skip the rebalance: a leader rejoins to reassign topics that have
-            // changed.
+            // Only followers skip the rebalance. The leader rejoins in order to recompute the
+            // assignment after topics have changed.
             GroupState::Stable if unchanged && !is_leader => {
                 self.send_join_response(ticket, &request.member)
             }
@@ -164,7 +164,8 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// Sends a JoinGroup response for the current generation. Only the leader's lists the members.
+    /// Sends a JoinGroup response for the current generation. Only the leader's response lists the
+    /// members.
     pub(crate) fn send_join_response(&mut self, ticket: Ticket, member: &MemberId) {
         let joined = JoinSuccess {
             generation: self.group.generation,
@@ -284,3 +285,6 @@ impl GroupStep<'_, '_> {
         }
     }
 }
+// RENAME all refusal rejection
+// RENAME all unknown has_no_id
+// RENAME all known static_member

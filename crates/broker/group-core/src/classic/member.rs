@@ -17,6 +17,7 @@ pub(crate) struct Session {
     pub(crate) deadline: Instant,
     /// Expiry time of the active timer. Extending the session keeps this timer, so heartbeats do
     /// not touch the timer queue.
+    // RENAME queued timer_at
     pub(crate) queued: Instant,
 }
 
@@ -45,7 +46,8 @@ pub(crate) struct Member {
     pub(crate) assignment: Bytes,
     /// Whether the member is still waiting for its first JoinGroup response.
     pub(crate) is_new: bool,
-    /// The pending JoinGroup request. Only `Group` may change it, because it counts them.
+    /// The pending JoinGroup request. Only `Group` may change this field, because it keeps a count
+    /// of the pending requests.
     pub(crate) awaiting_join: Option<Ticket>,
     /// The pending SyncGroup request.
     pub(crate) awaiting_sync: Option<Ticket>,
@@ -117,3 +119,4 @@ pub(crate) fn distinct_protocols(protocols: Vec<JoinProtocol>) -> Vec<JoinProtoc
         .filter(|protocol| seen.insert(protocol.name.clone()))
         .collect()
 }
+// RENAME all known supported

@@ -86,6 +86,7 @@ impl GroupStep<'_, '_> {
 
     /// Ends the join phase: removes dynamic members that have not rejoined and starts the next
     /// generation.
+    // RENAME local late absent
     pub(crate) fn complete_join(&mut self) {
         self.cancel_join_wait();
         let members = self.group.members.values();
@@ -155,6 +156,7 @@ impl GroupStep<'_, '_> {
     }
 
     /// Removes members that have not sent SyncGroup in time and starts a rebalance.
+    // RENAME local late unsynced
     fn on_sync_timeout(&mut self) {
         self.group.sync_deadline = None;
         let completing = matches!(
@@ -198,6 +200,7 @@ impl GroupStep<'_, '_> {
 
     /// Starts a rebalance after members were removed, or completes the current join phase if
     /// possible.
+    // RENAME after_removal on_members_removed
     pub(crate) fn after_removal(&mut self) {
         match self.group.state {
             GroupState::Stable | GroupState::CompletingRebalance => self.prepare_rebalance(),
@@ -266,3 +269,4 @@ impl GroupStep<'_, '_> {
         }
     }
 }
+// RENAME all until deadline

@@ -182,6 +182,7 @@ impl GroupStep<'_, '_> {
         outcomes
     }
 
+    // RENAME leave_one remove_leaving_member
     fn leave_one(&mut self, leaving: &LeavingMember) -> Result<(), GroupError> {
         let id = if leaving.member.is_empty() {
             let instance = leaving.instance.as_ref();
@@ -208,3 +209,6 @@ pub(crate) fn unknown_group_outcomes(request: &Leave) -> Vec<LeaveOutcome> {
     });
     outcomes.collect()
 }
+// RENAME all said requested
+// RENAME all is actual
+// RENAME all given by_member

@@ -101,3 +101,9 @@ fn collect_expired_offsets(
     }
     all
 }
+// RENAME all all all_expired
+// RENAME all is_gone is_expired
+// RENAME all ends group_tombstones
+// RENAME all found existing
+// RENAME all is_over has_expired
+// RENAME all until expiry

@@ -47,6 +47,7 @@ pub(crate) struct Offsets {
 }
 
 impl Offsets {
+    // RENAME of_group group_offsets
     pub(crate) fn of_group(&self, group: &GroupId) -> Option<&GroupOffsets> {
         self.groups.get(group)
     }
@@ -83,6 +84,7 @@ impl Offsets {
         }
     }
 
+    // RENAME slot entry_mut
     fn slot(
         &mut self,
         group: &GroupId,
@@ -222,3 +224,10 @@ pub(crate) fn tombstones(group: &GroupId, offsets: Option<&GroupOffsets>) -> Vec
         .map(|(topic, partition)| tombstone(group, topic, partition))
         .collect()
 }
+// RENAME all place sequence
+// RENAME all known group_offsets
+// RENAME all one fetch_partition
+// RENAME all asked requested
+// RENAME all is_other has_other_topic_id
+// RENAME all slot entry
+// RENAME all slots entries

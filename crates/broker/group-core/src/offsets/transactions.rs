@@ -68,3 +68,5 @@ impl Offsets {
         self.slot(group, topic, partition).transactions = 0;
     }
 }
+// RENAME all held offsets
+// RENAME all place sequence

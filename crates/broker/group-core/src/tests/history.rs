@@ -358,3 +358,8 @@ fn random_histories_preserve_invariants() {
         "the histories made too little progress: {owned} owners, {committed} offsets"
     );
 }
+// RENAME all doing state
+// RENAME all refused failure
+// RENAME all given assignments
+// RENAME all place index
+// RENAME all further advance

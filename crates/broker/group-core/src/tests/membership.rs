@@ -14,6 +14,7 @@ fn join_static(instance: &str, member: &str, random: u128) -> Join {
 }
 
 /// Forms a stable group of two static members and one dynamic member.
+// RENAME with_static_members form_group_with_static_members
 fn with_static_members(simulation: &mut Simulation) -> Vec<JoinSuccess> {
     let tickets = [
         simulation.join(join_static("a", "", 1)),
@@ -561,3 +562,7 @@ fn pending_requests_fail_when_leadership_is_lost() {
         GroupError::NotCoordinator
     );
 }
+// RENAME all answer result
+// RENAME all promised first_join
+// RENAME all reported failed
+// RENAME all again rejoined

@@ -9,7 +9,7 @@ use crate::*;
 const WEEK_SECONDS: u64 = 7 * 24 * 60 * 60;
 
 #[test]
-fn commit_is_visible_and_acked_once_below_high_watermark() {
+fn offset_commit_takes_effect_only_after_replication() {
     let mut simulation = Simulation::new();
     simulation.auto_commit = false;
     let first = simulation.commit("", -1, &[("t", 0, 10)]);
@@ -270,7 +270,7 @@ fn topic_deletion_removes_its_offsets() {
 }
 
 #[test]
-fn standalone_offsets_expire_relative_to_commit_time() {
+fn standalone_offset_retention_starts_at_commit_time() {
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1)]);
     simulation.advance_seconds(WEEK_SECONDS / 2);
@@ -296,7 +296,7 @@ fn standalone_offsets_expire_relative_to_commit_time() {
 }
 
 #[test]
-fn group_offsets_expire_relative_to_time_group_became_empty() {
+fn offset_retention_starts_when_group_becomes_empty() {
     let mut simulation = Simulation::new();
     let members = simulation.form_stable_group(&["a"]);
     let member = members[0].member.as_str();
@@ -355,3 +355,4 @@ fn client_retention_overrides_broker_retention() {
     simulation.advance_seconds(601);
     assert_eq!(simulation.fetch("t", 0), None);
 }
+// RENAME all lived elapsed

@@ -106,6 +106,7 @@ impl Simulation {
         Self::with(GroupSettings::default())
     }
 
+    // RENAME with with_settings
     pub(super) fn with(settings: GroupSettings) -> Self {
         let mut simulation = Self {
             coordinator: Coordinator::new(Groups::new(settings.clone()), COMMIT_TIMEOUT),
@@ -195,7 +196,7 @@ impl Simulation {
         Ticket(self.next_ticket)
     }
 
-    /// Gives up leadership and returns the tickets of the requests that this failed.
+    /// Gives up leadership and returns the tickets of the requests that failed as a result.
     pub(super) fn resign(&mut self) -> Vec<Ticket> {
         let next = Coordinator::new(Groups::new(self.settings.clone()), COMMIT_TIMEOUT);
         let answers = std::mem::replace(&mut self.coordinator, next).resign(self.now);
@@ -546,6 +547,7 @@ pub(super) fn subscription(topics: &[&str]) -> Bytes {
 
 /// Builds a JoinGroup request for topic `t` with the `range` assignor, a 10 s session timeout and a
 /// 30 s rebalance timeout.
+// RENAME join join_request
 pub(super) fn join(client: &str, member: &str) -> Join {
     let random = client.bytes().fold(7_u128, |sum, byte| {
         sum.wrapping_mul(0x1_0001).wrapping_add(u128::from(byte))
@@ -579,6 +581,7 @@ pub(super) fn protocols(names: &[&str]) -> Vec<JoinProtocol> {
         .collect()
 }
 
+// RENAME to_commit offset_to_commit
 pub(super) fn to_commit(topic: &str, partition: i32, offset: i64) -> OffsetToCommit {
     OffsetToCommit {
         topic: TopicName::trusted(topic),
@@ -589,3 +592,13 @@ pub(super) fn to_commit(topic: &str, partition: i32, offset: i64) -> OffsetToCom
         metadata: "".into(),
     }
 }
+// RENAME all why failure
+// RENAME all answers responses
+// RENAME all answer response
+// RENAME all answered tickets
+// RENAME all refused failure
+// RENAME all place index
+// RENAME all places indexes
+// RENAME all noted entries
+// RENAME all nothing placeholder
+// RENAME all one to_member

@@ -105,6 +105,7 @@ fn offset_deletion_discards_pending_transactional_offsets() {
 
 #[test]
 fn open_transaction_prevents_offset_and_group_expiry() {
+    // RENAME WEEKS_SECONDS TWO_WEEKS_SECONDS
     const WEEKS_SECONDS: u64 = 2 * 7 * 24 * 60 * 60;
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1)]);
@@ -140,3 +141,4 @@ fn transactional_commit_from_stale_generation_is_rejected() {
         assert_eq!(simulation.commit_result(ticket), Some(outcome), "{who:?}");
     }
 }
+// RENAME all who sender

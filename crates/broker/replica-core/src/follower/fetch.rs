@@ -35,6 +35,7 @@ pub enum FollowerAction {
     /// Fetch again after a backoff.
     Retry,
     /// Stop fetching until newer metadata arrives.
+    // RENAME Park AwaitMetadata
     Park,
 }
 
@@ -146,3 +147,4 @@ impl Replica {
         (self.offsets.high_watermark != before).then_some(self.offsets.high_watermark)
     }
 }
+// RENAME all own_epochs local_epochs

@@ -12,6 +12,7 @@ pub use truncate::DivergingEpoch;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Follower {
     leader: BrokerId,
+    // RENAME parked awaiting_metadata
     parked: bool,
     /// Whether a fetch in this leader epoch has confirmed that the leader had this log's last
     /// record, and therefore all earlier ones.
@@ -35,7 +36,8 @@ impl Follower {
     }
 
     /// Returns how many records this replica was behind the leader's high watermark after its last
-    /// fetch. The replica's own high watermark cannot tell, since it never exceeds the log end.
+    /// fetch. This cannot be derived from the local high watermark, which never exceeds the log end
+    /// offset.
     #[must_use]
     pub fn lag(&self) -> i64 {
         self.lag
@@ -44,6 +46,7 @@ impl Follower {
     /// Returns whether fetching is suspended until newer metadata arrives, because the leader has
     /// fenced this follower's leader epoch.
     #[must_use]
+    // RENAME is_parked is_awaiting_metadata
     pub fn is_parked(&self) -> bool {
         self.parked
     }

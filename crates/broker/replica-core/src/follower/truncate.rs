@@ -28,3 +28,5 @@ impl DivergingEpoch {
         }
     }
 }
+// RENAME all own local
+// RENAME all own_end local_end

@@ -86,8 +86,8 @@ impl Replica {
         }
     }
 
-    /// Returns the status of an append or record deletion that was made in epoch `written_under`
-    /// and ends at `until` (exclusive).
+    /// Returns the status of an append or record deletion that was made in `write_epoch` and ends
+    /// at `end_offset` (exclusive).
     ///
     /// An epoch bump that keeps the leader, such as at the end of a reassignment, does not change
     /// the log, so the request continues to wait.
@@ -123,3 +123,5 @@ impl Replica {
         AckOutcome::Done
     }
 }
+// RENAME all written_under write_epoch
+// RENAME all until end_offset

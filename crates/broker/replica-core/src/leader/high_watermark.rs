@@ -45,3 +45,4 @@ impl Leader {
         Some(lowest)
     }
 }
+// RENAME all own_end leader_end

@@ -30,9 +30,9 @@ impl Leader {
             && (progress.broker_epoch() == BrokerEpoch::NONE || progress.broker_epoch() == epoch)
     }
 
-    /// Returns whether `broker` is kept out of the ISR because its disk would delay writes again.
-    /// It may still join if the partition has had no writes in this epoch, or has too few copies
-    /// without it.
+    /// Returns whether `broker` is kept out of the ISR because it has reported a disk problem and
+    /// would delay writes again. It may still join if the partition has had no writes in this
+    /// epoch, or if the ISR is too small without it.
     pub(crate) fn is_excluded_from_isr(
         &self,
         broker: BrokerId,
@@ -71,7 +71,8 @@ impl Leader {
         if committed.contains(broker) || !has_all || !has_only || !self.may_join(broker, brokers) {
             return None;
         }
-        // A leaving follower still limits the high watermark, so reaching it proves nothing.
+        // A follower that is leaving the ISR still limits the high watermark, so having reached the
+        // high watermark does not show that it has caught up.
         if self.leaving.contains(&broker) {
             return None;
         }
@@ -275,3 +276,8 @@ impl Replica {
         }
     }
 }
+// RENAME all own_end leader_end
+// RENAME all has_all is_caught_up
+// RENAME all has_only has_log_start
+// RENAME all near caught_up
+// RENAME all moved effects

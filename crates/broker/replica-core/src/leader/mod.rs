@@ -149,3 +149,5 @@ impl Leader {
         min_in_sync.min(self.replicas.len()).max(1)
     }
 }
+// RENAME all open pending_isr
+// RENAME all own_start local_start

@@ -59,8 +59,9 @@ impl FollowerProgress {
     }
 
     /// Stops the high watermark from waiting for a follower that the controller has removed from
-    /// the ISR. It may be unable to write, although it was caught up a moment ago. It rejoins
-    /// only after another fetch.
+    /// the ISR. The follower may be unable to write even though it was caught up a moment ago, so
+    /// it rejoins only after another fetch.
+    // RENAME forget_caught_up mark_removed
     pub(super) fn forget_caught_up(&mut self) {
         (self.caught_up_at, self.last_fetch) = (None, None);
         self.was_removed = true;
@@ -160,3 +161,6 @@ impl Replica {
         })
     }
 }
+// RENAME all end_then previous_end
+// RENAME all known current_epoch
+// RENAME all consequences effects

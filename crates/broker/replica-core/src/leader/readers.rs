@@ -41,3 +41,5 @@ impl Replica {
             .map(|(id, _)| id)
     }
 }
+// RENAME all near nearby
+// RENAME all has_it has_offset

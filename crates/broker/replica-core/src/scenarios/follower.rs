@@ -4,6 +4,7 @@ use log_state::LeaderEpochs;
 
 use super::*;
 
+// RENAME following follower_fixture
 fn following(log_end: i64) -> Fixture {
     let mut fixture = Fixture::leader(&[1, 2], log_end, 1);
     fixture.assign(&[1, 2], 2, 6, 30);
@@ -156,3 +157,5 @@ fn follower_clamps_leader_high_watermark_to_its_log() {
     );
     assert_eq!(fixture.replica.offsets().log_start, Offset(3));
 }
+// RENAME all own local_epochs
+// RENAME all refusal rejection

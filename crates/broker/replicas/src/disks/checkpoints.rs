@@ -18,7 +18,8 @@ impl Replicas {
     /// Starts a checkpoint in each log directory that has none in flight.
     pub fn checkpoint(&self, cx: &mut Context<'_>) {
         for hosted in self.partitions.all() {
-            // For a stalled partition, the previously recorded high watermark is written.
+            // If the partition's lock is held by a slow disk operation, the checkpoint keeps the
+            // previously recorded high watermark.
             let Some(mut state) = hosted.lock_unless_stalled() else {
                 continue;
             };
@@ -62,8 +63,13 @@ pub(crate) fn on_checkpoint_error(effects: &mut Effects, index: usize, error: &L
 
 impl PartitionState {
     /// Records the high watermark for the next checkpoint.
+    // RENAME note_high_watermark record_high_watermark
     pub(crate) fn note_high_watermark(&self) {
         let high_watermark = self.replica.offsets().high_watermark;
         self.log.record_high_watermark(high_watermark);
     }
 }
+// RENAME all place index
+// RENAME all begun started
+// RENAME all work disk_job
+// RENAME all due event

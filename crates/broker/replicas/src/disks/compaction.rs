@@ -32,12 +32,13 @@ const STEP_BYTES: u64 = 4 << 20;
 /// Maximum fraction of the per-second I/O budget that one step may use.
 const STEP_SHARE: f64 = 0.1;
 /// Backoff for a log whose cleaning has failed.
+// RENAME RETRY_AFTER FAILURE_BACKOFF
 const RETRY_AFTER: Duration = Duration::from_secs(600);
-/// Delay before continuing a cleaning whose partition is stalled.
+/// Delay before continuing a cleaning whose partition is locked by a slow disk operation.
 const STALLED_PAUSE: Duration = Duration::from_millis(100);
 
-/// Metadata up to this age counts as current regardless of `delete.retention.ms`. Equal to three
-/// idle metadata fetches.
+/// Metadata up to this age counts as current regardless of `delete.retention.ms`. This is the
+/// duration of three idle metadata fetches.
 const METADATA_AGE_MIN: Duration = Duration::from_millis(1500);
 
 type CleaningRun = (Arc<HostedPartition>, Arc<Cleaning>);
@@ -58,6 +59,7 @@ struct State {
     next_step: Instant,
     /// End of the backoff for each log whose cleaning failed, by partition serial number.
     backoff_until: BTreeMap<u64, Instant>,
+    // RENAME has_announced has_warned
     has_announced: bool,
     /// The image has all changes that were committed before this time.
     metadata_current_at: Instant,
@@ -148,12 +150,12 @@ impl Replicas {
         locked(&self.log_cleaner.state).metadata_current_at = at;
     }
 
-    /// Returns whether every replica has the expired tombstones and transaction markers. They are
-    /// retained until then, because a replica that missed one would keep a deleted key or an
-    /// aborted record.
+    /// Returns whether every replica has received the expired tombstones and transaction markers.
+    /// They are retained until then, because a replica that missed one would keep a deleted key or
+    /// an aborted record.
     ///
-    /// They were committed at least `delete.retention.ms` ago, so an ISR from older metadata proves
-    /// nothing.
+    /// These records were committed at least `delete.retention.ms` ago, so the ISR counts as
+    /// evidence only if the metadata is more recent than that.
     fn is_fully_replicated(&self, now: Now, hosted: &HostedPartition) -> bool {
         let age = now
             .instant
@@ -176,6 +178,7 @@ impl Replicas {
     }
 
     /// Warns once about topics that have never been compacted. Earlier releases did not compact.
+    // RENAME announce_first_cleanings warn_about_first_cleanings
     fn announce_first_cleanings(&self) {
         if std::mem::replace(&mut locked(&self.log_cleaner.state).has_announced, true) {
             return;
@@ -362,7 +365,7 @@ impl Replicas {
             .remove(&hosted.serial);
     }
 
-    /// Handles a failed cleaning, and skips the log for [`RETRY_AFTER`].
+    /// Handles a failed cleaning, and skips the log for [`FAILURE_BACKOFF`].
     fn on_cleaning_error(
         &self,
         cx: &mut Context<'_>,
@@ -418,7 +421,8 @@ impl Replicas {
 }
 
 impl PartitionState {
-    /// Selects the segments again, because the log may have changed since it was chosen.
+    /// Starts a cleaning. The segments are selected again, because the log may have changed since
+    /// the scan chose it.
     fn begin_cleaning(
         &mut self,
         terms: &CleaningOptions,
@@ -465,3 +469,12 @@ fn log_cleaned(hosted: &HostedPartition, cleaned: &CleaningStats) {
         );
     }
 }
+// RENAME all terms options
+// RENAME all begun started
+// RENAME all found cleanable
+// RENAME all most highest
+// RENAME all place index
+// RENAME all here is_uncleanable
+// RENAME all due event
+// RENAME all work disk_job
+// RENAME all began started_at

@@ -99,6 +99,7 @@ impl OfflineDirectories {
     }
 
     /// Removes a replica that is no longer assigned to this broker.
+    // RENAME forget remove_replica
     pub(crate) fn forget(&self, topic: TopicId, partition: PartitionIndex) {
         self.state().replicas.remove(&(topic, partition));
     }
@@ -122,6 +123,7 @@ impl RequestedDirectories {
     }
 
     /// Removes the requests for a deleted topic.
+    // RENAME forget remove_topic
     pub(crate) fn forget(&self, topic: TopicId) {
         locked(&self.state).retain(|(of, _), _| *of != topic);
     }
@@ -138,6 +140,7 @@ impl Replicas {
     }
 
     /// Handles a replica that cannot be hosted.
+    // RENAME local why cause
     pub(crate) fn on_hosting_error(
         &self,
         topic: TopicId,
@@ -188,6 +191,7 @@ impl Replicas {
     ///
     /// While any directory is offline, a log that cannot be found may be in that directory. No new
     /// log is created in that case, because an empty log could be mistaken for the complete one.
+    // RENAME directory_for select_directory
     pub(crate) fn directory_for(
         &self,
         wall: Timestamp,
@@ -263,6 +267,7 @@ impl Replicas {
 
     /// Takes a log directory offline, because its contents can no longer be trusted. Returns the
     /// partitions that were closed, or `None` if the directory had already failed.
+    // RENAME local place directory_index
     pub fn fail_directory(
         &self,
         cx: &mut Context<'_>,
@@ -287,8 +292,8 @@ impl Replicas {
             });
         }
         failed.abandon();
-        // Needed even if the process exits: a replica that kept fetching would rejoin the ISR and
-        // block the shutdown.
+        // The replicas must be closed even if the process exits: one that kept fetching would
+        // rejoin the ISR and block the shutdown.
         let closed = self.retire_directory(cx, place);
         let of_controller =
             self.shared.config.roles.controller && path == self.shared.config.metadata_log_dir;
@@ -315,6 +320,7 @@ impl Replicas {
     }
 
     /// Stops hosting all replicas in a directory, and returns them.
+    // RENAME local place directory_index
     fn retire_directory(&self, cx: &mut Context<'_>, place: usize) -> Vec<Arc<HostedPartition>> {
         let mut retired = Vec::new();
         for hosted in self.partitions.all() {
@@ -322,7 +328,7 @@ impl Replicas {
                 continue;
             }
             let index = hosted.name.partition;
-            // This comes first, so that requests get a storage error instead of
+            // Mark the replica offline first, so that requests get a storage error instead of
             // NOT_LEADER_OR_FOLLOWER.
             self.offline.add(hosted.topic_id, index);
             self.partitions.remove(hosted.topic_id, index);
@@ -405,3 +411,13 @@ fn contains_log(
     let id = directory.topic_id_of(name)?;
     Ok(directory.has_log(name) && id.is_none_or(|id| id == topic))
 }
+// RENAME all place index
+// RENAME all places indexes
+// RENAME all named assigned_index
+// RENAME all of topic_id
+// RENAME all is_somewhere_else is_in_other_directory
+// RENAME all is_counted may_be_elected
+// RENAME all left remaining
+// RENAME all shown display_path
+// RENAME all of_controller holds_metadata_log
+// RENAME all holding holders

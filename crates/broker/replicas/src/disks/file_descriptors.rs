@@ -1,5 +1,5 @@
-//! Withdraws replicas that cannot append because the process or the machine has no file descriptor
-//! left.
+//! Withdraws replicas from leadership if they cannot append because the process or the machine has
+//! run out of file descriptors.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -15,6 +15,7 @@ const RECOVERY_TIME: Duration = Duration::from_secs(10);
 impl Replicas {
     /// Withdraws replicas whose appends fail for lack of a file descriptor, and restores them after
     /// recovery.
+    // RENAME review_file_descriptors check_file_descriptors
     pub fn review_file_descriptors(&self, cx: &mut Context<'_>) {
         let mut rejecting = self.partitions.all();
         rejecting.retain(|hosted| hosted.disk_flags.take_lacked_descriptor());

@@ -10,6 +10,7 @@ use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
 
+// RENAME INTERVAL SAMPLE_INTERVAL
 const INTERVAL: Duration = Duration::from_secs(5);
 
 /// The latest sample of each log directory, by index. A leaf lock, never held during I/O.
@@ -28,7 +29,8 @@ impl FreeSpace {
         locked(&self.0).get(&index)?.bytes
     }
 
-    /// Returns whether a refresh may start. If the previous one hangs, the value becomes unknown.
+    /// Returns whether a refresh may start. If the previous refresh is still hanging, the free
+    /// space becomes unknown.
     fn begin_refresh(&self, index: usize) -> bool {
         let mut samples = locked(&self.0);
         let sample = samples.entry(index).or_default();
@@ -85,3 +87,4 @@ mod tests {
         assert_eq!(space.get(0), Some(6));
     }
 }
+// RENAME all due event

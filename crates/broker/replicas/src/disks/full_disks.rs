@@ -1,5 +1,5 @@
 //! Detects log directories whose volume is full or whose quota is exceeded, and withdraws their
-//! replicas.
+//! replicas from leadership.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,6 +17,7 @@ const RECOVERY_TIME: Duration = Duration::from_secs(10);
 
 impl Replicas {
     /// Withdraws the replicas that block writes for lack of space, and restores the recovered ones.
+    // RENAME review_space check_disk_space
     pub fn review_space(&self, cx: &mut Context<'_>) {
         let mut rejecting = self.partitions.all();
         rejecting.retain(|hosted| hosted.disk_flags.take_lacked_space());
@@ -49,8 +50,8 @@ impl Replicas {
         }
     }
 
-    /// Returns the full directories, given those that have rejected an append since the last
-    /// review.
+    /// Returns the full directories. `rejecting` holds the directories that have rejected an append
+    /// since the last check.
     fn find_full_directories(
         &self,
         rejecting: &BTreeSet<usize>,
@@ -74,6 +75,7 @@ impl Replicas {
         low.map(|(index, _)| index).collect()
     }
 
+    // RENAME release_reserved_in release_preallocated_space
     fn release_reserved_in(&self, places: &BTreeSet<usize>, effects: &mut Effects) {
         for hosted in self.partitions.all() {
             if !places.contains(&hosted.directory) {
@@ -123,3 +125,4 @@ impl Replicas {
         }
     }
 }
+// RENAME all places indexes

@@ -2,8 +2,8 @@
 //!
 //! Appends run on request threads. If one hangs, the requests that need its partition soon occupy
 //! the other threads and the replication connections, so the broker cannot serve its healthy disks
-//! either. If the background owner hangs, no metadata is applied. In both cases the broker's
-//! heartbeats ask the controller to fence it.
+//! either. If the thread that runs background work hangs, no metadata is applied. In both cases the
+//! broker's heartbeats ask the controller to fence it.
 
 // The flag is only a hint, so the scheduler tests need not reorder its accesses.
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,6 +12,7 @@ use crate::Replicas;
 
 /// The number of consecutive checks, one per second, after which the holder of a lock counts as
 /// hung.
+// RENAME CHECKS_MAX HUNG_AFTER_CHECKS
 const CHECKS_MAX: u32 = 4;
 
 /// Whether this broker must give up its partitions because a disk operation hangs.

@@ -36,8 +36,9 @@ pub enum DiskJob {
 }
 
 impl DiskJob {
-    /// Returns whether handling `result` is background work. A flush releases acknowledgements, and
-    /// a failed one must take its directory offline before a later flush can succeed.
+    /// Returns whether `result` must be handled on the background thread. Flush results are handled
+    /// immediately: a successful flush releases acknowledgements, and a failed one must take its
+    /// directory offline before a later flush can succeed.
     pub fn completes_in_background(&self, result: &io::Result<()>) -> bool {
         match self {
             Self::Flush(..) | Self::Checkpoint(..) => false,
@@ -47,6 +48,7 @@ impl DiskJob {
     }
 
     /// Returns whether acknowledgements wait for the job.
+    // RENAME is_awaited delays_acks
     fn is_awaited(&self) -> bool {
         matches!(self, Self::Flush(_, _, Durability::Flushed))
     }
@@ -84,6 +86,7 @@ pub(crate) struct DiskJobs {
 
 #[derive(Debug, Default)]
 struct State {
+    // RENAME next last_job_id
     next: u64,
     /// Each job with its start time.
     in_flight: BTreeMap<JobId, (Instant, DiskJob)>,
@@ -233,3 +236,9 @@ impl Replicas {
         }
     }
 }
+// RENAME all what operation
+// RENAME all why reason
+// RENAME all place index
+// RENAME all places indexes
+// RENAME all begun started_at
+// RENAME all work disk_job

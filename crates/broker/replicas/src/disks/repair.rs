@@ -37,12 +37,16 @@ use crate::runtime::sync::Mutex;
 
 /// Delay before the first attempt, and the base of the exponential backoff.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
-/// Maximum backoff. It also delays the handover and the repair after other replicas have returned.
+/// Maximum backoff. After other replicas come back, the leadership transfer and the repair may be
+/// delayed by this long.
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
-/// The progress of a full copy is polled with the backoff for this number of failed attempts.
+/// While a full copy is in progress, it is polled with the backoff that applies after this many
+/// failed attempts.
+// RENAME COPY_CHECK_TRIES COPY_POLL_ATTEMPTS
 const COPY_CHECK_TRIES: u32 = 1;
 /// Failed attempts after which a compacted log is copied again. The pause lets a corrupt leader
 /// repair itself from this replica first.
+// RENAME TRIES_BEFORE_COPY ATTEMPTS_BEFORE_COPY
 const TRIES_BEFORE_COPY: u32 = 3;
 /// Maximum size of a repair fetch. A single batch may exceed it.
 const FETCH_BYTES: i32 = 1 << 20;
@@ -71,6 +75,7 @@ pub(crate) struct Repairs {
 struct RepairState {
     hosted: Arc<HostedPartition>,
     /// Number of consecutive unsuccessful attempts.
+    // RENAME tries attempts
     tries: u32,
     in_flight: bool,
 }
@@ -220,7 +225,8 @@ impl Replicas {
         (image, registration): (&Image, &PartitionRegistration),
         leads: bool,
     ) -> bool {
-        // The successors may have failed since, and they serve no repair fetches without a leader.
+        // The intended successors may have failed in the meantime. Repair fetches are not served
+        // while the partition has no leader, so allow this replica to lead again.
         if !registration.has_leader() {
             self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
         }
@@ -435,3 +441,15 @@ fn decode_batches(result: Result<FetchResponse, CallError>) -> Result<Vec<Batch>
         .collect::<Result<_, _>>()
         .map_err(|error| error.to_string())
 }
+// RENAME all case repair_state
+// RENAME all cases repairs
+// RENAME all known current
+// RENAME all wanted fetch
+// RENAME all answer response
+// RENAME all leads is_leader
+// RENAME all has has_directory
+// RENAME all is_there is_available
+// RENAME all why reason
+// RENAME all work disk_job
+// RENAME all tries attempts
+// RENAME all fewest_tries fewest_attempts

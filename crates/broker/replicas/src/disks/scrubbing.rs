@@ -26,7 +26,7 @@ const SLICE_BYTES: u64 = 1 << 20;
 const PAUSE_MAX: Duration = Duration::from_secs(3600);
 /// Minimum interval between two priority scrubs of the same log.
 const SUSPECT_INTERVAL: Duration = Duration::from_secs(600);
-/// Maximum number of logs with nothing to read that one call skips.
+/// Maximum number of logs that one call skips because they have nothing to read.
 const SKIPPED_LOGS_MAX: usize = 1000;
 
 /// The progress of the current pass. A leaf lock.
@@ -44,8 +44,8 @@ struct State {
     pass_ends: Instant,
     /// Logs in which a read has hit corruption. They are scrubbed first.
     suspects: VecDeque<(Arc<HostedPartition>, Option<ScrubPosition>)>,
-    /// When each log last became a suspect, by partition serial number. This limits the scrubs
-    /// caused by a client that keeps retrying a failing read.
+    /// Time of the last priority scrub request for each log, by partition serial number. This
+    /// limits the scrubs caused by a client that keeps retrying a failing read.
     suspected: BTreeMap<u64, Instant>,
     in_flight: bool,
     /// Start position of the slice in flight.
@@ -69,9 +69,9 @@ impl State {
         self.queue.rotate_left(first);
     }
 
-    /// Abandons the slice in flight because its partition is stalled. A suspect is scrubbed after
-    /// the next report. Any other log moves to the end of the queue, unless that would delay the
-    /// next pass.
+    /// Abandons the slice in flight because a slow disk operation holds the partition lock. A log
+    /// with suspected corruption is scrubbed again after the next failed read. Any other log moves
+    /// to the end of the queue, unless that would delay the next pass.
     fn postpone(&mut self, now: Instant, hosted: Arc<HostedPartition>, is_suspect: bool) {
         self.in_flight = false;
         if is_suspect {
@@ -102,6 +102,7 @@ impl Replicas {
     }
 
     /// Scrubs this log first because a read has hit corruption.
+    // RENAME scrub_suspect scrub_with_priority
     pub(crate) fn scrub_suspect(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         {
             let mut state = locked(&self.scrubber.state);
@@ -244,3 +245,8 @@ impl Replicas {
         }
     }
 }
+// RENAME all place position
+// RENAME all begun started
+// RENAME all found corrupt
+// RENAME all is_over is_pass_complete
+// RENAME all work disk_job

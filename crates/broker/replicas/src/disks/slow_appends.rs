@@ -16,6 +16,7 @@ use crate::runtime::sync::Mutex;
 /// Mean duration at or above which appends count as slow.
 const SLOW_APPEND: Duration = Duration::from_millis(100);
 /// The number of consecutive slow samples after which a directory is slow.
+// RENAME SAMPLES SLOW_SAMPLES_MIN
 const SAMPLES: u32 = 4;
 
 /// Counts the appends of one replica. They never overlap, because each holds the partition lock.
@@ -26,6 +27,7 @@ pub(crate) struct AppendCounter {
 }
 
 impl AppendCounter {
+    // RENAME count track_append
     pub(crate) fn count<T>(&self, append: impl FnOnce() -> T) -> T {
         self.is_in_progress.store(true, Ordering::Relaxed);
         let result = append();
@@ -47,7 +49,8 @@ struct State {
 }
 
 impl SlowAppends {
-    /// Samples the replicas, given with their directories, and returns the slow directories.
+    /// Samples the append counter of each replica, which is paired with its directory index.
+    /// Returns the slow directories.
     pub(crate) fn sample<'a>(
         &self,
         now: Instant,
@@ -76,7 +79,8 @@ impl SlowAppends {
 mod tests {
     use super::*;
 
-    /// Returns whether the directory is slow after samples of (elapsed ms, in progress, completed).
+    /// Returns whether the directory counts as slow after `samples`. Each sample holds the elapsed
+    /// milliseconds, whether an append is in progress, and the number of completed appends.
     fn is_slow_after(samples: &[(u64, bool, u32)]) -> bool {
         let (appends, counter) = (SlowAppends::default(), AppendCounter::default());
         let (mut now, mut slow) = (Instant(0), BTreeSet::new());

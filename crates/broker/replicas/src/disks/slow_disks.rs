@@ -16,9 +16,10 @@ use crate::runtime::context::Context;
 
 impl Replicas {
     /// Withdraws the replicas that block writes on a slow disk, and restores the recovered ones.
+    // RENAME review_disks check_slow_disks
     pub fn review_disks(&self, cx: &mut Context<'_>) {
         let (now, lag_time) = (cx.now.instant, self.shared.config.replica.lag_time_max);
-        // This leaves time to complete the handover within the lag time.
+        // The flush limit leaves enough time to transfer leadership within the maximum lag time.
         let (flush_limit, progress_limit) = (lag_time * 3 / 5, lag_time * 3);
         let jobs = &self.disk_jobs;
         let stuck = jobs.directories_without_progress(now, progress_limit);
@@ -70,7 +71,8 @@ impl Replicas {
         }
     }
 
-    /// `flush_limit` is the limit that a flush has exceeded, or `None` if the appends are slow.
+    /// Logs a warning about a slow disk. `flush_limit` is the limit that a flush has exceeded, or
+    /// `None` if the appends are slow.
     fn log_slow_disk(&self, index: usize, flush_limit: Option<Duration>) {
         let Some(directory) = self.online_directory(index) else {
             return;
@@ -92,3 +94,4 @@ impl Replicas {
         }
     }
 }
+// RENAME all review decision

@@ -5,6 +5,7 @@ use std::time::Duration;
 use settings::BrokerConfig;
 
 /// The default timeout, as a multiple of `replica.fetch.wait.max.ms`.
+// RENAME TIMEOUT_WAITS TIMEOUT_WAIT_MULTIPLE
 const TIMEOUT_WAITS: u32 = 4;
 /// The lowest default timeout. It allows for several TCP retransmissions.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
@@ -23,8 +24,8 @@ pub(super) struct TimeoutRange {
 }
 
 impl TimeoutRange {
-    /// An explicit `replica.socket.timeout.ms` fixes the timeout. Its default is only the upper
-    /// bound.
+    /// Derives the range from the configuration. An explicit `replica.socket.timeout.ms` fixes the
+    /// timeout, while its default value is only the upper bound.
     pub(super) fn new(config: &BrokerConfig) -> Self {
         let replica = &config.replica;
         let max = replica.socket_timeout.max(replica.fetch_wait_max * 2);
@@ -103,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn follower_stall_only_doubles_timeout() {
+    fn paused_follower_only_doubles_its_timeout() {
         let mut limits = FetchLimits::default();
         limits.on_response(20 * SECOND, 0);
         assert_eq!(limits.timeout(RANGE), 4 * SECOND);

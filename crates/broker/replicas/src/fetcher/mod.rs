@@ -73,12 +73,13 @@ struct State {
     sessions: BTreeMap<SessionId, Session>,
     /// The generation of each partition's latest update, and its session.
     session_ids: BTreeMap<Key, (u64, Option<SessionId>)>,
-    /// The leaders of the partitions in which this broker is outside the ISR.
+    /// The leader of each partition in which this broker is outside the ISR.
     catching_up: BTreeMap<Key, BrokerId>,
     stopped: bool,
 }
 
 impl State {
+    // RENAME move_to move_to_session
     fn move_to(&mut self, key: Key, generation: u64, session_id: Option<SessionId>) -> bool {
         let before = self.session_ids.get(&key).copied();
         if before.is_some_and(|(known, _)| known >= generation) {
@@ -124,8 +125,8 @@ impl ReplicaFetcher {
         session_id
     }
 
-    /// Records whether the replica on broker `local` is in the ISR. The partition changes its
-    /// session with its next position.
+    /// Records whether the replica on broker `local` is in the ISR. The partition moves to the
+    /// matching session at its next position update.
     pub(crate) fn update_isr(&self, key: Key, local: BrokerId, partition: &PartitionRegistration) {
         let mut state = locked(&self.state);
         if partition.in_sync.contains(&local) {
@@ -135,8 +136,8 @@ impl ReplicaFetcher {
         }
     }
 
-    /// Marks a fetch as completed. Returns the sessions that must now repeat a position, or `None`
-    /// if the fetch is unknown.
+    /// Marks a fetch as completed. Returns the sessions that must now resend the position of a
+    /// partition that has moved to them, or `None` if the fetch is unknown.
     fn complete_fetch(&self, fetch: SentFetch) -> Option<BTreeSet<SessionId>> {
         let mut state = locked(&self.state);
         let session = state.sessions.get_mut(&fetch.session)?;
@@ -167,6 +168,7 @@ impl ReplicaFetcher {
     }
 
     /// Removes a partition that is no longer hosted.
+    // RENAME forget remove_partition
     pub(crate) fn forget(&self, key: Key) {
         let mut state = locked(&self.state);
         state.catching_up.remove(&key);
@@ -238,7 +240,8 @@ impl Replicas {
         }
     }
 
-    /// Resumes fetching after a flush, if the partition's records count only once flushed.
+    /// Resumes fetching after a flush, if the partition's records count as replicated only once
+    /// they are flushed.
     pub(crate) fn resume_after_flush(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         if hosted.follows_flushed()
             && let Some(id) = self.update_fetch_position(hosted, &mut cx.effects)
@@ -391,8 +394,8 @@ impl Replicas {
     }
 }
 
-/// Returns whether a broker has registered again or was fenced. Its connections may then lead to a
-/// host that is gone, and their calls would only time out.
+/// Returns whether a broker has registered again or was fenced. Existing connections may then lead
+/// to a host that is gone, so requests on them would only time out.
 fn invalidates_connections(change: &BrokerChange) -> bool {
     match (&change.before, &change.after) {
         (Some(before), Some(after)) => {
@@ -429,3 +432,6 @@ fn forgotten_topics(keys: &[Key]) -> Vec<ForgottenTopic> {
     }
     topics.into_iter().map(|(_, topic)| topic).collect()
 }
+// RENAME all ask fetch_spec
+// RENAME all answer response
+// RENAME all known current

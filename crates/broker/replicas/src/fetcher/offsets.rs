@@ -98,7 +98,7 @@ impl Replicas {
         };
         self.calls
             .send(cx, to, request, move |replicas, cx, answer| {
-                // The response may truncate logs.
+                // Handling the response may truncate logs, so move it off this thread.
                 replicas.offload(cx, |replicas, cx| {
                     replicas.on_leader_offsets(cx, query, answer)
                 });
@@ -183,3 +183,7 @@ impl Replicas {
         offsets
     }
 }
+// RENAME all asked requested
+// RENAME all answer response
+// RENAME all refusal rejection
+// RENAME all found is_ok

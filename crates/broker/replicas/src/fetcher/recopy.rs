@@ -1,9 +1,9 @@
 //! Replaces the log of a follower with a new copy of the leader's.
 //!
 //! The log is emptied only after the controller has recorded that this replica must not lead, and
-//! while another replica leads. The replica stays blocked, also across restarts, until it has
-//! reached the leader's high watermark. Its old segments are kept meanwhile, so that a corrupt
-//! leader can repair itself from them.
+//! only while another replica leads. The replica stays ineligible for leadership, also across
+//! restarts, until it has reached the leader's high watermark. Its old segments are kept until
+//! then, so that a corrupt leader can repair itself from them.
 
 use std::sync::Arc;
 
@@ -69,8 +69,8 @@ impl Replicas {
                 state.completeness = Completeness::Complete;
                 warn_not_copied(hosted, difference);
             }
-            // Without another leader this may be the best copy. Compare it again with the next
-            // leader.
+            // If no other replica leads, this log may be the best copy. Compare it again with the
+            // log of the next leader.
             Completeness::Differs(_) => state.completeness = Completeness::Unchecked,
             _ => {}
         }
@@ -85,9 +85,9 @@ impl Replicas {
         is_incomplete
     }
 
-    /// Returns whether a replica that lost files must decline leadership, because its followers
-    /// would delete the records that it lacks. Once the controller has removed it from the ISR and
-    /// the ELR, it is available for an unclean election while the partition has no leader.
+    /// Returns whether a replica that has lost files must decline leadership, because its followers
+    /// would delete the records that it lacks. Once the controller has removed the replica from the
+    /// ISR and the ELR, the replica may still be elected uncleanly if the partition has no leader.
     pub(crate) fn must_decline_leadership(
         &self,
         hosted: &HostedPartition,
@@ -116,6 +116,7 @@ impl Replicas {
 
     /// Returns whether a directory assignment can block this replica from leading. With an old
     /// `metadata.version`, the controller does not track directories.
+    // RENAME can_block can_block_leadership
     fn can_block(&self, image: &Image, registration: &PartitionRegistration) -> bool {
         let directory = registration.directory(self.shared.id);
         let broker = image.broker(self.shared.id);
@@ -157,3 +158,6 @@ fn warn_not_copied(hosted: &HostedPartition, difference: Difference) {
          partition", difference.reason()
     );
 }
+// RENAME all leads is_leader
+// RENAME all begun started
+// RENAME all copies other_isr_members

@@ -18,8 +18,9 @@ use crate::runtime::context::Context;
 use crate::runtime::shared::ImageView;
 
 impl Replicas {
-    /// Handles a fetch response on the calling thread, or offloads it if handling may flush. The
-    /// fetch counts as in flight until it is handled, as if the response had arrived late.
+    /// Handles a fetch response on the calling thread, or on a disk thread if handling it may
+    /// require a flush. The fetch counts as in flight until it is handled, as if the response had
+    /// arrived late.
     pub(super) fn route_fetch_response(
         &self,
         cx: &mut Context<'_>,
@@ -107,6 +108,7 @@ impl Replicas {
         self.schedule_fetch(until, id, cx.out);
     }
 
+    // RENAME local next remaining
     fn apply_fetch_response(
         &self,
         cx: &mut Context<'_>,
@@ -120,6 +122,7 @@ impl Replicas {
             let mut is_named = false;
             let mut partitions = topic.partitions.into_iter();
             while let Some(data) = partitions.next() {
+                // Register the topic's remaining new logs in one batch, to save a flush for each.
                 if cx.effects.has_new_log && !std::mem::replace(&mut is_named, true) {
                     let next = partitions.as_slice().iter().chain([&data]);
                     let next = next.map(|it| (topic.topic_id, PartitionIndex(it.partition_index)));
@@ -351,3 +354,9 @@ fn validate_partition_data(
         log_start: Offset(data.log_start_offset),
     })
 }
+// RENAME all why reason
+// RENAME all outside out_of_range
+// RENAME all is_named logs_registered
+// RENAME all asked position
+// RENAME all refusal rejection
+// RENAME all held_back pause

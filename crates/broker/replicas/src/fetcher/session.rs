@@ -130,8 +130,9 @@ impl Session {
     /// Removes a partition that moves to another session with the same leader.
     ///
     /// The leader takes a follower's position from whichever session it reads last, so a fetch in
-    /// flight can overwrite a newer position. Such a fetch is therefore overtaken immediately, and
-    /// the new session repeats the position after it has completed.
+    /// flight can overwrite a newer position. This session therefore sends another fetch
+    /// immediately, which completes the one in flight. The new session then sends the position
+    /// again.
     pub(crate) fn hand_over(&mut self, key: Key) {
         self.remove(key);
         if !self.in_flight.is_empty() {
@@ -335,6 +336,7 @@ mod tests {
 
     use super::*;
 
+    // RENAME PAUSE_MAX BACKOFF_MAX
     const PAUSE_MAX: Duration = Duration::from_secs(1);
 
     fn key(partition: i32) -> Key {
@@ -363,6 +365,7 @@ mod tests {
     }
 
     /// Returns an established session with ID 9 and partitions 0, 1 and 2.
+    // RENAME open open_session
     fn open() -> Session {
         let mut session = Session::default();
         for partition in 0..3 {
@@ -412,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn new_position_overtakes_waiting_fetch_and_invalidates_its_response() {
+    fn changed_position_invalidates_response_of_waiting_fetch() {
         let mut session = open();
         session.next_fetch(now(0), 2).expect("waits");
         assert_eq!(session.next_fetch(now(0), 3), None, "nothing changed");
@@ -553,7 +556,7 @@ mod tests {
     }
 
     #[test]
-    fn handover_overtakes_waiting_fetch_and_completes_after_it() {
+    fn handover_completes_only_after_in_flight_fetch() {
         let mut session = open();
         session.next_fetch(now(0), 2).expect("waits at the leader");
         (0..3).for_each(|partition| session.hand_over(key(partition)));
@@ -568,7 +571,7 @@ mod tests {
     }
 
     #[test]
-    fn repeated_position_overtakes_waiting_fetch() {
+    fn repeated_position_is_sent_while_another_fetch_waits() {
         let mut session = open();
         session.next_fetch(now(0), 2).expect("waits at the leader");
         session.repeat_position(key(1));
@@ -585,3 +588,11 @@ mod tests {
         assert_eq!(backoff(40, PAUSE_MAX), PAUSE_MAX);
     }
 }
+// RENAME all known existing
+// RENAME all opens is_full
+// RENAME all hands_over has_handover
+// RENAME all fetches has_partitions
+// RENAME all adds may_overtake
+// RENAME all named keys
+// RENAME all ask fetch
+// RENAME all asked position

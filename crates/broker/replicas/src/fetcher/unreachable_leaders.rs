@@ -17,8 +17,8 @@ use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::{AtomicBool, Mutex, Ordering};
 
-/// How long after a connection failure a leader is withheld from clients. Most of this time is
-/// needed if a new controller must be elected first.
+/// Time after a connection failure for which the leader is not reported to clients. Most of this
+/// time is needed only if a new controller must be elected first.
 const ELECTION_WAIT: Duration = Duration::from_secs(1);
 
 /// The time at which each leader became unreachable. A leaf lock.
@@ -47,6 +47,7 @@ impl UnreachableLeaders {
     }
 
     /// Recomputes [`Self::has_recent`] after time has passed or a leader has responded again.
+    // RENAME review refresh_recent
     pub fn review(&self, now: Instant) {
         let since = locked(&self.since);
         let any_recent = since
@@ -101,3 +102,5 @@ impl Replicas {
         cx.effects.leader_is_back |= self.unreachable.remove(leader);
     }
 }
+// RENAME all was_there was_present
+// RENAME all due event

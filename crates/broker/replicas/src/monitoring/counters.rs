@@ -214,3 +214,7 @@ mod tests {
         assert!(!text.contains("Vote"));
     }
 }
+// RENAME all of_topic topic_counter
+// RENAME all these registration
+// RENAME all those other
+// RENAME all all total

@@ -1,8 +1,8 @@
 //! Tracks how long this broker's partitions have had a non-empty ELR.
 //!
 //! Such a partition commits nothing, but its leader still accepts `acks=1` records that the ELR
-//! lacks. The controller replaces a live leader with an ELR member only while few such records can
-//! exist.
+//! members lack. The controller replaces a live leader with an ELR member only if the ELR is
+//! recent, so that few of these records can be lost.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -49,7 +49,7 @@ impl ElrAges {
         locked(&self.0).remove(&key);
     }
 
-    /// Returns whether every partition that this broker leads has had its ELR, if any, for at most
+    /// Returns whether no partition that this broker leads has had a non-empty ELR for longer than
     /// `AGE_MAX`.
     pub fn are_all_recent(&self, now: Instant) -> bool {
         let is_recent = |entry: &Entry| entry.since.is_some_and(|at| now.since(at) <= AGE_MAX);
@@ -57,3 +57,4 @@ impl ElrAges {
         entries.values().filter(|it| it.is_leader).all(is_recent)
     }
 }
+// RENAME all own broker_id

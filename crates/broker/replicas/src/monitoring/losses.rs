@@ -19,10 +19,13 @@ use crate::locked;
 use crate::runtime::sync::Mutex;
 
 /// Maximum number of losses that are exported as individual metrics.
+// RENAME REPORTED_MAX LOSS_METRICS_MAX
 const REPORTED_MAX: usize = 100;
 /// Maximum number of losses per partition in a response.
+// RENAME PER_RESPONSE_MAX LOSSES_PER_RESPONSE_MAX
 const PER_RESPONSE_MAX: usize = 5;
 /// Maximum number of losses kept in memory.
+// RENAME KEPT_MAX LOSSES_IN_MEMORY_MAX
 const KEPT_MAX: usize = 1_000;
 
 /// A range of records that one replica has lost.
@@ -124,7 +127,7 @@ impl Losses {
     }
 }
 
-/// Returns the most recent of the formatted losses in `lines` that belong to a partition, oldest
+/// Returns the most recent lines in `lines` that describe a loss in the given partition, oldest
 /// first.
 pub fn recent_losses_for_partition<'a>(
     lines: &'a [String],
@@ -158,6 +161,7 @@ impl Replicas {
     }
 
     /// Returns the formatted losses stored in all readable log directories.
+    // RENAME stored_losses read_data_loss_reports
     pub fn stored_losses(&self) -> Vec<String> {
         let directories = self.online_directories();
         let read = directories.iter().map(|(_, directory)| directory.losses());
@@ -215,3 +219,6 @@ impl Replicas {
         state.recent.push_back(loss);
     }
 }
+// RENAME all known epoch
+// RENAME all wanted required_fields
+// RENAME all is_of matches_partition

@@ -91,7 +91,9 @@ impl fmt::Display for ReplicaProblem {
 
 impl Replicas {
     /// Returns the problems of this broker's replicas of `topic`. Replicas in an offline log
-    /// directory are omitted, because the directory is reported. Never waits for a stalled lock.
+    /// directory are omitted, because the directory itself is reported. Never blocks on a partition
+    /// lock that is held by a slow disk operation.
+    // RENAME local found replica_problems
     pub fn problems(&self, topic: &Topic) -> Vec<(PartitionIndex, ReplicaProblem)> {
         let mut problems = Vec::new();
         let unreachable = self.leader_probes.unreachable();
@@ -117,6 +119,7 @@ impl Replicas {
         problems
     }
 
+    // RENAME problems_of replica_problems
     fn problems_of(&self, hosted: &HostedPartition) -> Vec<ReplicaProblem> {
         let mut problems = Vec::new();
         if self.full_disks.contains(hosted.directory) {
@@ -143,6 +146,7 @@ impl Replicas {
     }
 
     /// Writes the number of replicas with each kind of problem.
+    // RENAME local found kinds
     pub(crate) fn expose_problems(&self, text: &mut Exposition, image: &Image) {
         let problems = image.topics().iter().flat_map(|topic| self.problems(topic));
         let found: Vec<&str> = problems.map(|(_, problem)| problem.kind()).collect();

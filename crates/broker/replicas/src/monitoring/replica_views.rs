@@ -59,3 +59,5 @@ impl Replicas {
             .collect()
     }
 }
+// RENAME all known loaded
+// RENAME all leads isr

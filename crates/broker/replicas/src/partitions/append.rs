@@ -310,6 +310,7 @@ mod tests {
 
     const SEGMENT_BYTES: u64 = 1 << 20;
 
+    // RENAME zeros batch_of_zeros
     fn zeros(codec: Compression, count: usize) -> Batch {
         let mut builder = BatchBuilder::new(Offset::ZERO).compression(codec);
         builder.append(Timestamp(0), Some(b"key"), Some(&vec![0; count]), &[]);
@@ -354,3 +355,7 @@ mod tests {
         assert!(store(&sent_plain, packed).is_ok());
     }
 }
+// RENAME all consequences replica_effects
+// RENAME all terms condition
+// RENAME all why reason
+// RENAME all refused rejected

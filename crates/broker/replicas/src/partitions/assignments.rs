@@ -231,7 +231,8 @@ fn log_corrected_values(image: &Image, delta: &Delta) {
     }
 }
 
-/// Converts a registration. With `must_yield`, the replica is told that there is no leader.
+/// Converts a partition registration to an [`Assignment`]. If `must_yield` is set, the assignment
+/// has no leader.
 fn to_assignment(partition: &metadata::PartitionRegistration, must_yield: bool) -> Assignment {
     let replicas = partition.replicas.iter().copied();
     let is_withdrawn = |id: &_| partition.directory(*id) == Some(metadata::LOST_DIRECTORY);
@@ -249,3 +250,6 @@ fn to_assignment(partition: &metadata::PartitionRegistration, must_yield: bool) 
         },
     }
 }
+// RENAME all there has_log
+// RENAME all why error
+// RENAME all own broker_id

@@ -1,5 +1,5 @@
-//! Detects when a follower differs from its leader below its log end offset, where fetching cannot
-//! correct it.
+//! Detects when a follower's existing records differ from its leader's. Fetching cannot correct
+//! that, because it only appends.
 //!
 //! This happens if the follower has lost its oldest segments, or was offline for so long that
 //! compaction on the leader removed tombstones or transaction markers that it never received. Such
@@ -59,10 +59,12 @@ impl PartitionState {
         self.is_incomplete() || matches!(self.completeness, Completeness::Differs(_))
     }
 
-    /// Returns whether the fetched batches may be appended. They may not if compaction could have
-    /// removed a tombstone or marker from them, because appending would destroy the evidence.
+    /// Returns whether the fetched batches may be appended. They must not be appended if compaction
+    /// may have removed a tombstone or marker from them, because the missed deletion could no
+    /// longer be detected afterwards.
     pub(super) fn may_append(&mut self, now: Now, fetched: &FetchedData) -> Result<bool, LogError> {
-        // Another leader may have expired the tombstone of a value that came from the previous one.
+        // A new leader may already have removed the tombstone for a value that was fetched from the
+        // previous leader, so check again.
         let leader = self.replica.follower().map(Follower::leader);
         if std::mem::replace(&mut self.checked_against, leader) != leader
             && self.completeness == Completeness::Complete
@@ -119,8 +121,8 @@ impl PartitionState {
                  kafka-dump-log.sh, and delete those files"
             );
         }
-        // The leader confirms the epoch of the last batch only with its next response, which an
-        // idle partition does not get.
+        // The leader confirms the epoch of the last batch only in its next response, which never
+        // comes if the partition is idle.
         let end = self.log.log_end_offset();
         let confirmed = match end >= fetched.high_watermark {
             true => end,
@@ -158,7 +160,8 @@ impl PartitionState {
         if starts_later {
             self.completeness = Completeness::Differs(Difference::MissingStart);
         }
-        // A log that was never compacted probably had that policy when this replica last saw it.
+        // A log that was never compacted probably had the `delete` policy when this replica last
+        // saw it.
         if !self.log.was_cleaned() {
             return Ok(fetched.log_start);
         }
@@ -178,6 +181,7 @@ impl PartitionState {
 }
 
 /// Returns whether compaction has removed any record from batches that were fetched at `from`.
+// RENAME lacks_offsets has_compaction_gaps
 fn lacks_offsets(from: Offset, batches: &[Batch]) -> bool {
     let Some(last) = batches.last() else {
         return false;
@@ -187,3 +191,4 @@ fn lacks_offsets(from: Offset, batches: &[Batch]) -> bool {
         .map(|batch| i64::from(batch.header().record_count));
     records.sum::<i64>() < last.header().next_offset() - from
 }
+// RENAME all own_start local_start

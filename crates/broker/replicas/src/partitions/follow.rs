@@ -66,6 +66,7 @@ pub(crate) struct FetchedData {
 impl FetchedData {
     /// Returns the batches to append, after checking the fields that no checksum covers. A last
     /// batch that follows a gap is left for the next fetch, in which the leader verifies the gap.
+    // RENAME plausible_batches batches_to_append
     fn plausible_batches(&self) -> Result<&[Batch], LogError> {
         let mut headers = self.batches.iter().map(Batch::header);
         if let Some(header) = headers.find(|it| it.leader_epoch > self.fetch_epoch) {
@@ -105,7 +106,9 @@ pub(crate) enum FetchOutcome {
 }
 
 impl HostedPartition {
-    /// Returns whether this is a follower whose records count only once they are flushed.
+    /// Returns whether this is a follower whose records count as replicated only once they are
+    /// flushed.
+    // RENAME follows_flushed is_follower_requiring_flush
     pub(crate) fn follows_flushed(&self) -> bool {
         let hosted = self.lock();
         let flushed = hosted.replica.settings().durability == Durability::Flushed;
@@ -177,6 +180,7 @@ impl HostedPartition {
         outcome
     }
 
+    // RENAME loss build_loss
     fn loss(&self, now: Now, lost: LostRecords) -> Loss {
         Loss {
             at: now.wall,
@@ -353,8 +357,8 @@ impl PartitionState {
                 return Ok(ActionResult::Done(None));
             }
         };
-        // Needed even after an error: fetching from the former end offset would leave a gap in the
-        // log.
+        // The replica's offsets must be updated even after an error, because fetching from the
+        // former end offset would leave a gap in the log.
         self.replica
             .on_truncated(self.log.log_start_offset(), self.log.log_end_offset());
         truncated.map(|()| ActionResult::Done(cut))
@@ -391,3 +395,8 @@ impl PartitionState {
         }))
     }
 }
+// RENAME all cut lost
+// RENAME all consequences replica_effects
+// RENAME all taken action_result
+// RENAME all take apply
+// RENAME all step action

@@ -55,8 +55,8 @@ pub struct PartitionState {
     pub settings: PartitionSettings,
     /// Transactions that are being verified with their coordinators.
     pub(super) verifications: Verifications,
-    /// Whether the partition is no longer hosted. A thread that looked it up earlier must check
-    /// this before waiting, because nothing would wake it.
+    /// Whether the partition is no longer hosted. A thread that looked the partition up earlier
+    /// must check this flag before it waits, because nothing would wake it.
     pub(crate) retired: bool,
     /// Whether the log is known to differ from the leader's.
     pub(crate) completeness: Completeness,
@@ -136,8 +136,8 @@ impl HostedPartition {
         self.state.lock_unless_stalled()
     }
 
-    /// Like [`Self::lock_unless_stalled`], but waits longer. For reports to operators, which should
-    /// omit a partition only if its disk hangs.
+    /// Like [`Self::lock_unless_stalled`], but waits longer. Use this for reports to operators,
+    /// which should omit a partition only if its disk hangs.
     pub fn lock_unless_hung(&self) -> Option<MutexGuard<'_, PartitionState>> {
         self.state.lock_unless_hung()
     }
@@ -283,6 +283,7 @@ impl HostedPartition {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct VisibleState {
     high_watermark: Offset,
+    // RENAME counted_end effective_end
     counted_end: Offset,
     log_start: Offset,
     last_stable: Offset,
@@ -359,6 +360,7 @@ impl PartitionState {
         self.begin_flush_if_due(now, this, effects);
     }
 
+    // RENAME mark_watchers notify_watchers
     pub(crate) fn mark_watchers(&mut self, effects: &mut Effects) {
         self.watchers.retain(|(session, key)| {
             let Some(session) = session.upgrade() else {
@@ -453,3 +455,7 @@ impl PartitionState {
         }
     }
 }
+// RENAME all consequences replica_effects
+// RENAME all leads is_leader
+// RENAME all known watcher
+// RENAME all written_under write_epoch

@@ -28,7 +28,8 @@ const LAG_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of logs at which a shutdown flushes whole volumes instead of individual files. That also
 /// flushes other processes' writes to the volume.
 const VOLUME_FLUSH_THRESHOLD: usize = 100;
-/// Maximum delay before retention runs again after it has skipped a stalled partition.
+/// Maximum delay before retention runs again after it has skipped a partition that was locked by a
+/// slow disk operation.
 const RETENTION_RETRY: Duration = Duration::from_secs(10);
 /// Delay before the first check for hanging transactions.
 const OPEN_TRANSACTIONS_DELAY: Duration = Duration::from_secs(10);
@@ -79,6 +80,7 @@ impl Replicas {
 
     /// Registers the partitions that have no log yet with their directories in one batch, so that
     /// creating the logs does not need a flush for each.
+    // RENAME local place directory_index
     pub fn register_new_logs(&self, partitions: impl Iterator<Item = (TopicId, PartitionIndex)>) {
         let mut new: BTreeMap<usize, Vec<_>> = BTreeMap::new();
         for (topic_id, index) in partitions {
@@ -200,6 +202,7 @@ impl Replicas {
     }
 
     /// Proposes removing lagging followers from ISRs, or adding followers that have caught up.
+    // RENAME review_isrs check_isrs
     pub fn review_isrs(&self, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
         for hosted in self.partitions.all() {
@@ -334,6 +337,7 @@ impl Replicas {
     }
 }
 
+// RENAME report_recovery log_recovery
 fn report_recovery(name: &TopicPartition, recovery: &Recovery) {
     if recovery.scanned {
         tracing::debug!(
@@ -385,8 +389,8 @@ impl PartitionState {
 }
 
 impl HostedPartition {
-    /// Returns whether a follower is behind or outside the ISR. Returns false while the lock is
-    /// stalled.
+    /// Returns whether a follower is behind or outside the ISR. Returns false if a slow disk
+    /// operation holds the partition lock.
     fn has_lagging_followers(&self) -> bool {
         self.lock_unless_stalled()
             .is_some_and(|hosted| hosted.replica.has_lagging_followers())
@@ -466,3 +470,11 @@ impl super::PartitionState {
         self.replica.apply_assignment(now.instant, &gone, &nobody)
     }
 }
+// RENAME all place index
+// RENAME all why reason
+// RENAME all kept result
+// RENAME all kept_ms retention_ms
+// RENAME all left remaining
+// RENAME all damaged corrupt
+// RENAME all gone leaderless
+// RENAME all nobody no_brokers

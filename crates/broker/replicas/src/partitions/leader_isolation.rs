@@ -19,7 +19,7 @@ use crate::runtime::sync::{AtomicBool, Mutex, Ordering};
 /// The times of the last contact with a controller and with each follower. A leaf lock.
 #[derive(Debug, Default)]
 pub struct LeaderIsolation {
-    /// Whether the controllers were silent at the last review.
+    /// Whether the last check found that no controller had responded within the timeout.
     lacks_controller: AtomicBool,
     /// Whether any replica may still be marked as having lost contact.
     has_marked_replicas: AtomicBool,
@@ -30,9 +30,10 @@ pub struct LeaderIsolation {
 struct State {
     /// `None` before the first heartbeat.
     last_heartbeat: Option<Instant>,
-    /// Time of each follower's last fetch. Reviews remove silent followers.
+    /// Time of each follower's last fetch. The periodic check removes followers that have stopped
+    /// fetching.
     last_fetch: BTreeMap<BrokerId, Instant>,
-    /// Number of partitions that this broker had stopped leading at the last review.
+    /// Number of partitions in which this broker had suspended its leadership at the last check.
     suspended: usize,
 }
 
@@ -42,7 +43,9 @@ impl LeaderIsolation {
         locked(&self.state).last_heartbeat = Some(now);
     }
 
-    /// Forgets silent followers, and returns whether the controllers are silent.
+    /// Removes the followers that have not fetched within `timeout`. Returns whether the last
+    /// successful heartbeat is older than `timeout`.
+    // RENAME review check_timeouts
     fn review(&self, now: Instant, timeout: Duration) -> bool {
         let mut state = locked(&self.state);
         state.last_fetch.retain(|_, at| now.since(*at) < timeout);
@@ -94,6 +97,7 @@ impl Replicas {
 
     /// Marks the replicas that have lost contact with their peers, and unmarks the others.
     /// Must be called periodically.
+    // RENAME review_contact check_peer_contact
     pub fn review_contact(&self, cx: &mut Context<'_>) {
         self.probe_silent_leaders(cx);
         let (isolation, config) = (&self.leader_isolation, &self.shared.config);
@@ -127,3 +131,4 @@ impl Replicas {
         isolation.log_change(suspended);
     }
 }
+// RENAME all own broker_id

@@ -77,6 +77,7 @@ impl Replicas {
     }
 
     /// Sends the queued proposals, unless a request is in flight or the broker is not registered.
+    // RENAME local answer response
     pub fn send_proposals(&self, cx: &mut Context<'_>) {
         let Some(epoch) = self.shared.controllers.broker_epoch() else {
             return;
@@ -114,6 +115,7 @@ impl Replicas {
             });
     }
 
+    // RENAME local answer outcome
     fn on_alter_partition_response(
         &self,
         cx: &mut Context<'_>,
@@ -219,3 +221,5 @@ fn proposal_outcome(partition: &response::PartitionData) -> ProposalOutcome {
         _ => ProposalOutcome::Unknown,
     }
 }
+// RENAME all answers outcomes
+// RENAME all again needs_retry

@@ -176,8 +176,9 @@ impl PartitionState {
             });
         }
         let readable = request.offset < end;
-        // An empty response would keep the consumer here while records are committed elsewhere. A
-        // follower rejects only consumers that were redirected to it because of their rack.
+        // An empty response would keep the consumer on this replica while new records are committed
+        // on other brokers. A follower rejects only consumers that were redirected to it because of
+        // their rack.
         let is_redirectable =
             matches!(request.reader, Reader::Consumer(_)) && (leads || near.is_some());
         if !readable && is_redirectable && self.replica.may_be_stale() {
@@ -199,7 +200,8 @@ impl PartitionState {
         })
     }
 
-    /// Returns the records from before a copy of this log, if a repair requests them.
+    /// If this is a repair fetch, returns the matching records from the segments that were kept
+    /// when the log was copied again.
     fn previous_records(&self, request: &ReadRequest) -> Result<Option<Records>, ReadFailure> {
         if !matches!(request.reader, Reader::Consumer(c) if c.is_repair) {
             return Ok(None);
@@ -240,6 +242,7 @@ impl PartitionState {
         })
     }
 
+    // RENAME outcome build_outcome
     fn outcome(
         &mut self,
         records: Records,
@@ -284,3 +287,6 @@ impl PartitionState {
         Ok(diverges.then_some(DivergingEpoch { epoch, end_offset }))
     }
 }
+// RENAME all consequences replica_effects
+// RENAME all leads is_leader
+// RENAME all found lookup

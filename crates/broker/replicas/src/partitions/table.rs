@@ -81,3 +81,4 @@ impl PartitionTable {
         partitions.values().cloned().collect()
     }
 }
+// RENAME all of_topic topic_range

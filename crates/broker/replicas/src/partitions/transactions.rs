@@ -92,8 +92,8 @@ impl HostedPartition {
         Ok((!is_open).then(|| verifications.begin(batch, policy, now.wall)))
     }
 
-    /// Returns the open transactions. The result is empty if this replica is not the leader or the
-    /// lock is stalled.
+    /// Returns the open transactions. The result is empty if this replica is not the leader, or if
+    /// a slow disk operation holds the partition lock.
     pub fn open_transactions_if_leader(&self) -> Vec<OpenTransaction> {
         let Some(mut hosted) = self.lock_unless_stalled() else {
             return Vec::new();
@@ -263,3 +263,8 @@ mod tests {
         assert_eq!(found, [(ProducerId(2), Offset(20))]);
     }
 }
+// RENAME all known producer
+// RENAME all consequences replica_effects
+// RENAME all terms condition
+// RENAME all found open
+// RENAME all follows sequence_check

@@ -1,5 +1,5 @@
-//! Withdraws the replicas of a broker that some clients cannot reach, because one of its listeners
-//! rejects all connections.
+//! Withdraws a broker's replicas from leadership while one of its listeners rejects all
+//! connections, because some clients cannot reach the broker.
 
 use std::time::Duration;
 
@@ -9,8 +9,9 @@ use crate::reports::withdrawals::{WithdrawalDecision, WriteImpact};
 use crate::runtime::context::Context;
 
 impl Replicas {
-    /// Withdraws all dispensable replicas while a listener is closed, and restores them when it has
-    /// opened.
+    /// While a listener is closed, withdraws every replica that its partition can do without.
+    /// Restores the replicas once the listener is open again.
+    // RENAME review_listeners check_listeners
     pub fn review_listeners(&self, cx: &mut Context<'_>, is_any_closed: bool) {
         let replicas = is_any_closed.then(|| self.partitions.all());
         let directories = replicas.iter().flatten().map(|it| it.directory).collect();

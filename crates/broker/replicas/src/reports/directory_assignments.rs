@@ -30,8 +30,9 @@ use crate::runtime::sync::Mutex;
 /// Maximum number of replicas per request, as in Kafka.
 const BATCH_MAX: usize = 2250;
 
-/// Reported for a replica that is copied again. No broker has this directory, so the controller
-/// removes the replica from the ISR and the ELR, and never elects it.
+/// Placeholder directory that is reported for a replica while it is copied from the leader again.
+/// No broker has this directory, so the controller removes the replica from the ISR and the ELR,
+/// and never elects it.
 pub(crate) const INCOMPLETE_DIRECTORY: DirectoryId =
     DirectoryId::from_u128(u128::from_be_bytes(*b"incomplete-copy."));
 
@@ -68,7 +69,8 @@ struct State {
 }
 
 impl State {
-    /// Returns the directory to report instead of the real one, if the replica is blocked.
+    /// Returns the placeholder directory to report instead of the real one, or `None` if the
+    /// replica is allowed to lead.
     fn blocked_directory(&self, key: Key) -> Option<DirectoryId> {
         let reasons = self.blocked.get(&key)?;
         if reasons.contains(&LeadershipBlock::Incomplete) {
@@ -77,7 +79,7 @@ impl State {
         (!reasons.is_empty()).then_some(LOST_DIRECTORY)
     }
 
-    /// Queues a report of a blocked replica.
+    /// Queues a report of the placeholder directory, if the replica must not lead.
     fn report_blocked(&mut self, key: Key) {
         if let Some(directory) = self.blocked_directory(key) {
             self.queued.insert(key, directory);
@@ -105,7 +107,9 @@ impl State {
 }
 
 impl DirectoryAssignments {
-    /// Clears the blocks of a replica that is no longer hosted, in case it is assigned here again.
+    /// Clears the leadership blocks of a replica that is no longer hosted, in case it is assigned
+    /// to this broker again.
+    // RENAME forget remove_replica
     pub(crate) fn forget(&self, key: Key) {
         locked(&self.state).blocked.remove(&key);
     }
@@ -146,7 +150,8 @@ impl Replicas {
         locked(&self.directory_assignments.state).block(key, reason)
     }
 
-    /// Reports a blocked replica once more, which removes it from the ISR and the ELR.
+    /// Reports the placeholder directory of a replica once more, which removes the replica from the
+    /// ISR and the ELR.
     pub(crate) fn report_blocked_again(&self, hosted: &HostedPartition) {
         let key = (hosted.topic_id, hosted.name.partition);
         locked(&self.directory_assignments.state).report_blocked(key);
@@ -245,6 +250,7 @@ impl Replicas {
     }
 }
 
+// RENAME by_directory group_by_directory
 fn by_directory(assignments: &BTreeMap<Key, DirectoryId>) -> Vec<DirectoryData> {
     let mut directories: BTreeMap<DirectoryId, BTreeMap<TopicId, Vec<PartitionData>>> =
         BTreeMap::new();
@@ -316,10 +322,15 @@ mod tests {
     }
 
     #[test]
-    fn forgetting_replica_clears_its_blocks() {
+    fn removing_replica_clears_its_leadership_blocks() {
         let assignments = DirectoryAssignments::default();
         locked(&assignments.state).block(KEY, LeadershipBlock::Corrupt);
         assignments.forget(KEY);
         assert_eq!(locked(&assignments.state).blocked_directory(KEY), None);
     }
 }
+// RENAME all answer response
+// RENAME all again needs_retry
+// RENAME all settled completed
+// RENAME all unsettled incomplete
+// RENAME all due event

@@ -24,14 +24,16 @@ pub struct LeaderProbes {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Leaders that have responded to a fetch since the last review.
+    /// Leaders that have responded to a fetch since the last periodic check.
     responded: BTreeSet<BrokerId>,
+    // RENAME suspects silent_leaders
     suspects: BTreeMap<BrokerId, Suspect>,
 }
 
 #[derive(Debug, Default)]
+// RENAME Suspect SilentLeader
 struct Suspect {
-    /// Set at the first review that finds the probe failed or still in flight.
+    /// Set by the first periodic check that finds the probe failed or still in flight.
     is_unreachable: bool,
     is_probe_in_flight: bool,
     next_probe_at: Instant,
@@ -119,7 +121,7 @@ impl Replicas {
             suspect.is_probe_in_flight = false;
         }
         drop(state);
-        // Other errors occur immediately, so their retry waits for the next review.
+        // Other errors occur immediately, so the probe is retried only at the next periodic check.
         if matches!(error, Some(CallError::TimedOut)) {
             self.probe_if_due(cx, leader);
         }

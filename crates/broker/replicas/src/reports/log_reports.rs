@@ -28,7 +28,7 @@ pub struct LogReports {
 #[derive(Debug, Default)]
 struct State {
     reports: BTreeMap<Key, Report>,
-    /// The last partition of the previous heartbeat, if that was full.
+    /// The last partition reported in the previous heartbeat, if more reports remained.
     resume_after: Option<Key>,
 }
 
@@ -40,7 +40,8 @@ struct Report {
 }
 
 impl Report {
-    /// The controller accepts reports only while the last known leader is up.
+    /// Returns whether the controller needs this report. It accepts reports only while the last
+    /// known leader is up.
     fn is_wanted(&self, image: &Image) -> bool {
         let broker = image.broker(self.last_leader);
         broker
@@ -50,7 +51,7 @@ impl Report {
 
 impl LogReports {
     /// Adds or removes the report of a replica that has just applied `partition`. A log does not
-    /// grow while there is no leader, so it is read only here.
+    /// grow while there is no leader, so its end offset needs to be read only at this point.
     pub(crate) fn update(&self, hosted: &HostedPartition, partition: &PartitionRegistration) {
         let key = (hosted.topic_id, hosted.name.partition);
         let needs_recovery = partition.has_no_complete_replica();
@@ -114,6 +115,7 @@ impl State {
 
 /// Returns the epoch of the last record and the log end offset. Both are `NONE` for an incomplete
 /// copy.
+// RENAME read_end read_log_end
 fn read_end(log: &mut PartitionLog) -> Result<(LeaderEpoch, Offset), LogError> {
     if log.is_incomplete() {
         return Ok((LeaderEpoch::NONE, Offset::NONE));
@@ -122,7 +124,8 @@ fn read_end(log: &mut PartitionLog) -> Result<(LeaderEpoch, Offset), LogError> {
     if end == log.log_start_offset() {
         return Ok((LeaderEpoch::NONE, end));
     }
-    // Not the latest epoch: a leader may have started one without writing to it.
+    // The latest epoch cannot be used, because a leader may have started it without writing any
+    // records.
     let last_epoch = log.epochs()?.epoch_for_offset(Offset(end.0 - 1));
     // A log that lost files counts as one record shorter, so that an intact one wins a tie.
     let end = Offset(end.0 - i64::from(log.has_lost_files()));

@@ -1,5 +1,5 @@
-//! State that a broker reports to the controller: directory assignments, withdrawn replicas, log
-//! end offsets and unreachable leaders.
+//! State that a broker reports to the controller: directory assignments, replicas that must not
+//! lead, log end offsets and unreachable leaders.
 
 pub(crate) mod closed_listeners;
 pub mod directory_assignments;

@@ -95,8 +95,8 @@ impl ImpairedDirectories {
         locked(&self.state).last_seen.contains_key(&index)
     }
 
-    /// Records the directories that have the problem now. Any other one recovers once it has been
-    /// free of the problem for `recovery_time`.
+    /// Records the directories that currently have the problem. Every other directory recovers once
+    /// it has been free of the problem for `recovery_time`.
     pub(crate) fn update(
         &self,
         now: Instant,
@@ -152,7 +152,7 @@ impl WriteImpact {
     }
 }
 
-/// The result of [`Replicas::review_withdrawal`].
+/// The result of [`Replicas::update_withdrawal`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum WithdrawalDecision {
     /// The replica has recovered, or its partition may need it.
@@ -164,8 +164,10 @@ pub(crate) enum WithdrawalDecision {
 }
 
 impl Replicas {
-    /// Withdraws a replica if its directory has the problem now, it affects writes, and it is
-    /// dispensable. Ends the withdrawal when the directory has recovered or there is no leader.
+    /// Withdraws a replica if its directory currently has the problem, the problem affects writes,
+    /// and the partition can do without the replica. Ends the withdrawal when the directory has
+    /// recovered or the partition has no leader.
+    // RENAME review_withdrawal update_withdrawal
     pub(crate) fn review_withdrawal(
         &self,
         hosted: &HostedPartition,
@@ -247,3 +249,4 @@ mod tests {
         assert_eq!(update(36, &[1]), (vec![1], vec![]));
     }
 }
+// RENAME all own broker_id

@@ -53,8 +53,9 @@ impl CallIds {
 type Continuation<T> =
     Box<dyn FnOnce(&T, &mut Context<'_>, Result<Response, CallError>) + Send + 'static>;
 
-/// The in-flight calls of one part `T` of the broker. A leaf lock.
+/// The in-flight calls of one broker component `T`. A leaf lock.
 pub struct Calls<T: ?Sized> {
+    // RENAME numbers ids
     numbers: CallIds,
     shared: Arc<Shared>,
     in_flight: Mutex<BTreeMap<CallId, (Lane, Continuation<T>)>>,
@@ -112,6 +113,7 @@ impl<T: ?Sized> Calls<T> {
 }
 
 /// Describes a call error for log messages.
+// RENAME describe describe_call_error
 pub(crate) fn describe(error: &CallError) -> &'static str {
     match error {
         CallError::Refused => "connection refused",
@@ -134,3 +136,6 @@ fn decode_response<R: Request>(
         }
     }
 }
+// RENAME all asker caller
+// RENAME all answer result
+// RENAME all numbers ids

@@ -39,7 +39,7 @@ impl<'a> Context<'a> {
 pub struct Effects {
     /// Completed waits, each with its partition, outcome and the offset that it waited for.
     pub completed_waits: Vec<(Waiter, Arc<HostedPartition>, AckOutcome, Offset)>,
-    /// Fetch sessions whose parked fetch must be re-evaluated.
+    /// Fetch sessions whose waiting fetch must be re-evaluated.
     pub woken_sessions: Vec<Arc<FetchSession>>,
     /// Whether a log was created by its first append. Later partitions in the same request may need
     /// new logs too.
@@ -55,6 +55,7 @@ pub struct Effects {
     /// Replicas with known or suspected corruption.
     pub corrupt_replicas: Vec<Arc<HostedPartition>>,
     /// Whether a previously unreachable leader has responded again.
+    // RENAME leader_is_back leader_became_reachable
     pub leader_is_back: bool,
     /// Whether coordinators have work that was not triggered by a request.
     pub coordinators_have_work: bool,

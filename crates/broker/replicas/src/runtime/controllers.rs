@@ -21,11 +21,12 @@ pub struct Voter {
     pub endpoint: Endpoint,
 }
 
+// RENAME is_same is_same_voter
 fn is_same(one: &Voter, other: &Voter) -> bool {
     one.id == other.id || one.endpoint == other.endpoint
 }
 
-/// The lanes whose requests are resent when another controller becomes active.
+/// The connections whose requests are resent when another controller becomes active.
 const RESENT_LANES: [Lane; 2] = [Lane::Control, Lane::Forward];
 
 /// Backoff after every voter has been tried without finding the active controller.
@@ -95,8 +96,8 @@ impl Controllers {
         }
     }
 
-    /// Returns the target for a request that should complete quickly. A controller that exceeds the
-    /// timeout has also lost the support of the other voters.
+    /// Returns the target for a request that should complete quickly. A controller that does not
+    /// respond within this timeout has also lost its leadership of the quorum.
     pub fn short_request_target(&self) -> Target {
         self.target(LANE_CONTROL, self.short_timeout)
     }
@@ -171,8 +172,9 @@ impl Controllers {
         locked(&self.state).failed_attempts = 0;
     }
 
-    /// Closes the connections to all controllers but `active`, which has just responded as the
-    /// active one. Their requests are then resent without waiting for a timeout.
+    /// Closes the connections to all controllers except `active`, which has just responded as the
+    /// active controller. Requests on those connections are then resent without waiting for a
+    /// timeout.
     pub fn disconnect_former(&self, active: BrokerId, out: &mut Vec<Output>) {
         let mut state = locked(&self.state);
         let State {
@@ -288,3 +290,5 @@ mod tests {
         assert_eq!(controllers.active().0, BrokerId(2));
     }
 }
+// RENAME all place index
+// RENAME all known existing

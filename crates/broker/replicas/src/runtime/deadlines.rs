@@ -44,8 +44,9 @@ pub enum TimerEvent {
 }
 
 impl TimerEvent {
-    /// Returns whether this is background work, which must not overlap with other background work.
-    /// The rest completes requests, replicates records or sends heartbeats, and must never wait.
+    /// Returns whether this event is background work, which must not overlap with other background
+    /// work. All other events complete requests, replicate records or send heartbeats, and must
+    /// never wait.
     pub fn is_background(&self) -> bool {
         match self {
             Self::Fetch(..)
@@ -150,7 +151,10 @@ struct Entries {
 }
 
 impl Deadlines {
-    /// Schedules `due` for the time `at`, and notifies the driver if that is the earliest deadline.
+    /// Schedules `event` for the time `at`, and notifies the driver if that is the earliest
+    /// deadline.
+    // RENAME local due event
+    // RENAME local announced requested
     pub fn schedule(&self, at: Instant, due: TimerEvent, out: &mut Vec<Output>) {
         let mut entries = locked(&self.entries);
         if entries.by_time.len() >= 2 * entries.len_after_sweep + SWEEP_SLACK {

@@ -14,6 +14,7 @@ use crate::runtime::shared::Shared;
 impl Shared {
     /// Adds the quorum leader's endpoint from a fetch response. Does nothing in ZooKeeper mode,
     /// where this node's own controller knows the active one.
+    // RENAME learn_leader add_leader_endpoints
     pub fn learn_leader(&self, endpoints: &[NodeEndpoint]) {
         if self.config.zookeeper.is_some() {
             return;
@@ -32,6 +33,7 @@ impl Shared {
     }
 
     /// Applies the voter set in a control batch, if it has one.
+    // RENAME learn_voters apply_voters_record
     pub fn learn_voters(&self, batch: &Batch) {
         let listener = self.config.controller_listener_names.first();
         // A control batch is never compressed.
@@ -63,3 +65,4 @@ impl Shared {
         }
     }
 }
+// RENAME all named preferred

@@ -16,7 +16,7 @@ use crate::runtime::controllers::Controllers;
 use crate::runtime::deadlines::Deadlines;
 use crate::runtime::sync::Swap;
 
-/// The services that all parts of a broker use. It gives no part access to another part.
+/// The services that all components of a broker use. Components cannot reach each other through it.
 pub struct Shared {
     pub id: BrokerId,
     /// The static configuration. See [`Self::live_config`] for the dynamic overrides.
@@ -90,3 +90,4 @@ impl BrokerView for ImageView<'_> {
             .map(|known| known.epoch)
     }
 }
+// RENAME all known registration

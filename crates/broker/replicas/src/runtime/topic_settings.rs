@@ -18,6 +18,8 @@ use crate::runtime::shared::Shared;
 
 impl Shared {
     /// Returns a lookup function for the dynamic settings that apply to this broker.
+    // RENAME local this broker_config
+    // RENAME local all cluster_defaults
     pub fn dynamic_settings<'a>(
         &self,
         image: &'a Image,
@@ -61,6 +63,7 @@ impl Shared {
 
     /// Passes the connection rate limits to the driver if this broker's registration or the limits
     /// may have changed.
+    // RENAME local own listener_rates
     pub fn apply_connection_rates(&self, image: &Image, delta: &Delta, out: &mut Vec<Output>) {
         let mut changed = delta.configs.values().flatten();
         let is_changed = changed.any(|key| key.ends_with("max.connection.creation.rate"));
@@ -86,6 +89,7 @@ impl Shared {
     }
 
     /// Returns a topic's effective configuration in `image`.
+    // RENAME local own overrides
     pub(crate) fn topic_config(&self, image: &Image, topic: &str) -> TopicConfig {
         let own = image.topic_config(topic);
         TopicConfig::resolve(
@@ -148,3 +152,5 @@ impl Shared {
 fn milliseconds(value: i64) -> Duration {
     Duration::from_millis(u64::try_from(value).unwrap_or(0))
 }
+// RENAME all is_of_brokers is_broker_resource
+// RENAME all registers registration_changed

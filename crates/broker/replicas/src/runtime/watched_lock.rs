@@ -42,12 +42,14 @@ impl<T> WatchedLock<T> {
         self.acquired(locked(&self.mutex))
     }
 
-    /// Returns `None` after about 20 ms. Only the first call during a stall waits.
+    /// Acquires the lock, or returns `None` after about 20 ms. Further calls during the same stall
+    /// return immediately.
     pub(crate) fn lock_unless_stalled(&self) -> Option<MutexGuard<'_, T>> {
         self.poll(STALL_RETRIES, || pause(RETRY_INTERVAL))
     }
 
-    /// Returns `None` after about 500 ms. Only the first call during a hang waits.
+    /// Acquires the lock, or returns `None` after about 500 ms. Further calls during the same hang
+    /// return immediately.
     pub(crate) fn lock_unless_hung(&self) -> Option<MutexGuard<'_, T>> {
         self.poll(HANG_RETRIES, || pause(RETRY_INTERVAL))
     }
@@ -81,6 +83,7 @@ impl<T> WatchedLock<T> {
         }
     }
 
+    // RENAME acquired on_acquired
     fn acquired<'a>(&self, guard: MutexGuard<'a, T>) -> MutexGuard<'a, T> {
         self.failed_retries.store(0, Ordering::Relaxed);
         self.failed_checks.store(0, Ordering::Relaxed);

@@ -113,7 +113,8 @@ pub struct FetchSession {
     pub id: i32,
     /// The connection of the follower that owns the session, or `None` for a consumer.
     pub follower: Option<ConnectionId>,
-    /// Number of the latest wait. It is atomic because the timer queue reads it under its own lock.
+    /// Number of the latest wait. It is atomic because the timer queue reads it while holding the
+    /// queue's lock.
     waits: AtomicU64,
     state: Mutex<State>,
 }
@@ -161,6 +162,8 @@ impl FetchSession {
     }
 
     /// Adds or updates a partition, and marks it dirty.
+    // RENAME local asked new_params
+    // RENAME local known existing
     pub fn put(&self, key: SessionKey, params: SessionPartition) {
         let mut state = locked(&self.state);
         state.dirty.insert(key.clone());
@@ -250,8 +253,8 @@ impl FetchSession {
         }
     }
 
-    /// Records the offsets sent for a partition. If it `served` records, it moves to the end of the
-    /// read order.
+    /// Records the offsets sent for a partition. If `served` is set because the response contains
+    /// its records, the partition moves to the end of the read order.
     pub fn note_sent(&self, key: &SessionKey, last_sent: Option<(Offset, Offset)>, served: bool) {
         let state = &mut *locked(&self.state);
         let Some(known) = state.partitions.get_mut(key) else {
@@ -356,3 +359,7 @@ impl FetchSession {
         watched.chain(state.forgotten.keys()).cloned().collect()
     }
 }
+// RENAME all known entry
+// RENAME all place position
+// RENAME all asked params
+// RENAME all found entries

@@ -79,3 +79,5 @@ impl PartitionResults for MarkerResults {
 
     fn keep_failure(_: &mut ErrorCode, _: &ErrorCode) {}
 }
+// RENAME all refused results
+// RENAME all place entry

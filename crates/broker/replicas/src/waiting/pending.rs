@@ -79,8 +79,8 @@ impl<R: PartitionResults> Pending<R> {
         locked(&self.state).open.push(slot);
     }
 
-    /// Records the handler's result for a partition. If the partition `waits` and has already
-    /// completed with an error, the error is kept.
+    /// Records the handler's result for a partition. `waits` says whether the partition had to
+    /// wait; if it did and has already completed with an error, the error is kept.
     pub fn record_result(&self, slot: Slot, result: R::Entry, waits: bool) {
         let mut state = locked(&self.state);
         let settled = waits && !state.open.contains(&slot);
@@ -228,6 +228,7 @@ mod tests {
         PendingProduce::new(to, &"PLAINTEXT".into(), response)
     }
 
+    // RENAME written written_result
     fn written() -> PartitionProduceResponse {
         PartitionProduceResponse {
             index: 3,
@@ -236,6 +237,7 @@ mod tests {
         }
     }
 
+    // RENAME only single_result
     fn only(response: Option<ProduceResponse>) -> PartitionProduceResponse {
         let mut response = response.expect("answered");
         response.responses.remove(0).partition_responses.remove(0)
@@ -271,3 +273,7 @@ mod tests {
         assert!(pending.is_completed());
     }
 }
+// RENAME all place entry
+// RENAME all noted provisional
+// RENAME all settled is_complete
+// RENAME all answer result

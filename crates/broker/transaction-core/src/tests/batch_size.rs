@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::simulation::{Simulation, partition};
 use crate::*;
 
+// RENAME COUNT TRANSACTION_COUNT
 const COUNT: usize = 7;
 
 /// Opens several transactions on a log that accepts at most two records per batch.

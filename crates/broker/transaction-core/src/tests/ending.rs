@@ -123,7 +123,7 @@ fn requests_wait_briefly_for_previous_transaction_to_complete() {
 
 /// Several partition leaders add to the next transaction while the previous one is completing.
 #[test]
-fn parked_partitions_are_all_added_to_next_transaction() {
+fn partitions_added_during_completion_join_next_transaction() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
     let first = simulation.init(None).expect("begins");
@@ -145,7 +145,7 @@ fn parked_partitions_are_all_added_to_next_transaction() {
 }
 
 #[test]
-fn only_first_of_two_parked_init_requests_succeeds() {
+fn only_first_of_two_waiting_init_requests_succeeds() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
     let first = simulation.init(None).expect("begins");
@@ -180,3 +180,7 @@ fn verification_reports_partitions_missing_from_transaction() {
     let second = simulation.end(first, false).expect("ends");
     assert_eq!(simulation.verify(second, &[0]), Err(ConcurrentTransactions));
 }
+// RENAME all raised bumped
+// RENAME all asked requested
+// RENAME all of_another other_producer
+// RENAME all waits ticket

@@ -45,7 +45,7 @@ fn fenced_producer_is_not_mistaken_for_retry_after_legacy_commit() {
 }
 
 #[test]
-fn parked_request_does_not_reopen_committing_transaction() {
+fn waiting_request_does_not_reopen_committing_transaction() {
     let mut simulation = Simulation::with_version(TransactionVersion::FIRST);
     let producer = simulation.init(None).expect("initialized");
     simulation.add(producer, 0).expect("added");

@@ -112,3 +112,6 @@ fn fenced_producer_cannot_abort_successors_transaction() {
         assert_eq!(simulation.transaction().state, State::CompleteAbort);
     }
 }
+// RENAME all answers responses
+// RENAME all answer response
+// RENAME all own result

@@ -280,6 +280,7 @@ impl Simulation {
     }
 }
 
+// RENAME shard new_shard
 fn shard(
     settings: &TransactionSettings,
     version: TransactionVersion,
@@ -289,3 +290,6 @@ fn shard(
     shard.set_version(version);
     shard
 }
+// RENAME all answers responses
+// RENAME all answer response
+// RENAME all why failure

@@ -25,6 +25,7 @@ const CLUSTER_ID_RETRY_BACKOFF: Duration = Duration::from_millis(10);
 
 impl Lifecycle {
     /// Requests the cluster ID from a controller.
+    // RENAME local answer result
     pub(crate) fn request_cluster_id(&self, cx: &mut Context<'_>) {
         let request = DescribeClusterRequest {
             endpoint_type: CONTROLLERS,
@@ -40,6 +41,8 @@ impl Lifecycle {
             });
     }
 
+    // RENAME local answer received_id
+    // RENAME local why reason
     fn on_cluster_described(
         &self,
         listener: &dyn LifecycleListener,

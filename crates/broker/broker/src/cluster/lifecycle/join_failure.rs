@@ -200,6 +200,7 @@ fn describe_unsupported_features(shared: &Shared) -> String {
 mod tests {
     use super::*;
 
+    // RENAME LONGEST MAX_BACKOFF
     const LONGEST: Duration = Duration::from_millis(500);
 
     #[test]
@@ -260,3 +261,9 @@ mod tests {
         );
     }
 }
+// RENAME all longest max_backoff
+// RENAME all why reason
+// RENAME all asked voters
+// RENAME all needed advice
+// RENAME all place address
+// RENAME all obstacles failures

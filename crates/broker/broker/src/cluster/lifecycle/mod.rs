@@ -73,7 +73,8 @@ struct State {
     registration_saved: bool,
     registering: bool,
     register_at: Instant,
-    /// When the process exits if it is still unregistered. `NEVER` after the first registration.
+    /// Deadline for the first registration; the process exits if it is missed. `NEVER` once the
+    /// broker has registered.
     registration_deadline: Instant,
     join_failures: JoinFailures,
     /// Number of failed log directories in the latest heartbeat. `directories_reported` is the
@@ -82,6 +83,7 @@ struct State {
     directories_reported: usize,
     heartbeat_in_flight: bool,
     heartbeat_at: Instant,
+    // RENAME heartbeat_again needs_another_heartbeat
     heartbeat_again: bool,
     /// Time of the last successful heartbeat response, or of the shutdown request if that is later.
     last_response_at: Instant,
@@ -94,6 +96,7 @@ struct State {
 }
 
 impl Lifecycle {
+    // RENAME local run registration
     pub(crate) fn new(
         shared: &Arc<Shared>,
         replicas: &Arc<Replicas>,
@@ -161,6 +164,7 @@ impl Lifecycle {
     }
 
     /// Starts the lifecycle on the first call and does nothing on later calls.
+    // RENAME begin_once start_once
     pub(crate) fn begin_once(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         let give_up_at = cx.now.instant + self.initial_registration_timeout;
         {
@@ -178,6 +182,7 @@ impl Lifecycle {
     }
 
     /// Sends any registration, heartbeat or metadata fetch that is due.
+    // RENAME local known has_cluster_id
     pub(crate) fn advance(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         if locked(&self.state).stopped {
             return;
@@ -220,8 +225,8 @@ impl Lifecycle {
     fn send_heartbeat(&self, cx: &mut Context<'_>) {
         let offline_log_dirs = self.replicas.offline.ids();
         let image = self.shared.image.load();
-        // Only an active broker can be elected leader. The others also send heartbeats too
-        // frequently to include log reports.
+        // Only an active broker can be elected leader, so only it reports its log end offsets. An
+        // inactive broker also sends heartbeats too frequently to include the reports.
         let (log_ends, has_more_reports) = match image.is_active(self.shared.id) {
             true => self.replicas.log_reports.next_batch(&image),
             false => (Vec::new(), false),
@@ -261,6 +266,8 @@ impl Lifecycle {
             });
     }
 
+    // RENAME local next delay
+    // RENAME local waits awaits_transition
     fn on_heartbeat_response(
         &self,
         listener: &dyn LifecycleListener,
@@ -332,6 +339,10 @@ impl Lifecycle {
 
     /// Checks the metadata image for this broker's registration. Sends a heartbeat when it first
     /// appears, and notifies the listener when the broker is first unfenced.
+    // RENAME local known broker
+    // RENAME local own is_own_registration
+    // RENAME local let_in newly_unfenced
+    // RENAME local serves is_unfenced
     pub(crate) fn check_own_registration(
         &self,
         listener: &dyn LifecycleListener,
@@ -475,3 +486,7 @@ pub(crate) fn controller_features() -> Vec<(&'static str, i16, i16)> {
         .map(|(name, range)| (name, range.min, range.max))
         .collect()
 }
+// RENAME all answer result
+// RENAME all why reason
+// RENAME all give_up_at deadline
+// RENAME all forgotten_at session_deadline

@@ -217,3 +217,11 @@ impl Lifecycle {
             .schedule(at, TimerEvent::Task(Task::Lifecycle), cx.out);
     }
 }
+// RENAME all answer result
+// RENAME all why reason
+// RENAME all obstacle failure
+// RENAME all after delay
+// RENAME all said saved_contents
+// RENAME all asked previous_incarnation
+// RENAME all before saved
+// RENAME all is_known_to_all is_saved_everywhere

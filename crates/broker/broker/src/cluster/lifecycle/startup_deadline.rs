@@ -54,3 +54,7 @@ impl Lifecycle {
         self.heartbeat_now(listener, cx);
     }
 }
+// RENAME all gives_up registration_failure
+// RENAME all obstacle failure
+// RENAME all unreported failed_at
+// RENAME all reported_by deadline

@@ -72,7 +72,8 @@ struct State {
     /// Whether the image has reached this process's registration. Earlier changes are not acted on,
     /// because replaying them one by one would make the broker lead partitions in obsolete epochs.
     is_caught_up: bool,
-    /// Topics that a record deleted before the broker caught up.
+    /// Topics that were deleted by a metadata record before the broker caught up.
+    // RENAME removed_before topics_deleted_during_catch_up
     removed_before: BTreeMap<TopicId, Arc<metadata::Topic>>,
 }
 
@@ -148,8 +149,8 @@ impl MetadataFetcher {
         locked(&self.state).in_flight = None;
     }
 
-    /// Returns when the in-flight request was sent, if all records below `high_watermark` have been
-    /// applied.
+    /// Returns the time at which the in-flight request was sent, or `None` unless all records below
+    /// `high_watermark` have been applied.
     fn caught_up_at(&self, high_watermark: Offset) -> Option<Instant> {
         let state = locked(&self.state);
         let request = state.in_flight.as_ref()?;
@@ -506,3 +507,15 @@ fn exit_with_metadata_error(shared: &Shared, why: &str, out: &mut Vec<Output>) {
         controller_address_setting(&shared.config)
     )));
 }
+// RENAME all answer result
+// RENAME all why reason
+// RENAME all question request
+// RENAME all patience timeout
+// RENAME all is_open is_pending
+// RENAME all elsewhere is_for_other_controller
+// RENAME all waited_for matching
+// RENAME all learned is_new_epoch
+// RENAME all refused is_rejected
+// RENAME all piece chunk
+// RENAME all whole complete
+// RENAME all known broker

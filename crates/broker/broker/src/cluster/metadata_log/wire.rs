@@ -42,6 +42,7 @@ fn metadata_replica_id(shared: &Shared) -> i32 {
     }
 }
 
+// RENAME metadata_fetch metadata_fetch_request
 pub(super) fn metadata_fetch(
     shared: &Shared,
     position: FetchPosition,
@@ -132,3 +133,4 @@ pub(super) fn decode_records(batch: &Batch) -> Result<Vec<Record>, String> {
         })
         .collect()
 }
+// RENAME all votes is_voter

@@ -39,3 +39,4 @@ impl RecentlyFenced {
         known.is_some_and(|(epoch, since)| epoch == broker.epoch && now.since(since) < limit)
     }
 }
+// RENAME all known entry

@@ -139,7 +139,7 @@ struct ParkedQuery {
     until: Instant,
 }
 
-/// The parked requests. Its mutex is a leaf lock.
+/// Requests whose responses are being delayed. The mutex is a leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct LeaderQueries {
     parked: Mutex<Vec<ParkedQuery>>,
@@ -148,6 +148,7 @@ pub(crate) struct LeaderQueries {
 
 impl LeaderQueries {
     /// Drops the parked requests of a closed connection.
+    // RENAME forget remove_connection
     pub(crate) fn forget(&self, connection: ConnectionId) {
         locked(&self.parked).retain(|parked| !parked.request.is_from(connection));
     }
@@ -262,3 +263,10 @@ mod tests {
         assert!(left[0].request.is_from(ConnectionId(2)));
     }
 }
+// RENAME all asked requested
+// RENAME all own broker_id
+// RENAME all names_followed involves_followed
+// RENAME all place index
+// RENAME all same is_same_connection
+// RENAME all due event
+// RENAME all is_led has_matching_leader

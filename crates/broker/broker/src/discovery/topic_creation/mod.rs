@@ -28,7 +28,7 @@ use crate::api::request::Request;
 
 /// Maximum time that a request waits for its topics before the broker responds without them.
 const CREATION_TIMEOUT: Duration = Duration::from_secs(2);
-/// Number of cached creation errors above which those that no request is waiting for are evicted.
+/// Size limit of the error cache. Above it, errors that no request is waiting for are evicted.
 const CACHED_ERRORS_MAX: usize = 100;
 
 #[derive(Debug)]
@@ -46,6 +46,7 @@ pub(crate) struct TopicCreation {
 
 #[derive(Debug, Default)]
 struct State {
+    // RENAME next last_request_number
     next: u64,
     parked: BTreeMap<u64, ParkedRequest>,
     /// Topics whose creation is in flight, with the request that caused it.
@@ -55,6 +56,7 @@ struct State {
 
 impl TopicCreation {
     /// Drops the parked requests of a closed connection.
+    // RENAME forget remove_connection
     pub(crate) fn forget(&self, connection: ConnectionId) {
         let mut state = locked(&self.state);
         state
@@ -105,6 +107,7 @@ pub(crate) fn create_and_park(
     send_create_topics(discovery, cx, &wanted);
 }
 
+// RENAME local answer result
 fn send_create_topics(discovery: &Discovery, cx: &mut Context<'_>, wanted: &[TopicName]) {
     let image = discovery.shared.image.load();
     // Fenced brokers count: the controller assigns replicas to them, and a replication factor that
@@ -135,6 +138,7 @@ fn send_create_topics(discovery: &Discovery, cx: &mut Context<'_>, wanted: &[Top
         });
 }
 
+// RENAME local answer accepted
 fn on_topics_created(
     discovery: &Discovery,
     cx: &mut Context<'_>,
@@ -326,3 +330,6 @@ mod tests {
         assert_eq!(cache.len(), names.len());
     }
 }
+// RENAME all wanted to_create
+// RENAME all why reason
+// RENAME all under_way pending_topics

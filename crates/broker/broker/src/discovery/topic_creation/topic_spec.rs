@@ -184,3 +184,6 @@ mod tests {
         }
     }
 }
+// RENAME all most replicas_max
+// RENAME all of_file configured
+// RENAME all found entry

@@ -40,8 +40,8 @@ use crate::api::endpoints::{ClientEndpoint, client_endpoint};
 use crate::api::quotas::ClientQuotas;
 use crate::api::request::Request;
 
-/// How long a new high watermark waits for records to be sent with. The delay affects only
-/// consumers that fetch from followers.
+/// Time for which a high watermark update is held back so that it can be sent together with new
+/// records. The delay affects only consumers that fetch from followers.
 const WATERMARK_UPDATE_DELAY: Duration = Duration::from_millis(5);
 /// First version that includes the consumer's rack (KIP-392).
 const RACK_VERSION: i16 = 11;
@@ -57,6 +57,7 @@ struct Parked {
 }
 
 /// Returns the consumer's rack if rack-aware replica selection is enabled (KIP-392).
+// RENAME rack consumer_rack
 fn rack(shared: &Shared, request: &Request<'_>, body: &FetchRequest) -> Option<Text> {
     let says = request.version() >= RACK_VERSION && !body.rack_id.is_empty();
     (says && shared.config.replica.reads_by_rack).then(|| body.rack_id.clone())
@@ -412,6 +413,7 @@ fn schedule_watermark_update(shared: &Shared, cx: &mut Context<'_>, session: &Ar
 }
 
 /// Updates the metrics for one partition of a fetch response.
+// RENAME count_fetched update_fetch_metrics
 fn count_fetched(shared: &Shared, by_follower: bool, found: &PartitionRead) {
     let bytes = found.data.records.as_ref().map_or(0, Records::len);
     let failed = found.data.error_code != ErrorCode::None.code();
@@ -435,3 +437,12 @@ fn first_session_id(entropy: &dyn Entropy) -> i32 {
     entropy.fill(&mut id);
     i32::from_be_bytes(id) & i32::MAX
 }
+// RENAME all look read
+// RENAME all found partition
+// RENAME all says has_rack
+// RENAME all named session_request
+// RENAME all used context
+// RENAME all due event
+// RENAME all again returned
+// RENAME all refusal throttled
+// RENAME all tells has_changes

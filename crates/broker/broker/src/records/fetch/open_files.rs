@@ -5,8 +5,8 @@ use codec::{Piece, Records};
 use replicas::Replicas;
 use replicas::runtime::shared::Shared;
 
-/// A response may keep `highwater.open.files.max` divided by this value open, minus the evicted
-/// files that other responses still hold.
+/// The file budget of a response is `highwater.open.files.max` divided by this value, minus the
+/// number of evicted files that other responses still hold open.
 const OPEN_FILES_DIVISOR: u32 = 8;
 /// Maximum bytes copied into memory once the file budget is used up. Remaining records are left for
 /// the next fetch.
@@ -36,7 +36,8 @@ impl FileBudget {
         }
     }
 
-    /// Counts the files of one partition's records, or replaces them with copies.
+    /// Charges one partition's records against the file budget. If the budget is used up, copies
+    /// the records into memory instead.
     pub(super) fn charge(&mut self, records: &mut Records) {
         if self.files > 0 {
             let files = u32::try_from(records.pieces.len()).unwrap_or(u32::MAX);

@@ -17,7 +17,7 @@ pub(super) struct PartitionRead {
     pub(super) data: PartitionData,
     /// High watermark and log start offset that this response reports.
     pub(super) last_sent: Option<(Offset, Offset)>,
-    /// Whether the response has news other than records: an error, or changed offsets.
+    /// Whether the response reports an error or changed offsets.
     pub(super) has_update: bool,
     /// Whether the size limits left records unread.
     pub(super) has_more: bool,

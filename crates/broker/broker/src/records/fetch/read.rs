@@ -196,6 +196,7 @@ fn find_topic<'a>(
 
 /// Adds the current leader to a NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH error (KIP-951).
 /// Reloads the image, because the one from the start of the read may still name this broker.
+// RENAME with_leader add_leader_hint
 fn with_leader(shared: &Shared, topic: types::TopicId, mut found: PartitionRead) -> PartitionRead {
     let moved = [
         ErrorCode::NotLeaderOrFollower.code(),
@@ -211,3 +212,12 @@ fn with_leader(shared: &Shared, topic: types::TopicId, mut found: PartitionRead)
     }
     found
 }
+// RENAME all look session_read
+// RENAME all found partition_read
+// RENAME all asked requested
+// RENAME all left remaining
+// RENAME all held_back is_throttled
+// RENAME all near selector
+// RENAME all named topic_ref
+// RENAME all known exists
+// RENAME all moved redirect_errors

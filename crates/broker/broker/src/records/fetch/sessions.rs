@@ -420,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn superseded_evicted_or_closed_session_releases_parked_fetch() {
+    fn parked_fetch_is_released_when_superseded_evicted_or_closed() {
         let sessions = FetchSessions::new(1, 0);
         let first = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
         assert!(first.park(fetch(0)).is_ok());
@@ -508,3 +508,10 @@ mod tests {
         assert!(sessions.begin(NOW, consumer(consumers, 1)).is_ok());
     }
 }
+// RENAME all why mismatch
+// RENAME all known cache
+// RENAME all used last_used
+// RENAME all overtaken superseded
+// RENAME all refused error
+// RENAME all again partition
+// RENAME all unused idle

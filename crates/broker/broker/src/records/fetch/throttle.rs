@@ -93,3 +93,4 @@ pub(super) fn record_replicated_bytes(
         throttle.record(topic.id, found.key.partition, bytes, now);
     }
 }
+// RENAME all found partition_read

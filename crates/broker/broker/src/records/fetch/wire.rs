@@ -20,6 +20,7 @@ pub(super) const TOPIC_ID_VERSION: i16 = 13;
 const HIGH_WATERMARK_VERSION: i16 = 18;
 
 /// Returns the follower's broker ID and epoch, or `None` for a consumer.
+// RENAME replica follower_identity
 pub(super) fn replica(version: i16, body: &FetchRequest) -> Option<(BrokerId, BrokerEpoch)> {
     let (id, epoch) = if version >= 15 {
         (
@@ -32,9 +33,9 @@ pub(super) fn replica(version: i16, body: &FetchRequest) -> Option<(BrokerId, Br
     (id >= 0).then_some((BrokerId(id), BrokerEpoch(epoch)))
 }
 
-/// Returns whether a broker fetches to repair its log. It reads like a consumer, but needs only
-/// `ClusterAction`, like a follower. It does not wait, so the permission cannot be revoked before
-/// the response.
+/// Returns whether another broker is fetching records to repair its log. Such a fetch reads like a
+/// consumer's, but needs only `ClusterAction`, like a follower's. It never waits, so the permission
+/// cannot be revoked before the response is sent.
 pub(super) fn is_repair(shared: &Shared, request: &Request<'_>, body: &FetchRequest) -> bool {
     let ids = [body.replica_id, body.replica_state.replica_id];
     ids.contains(&BrokerId::DEBUGGING.0)
@@ -139,6 +140,7 @@ pub(super) fn update_session(session: &FetchSession, version: i16, body: &FetchR
 
 /// Returns the high watermark and log start offset that a follower reports (KIP-1166), so that the
 /// leader can respond promptly if they are outdated.
+// RENAME known_to_follower reported_offsets
 fn known_to_follower(version: i16, partition: &FetchPartition) -> Option<(Offset, Offset)> {
     const NOT_REPORTED: i64 = i64::MAX;
     let says = version >= HIGH_WATERMARK_VERSION && partition.high_watermark != NOT_REPORTED;
@@ -161,9 +163,15 @@ pub(super) fn topic_response(topic: &TopicRef) -> FetchableTopicResponse {
     }
 }
 
+// RENAME session_failure session_error_response
 pub(super) fn session_failure(error: SessionError) -> FetchResponse {
     FetchResponse {
         error_code: error.error_code().code(),
         ..FetchResponse::default()
     }
 }
+// RENAME all named session_topic
+// RENAME all asked requested
+// RENAME all says is_reported
+// RENAME all left remaining
+// RENAME all since min_version

@@ -45,7 +45,8 @@ use crate::transactions::verification::Verifications;
 
 /// The only client ID that may produce to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
-/// Waiting requests with fewer bytes of records keep their buffer, which saves copying topic names.
+/// Minimum size of the records, in bytes, at which a waiting request releases its buffer. Smaller
+/// requests keep it, which avoids copying the topic names.
 const RELEASE_BYTES_MIN: u64 = 4 << 10;
 
 /// The state shared by all partitions of a Produce request.
@@ -128,6 +129,8 @@ fn apply_quotas<'a>(
 }
 
 /// Appends the batches of a request, except those that failed transaction verification.
+// RENAME local next remaining
+// RENAME local found topic_key
 fn append_all(
     shared: &Shared,
     replicas: &Replicas,
@@ -154,6 +157,8 @@ fn append_all(
         let known = find_topic(request.topics(&image), request.version(), topic);
         let mut is_named = false;
         for (partition_at, data) in topic.partition_data.iter().enumerate() {
+            // One new log suggests that the remaining partitions need logs too. Register them in
+            // one batch, once per topic, to avoid a directory flush for each.
             if cx.effects.has_new_log
                 && !std::mem::replace(&mut is_named, true)
                 && let Ok((topic_id, _)) = &known
@@ -298,6 +303,7 @@ fn append_produced(
 }
 
 /// Updates the metrics for one partition of a Produce request.
+// RENAME count_produced update_produce_metrics
 fn count_produced(shared: &Shared, error_code: i16) {
     shared.counters.produce_requests.increment();
     if error_code != ErrorCode::None.code() {
@@ -373,6 +379,7 @@ fn park(body: &ProduceRequest, pending: &PendingProduce) -> Reply {
 }
 
 /// Records the outcome for one partition, and sends the response if it was the last.
+// RENAME settle complete_partition
 pub(crate) fn settle(
     shared: &Shared,
     pending: &Arc<PendingProduce>,
@@ -410,8 +417,9 @@ pub(crate) fn expire(shared: &Shared, pending: &Weak<PendingProduce>, out: &mut 
     }
 }
 
-/// Adds the current leader and its address on the client's listener to NOT_LEADER_OR_FOLLOWER
-/// errors (KIP-951).
+/// Sets the throttle time, and adds the current leader and its address on the client's listener to
+/// NOT_LEADER_OR_FOLLOWER errors (KIP-951).
+// RENAME with_leaders finalize_response
 fn with_leaders(
     shared: &Shared,
     pending: &PendingProduce,
@@ -479,3 +487,13 @@ fn find_topic(
     };
     Ok((topic.id, topic.name.clone()))
 }
+// RENAME all why message
+// RENAME all answer completed
+// RENAME all due event
+// RENAME all topic_at topic_index
+// RENAME all partition_at partition_index
+// RENAME all known resolved
+// RENAME all asked requested
+// RENAME all place entry
+// RENAME all is_named logs_registered
+// RENAME all named leaders

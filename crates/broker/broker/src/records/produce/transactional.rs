@@ -51,6 +51,7 @@ impl Transaction {
 }
 
 impl VerificationResults {
+    // RENAME of result_for
     pub(super) fn of(&self, slot: Slot) -> Result<Verification, (ErrorCode, String)> {
         let said = self.0.get(&slot).cloned();
         said.unwrap_or(Ok(Verification::NotRequested))
@@ -59,6 +60,7 @@ impl VerificationResults {
 
 /// Returns the request's transaction, or `None` if no batch is transactional. As in Kafka, an error
 /// in one batch fails the whole request.
+// RENAME find find_transaction
 pub(super) fn find(body: &ProduceRequest, version: i16) -> Result<Option<Transaction>, ErrorCode> {
     let partitions = body.topic_data.iter().flat_map(|it| &it.partition_data);
     let mut headers = partitions.filter_map(transactional_header).peekable();
@@ -282,3 +284,15 @@ fn to_produce_error(error: ErrorCode, support: ClientSupport) -> (ErrorCode, Str
         ),
     }
 }
+// RENAME all said result
+// RENAME all asked to_verify
+// RENAME all question verification
+// RENAME all refused rejected
+// RENAME all place slot
+// RENAME all why error
+// RENAME all has_epoch_for_each has_epoch_per_txn
+// RENAME all is_off is_disabled
+// RENAME all topic_at topic_index
+// RENAME all partition_at partition_index
+// RENAME all may_pass is_transient
+// RENAME all held pending

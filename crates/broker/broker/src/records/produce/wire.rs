@@ -126,6 +126,7 @@ pub(super) fn mark_failed(
     }
 }
 
+// RENAME append_failed append_error_response
 pub(super) fn append_failed(
     name: &TopicPartition,
     index: i32,
@@ -152,6 +153,7 @@ pub(super) fn append_failed(
 /// Returns whether a response with this error includes the log start offset. As in Kafka, errors
 /// that are unrelated to the log's contents omit it.
 pub(super) fn has_log_start(error_code: i16) -> bool {
+    // RENAME WITHOUT ERRORS_WITHOUT_LOG_START
     const WITHOUT: [ErrorCode; 5] = [
         ErrorCode::CorruptMessage,
         ErrorCode::NotLeaderOrFollower,
@@ -161,3 +163,7 @@ pub(super) fn has_log_start(error_code: i16) -> bool {
     ];
     !WITHOUT.iter().any(|error| error.code() == error_code)
 }
+// RENAME all why message
+// RENAME all asked requested
+// RENAME all place entry
+// RENAME all refused rejected

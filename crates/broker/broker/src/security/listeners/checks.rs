@@ -21,8 +21,8 @@ pub(crate) fn check_listener_name(config: &BrokerConfig, key: &str) -> Result<()
 }
 
 /// Checks that the PLAIN users in `new` include `login`. The check is skipped if `previous` does
-/// not accept this node's own credentials, because the nodes then use different users and theirs
-/// are unknown.
+/// not accept this node's credentials either: the nodes then authenticate as different users, and
+/// this node does not know the other nodes' users.
 pub(super) fn check_node_login(
     previous: &SaslConfig,
     new: &SaslConfig,
@@ -44,3 +44,4 @@ pub(super) fn check_node_login(
     }
     Ok(())
 }
+// RENAME all own listener_names

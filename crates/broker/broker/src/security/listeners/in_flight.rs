@@ -23,8 +23,8 @@ impl InFlightChanges {
         let mut changes = locked(&self.0);
         let is_committed =
             |(change, _): &(NewValues, _)| with_change(committed, change) == *committed;
-        // The controller handles the changes in order, so earlier ones have been committed or
-        // rejected.
+        // The controller handles changes in order, so all changes before a committed one have been
+        // either committed or rejected.
         if let Some(last) = changes.iter().rposition(is_committed) {
             changes.drain(..=last);
         }

@@ -84,8 +84,8 @@ impl Scheme {
         })
     }
 
-    /// Returns `None` if the initialization vector, the padding or the authentication tag is
-    /// invalid.
+    /// Encrypts or decrypts `input`. Returns `None` if the initialization vector, the padding or
+    /// the authentication tag is invalid.
     fn run(
         &self,
         direction: Direction,

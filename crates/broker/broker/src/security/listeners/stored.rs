@@ -19,8 +19,8 @@ use super::{ListenerSecurity, password_encoder};
 
 const ALTER_CONFIGS_VERSION: i16 = 1;
 
-/// Merges a broker's `own` dynamic security settings over the cluster-wide defaults, which earlier
-/// releases allowed to be set.
+/// Merges a broker's dynamic security settings over the cluster-wide defaults. Only earlier
+/// releases allowed such defaults to be set.
 pub(crate) fn security_values(image: &Image, own: Option<&Config>) -> SecurityValues {
     let defaults = image.config(&ConfigResource::all_brokers());
     defaults
@@ -126,8 +126,8 @@ impl ListenerSettingsUpdater {
         let Some(request_data) = frame.ok().and_then(|frame| frame.into_bytes().ok()) else {
             return log_reencryption(Err("an encrypted value is too long".to_owned()));
         };
-        // Without a client's principal and address, the controller authorizes the request as the
-        // broker's own.
+        // The envelope has no client principal or address, so the controller authorizes the request
+        // against this broker's principal.
         let envelope = EnvelopeRequest {
             request_data,
             request_principal: None,
@@ -141,6 +141,7 @@ impl ListenerSettingsUpdater {
     }
 }
 
+// RENAME outcome check_response
 fn outcome(response: Result<EnvelopeResponse, CallError>) -> Result<(), String> {
     let check = |code: i16, message: Option<Text>| match ErrorCode::from_code(code) {
         Some(ErrorCode::None) => Ok(()),
@@ -171,3 +172,4 @@ fn log_reencryption(outcome: Result<(), String>) {
         ),
     }
 }
+// RENAME all own broker_config

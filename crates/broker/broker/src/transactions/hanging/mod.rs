@@ -177,6 +177,7 @@ impl HangingTransactions {
 
     /// Scans the open transactions, and starts a lookup for those that have been open for a long
     /// time.
+    // RENAME local known previous
     pub(crate) fn check_open_transactions(&self, cx: &mut Context<'_>) {
         let due = TimerEvent::Task(Task::Transactions);
         let at = cx.now.instant + CHECK_INTERVAL;
@@ -327,7 +328,9 @@ impl HangingTransactions {
         }
     }
 
-    /// Writes the marker, unless the transaction has changed since the lookup began.
+    /// Writes the marker that ends a hanging transaction, unless the transaction has changed since
+    /// the lookup began.
+    // RENAME end end_transaction
     fn end(
         &self,
         cx: &mut Context<'_>,
@@ -412,6 +415,9 @@ fn is_late(last_written: Timestamp, now: Timestamp, timeout_ms: i64) -> bool {
 
 /// Returns the current coordinators, or `None` if a partition has no leader. The map is empty if
 /// the topic does not exist.
+// RENAME local known partition
+// RENAME local is_led has_leader
+// RENAME coordinators current_coordinators
 fn coordinators(shared: &Shared) -> Option<Coordinators> {
     let image = shared.image.load();
     let Some(topic) = Topics::new(&image).internal(TRANSACTION_STATE) else {
@@ -427,6 +433,7 @@ fn coordinators(shared: &Shared) -> Option<Coordinators> {
 }
 
 /// Returns a description of each ID, or `None` if one is missing or has an error.
+// RENAME descriptions extract_descriptions
 fn descriptions(ids: &[Text], response: &DescribeTransactionsResponse) -> Option<Vec<Description>> {
     let states = response.transaction_states.iter();
     let states = states.filter(|state| state.error_code == 0);
@@ -442,3 +449,7 @@ fn descriptions(ids: &[Text], response: &DescribeTransactionsResponse) -> Option
     };
     ids.iter().map(describe).collect()
 }
+// RENAME all place key
+// RENAME all without old_broker
+// RENAME all due event
+// RENAME all silent_ms idle_ms

@@ -40,7 +40,8 @@ pub(crate) fn is_granted(access: Access<'_>, names: &[Text]) -> bool {
         && access.may(Operation::ClusterAction, Resource::CLUSTER)
 }
 
-/// Confirms that a listing covers one coordinator partition at one leader epoch.
+/// Returns the response entry which confirms that a listing covers one coordinator partition in one
+/// leader epoch.
 pub(crate) fn coverage(leadership: Leadership) -> Text {
     let Leadership { partition, epoch } = leadership;
     Text::from(format!("{UNFILTERED}:{}:{}", partition.0, epoch.0))

@@ -55,13 +55,15 @@ impl Evidence {
 impl Description {
     fn verdict(&self, (topic, partition): (&str, PartitionIndex), epoch: ProducerEpoch) -> Verdict {
         let state = &self.state;
-        // A coordinator commits an epoch before the producer learns it. One that has only an older
-        // epoch has lost records in an unclean election and will never end this transaction.
+        // A coordinator commits an epoch before the producer learns it. If the coordinator has only
+        // an older epoch, it has lost records in an unclean election and will never end this
+        // transaction.
         if state.producer_epoch < epoch.0 {
             return ABORT;
         }
         match &*state.transaction_state {
-            // This is a later transaction, whose marker must not decide the fate of the older one.
+            // The ongoing transaction is a later one. Its marker must not decide the outcome of the
+            // older transaction.
             "Ongoing" if state.producer_epoch > epoch.0 => ABORT,
             "Ongoing" => match state.topics.iter().find(|it| it.topic == topic) {
                 Some(topic) if topic.partitions.contains(&partition.0) => Verdict::Open,
@@ -69,8 +71,9 @@ impl Description {
                 None if !self.is_unfiltered => Verdict::Inconclusive,
                 _ => ABORT,
             },
-            // Without an epoch bump, the last commit may be that of any later transaction: of the
-            // same producer at this epoch, or of a restarted one at the next.
+            // Without an epoch bump, the last commit may belong to a later transaction, either of
+            // the same producer in this epoch or of a restarted producer in the next. It proves
+            // nothing.
             "Empty" | "CompleteAbort" | "CompleteCommit" | "Dead" => ABORT,
             COMMITTED_WITH_EPOCH_BUMP => Verdict::Hanging {
                 committed: epoch.0.checked_add(1) == Some(state.producer_epoch),
@@ -115,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_id_or_topic_counts_only_in_an_unfiltered_response() {
+    fn missing_id_or_topic_aborts_only_if_response_is_unfiltered() {
         for states in [&[][..], &[state("Ongoing", 4, &[])]] {
             assert_eq!(verdict(true, states), ABORT);
             assert_eq!(verdict(false, states), Verdict::Inconclusive);
@@ -161,3 +164,4 @@ mod tests {
         assert_eq!(verdict(true, &states), Verdict::Inconclusive);
     }
 }
+// RENAME all found actual

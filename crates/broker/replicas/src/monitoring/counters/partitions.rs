@@ -147,3 +147,8 @@ fn write_partition_metric(
     let partition = name.partition.to_string();
     text.labelled(metric, &[name.topic.as_str(), &partition], value);
 }
+// RENAME all led stats
+// RENAME all tally collected
+// RENAME all needed min_isr
+// RENAME all is predicate
+// RENAME all each gauges

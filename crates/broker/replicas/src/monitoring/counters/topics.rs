@@ -55,3 +55,4 @@ pub(super) fn by_name(
     let named: BTreeMap<&str, &TopicCounters> = named.collect();
     named.into_iter().take(TOPICS_MAX)
 }
+// RENAME all named topics
