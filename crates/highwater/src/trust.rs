@@ -19,6 +19,7 @@ pub(crate) fn system_certificates() -> Result<Vec<CertificateDer<'static>>, Stri
 }
 
 /// Reads the revocation lists from the file at `highwater.ssl.crl.location`.
+// RENAME revocation_lists read_revocation_lists
 pub(crate) fn revocation_lists(path: &Path) -> Result<Arc<RevocationLists>, String> {
     let setting = format!("highwater.ssl.crl.location={}", path.display());
     let bytes = std::fs::read(path);
@@ -30,3 +31,4 @@ pub(crate) fn revocation_lists(path: &Path) -> Result<Arc<RevocationLists>, Stri
         .map(Arc::new)
         .map_err(|reason| format!("{setting} cannot be used: {reason}. Replace the file"))
 }
+// RENAME all found loaded

@@ -18,8 +18,8 @@ struct Deployment {
 }
 
 impl Deployment {
-    /// Adapts only the hosts, ports and paths of `properties`. All key stores are PEM, which is
-    /// detected from their content.
+    /// Creates a deployment from `properties`, replacing only its hosts, ports and paths. All key
+    /// stores are in PEM format, which is detected from their content.
     fn new(properties: &str) -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let root = dir.path().display().to_string();
@@ -87,7 +87,7 @@ fn highwater(arguments: &[&str], variables: &[(&str, &str)]) -> Output {
 }
 
 #[test]
-fn generated_files_of_strimzi_and_bitnami_start() {
+fn node_starts_with_strimzi_and_bitnami_config_files() {
     for properties in [
         include_str!("secured/strimzi.properties"),
         include_str!("secured/bitnami-chart.properties"),
@@ -151,7 +151,7 @@ fn node_and_commands_use_the_jaas_file_and_the_jvm_trust_store() {
 }
 
 #[test]
-fn revocation_option_without_a_crl_fails_the_check_and_the_start() {
+fn revocation_option_without_crl_fails_config_check_and_startup() {
     let deployment = Deployment::new(include_str!("secured/bitnami-image.properties"));
     let variables = [(
         "JAVA_TOOL_OPTIONS",
@@ -170,7 +170,7 @@ fn revocation_option_without_a_crl_fails_the_check_and_the_start() {
 }
 
 #[test]
-fn syntax_error_in_the_jaas_file_is_the_only_error_of_the_check() {
+fn config_check_reports_jaas_syntax_error_as_only_error() {
     let deployment = Deployment::new(include_str!("secured/jaas.properties"));
     let jaas = include_str!("secured/jaas.conf").replacen("};", "}", 1);
     fs::write(deployment.dir.path().join("jaas.conf"), jaas).expect("written");
@@ -186,3 +186,4 @@ fn syntax_error_in_the_jaas_file_is_the_only_error_of_the_check() {
     );
     assert!(report.ends_with(": 1 error.\n"), "{report}");
 }
+// RENAME all more extra_settings

@@ -8,10 +8,14 @@ use std::process::Command;
 
 use nodes::{Ca, Node, assert_rejected, ca, free_port, signed, trusting};
 
+// RENAME JAAS JAAS_CONFIG_KEY
 const JAAS: &str = "listener.name.clients.plain.sasl.jaas.config";
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+// RENAME READY READY_MESSAGE
 const READY: &str = "is ready for clients";
+// RENAME CLOSED CLOSED_MESSAGE
 const CLOSED: &str = "has started, but rejects all connections on CLIENTS://";
+// RENAME SAVED SAVED_SETTINGS_FILE
 const SAVED: &str = "data/.highwater-security";
 
 fn node_key(ca: &Ca) -> String {
@@ -26,6 +30,7 @@ fn write(node: &Node, name: &str, content: &str) -> String {
 }
 
 /// Changes settings of broker 1.
+// RENAME set set_broker_config
 fn set(node: &Node, client: &str, settings: &[&str]) -> Result<(), String> {
     node.run(
         client,
@@ -34,6 +39,7 @@ fn set(node: &Node, client: &str, settings: &[&str]) -> Result<(), String> {
 }
 
 /// The settings of a client that trusts `server` and has a certificate from `issuer`.
+// RENAME client_of client_settings
 fn client_of(node: &Node, name: &str, server: &Ca, issuer: &Ca) -> String {
     let key = write(node, name, &signed(issuer, &["client"], 2100));
     let trust = trusting(node, "server.pem", &server.pem());
@@ -44,8 +50,8 @@ fn fixed_port() -> String {
     format!("listeners=CLIENTS://127.0.0.1:{}\n", free_port())
 }
 
-/// Settings for a client listener with `protocol`, and a separate inter-broker listener at
-/// `inside`.
+/// Returns settings for a client listener with `protocol`, and a separate inter-broker listener on
+/// `internal_port`.
 fn two_listeners(protocol: &str, inside: u16) -> String {
     format!(
         "listeners=CLIENTS://127.0.0.1:{},INSIDE://127.0.0.1:{inside}\n\
@@ -214,7 +220,7 @@ fn trust_store_cannot_be_deleted_while_clients_are_authenticated() {
 }
 
 #[test]
-fn node_listeners_use_file_if_stored_settings_were_never_applied() {
+fn inter_node_listeners_fall_back_to_file_if_dynamic_settings_never_applied() {
     let ca = ca("Known");
     let (clients, controller) = (free_port(), free_port());
     let trust = tempfile::NamedTempFile::new().expect("a file");
@@ -363,3 +369,5 @@ fn provider_reference_is_resolved_and_never_revealed() {
     node.wait_for(CLOSED);
     assert!(node.list(&bob).is_err());
 }
+// RENAME all stranger untrusted
+// RENAME all inside internal_port

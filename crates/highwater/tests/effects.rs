@@ -28,6 +28,7 @@ fn highwater() -> Command {
 }
 
 /// Starts a single broker with the given settings, and returns it with its address.
+// RENAME dev start_dev_broker
 fn dev(directory: &Path, settings: &[&str]) -> (ChildGuard, String) {
     let mut command = highwater();
     command.args(["dev", "--brokers", "1", "--port", "0", "-o", "json"]);
@@ -222,3 +223,4 @@ fn zookeeper_client_offers_only_enabled_tls_versions() {
         assert!(has, "{line}: {extension:?} is not in {hello:?}");
     }
 }
+// RENAME all is_answered expects_response

@@ -22,7 +22,7 @@ fn send_garbage(node: &Node, host: u8) {
 }
 
 #[test]
-fn flood_of_failures_is_suppressed_and_another_host_is_still_logged() {
+fn failure_flood_from_one_host_does_not_suppress_logs_for_another() {
     let certificate = signed(&ca("Known"), &["127.0.0.1"], 2100);
     let sasl = "listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT\n\
                 sasl.enabled.mechanisms=SCRAM-SHA-256";
@@ -36,7 +36,7 @@ fn flood_of_failures_is_suppressed_and_another_host_is_still_logged() {
 }
 
 #[test]
-fn line_break_in_a_rejected_certificate_stays_on_its_log_line() {
+fn newline_in_rejected_certificate_cannot_forge_log_line() {
     let known = ca("Known");
     let trust = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(trust.path(), known.pem()).expect("written");

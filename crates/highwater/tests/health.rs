@@ -48,6 +48,7 @@ fn run(node: &Node, arguments: &str, input: &str) -> (i32, String) {
 }
 
 /// Repeats a command until its output contains `expected`.
+// RENAME until_printed run_until_output_contains
 fn until_printed(node: &Node, arguments: &str, expected: &str) -> (i32, String) {
     let mut result = run(node, arguments, "");
     for _ in 0..ATTEMPTS {
@@ -60,6 +61,7 @@ fn until_printed(node: &Node, arguments: &str, expected: &str) -> (i32, String) 
 }
 
 /// Writes one record to each of three segments of `orders-0`, and shuts the node down cleanly.
+// RENAME three_segments write_three_segments
 fn three_segments(data: &Path) -> Vec<PathBuf> {
     let node = single_node(data);
     let create = "topic create orders --partitions 1 --config segment.bytes=1048576";
@@ -144,7 +146,7 @@ fn leader_that_rejects_writes_is_reported() {
     let data = tempfile::tempdir().expect("a directory");
     let active = &three_segments(data.path())[2];
     let mut bytes = fs::read(active).expect("read");
-    // The magic byte. A cleanly closed log is not read until the first append.
+    // Corrupt the magic byte. A cleanly closed log is not read until the first append.
     bytes[16] = 0x7f;
     fs::write(active, bytes).expect("written");
     let node = single_node(data.path());

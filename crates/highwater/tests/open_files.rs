@@ -76,6 +76,7 @@ fn node_with_partitions() -> Node {
     node
 }
 
+// RENAME fetch_of fetch_request
 fn fetch_of(partitions: &BTreeSet<i32>) -> FetchRequest {
     let from_start = |partition: &i32| FetchPartition {
         partition: *partition,
@@ -159,3 +160,4 @@ fn stalled_consumers_do_not_exhaust_file_descriptors() {
         }
     }
 }
+// RENAME all left remaining

@@ -21,6 +21,7 @@ fn ca() -> Ca {
 }
 
 /// Returns a PEM key and certificate with the common name `name`.
+// RENAME signed issue_certificate
 fn signed(ca: &Ca, name: &str) -> String {
     let hosts = vec!["127.0.0.1".to_owned()];
     let mut params = CertificateParams::new(hosts).expect("parameters");
@@ -127,6 +128,7 @@ impl Node {
 
     /// Polls the audit log for a line that contains `expected`, since the log is written
     /// asynchronously.
+    // RENAME has_line audit_log_contains
     fn has_line(&self, path: &Path, expected: &str) -> bool {
         (0..1_000).any(|_| {
             let listed = self.run("admin", "acl list");
@@ -251,7 +253,7 @@ fn denials_and_changes_are_logged_and_repeated_denials_are_counted() {
 }
 
 #[test]
-fn audit_log_is_opened_late_and_follows_rotation() {
+fn audit_log_is_created_once_directory_exists_and_reopened_after_rotation() {
     let volume = tempfile::tempdir().expect("a directory");
     let dir = volume.path().join("mounted-later");
     let path = dir.join("audit.log");
@@ -283,3 +285,6 @@ fn stopping_node_reports_audit_lines_that_it_could_not_write() {
             .any(|line| line.contains("audit lines that could not be written"))
     );
 }
+// RENAME all more extra_settings
+// RENAME all own key_store
+// RENAME all refused denial

@@ -17,10 +17,12 @@ const NOBODY: u32 = 65534;
 struct Fixture {
     dir: tempfile::TempDir,
     /// Locks and sockets that must stay open while the binary runs.
+    // RENAME held open_resources
     held: Vec<Box<dyn std::any::Any>>,
 }
 
 /// The content, permissions and modification time of every file below a directory.
+// RENAME Tree FileSnapshot
 type Tree = BTreeMap<PathBuf, (Vec<u8>, u32, SystemTime)>;
 
 impl Fixture {
@@ -51,8 +53,8 @@ impl Fixture {
         fs::set_permissions(self.path(name), Permissions::from_mode(mode)).expect("set");
     }
 
-    /// Writes a valid properties file, followed by the overrides in `more`. `DIR` stands for the
-    /// fixture's directory.
+    /// Writes a valid properties file, followed by `overrides`. `DIR` stands for the fixture's
+    /// directory.
     fn configure(&self, more: &str) {
         let text =
             format!("node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs=DIR/data\n{more}\n");
@@ -60,6 +62,7 @@ impl Fixture {
         self.write("server.properties", &text.replace("DIR", &dir));
     }
 
+    // RENAME tree snapshot_files
     fn tree(&self) -> Tree {
         let mut tree = Tree::new();
         let mut left = vec![self.dir.path().to_owned()];
@@ -299,6 +302,8 @@ const CASES: &[Case] = &[
 ];
 
 /// Runs a command, and returns any mismatches in its exit code or output, and any changes on disk.
+// RENAME local found exit_code
+// RENAME problems run_and_check
 fn problems(fixture: &Fixture, case: &Case, command: &[&str], code: i32) -> Vec<String> {
     let before = fixture.tree();
     let (found, printed) = fixture.run(command);
@@ -326,6 +331,7 @@ fn problems(fixture: &Fixture, case: &Case, command: &[&str], code: i32) -> Vec<
 }
 
 #[test]
+// RENAME local found failures
 fn failed_start_reports_cause_and_changes_nothing() {
     let mut found = Vec::new();
     for case in CASES {
@@ -346,6 +352,7 @@ fn failed_start_reports_cause_and_changes_nothing() {
 
 /// A script that mounts and fills a small tmpfs, and lists its content before and after starting
 /// the node.
+// RENAME ON_A_FULL_VOLUME FULL_VOLUME_SCRIPT
 const ON_A_FULL_VOLUME: &str = "mount -t tmpfs -o size=64k tmpfs \"$2\" && { dd if=/dev/zero \
                                 of=\"$2/file\" 2>/dev/null; ls -lA \"$2\"; \"$0\" server \"$1\" \
                                 2>&1; echo \"exit code $?\"; ls -lA \"$2\"; }";
@@ -376,3 +383,5 @@ fn start_on_full_volume_reports_it_and_writes_nothing() {
         "{printed}"
     );
 }
+// RENAME all more overrides
+// RENAME all left pending

@@ -67,6 +67,7 @@ pub(crate) fn run(
 }
 
 /// Normalizes a principal. A bare name such as `alice` becomes `User:alice`.
+// RENAME principal normalize_principal
 fn principal(text: &str) -> String {
     match text.parse::<Principal>() {
         Ok(principal) => principal.to_string(),
@@ -95,6 +96,8 @@ fn operations_and_resource(words: &[AclWord]) -> Result<(Vec<Operation>, &Resour
 
 /// Returns the operations and resources that the arguments name, with `--producer` and `--consumer`
 /// expanded as in `kafka-acls`.
+// RENAME local named explicit_operations
+// RENAME actions expand_actions
 fn actions(arguments: &AclArguments) -> Result<Vec<(Operation, Resource<'_>)>, Failure> {
     use Operation::{Create, Describe, Read, Write};
 
@@ -156,6 +159,7 @@ fn actions(arguments: &AclArguments) -> Result<Vec<(Operation, Resource<'_>)>, F
     Ok(actions)
 }
 
+// RENAME entries build_acl_entries
 fn entries(arguments: &AclArguments) -> Result<Vec<AccessControlEntryRecord>, Failure> {
     let pattern = match arguments.prefixed {
         true => PatternType::Prefixed,
@@ -181,6 +185,8 @@ fn entries(arguments: &AclArguments) -> Result<Vec<AccessControlEntryRecord>, Fa
 }
 
 /// Formats an ACL as a row of `acl list`.
+// RENAME local named format_name
+// RENAME columns format_columns
 fn columns(entry: &AccessControlEntryRecord) -> [String; 5] {
     let number = |number: i8| format!("unknown ({number})");
     let named =
@@ -212,6 +218,7 @@ fn describe_acl(entry: &AccessControlEntryRecord) -> String {
     }
 }
 
+// RENAME local named principal_filter
 fn list(
     named: Option<&str>,
     resource: Option<&ResourceName>,
@@ -247,6 +254,8 @@ fn applies_to(entry: &AccessControlEntryRecord, resource: &ResourceName) -> bool
 }
 
 /// Runs the broker's authorizer locally, with the cluster's ACLs and one broker's settings.
+// RENAME local text principal_text
+// RENAME local word verdict
 fn explain(
     text: &str,
     host: Option<&str>,
@@ -335,12 +344,14 @@ mod tests {
     use super::*;
 
     #[derive(Parser)]
+    // RENAME Add AddCommand
     struct Add {
         #[command(flatten)]
         arguments: AclArguments,
     }
 
     /// Returns the ACLs that `acl add` creates, or `None` if it rejects the arguments.
+    // RENAME added added_acls
     fn added(words: &str) -> Option<String> {
         let parsed = Add::try_parse_from(["add"].into_iter().chain(words.split(' '))).ok()?;
         let entries = entries(&parsed.arguments).ok()?;
@@ -408,3 +419,8 @@ mod tests {
         }
     }
 }
+// RENAME all reported descriptions
+// RENAME all own acl_name
+// RENAME all asked requested_resource
+// RENAME all concerns matches_filter
+// RENAME all is_named name_matches

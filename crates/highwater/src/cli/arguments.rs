@@ -471,6 +471,7 @@ pub(crate) enum DocsCommand {
     },
 }
 
+// RENAME key_value parse_key_value
 fn key_value(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((key, value)) if !key.trim().is_empty() => {

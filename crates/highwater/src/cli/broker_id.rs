@@ -28,6 +28,7 @@ fn config_without_id(properties: &Properties) -> Option<BrokerConfig> {
 }
 
 /// Sets `node.id` to the ID stored in the log directories, if the file has none.
+// RENAME add_stored apply_stored_id
 pub(super) fn add_stored(properties: &mut Properties) {
     if let Some(id) = config_without_id(properties)
         .as_ref()
@@ -37,8 +38,8 @@ pub(super) fn add_stored(properties: &mut Properties) {
     }
 }
 
-/// Sets a placeholder ID and returns `true` if ZooKeeper would generate one. No real broker gets
-/// the placeholder.
+/// Returns whether ZooKeeper would generate the ID. If so, sets `node.id` to a placeholder that no
+/// real broker gets.
 pub(super) fn add_placeholder(properties: &mut Properties) -> bool {
     add_stored(properties);
     let config = config_without_id(properties).and_then(|config| config.zookeeper);
@@ -50,6 +51,7 @@ pub(super) fn add_placeholder(properties: &mut Properties) -> bool {
 }
 
 /// Generates an ID in ZooKeeper if neither the file nor the log directories have one.
+// RENAME generate generate_if_missing
 pub(super) fn generate(properties: &mut Properties) -> Result<(), Failure> {
     add_stored(properties);
     let Some(config) = config_without_id(properties) else {
@@ -103,3 +105,5 @@ mod tests {
         assert_eq!(id("broker.id=-1\n"), None);
     }
 }
+// RENAME all more extra_settings
+// RENAME all complete with_placeholder

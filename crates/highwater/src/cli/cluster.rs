@@ -96,6 +96,7 @@ mod tests {
         ]
     }
 
+    // RENAME member registered_broker
     pub(super) fn member(id: i32, fenced: bool) -> RegisteredBroker {
         RegisteredBroker {
             broker: Broker {
@@ -122,3 +123,5 @@ mod tests {
         assert_eq!(reason(5), None);
     }
 }
+// RENAME all kept replica_count
+// RENAME all members brokers

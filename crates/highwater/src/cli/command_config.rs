@@ -51,6 +51,7 @@ fn non_empty<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
     text.filter(|text| !text.is_empty())
 }
 
+// RENAME security parse_security
 fn security(properties: &Properties) -> Result<Security, ErrorMessage> {
     let name = non_empty(properties, "security.protocol").unwrap_or("PLAINTEXT");
     let protocol = SecurityProtocol::parse(name).ok_or_else(|| {
@@ -66,6 +67,7 @@ fn security(properties: &Properties) -> Result<Security, ErrorMessage> {
     })
 }
 
+// RENAME credentials parse_credentials
 fn credentials(properties: &Properties) -> Result<Credentials, ErrorMessage> {
     let name = non_empty(properties, "sasl.mechanism").unwrap_or("GSSAPI");
     let mechanism = Mechanism::from_name(name)
@@ -101,6 +103,7 @@ fn credentials(properties: &Properties) -> Result<Credentials, ErrorMessage> {
     })
 }
 
+// RENAME encryption build_tls_config
 fn encryption(properties: &Properties) -> Result<Arc<ClientConfig>, ErrorMessage> {
     let set = |key: &str| non_empty(properties, key);
     let file = |key: &str| {
@@ -143,3 +146,7 @@ fn encryption(properties: &Properties) -> Result<Arc<ClientConfig>, ErrorMessage
         offered: EnabledProtocols::default(),
     })
 }
+// RENAME all known supported
+// RENAME all found value
+// RENAME all set setting
+// RENAME all texts pem_texts

@@ -75,6 +75,7 @@ fn parse_resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
 
 /// The optional parts of `config describe` output.
 #[derive(Clone, Copy)]
+// RENAME Detail DescribeOptions
 pub(crate) struct Detail {
     /// Whether to include the settings that have their default value.
     pub(crate) defaults: bool,
@@ -131,8 +132,9 @@ pub(crate) fn describe(
     output::text(&text)
 }
 
-/// Returns a remark about a config value, but only for Highwater brokers, which are recognized by
-/// the config's documentation text.
+/// Returns the reason why a config value is ignored, if it is. Applies only to Highwater brokers,
+/// which are recognized by the config's documentation text.
+// RENAME note ignored_setting_note
 fn note(entry: &ConfigEntry) -> Option<&'static str> {
     let ours = settings::topic_setting(&entry.name)
         .is_some_and(|setting| entry.documentation.as_deref() == Some(setting.doc));
@@ -189,3 +191,6 @@ pub(crate) fn change(
     let value = json!({"changed": reported, "dry_run": dry_run});
     output.print_result(&format!("{how}: {}{note}", reported.join(", ")), &value)
 }
+// RENAME all reported descriptions
+// RENAME all ours is_highwater
+// RENAME all how verb

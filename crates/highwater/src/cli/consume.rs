@@ -97,6 +97,7 @@ impl Consumer<'_> {
         Ok(())
     }
 
+    // RENAME local committed last_commit
     fn run_in_group(&mut self, cluster: &mut Cluster, group: &str) -> Result<(), Failure> {
         cluster.find_topic(&self.command.topic)?;
         let mut membership = Membership::join(cluster, group, &self.command.topic)?;
@@ -116,7 +117,7 @@ impl Consumer<'_> {
                 is_member = membership.commit(cluster, &printed)?;
             }
             if !is_member {
-                // The old generation may still commit during the rebalance.
+                // Members may still commit with the old generation during the rebalance.
                 let _ = membership.commit(cluster, &printed);
                 self.printer.discard_pending();
                 membership.rejoin(cluster)?;
@@ -160,8 +161,8 @@ impl Consumer<'_> {
         Ok(Fetcher::new(topic, from, self.reset_position()))
     }
 
-    /// Returns the reset position for an out-of-range offset. Resetting to the same absolute offset
-    /// would fail again.
+    /// Returns where to continue after an out-of-range error. This is never an absolute offset,
+    /// which would be out of range again.
     fn reset_position(&self) -> OffsetSpec {
         match self.start {
             OffsetSpec::Latest | OffsetSpec::BeforeEnd(_) => OffsetSpec::Latest,
@@ -284,7 +285,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn offset_parses_absolute_relative_time_and_keyword_forms() {
+    fn absolute_relative_time_and_keyword_offsets_are_parsed() {
         assert_eq!(parse_offset("7").expect("number"), OffsetSpec::At(7));
         assert_eq!(
             parse_offset("-7").expect("distance"),
@@ -297,3 +298,7 @@ mod tests {
         );
     }
 }
+// RENAME all reading consumer
+// RENAME all fresh uncommitted
+// RENAME all most seconds
+// RENAME all from start_offsets

@@ -38,8 +38,8 @@ const SECRETS_DIRECTORY: &str = "/etc/kafka/secrets";
 
 const TRUST_STORE: &str = "ssl.truststore.location";
 
-/// Variables of Kafka's image that name a file, and the settings they provide. A location is set to
-/// the path of the file, and a password to its content.
+/// Variables of Kafka's image that name a file, each with the setting that it provides. A
+/// `.location` setting gets the file's path, and a password setting gets the file's content.
 const SECRET_FILES: [(&str, &str); 5] = [
     ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"),
     ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"),
@@ -129,10 +129,11 @@ fn merge(
 
 /// Applies the variables of [`SECRET_FILES`].
 ///
-/// Kafka's image uses them only if the name of an advertised listener ends in `SSL`, and those of
-/// the trust store only with client authentication. In that case they override other values.
-/// Otherwise they provide missing settings from files that exist. The trust store is set even if
-/// its file is missing, so that a listener that needs it fails instead of trusting other CAs.
+/// Kafka's image uses these variables only if the name of an advertised listener ends in `SSL`, and
+/// the trust store variables only if client authentication is also enabled. Under the same
+/// conditions, they override existing settings here. Otherwise they only fill in missing settings,
+/// and only from files that exist. The trust store is set even if its file is missing, so that a
+/// listener that needs it fails instead of trusting other CAs.
 fn add_secrets(
     properties: &mut Properties,
     directory: &Path,
@@ -153,7 +154,7 @@ fn add_secrets(
         }
         if !overrides && !path.exists() {
             tracing::warn!("{name} does not name a file in {}", directory.display());
-            // A location would conflict with PEM text.
+            // A trust store location would conflict with a trust store given as PEM text.
             let is_text = |(key, _): (&str, &str)| key.ends_with("ssl.truststore.certificates");
             if key != TRUST_STORE || properties.iter().any(is_text) {
                 continue;
@@ -191,6 +192,7 @@ fn setting_name(variable: &str) -> Option<String> {
 
 /// Derives `listeners` from `advertised.listeners`: the same names and ports, bound to all
 /// interfaces.
+// RENAME on_all_addresses listeners_from_advertised
 fn on_all_addresses(advertised: &str) -> String {
     let listener = |listener: &str| {
         let parts = listener.trim().split_once("://");
@@ -235,6 +237,7 @@ fn format_storage(config: &BrokerConfig, id: &str) -> Result<(), Failure> {
 }
 
 /// Returns whether a log directory is missing or empty, ignoring `lost+found`.
+// RENAME is_new is_missing_or_empty
 fn is_new(directory: &Path) -> bool {
     std::fs::read_dir(directory).map_or(true, |entries| {
         entries
@@ -392,3 +395,6 @@ mod tests {
         assert_eq!(stored().as_deref(), Some("4L6g3nShT-eMCtK--X86sw"));
     }
 }
+// RENAME all own file_settings
+// RENAME all more extra_variables
+// RENAME all found entry

@@ -174,3 +174,6 @@ fn reset(
     let after = if dry_run { "would be" } else { "now" };
     output.listing(&["topic", "partition", "before", after], rows.collect())
 }
+// RENAME all at group_offset
+// RENAME all only requested_partitions
+// RENAME all done deleted

@@ -57,6 +57,7 @@ pub(crate) fn timestamp(milliseconds: i64) -> String {
 
 /// Converts days since 1970-01-01 to year, month and day. The calculation uses 400-year eras that
 /// start in March.
+// RENAME date date_from_days
 fn date(days: i64) -> (i64, i64, i64) {
     let days = days + 719_468;
     let (era, day_of_era) = (days.div_euclid(146_097), days.rem_euclid(146_097));

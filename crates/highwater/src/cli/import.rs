@@ -21,6 +21,7 @@ use super::{Failure, humanize, server};
 /// Timeout for ZooKeeper requests.
 const ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(30);
 
+// RENAME local found maybe_plan
 pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failure> {
     let configs = command.files.iter().map(|file| {
         let origin = file.display().to_string();
@@ -72,6 +73,7 @@ pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failur
     print_report(command.dry_run, &plan, &held, notes, output)
 }
 
+// RENAME local found zookeeper_configs
 fn common_zookeeper_config(
     configs: &[BrokerConfig],
 ) -> Result<&settings::ZookeeperConfig, Failure> {
@@ -110,6 +112,7 @@ fn import_rejected(blockers: &[ImportBlocker]) -> Failure {
 }
 
 /// The result of inspecting a stopped broker's log directory.
+// RENAME Directory DirectoryReport
 struct Directory {
     path: PathBuf,
     broker: BrokerId,
@@ -135,6 +138,7 @@ impl Directory {
         directory
     }
 
+    // RENAME add_obstacle add_blocker
     fn add_obstacle(&mut self, file: &str, why: String) {
         let path = self.path.join(file).display().to_string();
         self.blockers.push(ImportBlocker { path, reason: why });
@@ -244,6 +248,7 @@ impl Directory {
 }
 
 /// Returns the config keys that Highwater does not know, by topic.
+// RENAME local found keys_by_topic
 fn unknown_config_keys(plan: &ImportPlan) -> BTreeMap<String, BTreeSet<String>> {
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for topic in plan.image.topics().iter() {
@@ -370,6 +375,7 @@ fn security_notes(plan: &ImportPlan, has_authorizer: bool) -> Vec<String> {
     notes
 }
 
+// RENAME notes collect_notes
 fn notes(plan: &ImportPlan, directories: &[Directory], has_authorizer: bool) -> Vec<String> {
     let mut notes = security_notes(plan, has_authorizer);
     for left in &plan.skipped {
@@ -483,3 +489,13 @@ fn print_report(
     });
     output::text(&text)
 }
+// RENAME all why reason
+// RENAME all held inspected
+// RENAME all wanted expected_id
+// RENAME all of_tree zookeeper_topic
+// RENAME all kept security
+// RENAME all what noun
+// RENAME all left skipped
+// RENAME all seen inspected_brokers
+// RENAME all unseen uninspected_brokers
+// RENAME all ensemble client

@@ -120,8 +120,10 @@ struct LineQueue {
 struct QueueState {
     lines: VecDeque<Vec<u8>>,
     /// Number of lines dropped because the queue was full.
+    // RENAME lost dropped_lines
     lost: u64,
     /// Whether a line is being written.
+    // RENAME busy is_writing
     busy: bool,
 }
 
@@ -168,7 +170,7 @@ impl LineQueue {
 
     fn flush(&self, timeout: Duration) {
         let unwritten = |waiting: &mut QueueState| waiting.busy || !waiting.lines.is_empty();
-        // After the timeout, assume that the log has no reader.
+        // If the timeout expires, assume that nothing reads the log, and give up.
         let _ = self
             .changed
             .wait_timeout_while(self.lock(), timeout, unwritten);
@@ -320,3 +322,11 @@ mod tests {
         assert_eq!(lines.next(), (b"1".to_vec(), 0));
     }
 }
+// RENAME all named env_filter
+// RENAME all wanted targets
+// RENAME all waiting state
+// RENAME all written writer_queue
+// RENAME all writing builder
+// RENAME all reported panic_queue
+// RENAME all more newly_lost
+// RENAME all taken accepted

@@ -5,7 +5,8 @@
 
 use tracing_subscriber::filter::Targets;
 
-/// Modules that log and have moved since a release: the former and the current path on each line.
+/// Modules that write log lines and have moved since a release. Each line has the former path and
+/// the current path.
 const MOVED_MODULES: &str = include_str!("moved_modules.txt");
 
 fn moved_modules() -> impl Iterator<Item = (&'static str, &'static str)> {
@@ -91,3 +92,4 @@ mod tests {
         }
     }
 }
+// RENAME all written parsed

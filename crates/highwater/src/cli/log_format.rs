@@ -17,7 +17,7 @@ const FIELD_BYTES_MAX: usize = 1024;
 /// Formats the message and the fields of an event, each escaped and truncated.
 pub(super) fn escaped_fields() -> impl for<'w> FormatFields<'w> + Send + Sync + 'static {
     let write = |out: &mut Writer<'_>, field: &Field, value: &dyn fmt::Debug| {
-        // `tracing` passes every value as `Debug`, also those that are logged with `Display`.
+        // `tracing` passes every value as `Debug`, even a value that is logged with `Display`.
         let value = fmt::from_fn(|f| value.fmt(f));
         match field.name() {
             "message" => write!(out, "{}", ClientText::with_limit(value, MESSAGE_BYTES_MAX)),
@@ -31,8 +31,8 @@ pub(super) fn escaped_fields() -> impl for<'w> FormatFields<'w> + Send + Sync + 
     debug_fn(write).delimited(" ")
 }
 
-/// Passes audit events through unchanged, because they are JSON with its own escapes and limits.
-/// `F` formats all other events.
+/// An event formatter that writes audit events unchanged, because they are JSON that is already
+/// escaped and limited in size. `F` formats all other events.
 pub(super) struct RawAudit<F>(pub(super) F);
 
 impl<S, N, F> FormatEvent<S, N> for RawAudit<F>
@@ -63,6 +63,7 @@ mod tests {
 
     use super::*;
 
+    // RENAME logged capture_log
     fn logged(log: impl FnOnce()) -> String {
         let file = tempfile::NamedTempFile::new().expect("a file");
         let subscriber = tracing_subscriber::fmt()

@@ -23,6 +23,7 @@ impl Output {
     }
 
     /// Prints rows as a table, or as JSON objects keyed by column name.
+    // RENAME listing print_rows
     pub(crate) fn listing(self, columns: &[&str], rows: Vec<Vec<Value>>) -> Result<(), Failure> {
         match self.format {
             OutputFormat::Json => self.object(&Value::Array(objects(columns, rows))),
@@ -31,6 +32,7 @@ impl Output {
     }
 
     /// Prints one JSON value.
+    // RENAME object print_json
     pub(crate) fn object(self, value: &Value) -> Result<(), Failure> {
         text(&format!("{value:#}\n"))
     }
@@ -46,6 +48,7 @@ impl Output {
 
 /// Prints text unchanged. A closed pipe is not an error, so the command continues and its exit code
 /// reflects its own result.
+// RENAME text print_text
 pub(crate) fn text(text: &str) -> Result<(), Failure> {
     write(&mut io::stdout().lock(), text)
 }
@@ -63,6 +66,7 @@ pub(crate) fn write_failure(error: &io::Error) -> Failure {
 }
 
 /// Converts rows to JSON objects keyed by column name.
+// RENAME objects rows_to_objects
 pub(crate) fn objects(columns: &[&str], rows: Vec<Vec<Value>>) -> Vec<Value> {
     let object = |row: Vec<Value>| {
         let keys = columns
@@ -74,6 +78,7 @@ pub(crate) fn objects(columns: &[&str], rows: Vec<Vec<Value>>) -> Vec<Value> {
 }
 
 /// Formats rows as aligned columns, two spaces apart.
+// RENAME table format_table
 pub(crate) fn table(columns: &[&str], rows: &[Vec<Value>]) -> String {
     let head = columns.iter().map(|column| column.to_uppercase()).collect();
     let cells: Vec<Vec<String>> = std::iter::once(head)
@@ -101,6 +106,7 @@ pub(crate) fn table(columns: &[&str], rows: &[Vec<Value>]) -> String {
     out
 }
 
+// RENAME cell format_cell
 fn cell(value: &Value) -> String {
     match value {
         Value::Null => "-".to_owned(),

@@ -59,6 +59,7 @@ pub(crate) fn partition(word: &str, topics: &[TopicState]) -> Result<PartitionNa
 }
 
 /// Returns the failure for a partition index that is out of range.
+// RENAME no_partition unknown_partition_error
 pub(crate) fn no_partition(topic: &str, index: impl Display, count: usize) -> Failure {
     Failure::new(
         REJECTED,
@@ -99,6 +100,7 @@ mod tests {
         }
     }
 
+    // RENAME named resolve_names
     fn named(words: &[&str]) -> Vec<String> {
         let topics = [topic("a", 2), topic("a-1", 1)];
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
@@ -126,3 +128,6 @@ mod tests {
         );
     }
 }
+// RENAME all found resolved
+// RENAME all words arguments
+// RENAME all word argument

@@ -138,6 +138,7 @@ fn read_lines() -> Receiver<io::Result<Vec<Vec<u8>>>> {
 }
 
 /// Splits a line into key and value.
+// RENAME split split_key_value
 fn split<'l>(line: &'l [u8], command: &ProduceCommand) -> (Option<&'l [u8]>, Option<&'l [u8]>) {
     let separator = command
         .key_separator
@@ -162,3 +163,6 @@ fn split<'l>(line: &'l [u8], command: &ProduceCommand) -> (Option<&'l [u8]>, Opt
         None => (None, Some(line)),
     }
 }
+// RENAME all place position
+// RENAME all more has_more
+// RENAME all failed failure

@@ -9,9 +9,12 @@ const UPDATE_INTERVAL: Duration = Duration::from_millis(250);
 #[derive(Debug)]
 pub(crate) struct Progress {
     verb: &'static str,
+    // RENAME since started_at
     since: Instant,
+    // RENAME next next_update
     next: Instant,
     shown: bool,
+    // RENAME terminal is_enabled
     terminal: bool,
 }
 

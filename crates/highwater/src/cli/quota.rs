@@ -57,6 +57,7 @@ pub(crate) fn run(
 }
 
 /// Converts a quota value to JSON, as an integer if it is a whole number.
+// RENAME number number_to_json
 fn number(value: f64) -> Value {
     #[allow(clippy::cast_possible_truncation, reason = "the range is checked")]
     match value.fract() == 0.0 && value.abs() < 1e15 {
@@ -76,3 +77,5 @@ fn format_entity(entity: &[EntityPart]) -> String {
     });
     parts.collect::<Vec<_>>().join(",")
 }
+// RENAME all why reason
+// RENAME all known existing

@@ -233,6 +233,7 @@ fn split_results(results: PartitionResults) -> (BTreeSet<PartitionName>, Vec<Fai
 }
 
 /// Waits until the reassignments finish, and verifies that each partition has its target replicas.
+// RENAME wait wait_for_completion
 fn wait(moves: &Plan, cluster: &mut Cluster) -> Result<(), Failure> {
     let names: BTreeSet<PartitionName> = moves.keys().cloned().collect();
     let terminal = io::stderr().is_terminal();
@@ -352,3 +353,19 @@ fn percent_copied(reassignment: &Reassignment, leader: i32, cluster: &mut Cluste
     let least = sizes?.into_iter().min()?;
     Some(least.saturating_mul(100).checked_div(whole)?.min(100))
 }
+// RENAME all named selected
+// RENAME all of assignment_of
+// RENAME all shown path
+// RENAME all mine selected_assignment
+// RENAME all places targets
+// RENAME all place to_target
+// RENAME all only difference
+// RENAME all wanted requested
+// RENAME all begun started
+// RENAME all other mismatched
+// RENAME all some filter
+// RENAME all reported cancelled
+// RENAME all whole leader_size
+// RENAME all least smallest
+// RENAME all left remaining
+// RENAME all advice remedy

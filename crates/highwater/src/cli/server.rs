@@ -54,6 +54,7 @@ fn read_with_overrides(file: &Path, overrides: &[(String, String)]) -> Result<Pr
 }
 
 /// Gives config providers access to this process's files and environment variables.
+// RENAME Machine OsHostEnvironment
 pub(super) struct Machine;
 
 impl HostEnvironment for Machine {
@@ -70,8 +71,9 @@ impl HostEnvironment for Machine {
     }
 }
 
-/// Resolves provider references, and applies the JVM options and the JAAS file. Keeps a reference
-/// that cannot be resolved, so that the remaining errors can be found.
+/// Resolves config provider references, and applies the JVM options and the JAAS file. If a
+/// reference cannot be resolved, continues with the unresolved values, so that the remaining errors
+/// are reported too.
 fn resolve_with_errors(properties: &Properties) -> AppliedJvmOptions {
     match settings::resolve(properties, &Machine) {
         Ok(resolved) => settings::apply_jvm_options(&resolved, &Machine),
@@ -99,6 +101,7 @@ pub(super) fn resolve_if_possible(
     finish(settings::apply_jvm_options(properties, &Machine), origin)
 }
 
+// RENAME finish report_problems
 fn finish(applied: AppliedJvmOptions, origin: &str) -> Result<Properties, Failure> {
     for warning in applied.warnings {
         tracing::warn!("{warning}");
@@ -143,6 +146,7 @@ fn read_failure(file: &Path, error: &Error) -> Failure {
 }
 
 /// Parses the properties. Reports all errors at once, and logs warnings such as ignored settings.
+// RENAME config parse_config
 pub(super) fn config(properties: &Properties, origin: &str) -> Result<BrokerConfig, Failure> {
     let ConfigReport {
         config,
@@ -220,3 +224,4 @@ mod tests {
         resolve_if_possible(&properties, "file").expect("accepted");
     }
 }
+// RENAME all shown path

@@ -75,3 +75,5 @@ pub(crate) fn run_with_parent(command: &WithParentCommand) -> Result<(), Failure
     let mut program = std::process::Command::new(&command.program);
     Err(program.args(&command.arguments).exec().into())
 }
+// RENAME all asked requested
+// RENAME all present current_parent

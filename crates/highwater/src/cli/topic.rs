@@ -179,3 +179,7 @@ fn delete(
     }
     Failure::partial(done.len(), failures)
 }
+// RENAME all how verb
+// RENAME all wrong predicate
+// RENAME all behind under_replicated
+// RENAME all shown deleted_names

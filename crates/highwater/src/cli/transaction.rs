@@ -113,6 +113,7 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
 }
 
 /// Returns the table row that shows how the transaction blocks consumers of one partition.
+// RENAME row partition_row
 fn row(
     cluster: &mut Cluster,
     transaction: &TransactionState,
@@ -140,6 +141,7 @@ fn row(
 }
 
 /// Returns the groups whose committed offset in the partition equals `offset`.
+// RENAME groups_at groups_committed_at
 fn groups_at(
     committed: &CommittedOffsets,
     topic: &str,
@@ -153,3 +155,5 @@ fn groups_at(
     });
     waiting.map(|(group, _)| group.clone()).collect()
 }
+// RENAME all holds blocks_consumers
+// RENAME all back blocked_records

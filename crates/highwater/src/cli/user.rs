@@ -82,3 +82,4 @@ fn mechanism_name(number: i8) -> Value {
         None => format!("unknown ({number})").into(),
     }
 }
+// RENAME all own credentials

@@ -14,6 +14,7 @@ const DIRECTORY_SETTINGS: [&str; 3] = ["metadata.log.dir", "log.dirs", "log.dir"
 
 /// Sets `controller.quorum.voters` from the metadata log directory if the file does not set it. A
 /// single voter does not need the setting, so it is left unset in that case.
+// RENAME add_stored apply_stored_voters
 pub(super) fn add_stored(properties: &mut Properties) {
     let text = |key: &str| properties.get(key).map_or("", str::trim);
     let mut roles = text("process.roles").split(',');
@@ -113,3 +114,5 @@ mod tests {
         assert_eq!(read(&named).as_deref(), Some("7@host7:9093"));
     }
 }
+// RENAME all named configured
+// RENAME all more extra_settings

@@ -31,7 +31,9 @@ fn error_message(error: Option<&ZookeeperError>) -> String {
 struct SessionStatus {
     /// The negotiated session timeout, or `None` while disconnected.
     connected: Option<Duration>,
+    // RENAME failed failure
     failed: Option<String>,
+    // RENAME done results
     done: BTreeMap<u64, Outcome>,
 }
 
@@ -259,6 +261,7 @@ impl ZookeeperClient {
 
     /// Returns a unique sequence number. As in Kafka, it is the version of `/brokers/seqid`, which
     /// each call increments.
+    // RENAME local below with_chroot
     pub(crate) fn generate_broker_id(&mut self) -> Result<i32, String> {
         let below = |path: &str| format!("{}{path}", self.chroot);
         let path = below("/brokers/seqid");
@@ -308,3 +311,13 @@ impl ZookeeperClient {
         self.driver.stop(Duration::from_secs(2));
     }
 }
+// RENAME all reported status
+// RENAME all why reason
+// RENAME all limit timeout
+// RENAME all asked operations
+// RENAME all answers responses
+// RENAME all answer response
+// RENAME all below children
+// RENAME all marks marker_reads
+// RENAME all mark znode
+// RENAME all left remaining

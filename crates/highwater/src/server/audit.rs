@@ -19,10 +19,10 @@ use file::AuditFile;
 
 /// Maximum size of the queue.
 const QUEUED_BYTES_MAX: usize = 32 << 20;
-/// Maximum size of the queue for authentication and denial events. Any client can cause those, so
-/// the rest is reserved for changes.
+/// Maximum queue size at which authentication and denial events are still accepted. Any client can
+/// cause these events, so the rest of the queue is reserved for change events.
 const UNRESERVED_BYTES_MAX: usize = 8 << 20;
-/// The start of `changed` and `change_unconfirmed` lines after their opening brace.
+/// The prefix of `changed` and `change_unconfirmed` lines, without the opening brace.
 const CHANGE_PREFIX: &[u8] = b"\"event\":\"change";
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a stopping node waits for queued lines.
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn flood_of_denials_is_counted_and_does_not_displace_changes() {
+    fn excess_denials_are_dropped_but_change_events_are_kept() {
         let (queue, lines) = Queue::new();
         let name = "a".repeat(1 << 20);
         let fields = |event| format!("\"event\":\"{event}\",\"resource\":\"{name}\"");

@@ -29,6 +29,7 @@ pub(crate) fn validate(config: &TlsConfig) -> Result<(), String> {
 
 /// The expiry of each listener's certificate, in Unix seconds.
 #[derive(Clone, Default)]
+// RENAME Expiries CertificateExpiries
 pub(crate) struct Expiries(Arc<Mutex<BTreeMap<String, u64>>>);
 
 impl Expiries {
@@ -63,7 +64,8 @@ pub(crate) struct Certificates {
 struct LoadedStores {
     config: TlsConfig,
     stores: Stores,
-    /// The listener's dynamic settings are unusable, and `config` is that of the properties file.
+    /// Whether the listener rejects connections because its dynamic settings are unusable. `config`
+    /// then comes from the properties file.
     is_closed: bool,
     /// The errors of the last reload, which are not logged again.
     errors: Vec<String>,
@@ -135,8 +137,8 @@ impl Certificates {
         }
     }
 
-    /// Switches a listener to `config` and opens it. With `reload`, the stores are loaded even if
-    /// `config` is already in use.
+    /// Switches a listener to `config` and lets it accept connections. If `reload` is set, the
+    /// stores are loaded even if `config` is already in use.
     pub(crate) fn install(
         &self,
         name: &str,
@@ -234,6 +236,7 @@ impl ListenerTls {
     }
 
     /// Uses `new` for new connections. The caller holds the lock on `loaded`.
+    // RENAME local rules current
     fn activate(&self, name: &str, new: TlsConfigs, expiries: &Expiries) {
         expiries.update(name, &new);
         if let (Some(rules), Some(server)) = (&self.server, new.server) {
@@ -271,3 +274,6 @@ mod tests {
         }
     }
 }
+// RENAME all of_listener listener_tls
+// RENAME all rules configs
+// RENAME all new_rules new_configs

@@ -77,8 +77,8 @@ pub(crate) fn start_reloading(
     Ok(())
 }
 
-/// Rejects devices, pipes and huge files: a client chooses the path, and reading them would block
-/// or exhaust the memory.
+/// Rejects devices, pipes and huge files. The path is chosen by a client, and reading such a file
+/// could block or exhaust memory.
 fn check_file(path: &Path) -> Result<(), String> {
     // A missing file is reported when it is read.
     match std::fs::metadata(path) {
@@ -126,7 +126,7 @@ impl HostEnvironment for ProviderSources {
     }
 }
 
-/// The [`SecurityPlatform`] of a real node.
+/// The [`SecurityPlatform`] implementation for a real (not simulated) node.
 pub(crate) struct OsSecurity {
     certificates: Arc<Certificates>,
     saved: Mutex<SavedSettings>,

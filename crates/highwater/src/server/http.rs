@@ -83,6 +83,7 @@ pub(crate) fn serve(listener: TcpListener, sources: MetricSources) -> io::Result
     Ok(address)
 }
 
+// RENAME local reported shared_sources
 async fn accept(listener: TcpListener, sources: Arc<(MetricSources, ProcessMetrics)>) {
     let listener = match tokio::net::TcpListener::from_std(listener) {
         Ok(listener) => listener,
@@ -140,6 +141,7 @@ fn is_complete(head: &[u8]) -> bool {
 }
 
 /// Returns the response for a request head. Only the request line is interpreted.
+// RENAME respond handle_request
 fn respond(head: &[u8], metrics: impl FnOnce() -> String) -> Vec<u8> {
     let line = head.split(|byte| *byte == b'\r').next().unwrap_or_default();
     let line = std::str::from_utf8(line).unwrap_or_default();
@@ -262,3 +264,4 @@ mod tests {
         assert!(again.contains("highwater.metrics.listener"), "{again}");
     }
 }
+// RENAME all reported response

@@ -32,6 +32,7 @@ pub(crate) fn on_bound(listener: &Listener, advertised: &[Listener], bound: &Bou
 }
 
 /// Logs the number of partitions in each opened log directory.
+// RENAME on_directories on_directories_opened
 pub(crate) fn on_directories(found: &[DirectorySummary]) {
     for DirectorySummary { path, partitions } in found {
         let path = path.display();
@@ -107,3 +108,4 @@ fn roles(config: &BrokerConfig) -> &'static str {
         (false, _) => "controller",
     }
 }
+// RENAME all found directories

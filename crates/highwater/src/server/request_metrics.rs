@@ -25,7 +25,7 @@ const API_KEYS_MAX: usize = 128;
 const SHARDS: u64 = 64;
 /// Maximum number of pending requests tracked per connection.
 const PENDING_MAX: u64 = 1000;
-/// Gauges cover between one and two such windows.
+/// Interval between snapshots. Rates and quantiles cover the last one to two intervals.
 const WINDOW: Duration = Duration::from_secs(60);
 /// The quantile labels that Kafka dashboards use, and their values.
 const QUANTILES: [(&str, f64); 6] = [
@@ -155,6 +155,7 @@ struct Snapshot {
     at: Instant,
     busy_nanos: u64,
     /// Opened and closed connections, by listener.
+    // RENAME turnover connection_counts
     turnover: BTreeMap<String, [u64; 2]>,
     /// The histograms of [`Latencies`], by API key.
     times: BTreeMap<usize, [HistogramSnapshot; 3]>,
@@ -186,6 +187,7 @@ impl RequestMetrics {
         self.connections.get(place).map(lock)
     }
 
+    // RENAME connected record_connect
     fn connected(&self, from: &ConnectionInfo) {
         if let Some(turnover) = self.listeners.get(&*from.listener) {
             turnover.opened.increment();
@@ -208,6 +210,7 @@ impl RequestMetrics {
         }
     }
 
+    // RENAME disconnected record_disconnect
     fn disconnected(&self, id: ConnectionId) {
         let ended = self.lock_shard(id).and_then(|mut near| near.remove(&id));
         let turnover = ended.and_then(|ended| self.listeners.get(&*ended.listener));
@@ -216,6 +219,7 @@ impl RequestMetrics {
         }
     }
 
+    // RENAME authentication_failed record_authentication_failure
     fn authentication_failed(&self, id: ConnectionId) {
         let near = self.lock_shard(id);
         let connected = near.as_ref().and_then(|near| near.get(&id));
@@ -520,3 +524,17 @@ mod tests {
         assert!((idle_ratio(&from, &from, 4) - 1.0).abs() < 1e-9);
     }
 }
+// RENAME all begun started
+// RENAME all took elapsed
+// RENAME all near shard
+// RENAME all place index
+// RENAME all kind api_key
+// RENAME all worked local_time
+// RENAME all waited wait_time
+// RENAME all watch metrics
+// RENAME all answered deferred
+// RENAME all ended closed
+// RENAME all of select
+// RENAME all turnover counters
+// RENAME all share quantile
+// RENAME all connected state

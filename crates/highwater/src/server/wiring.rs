@@ -30,6 +30,7 @@ use check::check;
 pub(crate) use check::{check_all, check_token_keys};
 
 /// Timeout for a graceful shutdown.
+// RENAME STOP_GRACE SHUTDOWN_TIMEOUT
 const STOP_GRACE: Duration = Duration::from_secs(30);
 
 /// Returns the host name of this machine, or `localhost` if it is unknown.
@@ -132,8 +133,8 @@ fn validate_config(config: &BrokerConfig, warnings: &[String]) -> Result<(), Str
     Ok(())
 }
 
-/// Supplies the credentials for outgoing connections. They follow the dynamic settings if the node
-/// has a broker.
+/// Returns the provider of credentials for outgoing connections. If the node has a broker, the
+/// credentials reflect its dynamic settings.
 fn outgoing_credentials(
     at_startup: Arc<BrokerConfig>,
     security: Option<Arc<ListenerSecurity>>,
@@ -177,7 +178,8 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
         broker: Vec::new(),
         controller: Vec::new(),
     };
-    // An IPv6 listener may share its port with one at 0.0.0.0, which then has to fall back to IPv4.
+    // Bind 0.0.0.0 last: if an IPv6 listener already uses the same port, it must fall back to IPv4
+    // only.
     let mut listeners = config.listeners.clone();
     listeners.sort_by_key(|listener| listener.host == "0.0.0.0");
     for listener in listeners {
@@ -305,7 +307,7 @@ fn add_request_metrics(hosted: &mut [HostedNodeSpec], watch: &Arc<RequestMetrics
 /// Log directories that belong to the process instead of one node. They are dropped last.
 type SharedDirectories = Vec<LogDirectory>;
 
-/// Makes the controller's listeners also known by its voter address. A controller without a
+/// Adds the controller's voter address as an alias of its listeners. A controller without a
 /// listener gets an in-memory one.
 fn complete_controller_listeners(config: &BrokerConfig, listeners: &mut Vec<BoundListener>) {
     if let Some(endpoint) = node::in_memory_controller(config) {
@@ -382,6 +384,7 @@ fn assemble_nodes(
     Ok((hosted, sources, assembled.held_directories))
 }
 
+// RENAME text error_to_string
 fn text(error: impl Display) -> String {
     error.to_string()
 }
@@ -412,3 +415,16 @@ mod tests {
         assert_eq!(settings.flush_parallelism, 3);
     }
 }
+// RENAME all found findings
+// RENAME all scraped metrics_listener
+// RENAME all watch request_metrics
+// RENAME all ports environment
+// RENAME all kept shared_directories
+// RENAME all logins credentials
+// RENAME all ended exit_reason
+// RENAME all wanted configured
+// RENAME all shown address
+// RENAME all reported advertised
+// RENAME all named controller_listener
+// RENAME all why reason
+// RENAME all own is_this_node

@@ -87,6 +87,7 @@ pub(crate) enum AclWord {
     Resource(ResourceName),
 }
 
+// RENAME word parse_acl_word
 fn word(text: &str) -> Result<AclWord, String> {
     if text.contains(':') || text.eq_ignore_ascii_case("cluster") {
         return resource(text).map(AclWord::Resource);
@@ -104,6 +105,7 @@ pub(crate) struct ResourceName {
     pub(crate) name: String,
 }
 
+// RENAME operation parse_operation
 fn operation(text: &str) -> Result<Operation, String> {
     Operation::from_name(text).ok_or_else(|| {
         let names = Operation::ALL
@@ -114,6 +116,7 @@ fn operation(text: &str) -> Result<Operation, String> {
     })
 }
 
+// RENAME resource parse_resource
 fn resource(text: &str) -> Result<ResourceName, String> {
     if text.eq_ignore_ascii_case("cluster") {
         return Ok(ResourceName {
@@ -137,3 +140,4 @@ fn resource(text: &str) -> Result<ResourceName, String> {
 pub(crate) fn to_kebab_case(name: &str) -> String {
     name.to_lowercase().replace('_', "-")
 }
+// RENAME all found parsed

@@ -46,6 +46,7 @@ pub(crate) enum QuotaCommand {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct EntityName(pub(crate) Vec<EntityPart>);
 
+// RENAME entity parse_entity
 fn entity(text: &str) -> Result<EntityName, String> {
     // A name may contain commas.
     let both = text.find(",client-id:").or_else(|| text.find(",user:"));
@@ -68,6 +69,7 @@ fn entity(text: &str) -> Result<EntityName, String> {
     })
 }
 
+// RENAME quota parse_quota_type
 fn quota(text: &str) -> Result<QuotaType, String> {
     QuotaType::from_key(text).ok_or_else(|| {
         let known = QuotaType::ALL.map(QuotaType::key);
@@ -75,6 +77,7 @@ fn quota(text: &str) -> Result<QuotaType, String> {
     })
 }
 
+// RENAME quota_value parse_quota_value
 fn quota_value(text: &str) -> Result<(QuotaType, f64), String> {
     let (name, value) = text
         .split_once('=')
@@ -90,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entity_is_one_type_or_user_with_client_id() {
+    fn entity_parses_with_one_part_or_user_and_client_id() {
         let read = |text| entity(text).map(|EntityName(parts)| parts);
         let part = |kind: &str, name: Option<&str>| EntityPart {
             entity_type: kind.to_owned(),
@@ -108,3 +111,5 @@ mod tests {
         }
     }
 }
+// RENAME all known keys
+// RENAME all wrong invalid

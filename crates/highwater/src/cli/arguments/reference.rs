@@ -11,6 +11,7 @@ use super::Arguments;
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/commands.md");
 
+// RENAME page render_page
 fn page() -> String {
     let mut root = Arguments::command().disable_help_subcommand(true);
     root.build();
@@ -62,6 +63,7 @@ fn notes(command: &Command) -> Option<String> {
     (!notes.is_empty()).then(|| notes.to_owned())
 }
 
+// RENAME table render_table
 fn table<'a>(arguments: impl Iterator<Item = &'a Arg>) -> Option<String> {
     let rows: Vec<String> = arguments
         .filter(|argument| !argument.is_hide_set())
@@ -72,6 +74,7 @@ fn table<'a>(arguments: impl Iterator<Item = &'a Arg>) -> Option<String> {
     (!rows.is_empty()).then(|| format!("{header}\n{}", rows.join("\n")))
 }
 
+// RENAME row render_row
 fn row(argument: &Arg) -> String {
     let short = argument.get_short().map(|short| format!("-{short}, "));
     let help = argument.get_help().expect("every argument has help");

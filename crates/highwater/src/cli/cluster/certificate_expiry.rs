@@ -6,6 +6,7 @@ use client::BrokerReports;
 
 /// A certificate is reported if it expires in fewer than this many days.
 const WARNING_DAYS: u64 = 30;
+// RENAME DAY SECONDS_PER_DAY
 const DAY: u64 = 24 * 60 * 60;
 
 /// Returns a finding for each responding broker whose certificate expires soon.

@@ -13,7 +13,7 @@ use crate::cli::{Failure, humanize};
 
 const BROKER_COLUMNS: [&str; 6] = ["broker", "address", "rack", "state", "leads", "replicas"];
 
-/// Prints the description. Unlike `health`, it succeeds whatever it finds.
+/// Prints the cluster description. Unlike `cluster health`, it succeeds even if it finds problems.
 pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
     let status = Status::collect(cluster)?;
     let ensemble = ZookeeperInfo::of(&status.members, cluster);
@@ -24,6 +24,7 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
     }
 }
 
+// RENAME store describe_metadata_store
 fn store(status: &Status, ensemble: Option<&ZookeeperInfo>) -> String {
     match (ensemble, &status.quorum) {
         (Some(ensemble), _) => ensemble.to_string(),
@@ -197,3 +198,9 @@ mod tests {
         );
     }
 }
+// RENAME all ensemble zookeeper
+// RENAME all troubles degraded
+// RENAME all keeps hosted
+// RENAME all leads leader_count
+// RENAME all known is_known
+// RENAME all moment time

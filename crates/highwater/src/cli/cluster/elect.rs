@@ -161,6 +161,7 @@ fn predicted_leader(kind: ElectionKind, state: &PartitionState) -> Option<i32> {
     }
 }
 
+// RENAME report print_results
 fn report(
     results: &PartitionResults,
     after: &[TopicState],
@@ -252,3 +253,5 @@ mod tests {
         assert!(failure.remedy().contains("highwater explain orders-3"));
     }
 }
+// RENAME all named selected
+// RENAME all most loss_max

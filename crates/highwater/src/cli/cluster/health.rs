@@ -53,3 +53,4 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
         Verdict::Denied => Err(Failure::silent(failure::REJECTED)),
     }
 }
+// RENAME all survives tolerance

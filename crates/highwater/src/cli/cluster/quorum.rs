@@ -2,8 +2,8 @@
 
 use client::{BrokerReports, ClientError, Quorum, QuorumReplica};
 
-/// A voter that has not fetched or caught up for this long does not count. A healthy one fetches
-/// at least every 500 ms.
+/// A voter that has not fetched or caught up for this long is not counted toward the majority. A
+/// healthy voter fetches at least every 500 ms.
 const VOTER_TIMEOUT_MS: i64 = 3000;
 
 /// The state of the controllers, combined from the responses of all brokers.
@@ -12,14 +12,16 @@ pub(super) enum QuorumStatus {
     Active(Quorum),
     /// Brokers respond, but none of them reaches an active controller.
     NoController,
-    /// Kafka on ZooKeeper has no quorum, and names this controller in Metadata responses.
+    /// The cluster is Kafka in ZooKeeper mode, which has no quorum. Contains the controller ID from
+    /// the Metadata response.
     NotSupported(i32),
     /// No broker responds, or the request is denied.
     Unknown(ClientError),
 }
 
-/// Whether a DescribeQuorum error means that the broker reaches no active controller. A broker
-/// holds the request while it searches for one, or returns the error of a standby.
+/// Returns whether a DescribeQuorum error means that the broker cannot reach an active controller.
+/// In that case the broker either holds the request until it times out, or forwards a standby
+/// controller's error.
 pub(super) fn is_controller_unreachable(error: &ClientError) -> bool {
     error.is_retriable() || matches!(error, ClientError::TimedOut { .. })
 }
@@ -27,6 +29,7 @@ pub(super) fn is_controller_unreachable(error: &ClientError) -> bool {
 impl QuorumStatus {
     /// Combines the brokers' reports. `metadata_controller` is the controller ID from a Metadata
     /// response, which is an arbitrary broker in KRaft mode.
+    // RENAME of from_reports
     pub(super) fn of(reports: &BrokerReports, metadata_controller: i32) -> Self {
         let results = || reports.values().flatten().map(|report| &report.quorum);
         // A deposed leader may not know of its successor yet.
@@ -60,7 +63,7 @@ impl QuorumStatus {
         }
     }
 
-    /// The active controller: -1 if there is none, `None` if that is unknown.
+    /// Returns the active controller's ID, -1 if there is none, or `None` if it is unknown.
     pub(super) fn controller(&self) -> Option<i32> {
         match self {
             Self::Active(quorum) => Some(quorum.leader),
@@ -90,7 +93,8 @@ impl QuorumStatus {
         format!("Controller failures tolerated: {count}\n")
     }
 
-    /// False for a cluster on ZooKeeper, and for Kafka before 3.3.
+    /// Returns whether the voters' fetch times are reported. They are not in ZooKeeper mode, or by
+    /// Kafka before 3.3.
     pub(super) fn has_fetch_times(&self) -> bool {
         self.description().and_then(leader_time).is_some()
     }
@@ -122,8 +126,8 @@ pub(super) fn voters_in(quorum: &Quorum, state: VoterState) -> Vec<i32> {
     voters.map(|voter| voter.id).collect()
 }
 
-/// The time of the response. The leader reports it as its own fetch time, so the comparison does
-/// not depend on this machine's clock.
+/// Returns the leader's clock at the time of the response, which the leader reports as its own last
+/// fetch time. Using it keeps comparisons independent of this machine's clock.
 fn leader_time(quorum: &Quorum) -> Option<i64> {
     let leader = quorum.voters.iter().find(|it| it.id == quorum.leader)?;
     Some(leader.last_fetch).filter(|time| *time >= 0)

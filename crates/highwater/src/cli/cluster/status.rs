@@ -19,13 +19,16 @@ use crate::cli::{Failure, humanize};
 const REPLICAS_LISTED_MAX: usize = 3;
 
 /// The metadata of a cluster, and the reports of its unfenced brokers.
+// RENAME Status ClusterStatus
 pub(super) struct Status {
     pub(super) topics: Vec<TopicState>,
+    // RENAME tally partition_counts
     pub(super) tally: PartitionCounts,
     pub(super) members: Vec<RegisteredBroker>,
     pub(super) quorum: QuorumStatus,
     reports: BrokerReports,
-    /// Set if the ACLs hide `min.insync.replicas`. The tally then assumes 1.
+    /// The error if ACLs deny reading `min.insync.replicas`. The partition counts then assume a
+    /// value of 1.
     min_in_sync_error: Option<ClientError>,
 }
 
@@ -35,7 +38,7 @@ pub(super) enum Verdict {
     Unhealthy,
     /// No problem was found, but a query failed.
     Unknown,
-    /// Like `Unknown`, and the ACLs denied a query.
+    /// Like `Unknown`, but at least one query failed because ACLs denied it.
     Denied,
 }
 
@@ -250,8 +253,8 @@ impl Status {
     }
 }
 
-/// Marks the members that any broker knows to be fenced. The broker that listed them may have stale
-/// metadata, and not know that it is fenced itself.
+/// Marks a broker as fenced if any broker reports it as fenced. The broker that returned the list
+/// may have stale metadata, and may not know that it is fenced itself.
 fn mark_fenced(members: &mut [RegisteredBroker], reports: &BrokerReports) {
     for member in members {
         let mut reports = reports.values().flatten();
@@ -305,3 +308,4 @@ fn replica_findings(broker: i32, problems: &[ReplicaProblem]) -> Vec<String> {
     }
     findings
 }
+// RENAME all minima min_isr_by_topic

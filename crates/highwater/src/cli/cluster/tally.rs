@@ -20,6 +20,7 @@ pub(super) struct PartitionCounts {
 }
 
 impl PartitionCounts {
+    // RENAME of from_topics
     pub(super) fn of(topics: &[TopicState], minima: &BTreeMap<String, usize>) -> Self {
         let all: Vec<PartitionHealth<'_>> = topics
             .iter()
@@ -96,3 +97,7 @@ mod tests {
         assert_eq!(degraded_states(PartitionCounts::of(&[], &minima)), [""; 0]);
     }
 }
+// RENAME all minima min_isr_by_topic
+// RENAME all what state
+// RENAME all is predicate
+// RENAME all tally partition_counts

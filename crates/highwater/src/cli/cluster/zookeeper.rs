@@ -26,6 +26,7 @@ pub(super) struct ZookeeperInfo {
 
 impl ZookeeperInfo {
     /// Reads the ZooKeeper settings of a live broker. Returns `None` in KRaft mode.
+    // RENAME of query
     pub(super) fn of(members: &[RegisteredBroker], cluster: &mut Cluster) -> Option<Self> {
         let live = members.iter().find(|member| !member.fenced);
         let configs = live.and_then(|member| {
@@ -82,3 +83,6 @@ impl fmt::Display for ZookeeperInfo {
         }
     }
 }
+// RENAME all asked requested
+// RENAME all given negotiated
+// RENAME all ensemble client

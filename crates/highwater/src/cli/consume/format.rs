@@ -228,3 +228,6 @@ mod tests {
         assert_eq!(value["headers"][0]["key"], "h");
     }
 }
+// RENAME all read fetched
+// RENAME all shown suffix
+// RENAME all before prefix

@@ -45,6 +45,7 @@ impl Write for StandardOutput {
 }
 
 impl Sink for StandardOutput {
+    // RENAME local most timeout
     fn wait(&mut self, most: Duration) -> io::Result<bool> {
         let most = Timespec::try_from(most).map_err(io::Error::other)?;
         let ready = poll(&mut [PollFd::new(&self.0, PollFlags::OUT)], Some(&most))?;
@@ -67,6 +68,7 @@ struct PendingRecord {
     end: usize,
     partition: i32,
     /// The offset that follows the record.
+    // RENAME next next_offset
     next: i64,
     bytes: u64,
 }
@@ -163,12 +165,15 @@ impl<'c, S: Sink> Printer<'c, S> {
 
     /// Returns the end of the next write, which is a record boundary if one is within `WRITE_MAX`
     /// bytes.
+    // RENAME local most limit
+    // RENAME next_end next_write_end
     fn next_end(&self) -> usize {
         let most = self.text.len().min(self.written + WRITE_MAX);
         let ends = self.pending.iter().map(|mark| mark.end);
         ends.take_while(|&end| end <= most).last().unwrap_or(most)
     }
 
+    // RENAME note_printed advance_printed_offsets
     fn note_printed(&mut self, next: &mut BTreeMap<i32, i64>) {
         let written = self.written;
         while let Some(mark) = self.pending.pop_front_if(|mark| mark.end <= written) {
@@ -318,3 +323,7 @@ mod tests {
         assert_eq!(pipe.text, b"a\nb\n");
     }
 }
+// RENAME all own descriptor
+// RENAME all mark pending
+// RENAME all begun partial
+// RENAME all taken accepted

@@ -19,6 +19,7 @@ pub(super) const DEFAULT_PORT: u16 = 9092;
 const DEFAULT_BROKERS: u16 = 3;
 /// Number of voters. Smaller clusters use a single voter, because two tolerate no failure either.
 const VOTERS: u16 = 3;
+// RENAME SETTINGS PROPERTIES_FILE
 const SETTINGS: &str = "server.properties";
 
 /// The ID, port and directory of one broker. IDs start at 1.
@@ -56,6 +57,7 @@ pub(super) struct Layout {
 
 impl Layout {
     /// Chooses ports and directories, and writes the properties files.
+    // RENAME local place broker
     pub(super) fn create(command: &DevCommand) -> Result<Self, Failure> {
         let (directory, temporary) = directory(command.data.as_deref())?;
         let there = ExistingCluster::find(&directory);
@@ -118,6 +120,7 @@ impl Layout {
         self.temporary.is_none()
     }
 
+    // RENAME local place broker
     pub(super) fn ports(&self) -> impl Iterator<Item = u16> {
         self.brokers.iter().map(|place| place.port)
     }
@@ -180,6 +183,7 @@ fn lay_out_brokers(
 }
 
 /// Returns the directory's existing security files, or creates them if `--secure` is set.
+// RENAME secure find_or_create_security_files
 fn secure(
     command: &DevCommand,
     directory: &Path,
@@ -245,6 +249,7 @@ impl ExistingCluster {
     }
 }
 
+// RENAME directory create_directory
 fn directory(data: Option<&Path>) -> Result<(PathBuf, Option<TemporaryDirectory>), Failure> {
     let refused = |path: &Path, error: &dyn std::fmt::Display| {
         let message = format!("cannot create a directory in {}: {error}", path.display());
@@ -270,6 +275,8 @@ fn directory(data: Option<&Path>) -> Result<(PathBuf, Option<TemporaryDirectory>
 struct PortAllocator(Vec<TcpListener>);
 
 impl PortAllocator {
+    // RENAME local free all_free
+    // RENAME are_free try_reserve
     fn are_free(&mut self, first: u16, count: u16) -> bool {
         let port = |number: u16| first.checked_add(number);
         let taken = |number| TcpListener::bind(("127.0.0.1", port(number)?)).ok();
@@ -279,6 +286,7 @@ impl PortAllocator {
         free
     }
 
+    // RENAME any allocate
     fn any(&mut self) -> Result<u16, Failure> {
         let listener = TcpListener::bind(("127.0.0.1", 0))?;
         let port = listener.local_addr()?.port();
@@ -288,6 +296,8 @@ impl PortAllocator {
 }
 
 /// Returns the content of one broker's properties file.
+// RENAME local place broker
+// RENAME properties render_properties
 fn properties(
     command: &DevCommand,
     place: &BrokerLayout,
@@ -364,6 +374,7 @@ mod tests {
         }
     }
 
+    // RENAME local place broker
     fn config(place: &BrokerLayout) -> BrokerConfig {
         let text = fs::read_to_string(place.properties_file()).expect("written");
         let properties = Properties::parse(&text).expect("a properties file");
@@ -401,6 +412,7 @@ mod tests {
     }
 
     #[test]
+    // RENAME local place broker
     fn metadata_mode_is_fixed_at_first_start() {
         let directory = tempfile::tempdir().expect("a directory");
         let mut wanted = command(Some(2), directory.path());
@@ -421,6 +433,7 @@ mod tests {
     }
 
     #[test]
+    // RENAME local place broker
     fn security_mode_is_fixed_at_first_start() {
         let directory = tempfile::tempdir().expect("a directory");
         let mut wanted = command(Some(3), directory.path());
@@ -461,3 +474,17 @@ mod tests {
         assert!(Layout::create(&command(Some(2), directory.path())).is_err());
     }
 }
+// RENAME all there existing
+// RENAME all places layouts
+// RENAME all place layout_entry
+// RENAME all refused creation_error
+// RENAME all made created
+// RENAME all taken bind
+// RENAME all own controller_port
+// RENAME all wanted arguments
+// RENAME all usual default_voters
+// RENAME all found files
+// RENAME all lone single
+// RENAME all again reopened
+// RENAME all free ports
+// RENAME all kept zookeeper_config

@@ -40,6 +40,7 @@ pub(crate) fn run(command: &DevCommand, output: &Output) -> Result<(), Failure> 
     Ok(())
 }
 
+// RENAME run_all run_cluster
 fn run_all(
     command: &DevCommand,
     layout: &Layout,
@@ -226,3 +227,7 @@ fn startup_message(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>
     );
     text
 }
+// RENAME all ended exited
+// RENAME all say notify
+// RENAME all how hint
+// RENAME all enters presses

@@ -85,6 +85,7 @@ fn spawn(place: &BrokerLayout) -> Result<Child, Failure> {
     Ok(process?)
 }
 
+// RENAME signal send_signal
 fn signal(process: &Child, signal: Signal) {
     let pid = i32::try_from(process.id()).ok().and_then(Pid::from_raw);
     if let Some(pid) = pid {
@@ -189,3 +190,6 @@ impl Nodes {
         self.kill();
     }
 }
+// RENAME all place broker
+// RENAME all ended exited
+// RENAME all by_key is_interactive

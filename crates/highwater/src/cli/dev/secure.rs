@@ -98,6 +98,7 @@ struct Certificates {
     node: String,
 }
 
+// RENAME certificates generate_certificates
 fn certificates() -> Result<Certificates, rcgen::Error> {
     let mut params = CertificateParams::new(Vec::new())?;
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -117,6 +118,7 @@ fn certificates() -> Result<Certificates, rcgen::Error> {
     })
 }
 
+// RENAME password generate_password
 fn password() -> String {
     let mut random = [0; 18];
     OsEntropy.fill(&mut random);
@@ -124,6 +126,7 @@ fn password() -> String {
 }
 
 /// Writes a file that only its owner may read.
+// RENAME write write_private_file
 fn write(path: &Path, text: &str) -> Result<(), Failure> {
     let mut options = OpenOptions::new();
     let mut file = options
@@ -134,3 +137,7 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
         .open(path)?;
     Ok(file.write_all(text.as_bytes())?)
 }
+// RENAME all found files
+// RENAME all made files
+// RENAME all of_client client_password
+// RENAME all of_nodes node_password

@@ -95,3 +95,8 @@ mod tests {
         assert!(!last.path().exists());
     }
 }
+// RENAME all more suffix
+// RENAME all unnamed staging
+// RENAME all is_named has_prefix
+// RENAME all own user_id
+// RENAME all gone abandoned

@@ -150,6 +150,7 @@ fn has_server_jar(dir: &Path) -> bool {
 
 /// Returns the jar directory, downloading the jars if necessary. A binary in Cargo's target
 /// directory shares them with the tests. Otherwise they are in the user's cache directory.
+// RENAME find_or_fetch find_or_download_jars
 fn find_or_fetch() -> Result<PathBuf, Failure> {
     let program = std::env::current_exe()?;
     let target = program.parent().and_then(Path::parent);
@@ -179,6 +180,7 @@ fn find_or_fetch() -> Result<PathBuf, Failure> {
     Ok(jars)
 }
 
+// RENAME fetch download_jars
 fn fetch(dir: &Path) -> Result<(), String> {
     let text = |error: io::Error| error.to_string();
     if !is_installed("mvn") {
@@ -225,3 +227,7 @@ fn fetch(dir: &Path) -> Result<(), String> {
     }
     fs::write(dir.join("ready"), "").map_err(text)
 }
+// RENAME all named jar_dir
+// RENAME all ended has_exited
+// RENAME all how state
+// RENAME all said output

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use client::{EpochEnd, Loss, PartitionName, PartitionState, ReplicaLog, ReplicaProblem};
 
-/// The input for an explanation.
+/// The collected state of a partition, from which its explanation is derived.
 #[derive(Clone, Debug)]
+// RENAME Facts PartitionSnapshot
 pub(crate) struct Facts {
     pub(crate) partition: PartitionName,
     pub(crate) state: PartitionState,
@@ -22,10 +23,12 @@ pub(crate) struct Facts {
 
 /// The collected state of one replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME ReplicaFacts ReplicaSnapshot
 pub(crate) struct ReplicaFacts {
     pub(crate) status: BrokerStatus,
     pub(crate) log: Result<ReplicaLog, ProbeError>,
-    /// As reported by its broker. Empty if the broker does not respond or support the query.
+    /// The problems that the broker reports for this replica. Empty if the broker does not respond
+    /// or does not support the query.
     pub(crate) problems: Vec<ReplicaProblem>,
 }
 
@@ -69,8 +72,8 @@ impl Facts {
         replica.is_some_and(|it| it.status == BrokerStatus::Live)
     }
 
-    /// Whether a live broker with a working log directory has marked its replica as offline, to
-    /// keep it from leading.
+    /// Returns whether a live broker with a working log directory has marked its replica as
+    /// offline, to prevent it from becoming leader.
     pub(crate) fn is_withdrawn(&self, broker: i32) -> bool {
         let has_log = self.log(broker).is_some() || !self.problems(broker).is_empty();
         has_log && self.is_live(broker) && self.state.offline.contains(&broker)
@@ -202,3 +205,6 @@ pub(crate) mod tests {
         }
     }
 }
+// RENAME all place index
+// RENAME all below random_below
+// RENAME all reported computed

@@ -110,6 +110,7 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<Facts, Failure
     })
 }
 
+// RENAME replica_facts collect_replica_state
 fn replica_facts(
     name: &PartitionName,
     state: &PartitionState,
@@ -128,7 +129,8 @@ fn replica_facts(
             let mut problems = problems.unwrap_or_default();
             problems.retain(|problem| problem.partition == *name);
             let log = match problems.iter().any(|problem| problem.kind == "stalled") {
-                // The queries would block one of the broker's request threads.
+                // Do not query a replica whose disk I/O is stuck, because that would block one of
+                // the broker's request threads.
                 true => Err(ProbeError::Rejected("it is stalled".to_owned())),
                 false => probe(name, state, member, cluster),
             };
@@ -171,3 +173,7 @@ fn to_probe_error(error: &ClientError) -> ProbeError {
         error => ProbeError::Rejected(error.to_string()),
     }
 }
+// RENAME all moves reassignments
+// RENAME all moved reassignment
+// RENAME all member broker
+// RENAME all members brokers

@@ -40,7 +40,7 @@ fn leader_verdict(facts: &Facts) -> Option<&'static str> {
     reported.or(rejects.then_some("rejects requests"))
 }
 
-/// Whether a failed query shows a fault of the replica, and not just a lack of information.
+/// Returns whether a failed query indicates a faulty replica, rather than just missing information.
 fn is_rejection(silence: &ProbeError) -> bool {
     match silence {
         ProbeError::DirectoryFailed(_) | ProbeError::NoReplica | ProbeError::Rejected(_) => true,
@@ -85,3 +85,4 @@ fn remedy(broker: i32, kind: &str) -> String {
         _ => format!("See the log of broker {broker} for the cause and the remedy."),
     }
 }
+// RENAME all silence error

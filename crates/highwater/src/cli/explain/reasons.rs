@@ -39,6 +39,7 @@ pub(crate) enum Eligibility {
     /// Online and in the ISR or ELR, so a clean election can choose it.
     Ready,
     /// In the ISR or ELR, but offline.
+    // RENAME OnReturn CompleteButOffline
     OnReturn,
     /// The last leader before all replicas shut down uncleanly. The election waits for it
     /// (KIP-966).
@@ -46,13 +47,16 @@ pub(crate) enum Eligibility {
     /// Online, but may be missing committed records.
     Unclean,
     /// Offline, and may be missing committed records.
+    // RENAME Absent IncompleteAndOffline
     Absent,
 }
 
 /// The records that electing a replica would discard, estimated from the reachable logs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+// RENAME Loss EstimatedLoss
 pub(crate) struct Loss {
-    /// The lost offsets, `from..to`, in the log with the most records that the candidate lacks.
+    /// The lost offset range, `from..to`. It refers to the log that has the most records missing
+    /// from the candidate.
     pub(crate) from: i64,
     pub(crate) to: i64,
     /// The broker with that log, or `None` if no reachable log has more records.
@@ -64,7 +68,8 @@ pub(crate) struct Loss {
     /// The lost records have timestamps after `after` and up to `until`, in Unix milliseconds.
     pub(crate) after: Option<i64>,
     pub(crate) until: Option<i64>,
-    /// Complete replicas that are unreachable and may have more records.
+    /// ISR or ELR members that are unreachable and may have more records.
+    // RENAME unknown unreachable_replicas
     pub(crate) unknown: Vec<i32>,
 }
 
@@ -135,6 +140,7 @@ fn replicas_are(ids: &[i32]) -> String {
 }
 
 /// Explains why the partition has no leader.
+// RENAME why_offline explain_offline
 fn why_offline(facts: &Facts) -> String {
     let state = &facts.state;
     let complete = match state.in_sync.is_empty() {
@@ -175,6 +181,7 @@ fn capitalized(text: &str) -> String {
 }
 
 /// Describes the state of a replica's broker or log directory in a short phrase.
+// RENAME status_of describe_status
 fn status_of(facts: &Facts, broker: i32) -> String {
     let Some(replica) = facts.replicas.get(&broker) else {
         return "nothing is known of it".to_owned();
@@ -208,6 +215,8 @@ fn status_of(facts: &Facts, broker: i32) -> String {
 }
 
 /// Explains why a replica is outside the ISR.
+// RENAME why_not_in_sync explain_out_of_sync
+// RENAME local of sentence
 fn why_not_in_sync(facts: &Facts, broker: i32) -> String {
     let eligible = match facts.state.eligible.contains(&broker) {
         true => {
@@ -241,6 +250,7 @@ fn why_not_in_sync(facts: &Facts, broker: i32) -> String {
 
 /// Explains why a replica on a live broker is outside the ISR, by comparing its log with the
 /// leader's.
+// RENAME why_behind explain_lag
 fn why_behind(facts: &Facts, log: &ReplicaLog, being_added: bool) -> String {
     let Some(leader) = facts.log(facts.state.leader) else {
         return match facts.state.leader {
@@ -292,6 +302,7 @@ pub(crate) fn records(count: i64) -> String {
     humanize::count(usize::try_from(count).unwrap_or(0), "record")
 }
 
+// RENAME candidate evaluate_candidate
 fn candidate(facts: &Facts, broker: i32) -> Candidate {
     let state = &facts.state;
     let up = facts.is_up(broker);
@@ -324,6 +335,7 @@ fn candidate(facts: &Facts, broker: i32) -> Candidate {
 
 /// Estimates the loss from electing `broker`. Returns `None` if its log is unknown or nothing would
 /// be lost.
+// RENAME loss estimate_loss
 fn loss(facts: &Facts, broker: i32) -> Option<Loss> {
     let mine = facts.log(broker)?;
     let others = || {
@@ -344,8 +356,8 @@ fn loss(facts: &Facts, broker: i32) -> Option<Loss> {
         loss.to = most.end;
         loss.held_by = Some(id);
         loss.bytes = estimate_lost_bytes(mine, most, loss.from);
-        // If the candidate's log is a prefix of the other, the lost records are newer than all of
-        // its own.
+        // If the candidate's log is a prefix of the longer log, the lost records are newer than the
+        // candidate's newest record.
         loss.after = mine.max_timestamp.filter(|_| loss.from == mine.end);
         loss.until = most.max_timestamp;
     }
@@ -363,8 +375,8 @@ fn loss(facts: &Facts, broker: i32) -> Option<Loss> {
 }
 
 /// Estimates the size of `other` from offset `from` to its end. Uses the size difference if both
-/// logs start at the same offset and `mine` is a prefix of `other`, and the average record size
-/// otherwise.
+/// logs start at the same offset and `candidate_log` is a prefix of `other`, and the average record
+/// size otherwise.
 fn estimate_lost_bytes(mine: &ReplicaLog, other: &ReplicaLog, from: i64) -> Option<u64> {
     let theirs = other.size_bytes?;
     if mine.start == other.start
@@ -380,6 +392,7 @@ fn estimate_lost_bytes(mine: &ReplicaLog, other: &ReplicaLog, from: i64) -> Opti
 }
 
 /// Returns the suggested actions, best first.
+// RENAME local of with_eligibility
 fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) -> Vec<String> {
     let state = &facts.state;
     let mut advice = Vec::new();
@@ -437,6 +450,7 @@ fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) 
 
 /// Predicts the winner of an unclean election: the last known leader if it is online, and otherwise
 /// the first online replica.
+// RENAME local of find_candidate
 pub(crate) fn predicted_leader<'a>(
     facts: &Facts,
     candidates: &'a [Candidate],
@@ -474,7 +488,20 @@ fn unclean_election_advice(facts: &Facts, chosen: &Candidate, candidates: &[Cand
 }
 
 /// Formats IDs as `1 or 2`.
+// RENAME alternatives format_alternatives
 fn alternatives(ids: &[i32]) -> String {
     let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
     ids.join(" or ")
 }
+// RENAME all what label
+// RENAME all unwell is_unavailable
+// RENAME all is_led has_leader
+// RENAME all claim eligibility
+// RENAME all mine candidate_log
+// RENAME all theirs other_size
+// RENAME all most longest
+// RENAME all known high_watermark
+// RENAME all same common_end
+// RENAME all silent unreachable
+// RENAME all back offline_complete
+// RENAME all more difference

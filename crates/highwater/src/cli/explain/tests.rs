@@ -124,7 +124,7 @@ fn divergent_replica_reports_truncation_offset() {
              cut there when it follows."
         ]
     );
-    // Its two divergent records do not offset the three that it lacks.
+    // Its two divergent records do not compensate for the three that it lacks.
     assert_eq!(loss_of(&explained, 1).records(), 3);
 }
 
@@ -314,8 +314,8 @@ fn recorded_losses_are_listed_newest_first() {
     assert_eq!(value["lost"][2]["leader_epoch"], 6);
 }
 
-/// For random logs that are prefixes of each other, a candidate loses exactly the records that the
-/// longest log has beyond its own.
+/// For random logs that are prefixes of each other, a candidate loses exactly the records between
+/// its log end offset and that of the longest log.
 #[test]
 fn estimated_loss_equals_distance_to_longest_log() {
     let mut seed = 5_u64;
@@ -350,7 +350,8 @@ fn estimated_loss_equals_distance_to_longest_log() {
     }
 }
 
-/// Three complete replicas, of which broker 1 reports `problem` in the wire format.
+/// Returns a partition with three identical replicas, where broker 1 reports `problem` (in wire
+/// format).
 fn with_problem(leader: i32, in_sync: &[i32], problem: &str) -> Facts {
     let mut facts = facts(leader, in_sync, [1, 2, 3].map(|_| Some(log(&[5, 7]))));
     let replica = facts.replicas.get_mut(&1).expect("a replica");
@@ -368,7 +369,7 @@ fn leader_with_full_disk_is_reported() {
 }
 
 #[test]
-fn follower_problem_or_unknown_kind_means_degraded() {
+fn follower_problem_or_unknown_problem_kind_gives_degraded_verdict() {
     for (leader, problem) in [(2, "3 corrupt offsets"), (1, "3 future_kind text")] {
         let explained = explain(&with_problem(leader, &[1, 2, 3], problem));
         assert_eq!(explained.verdict, "degraded");
@@ -408,3 +409,11 @@ fn verdict_reflects_why_leader_cannot_be_queried() {
         assert!(explained.reasons[0].contains("the cause"), "{explained:?}");
     }
 }
+// RENAME all of candidate
+// RENAME all shown output
+// RENAME all whole full_log
+// RENAME all mine length
+// RENAME all wrong unexpected
+// RENAME all silence error
+// RENAME all below random_below
+// RENAME all explained explanation

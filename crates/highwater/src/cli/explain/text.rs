@@ -338,6 +338,7 @@ pub(crate) fn json(facts: &Facts, explanation: &Explanation) -> Value {
     })
 }
 
+// RENAME lost_json recorded_loss_json
 fn lost_json((broker, loss): (i32, &RecordedLoss)) -> Value {
     json!({
         "broker": broker,
@@ -354,3 +355,5 @@ fn lost_json((broker, loss): (i32, &RecordedLoss)) -> Value {
         "unclean_election": loss.unclean,
     })
 }
+// RENAME all mine replica_log
+// RENAME all claim eligibility

@@ -30,6 +30,7 @@ pub(crate) fn to_json(plan: &Plan) -> Value {
 }
 
 /// Parses a plan in the format of Kafka's reassignment tool. All `log_dirs` entries must be `any`.
+// RENAME local place index
 pub(crate) fn from_json(text: &str) -> Result<Plan, String> {
     let value = match serde_json::from_str(text) {
         Ok(value) => value,
@@ -167,6 +168,7 @@ struct PlanBuilder<'a> {
 }
 
 impl<'a> PlanBuilder<'a> {
+    // RENAME local place target
     fn new(places: &'a [TargetBroker]) -> Self {
         let racks = places.iter();
         Self {
@@ -189,7 +191,7 @@ impl<'a> PlanBuilder<'a> {
         mine.is_none() || others.into_iter().all(|other| rack(other) != mine)
     }
 
-    /// Adds replicas to a partition until it has `wanted` of them.
+    /// Adds replicas to a partition until it has `replication_factor` of them.
     fn fill(&mut self, partition: &PartitionName, wanted: usize) {
         loop {
             let Some(replicas) = self.plan.get(partition) else {
@@ -216,8 +218,9 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
-    /// Moves replicas from the most to the least loaded broker until the counts differ by at most
-    /// one. A move always exists, because the former hosts a partition that the latter does not.
+    /// Moves replicas from the most to the least loaded broker until their replica counts differ by
+    /// at most one. A move is always possible, because the most loaded broker hosts a partition
+    /// that the least loaded one does not.
     fn balance(&mut self) {
         loop {
             let fullest = self.counts.iter().max_by_key(|(_, count)| **count);
@@ -256,8 +259,10 @@ impl<'a> PlanBuilder<'a> {
     }
 }
 
-/// Balances the preferred leaders. A broker keeps its partitions until it has its share. After
-/// that, the replica with the fewest leaderships is moved to the front.
+/// Balances the preferred leaders. A broker remains the preferred leader of its partitions until it
+/// has its fair share. For each further partition, the replica that leads the fewest partitions is
+/// moved to the front.
+// RENAME local place position
 fn spread_leaders(plan: &mut Plan, places: &[TargetBroker]) {
     let share = plan.len().div_ceil(places.len().max(1));
     let mut leads: BTreeMap<i32, usize> = BTreeMap::new();
@@ -290,6 +295,8 @@ mod tests {
         }
     }
 
+    // RENAME local place to_target
+    // RENAME places target_brokers
     fn places(racks: &[(i32, &str)]) -> Vec<TargetBroker> {
         let place = |&(broker, rack): &(i32, &str)| TargetBroker {
             broker,
@@ -298,6 +305,7 @@ mod tests {
         racks.iter().map(place).collect()
     }
 
+    // RENAME local of replicas_for
     fn round_robin(partitions: i32, brokers: i32, replicas: i32) -> Plan {
         let of = |index: i32| (0..replicas).map(|it| (index + it) % brokers + 1).collect();
         (0..partitions)
@@ -323,6 +331,7 @@ mod tests {
     }
 
     #[test]
+    // RENAME local of error_for_entry
     fn invalid_plan_error_names_cause_and_location() {
         let wrong = |text: &str| from_json(text).expect_err("it is wrong");
         assert!(wrong("{").contains("not valid JSON"));
@@ -343,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn plan_may_have_heading_but_no_second_plan() {
+    fn heading_is_ignored_but_second_plan_is_rejected() {
         let plan = round_robin(1, 3, 2);
         let json = to_json(&plan).to_string();
         let titled = format!("Proposed partition reassignment configuration\n{json}\n");
@@ -443,3 +452,14 @@ mod tests {
         }
     }
 }
+// RENAME all wanted replication_factor
+// RENAME all placing builder
+// RENAME all stay retained
+// RENAME all mine broker_rack
+// RENAME all apart keeps_racks_distinct
+// RENAME all places targets
+// RENAME all of_kafka kafka_plan
+// RENAME all wrong error_for
+// RENAME all cut truncated
+// RENAME all named racks
+// RENAME all below random_below

@@ -35,6 +35,7 @@ struct Report {
     /// Settings that have no effect.
     ignored: Vec<Warning>,
     /// Defaults in effect that differ from Kafka's.
+    // RENAME kafka kafka_differences
     kafka: Vec<Difference>,
     /// Problems that do not prevent startup.
     warnings: Vec<String>,
@@ -43,6 +44,7 @@ struct Report {
 }
 
 impl Report {
+    // RENAME of check_file
     fn of(file: &Path, overrides: &[(String, String)]) -> Result<Self, Failure> {
         let properties = super::read_with_overrides(file, overrides)?;
         let mut report = Self {
@@ -216,3 +218,6 @@ mod tests {
         );
     }
 }
+// RENAME all found findings
+// RENAME all refused startup_error
+// RENAME all _folder _dir

@@ -235,3 +235,7 @@ mod tests {
         assert_eq!(value["survives"]["writes"], Value::Null);
     }
 }
+// RENAME all shown descriptions
+// RENAME all minima min_isr_by_topic
+// RENAME all survives tolerance
+// RENAME all wanted matching

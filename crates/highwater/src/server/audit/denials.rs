@@ -51,7 +51,7 @@ impl DenialRateLimit {
 impl<S: Subscriber> Layer<S> for DenialRateLimit {
     fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
         let metadata = event.metadata();
-        // The summary has no principal.
+        // Let other events pass, including this layer's summary, which has no principal.
         if metadata.target() != DENIALS || metadata.fields().field("principal").is_none() {
             return true;
         }
@@ -116,6 +116,7 @@ impl Window {
 mod tests {
     use super::*;
 
+    // RENAME admitted count_admitted
     fn admitted(window: &mut Window, denials: impl Iterator<Item = (usize, usize)>) -> usize {
         let denials = denials.map(|(client, text)| Denial {
             client: client.to_string(),
@@ -125,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn looping_client_is_limited_and_does_not_hide_others() {
+    fn repeating_client_is_limited_without_suppressing_other_clients() {
         let mut window = Window::default();
         assert_eq!(admitted(&mut window, (0..500).map(|_| (0, 0))), 1);
         let distinct = (0..500).map(|text| (1, text));

@@ -5,8 +5,8 @@ use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-/// Appends to whichever file is at a path. Append mode also handles a file that is truncated in
-/// place.
+/// Appends to the file that is currently at a path, reopening it after rotation. Append mode also
+/// handles a file that is truncated in place.
 pub(super) struct AuditFile {
     path: PathBuf,
     /// The open file with its device and inode.
@@ -27,7 +27,7 @@ impl AuditFile {
         self.current().map(drop)
     }
 
-    /// Appends a line. After an error the file has no part of it, so the caller can retry.
+    /// Appends a line. On error, any partially written data is removed, so the caller can retry.
     pub(super) fn append(&mut self, line: &[u8]) -> io::Result<()> {
         let file = self.current()?;
         let Err((written, error)) = write_counted(file, line) else {
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_follow_every_kind_of_rotation() {
+    fn writes_continue_after_every_kind_of_log_rotation() {
         let dir = tempfile::tempdir().unwrap();
         let (path, old) = (dir.path().join("audit"), dir.path().join("audit.1"));
         let mut file = AuditFile::new(path.clone());

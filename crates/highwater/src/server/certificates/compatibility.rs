@@ -14,7 +14,7 @@ use super::LoadedStores;
 use super::rules::{node_roles, offered};
 use super::stores::Stores;
 
-/// Checks a change from `current` to `config` with the stores `new`.
+/// Checks that the new TLS configuration does not break connections between nodes.
 pub(super) fn check_change(
     current: &LoadedStores,
     config: &TlsConfig,
@@ -70,14 +70,14 @@ pub(super) fn check_change(
     check_names(old, new, config.allowed_changes)
 }
 
-/// The roles in which the certificate is verified.
+/// Returns the TLS roles (client, server) in which other nodes verify this node's certificate.
 fn roles(current: &LoadedStores, config: &TlsConfig, time: UnixTime) -> Vec<Role> {
     if config.uses.accepts {
         let (old, new) = (node_roles(&current.config), node_roles(config));
         return std::cmp::max_by_key(old, new, |roles| roles.len()).to_vec();
     }
-    // Whether the controllers request a certificate is unknown. One that only allows `serverAuth`
-    // still tests the trust store.
+    // It is unknown whether the controllers request a client certificate. If the certificate only
+    // allows `serverAuth`, verify it as a server certificate, which still tests the trust store.
     let is_accepted = |role: &Role| verify(&current.stores, &current.stores, *role, time).is_ok();
     vec![
         [Role::Client, Role::Server]
@@ -87,8 +87,8 @@ fn roles(current: &LoadedStores, config: &TlsConfig, time: UnixTime) -> Vec<Role
     ]
 }
 
-/// Checks that a node with the stores `verifier` accepts the certificate of `peer`, if that has
-/// one.
+/// Checks that a node with the `verifier` stores accepts the certificate in the `peer` stores, if
+/// there is one.
 fn verify(verifier: &Stores, peer: &Stores, role: Role, time: UnixTime) -> Result<(), String> {
     peer.identity.as_ref().map_or(Ok(()), |identity| {
         tls::check_trusted(
@@ -101,8 +101,8 @@ fn verify(verifier: &Stores, peer: &Stores, role: Role, time: UnixTime) -> Resul
     })
 }
 
-/// The subject is the node's principal, and other nodes verify its host against the alternative
-/// names.
+/// Rejects a changed subject or a removed alternative name, unless `allowed` permits it. The
+/// subject is the node's principal, and other nodes verify its host against the alternative names.
 fn check_names(old: &Stores, new: &Stores, allowed: AllowedChanges) -> Result<(), String> {
     let Some(old) = old.certificate() else {
         return Ok(());
@@ -132,3 +132,5 @@ fn check_names(old: &Stores, new: &Stores, allowed: AllowedChanges) -> Result<()
         _ => Ok(()),
     }
 }
+// RENAME all kept new_names
+// RENAME all lost missing

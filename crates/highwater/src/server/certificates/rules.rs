@@ -43,6 +43,7 @@ pub(super) fn reload(
     Ok((stores, rules))
 }
 
+// RENAME offered enabled_protocols
 pub(super) fn offered(config: &TlsConfig) -> EnabledProtocols {
     EnabledProtocols {
         tls_1_2: config.allows_1_2,
@@ -51,8 +52,8 @@ pub(super) fn offered(config: &TlsConfig) -> EnabledProtocols {
     }
 }
 
-/// The roles in which other nodes verify this node's certificate, on a listener that it both opens
-/// and connects to.
+/// Returns the roles in which other nodes verify this node's certificate, for a listener that has
+/// both incoming and outgoing connections.
 pub(super) fn node_roles(config: &TlsConfig) -> &'static [Role] {
     if verifies_clients(config) {
         &[Role::Server, Role::Client]
@@ -112,3 +113,5 @@ fn check_node_certificate(config: &TlsConfig, stores: &Stores) -> Result<(), Str
             )
         })
 }
+// RENAME all rules configs
+// RENAME all own server_identity

@@ -30,6 +30,7 @@ impl Store {
 
 /// The modification time and length of a file; `None` if it is missing, or if the store is not a
 /// file.
+// RENAME Version FileVersion
 type Version = Option<(SystemTime, u64)>;
 
 /// The contents of the stores of a listener.
@@ -54,7 +55,7 @@ impl Stores {
 
     /// Replaces the content of one store.
     pub(super) fn read(&mut self, store: Store, config: &TlsConfig) -> Result<(), String> {
-        // Taken first, so that a write during the read causes another reload.
+        // Get the version before reading, so that a write during the read causes another reload.
         let version = file_version(store, config);
         match store {
             Store::Keys => self.identity = own_identity(config)?,
@@ -109,10 +110,12 @@ fn revocation_lists(config: &TlsConfig) -> Result<Option<Arc<RevocationLists>>, 
     Ok(Some(lists))
 }
 
+// RENAME text secret_text
 fn text(secret: Option<&Secret>) -> Option<&str> {
     secret.map(|secret| secret.0.as_str())
 }
 
+// RENAME own_identity load_identity
 fn own_identity(config: &TlsConfig) -> Result<Option<Identity>, String> {
     let key_password = text(config.key_password.as_ref());
     let identity = match &config.keys {
@@ -174,3 +177,4 @@ fn read_store_file<T>(
         format!("{settings}.location={shown} cannot be used: {reason}{remedy}")
     })
 }
+// RENAME all shown location

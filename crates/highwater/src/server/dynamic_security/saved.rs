@@ -12,7 +12,7 @@ use settings::{BrokerConfig, SecurityValues};
 const FILE: &str = ".highwater-security";
 const VERSION: u64 = 1;
 
-/// The file and its content. The file exists only while there are settings.
+/// The saved settings and the path of their file. The file exists only while there are settings.
 pub(crate) struct SavedSettings {
     pub(super) path: PathBuf,
     /// The values by listener, as they were in the metadata: references are unresolved, and
@@ -52,7 +52,7 @@ impl SavedSettings {
         Ok(Self { path, listeners })
     }
 
-    /// Logs that the node starts with this copy, if there is one.
+    /// Logs that the node starts with the saved settings, if there are any.
     pub(crate) fn log_use(&self) {
         if !self.listeners.is_empty() {
             tracing::info!(
@@ -62,7 +62,7 @@ impl SavedSettings {
         }
     }
 
-    /// Replaces the values of `listener`, and the file atomically if that changes its content.
+    /// Replaces the values of `listener`. If anything changed, rewrites the file atomically.
     pub(super) fn store(&mut self, listener: &str, values: SecurityValues) -> io::Result<()> {
         let mut listeners = self.listeners.clone();
         listeners.insert(listener.to_owned(), values);
@@ -101,3 +101,4 @@ fn parse(content: &[u8]) -> Option<BTreeMap<String, SecurityValues>> {
     }
     serde_json::from_value(content.get("listeners")?.clone()).ok()
 }
+// RENAME all shown location

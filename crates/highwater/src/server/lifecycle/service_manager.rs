@@ -78,3 +78,4 @@ mod tests {
         }
     }
 }
+// RENAME all progress state

@@ -43,6 +43,7 @@ fn roots(server: &AuthorizationServer) -> Result<RootCerts, String> {
     Ok(RootCerts::Specific(Arc::new(trusted)))
 }
 
+// RENAME agent build_agent
 fn agent(server: &AuthorizationServer, limits: Timeouts) -> Result<Agent, String> {
     let mut tls =
         TlsConfig::builder().unversioned_rustls_crypto_provider(Arc::new(ring::default_provider()));
@@ -61,6 +62,8 @@ fn agent(server: &AuthorizationServer, limits: Timeouts) -> Result<Agent, String
     Ok(config.build().into())
 }
 
+// RENAME local answer received
+// RENAME body read_body
 fn body(response: Result<Response<Body>, ureq::Error>) -> Result<Vec<u8>, String> {
     let mut answer = response.map_err(|error| error.to_string())?;
     let status = answer.status();
@@ -110,3 +113,5 @@ pub(super) fn post(
         answer => body(answer),
     }
 }
+// RENAME all answer response_result
+// RENAME all limits timeouts

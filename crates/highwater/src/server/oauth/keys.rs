@@ -124,7 +124,7 @@ impl Refresher {
         }
     }
 
-    /// Emptying or deleting the file revokes its keys.
+    /// Reloads the keys from a file. Emptying or deleting the file revokes its keys.
     fn read(&self, path: &Path) -> Duration {
         let text = std::fs::read(path).map_err(|error| error.to_string());
         let loaded = text.and_then(|text| parse(&text));
@@ -140,7 +140,7 @@ impl Refresher {
         FILE_INTERVAL
     }
 
-    /// The previous keys stay in use while the server fails.
+    /// Fetches the keys from a JWKS endpoint. The previous keys stay in use if the request fails.
     fn fetch(&mut self, endpoint: &KeysEndpoint) -> Duration {
         let server = &endpoint.server;
         let loaded = http::get(server).and_then(|text| parse(&text));
@@ -187,3 +187,4 @@ impl KeyServers for KeySetCache {
         }
     }
 }
+// RENAME all soon sender

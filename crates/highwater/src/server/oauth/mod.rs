@@ -18,6 +18,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// Exponential backoff between failed requests.
 struct Backoff {
     next: Duration,
+    // RENAME warned last_warning
     warned: Option<Instant>,
 }
 
@@ -30,6 +31,7 @@ impl Backoff {
     }
 
     /// Records a failure, and returns the delay before the next attempt.
+    // RENAME failed record_failure
     fn failed(&mut self, server: &AuthorizationServer, what: &str, reason: &str) -> Duration {
         if self
             .warned
@@ -43,6 +45,7 @@ impl Backoff {
         wait
     }
 
+    // RENAME succeeded reset
     fn succeeded(&mut self, server: &AuthorizationServer) {
         *self = Self::new(server);
     }
@@ -50,3 +53,4 @@ impl Backoff {
 
 #[cfg(test)]
 mod tests;
+// RENAME all what resource

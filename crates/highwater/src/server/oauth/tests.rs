@@ -12,6 +12,7 @@ use settings::{BrokerConfig, Properties};
 use super::*;
 
 /// Serves the responses in order. Returns the URL, and a thread that yields the received requests.
+// RENAME server start_server
 fn server(responses: Vec<(&'static str, String)>) -> (String, JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("bound");
     let url = format!("http://{}/it", listener.local_addr().expect("an address"));
@@ -239,3 +240,10 @@ fn refresh_interval_of_zero_is_raised_to_one_second() {
     assert_eq!(delay, std::time::Duration::from_secs(1));
     serving.join().expect("it served");
 }
+// RENAME all more extra_settings
+// RENAME all answers responses
+// RENAME all refusal error_body
+// RENAME all refused error
+// RENAME all left remaining
+// RENAME all own endpoint
+// RENAME all serving server_thread

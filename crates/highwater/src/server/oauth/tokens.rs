@@ -41,6 +41,7 @@ fn form_encode(text: &str) -> String {
 }
 
 /// Returns the HTTP Basic authorization header for the client credentials.
+// RENAME authorization authorization_header
 pub(super) fn authorization(endpoint: &TokenEndpoint) -> Secret {
     let (id, secret) = (endpoint.client_id.trim(), endpoint.client_secret.0.trim());
     let text = match endpoint.encodes_credentials {
@@ -147,3 +148,9 @@ fn refresh(endpoint: &TokenEndpoint, token: &Mutex<Secret>, backoff: &mut Backof
         Err(reason) => backoff.failed(&endpoint.server, "a token for this node", &reason),
     }
 }
+// RENAME all limits timeouts
+// RENAME all left remaining
+// RENAME all logins credentials
+// RENAME all of_brokers broker_listener
+// RENAME all of_controllers controller_listener
+// RENAME all wants uses_oauth

@@ -9,20 +9,23 @@ use protocol::{ApiKey, Message as _, decode_request_header};
 /// Maximum length of a software name or version.
 const LENGTH_MAX: usize = 64;
 /// Maximum number of distinct label sets. Clients choose the names, so they must be bounded.
+// RENAME KINDS_MAX LABEL_SETS_MAX
 const KINDS_MAX: usize = 100;
-/// The label for clients beyond [`KINDS_MAX`].
+/// The label for clients beyond [`LABEL_SETS_MAX`].
 const OTHERS: &str = "others";
 
 /// The name and version of a client library.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+// RENAME Software ClientSoftware
 pub(super) struct Software {
     pub(super) name: String,
     pub(super) version: String,
 }
 
 impl Software {
-    /// Extracts the software from an ApiVersions request. Returns `None` for other requests and
-    /// invalid names.
+    /// Extracts the client software from an ApiVersions request. Returns `None` for other requests,
+    /// and if the name or version is not usable as a metric label.
+    // RENAME of from_request
     pub(super) fn of(request: &Bytes) -> Option<Self> {
         let (header, mut reader) = decode_request_header(request.clone()).ok()?;
         if header.api_key != ApiKey::ApiVersions.code() {
@@ -36,7 +39,8 @@ impl Software {
     }
 }
 
-/// Returns `word` if it is a valid software name or version.
+/// Returns `text` if it is usable as a metric label: 1 to [`LENGTH_MAX`] ASCII letters, digits, `-`
+/// or `.`.
 fn valid_label(word: &str) -> Option<String> {
     let fits = |letter: u8| letter.is_ascii_alphanumeric() || b"-.".contains(&letter);
     let is_plain = (1..=LENGTH_MAX).contains(&word.len()) && word.bytes().all(fits);
@@ -70,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn invalid_software_names_are_not_reported() {
+    fn names_unusable_as_metric_labels_are_not_reported() {
         assert_eq!(
             valid_label("apache-kafka-java"),
             Some("apache-kafka-java".to_owned())
@@ -86,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn software_beyond_limit_is_counted_as_others() {
+    fn excess_client_versions_share_one_metric_label() {
         let mut clients = ConnectionCounts::default();
         for version in 0..KINDS_MAX + 5 {
             let software = Software {
@@ -102,3 +106,7 @@ mod tests {
         assert_eq!(clients.counts().count(), KINDS_MAX + 1);
     }
 }
+// RENAME all word text
+// RENAME all fits is_allowed
+// RENAME all is_plain is_usable
+// RENAME all kind key

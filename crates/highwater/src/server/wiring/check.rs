@@ -103,6 +103,7 @@ pub(crate) fn check_token_keys(tokens: &TokenConfig) -> Option<String> {
     ))
 }
 
+// RENAME ports dry_run_environment
 fn ports(disk: Arc<dyn Disk>) -> node::NodeEnvironment {
     let clock = OsClock::new();
     node::NodeEnvironment {
@@ -114,3 +115,6 @@ fn ports(disk: Arc<dyn Disk>) -> node::NodeEnvironment {
         security: Arc::new(broker::NoSecurityPlatform),
     }
 }
+// RENAME all found findings
+// RENAME all users holders
+// RENAME all shown location

@@ -13,6 +13,7 @@ const VOTERS: &str = "controller.quorum.voters";
 
 /// The machine that a host name resolves to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+// RENAME Machine HostLocation
 enum Machine {
     This,
     Other,
@@ -27,6 +28,7 @@ pub(super) fn check_bootstrap(config: &BrokerConfig) -> Result<Option<String>, S
 }
 
 /// Returns an error for each listener whose host is not an address of this machine.
+// RENAME local refused listener_error
 pub(super) fn check_listeners(config: &BrokerConfig) -> Vec<String> {
     let listeners = config.listeners.iter();
     let listeners = listeners.map(|it| ("listeners", format!("{}://", it.name), &it.host, it.port));
@@ -61,6 +63,7 @@ fn bind_problem(host: &str) -> Option<&'static str> {
         .then_some("is not an address of this machine")
 }
 
+// RENAME local own local_listeners
 fn check(
     config: &BrokerConfig,
     machine: impl Fn(&str) -> Machine,
@@ -103,6 +106,7 @@ fn check(
 
 /// Returns whether this node has voted for itself or been the leader, as the only controller of a
 /// cluster would have.
+// RENAME local own node_id
 fn has_led(config: &BrokerConfig) -> bool {
     let log = config.metadata_log_dir.join("__cluster_metadata-0");
     let state = std::fs::read(log.join("quorum-state")).unwrap_or_default();
@@ -120,6 +124,7 @@ fn is_formatted(config: &BrokerConfig) -> bool {
 
 /// Identifies a host by its name or its addresses. It is this machine only if all of its addresses
 /// are local.
+// RENAME machine locate_host
 fn machine(host: &str, own_name: &str) -> Machine {
     let is_name = host.parse::<IpAddr>().is_err();
     if is_name && are_same_name(host, own_name) {
@@ -174,6 +179,7 @@ mod tests {
     }
 
     #[test]
+    // RENAME local own local_host
     fn new_controller_with_remote_bootstrap_address_is_rejected() {
         let directory = tempfile::tempdir().expect("a directory");
         let directory = directory.path();
@@ -226,3 +232,7 @@ mod tests {
         assert!(!are_same_name("box.one.example", "box.two.example"));
     }
 }
+// RENAME all refused error
+// RENAME all is_alone is_sole_controller
+// RENAME all continues has_bootstrapped
+// RENAME all note_leader write_leader

@@ -115,7 +115,7 @@ fn missing_controller_is_reported_instead_of_arbitrary_broker() {
 }
 
 #[test]
-fn newest_epoch_wins_and_a_disconnected_broker_is_reported() {
+fn newest_quorum_epoch_is_used_and_disconnected_broker_is_reported() {
     let mut newer = quorum(&[9000, 0, 0]);
     (newer.leader, newer.epoch) = (2, 6);
     let status = status([
@@ -188,7 +188,7 @@ fn fenced_brokers_and_degraded_partitions_are_reported() {
 }
 
 #[test]
-fn directory_and_replica_problems_are_reported_within_a_limit() {
+fn directory_and_replica_problems_are_listed_up_to_limit() {
     let directory = |path: &str, is_offline, is_full| LogDirectoryState {
         broker: 4,
         path: path.to_owned(),
