@@ -21,8 +21,9 @@ fn main() {
 }
 
 /// Returns the abbreviated commit that is checked out.
+// RENAME head head_commit
 fn head() -> Option<String> {
-    // Sources unpacked somewhere inside another repository must not report that one's commit.
+    // If the sources were unpacked inside an unrelated repository, do not report its commit.
     if git(&["rev-parse", "--show-prefix"])? != CRATE_PATH {
         return None;
     }

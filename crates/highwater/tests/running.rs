@@ -64,16 +64,19 @@ impl Cluster {
         child.wait_with_output().expect("it ends")
     }
 
+    // RENAME code exit_code
     fn code(&self, arguments: &str) -> Option<i32> {
         self.run(arguments).status.code()
     }
 
+    // RENAME is_clean has_clean_shutdown_file
     fn is_clean(&self) -> bool {
         self.directory.join(CLEAN_SHUTDOWN_FILE).exists()
     }
 }
 
 /// Starts `highwater dev`, reads its first line of output, and closes the pipe.
+// RENAME dev start_dev_cluster
 fn dev(directory: &Path, more: &[&str]) -> (ChildGuard, Cluster) {
     let mut command = highwater();
     command.args(["dev", "--brokers", "1", "--port", "0", "-o", "json"]);
@@ -160,7 +163,7 @@ fn normal_start_and_stop_log_each_step_once_without_warnings() {
 }
 
 #[test]
-fn unknown_topic_exits_with_3_and_consumer_commits_only_printed_records() {
+fn unknown_topic_gives_exit_code_3_and_consumer_commits_only_printed_records() {
     let directory = tempfile::tempdir().expect("a directory");
     let (_dev, cluster) = dev(directory.path(), &[]);
     assert_eq!(cluster.code("topic create orders --partitions 1"), Some(0));
@@ -213,7 +216,7 @@ fn unknown_topic_exits_with_3_and_consumer_commits_only_printed_records() {
 }
 
 #[test]
-fn metrics_use_names_of_kafka_dashboards() {
+fn metric_names_match_kafka_dashboards() {
     let directory = tempfile::tempdir().expect("a directory");
     let metrics = ["--override", "highwater.metrics.listener=127.0.0.1:0"];
     let (_dev, cluster) = dev(directory.path(), &metrics);
@@ -292,3 +295,8 @@ fn failed_dev_cluster_keeps_logs_until_next_start() {
         );
     }
 }
+// RENAME all more extra_arguments
+// RENAME all reported details
+// RENAME all of_topic topic_metric
+// RENAME all of_partition partition_metric
+// RENAME all left remaining

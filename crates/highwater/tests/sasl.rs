@@ -16,6 +16,7 @@ const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule req
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 
 /// Returns the settings of a client that authenticates with a password.
+// RENAME login sasl_client_settings
 fn login(encryption: &str, mechanism: &str, password: &str) -> String {
     let (module, user) = match mechanism {
         "PLAIN" => (PLAIN, "alice"),
@@ -227,3 +228,7 @@ fn clients_of_every_version_create_and_describe_delegation_tokens() {
         );
     }
 }
+// RENAME all known trusted_ca
+// RENAME all trusts client_settings
+// RENAME all own key_store
+// RENAME all stranger unauthenticated

@@ -14,7 +14,7 @@ use rcgen::{
 use rustix::fs::{CWD, FileType, Mode, mknodat};
 
 #[test]
-fn client_must_trust_listener_certificate_which_can_be_replaced() {
+fn client_verifies_listener_certificate_before_and_after_replacement() {
     let (known, other) = (ca("Known"), ca("Other"));
     let mut node = Node::start(&signed(&known, &["127.0.0.1"], 2100), "");
     let trusts = trusting(&node, "known.pem", &known.pem());
@@ -171,6 +171,7 @@ fn revocation_list(ca: &Ca, revoked: &[u64]) -> String {
 }
 
 /// Returns a key and certificate for 127.0.0.1, with parameters modified by `adjust`.
+// RENAME issue issue_certificate
 fn issue(ca: &Ca, adjust: impl FnOnce(&mut CertificateParams)) -> String {
     let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("parameters");
     adjust(&mut params);
@@ -221,6 +222,7 @@ fn changed_revocation_list_applies_without_a_restart() {
 
 /// Creates a directory with the `server.properties` of a node that has inter-node TLS and no trust
 /// store.
+// RENAME cluster_node create_cluster_node_dir
 fn cluster_node(own: &str, more: &str) -> tempfile::TempDir {
     let dir = tempfile::tempdir().expect("a directory");
     let port = free_port();
@@ -437,8 +439,9 @@ fn dynamic_change_can_replace_an_expired_certificate() {
         cluster.set(&["ssl.client.auth=required".to_owned()]),
         Ok(())
     );
-    // A file reload is not compared with the previous stores, and a listener that only connects
-    // accepts an expired certificate.
+    // Install an expired certificate by replacing the file. A file reload skips the comparison with
+    // the previous stores, and a listener used only for outgoing connections accepts an expired
+    // certificate.
     let expired = signed(&cluster.ca, &["127.0.0.1", "old.example"], 2001);
     write(&cluster.broker.path(""), "node.pem", &expired);
     cluster
@@ -468,7 +471,7 @@ fn failed_reload_is_retried_and_does_not_block_other_stores() {
     );
     assert_eq!(node.list(&client), Ok(()));
 
-    // Like `chmod`, the correction changes neither the length nor the modification time.
+    // Simulate a fix such as `chmod`, which changes neither the length nor the modification time.
     let write_list = |text: &str| {
         let path = write("next.crl", text);
         let file = fs::File::open(&path).expect("opened");
@@ -494,8 +497,8 @@ fn hung_reload_does_not_block_a_dynamic_change() {
     let node = Node::start(&issue(&old, |_| ()), "");
     mknodat(CWD, node.path("pipe"), FileType::Fifo, Mode::RWXU, 0).expect("a pipe");
     fs::rename(node.path("pipe"), node.path("node.pem")).expect("renamed");
-    // Returns when the node has opened the pipe. Its read then blocks for as long as this end is
-    // open.
+    // This returns once the node has opened the pipe. The node's read then blocks for as long as
+    // the write end stays open.
     let _writer = fs::File::create(node.path("node.pem")).expect("opened");
 
     let key = write(&node.path(""), "new.pem", &issue(&new, |_| ()));
@@ -513,3 +516,12 @@ fn hung_reload_does_not_block_a_dynamic_change() {
         Ok(())
     );
 }
+// RENAME all known trusted_ca
+// RENAME all trusts trusting_client
+// RENAME all distrusts distrusting_client
+// RENAME all of_known trusted_client
+// RENAME all of_other untrusted_client
+// RENAME all stranger untrusted_node
+// RENAME all more extra_settings
+// RENAME all own key_store
+// RENAME all machine system_store

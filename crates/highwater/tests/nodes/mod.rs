@@ -211,3 +211,5 @@ pub(crate) fn free_port() -> u16 {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     listener.local_addr().expect("an address").port()
 }
+// RENAME all more extra_settings
+// RENAME all why expected

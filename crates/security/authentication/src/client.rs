@@ -91,3 +91,4 @@ impl SaslClient {
         }
     }
 }
+// RENAME all answer challenge

@@ -73,3 +73,4 @@ mod tests {
         assert_eq!(shown("\n\n\n"), r"\n\n... (3 bytes)");
     }
 }
+// RENAME all shown display

@@ -7,14 +7,14 @@ use std::time::Duration;
 use types::Instant;
 
 const WINDOW: Duration = Duration::from_secs(60);
-/// Maximum lines per window and host, so that a flood from one host does not hide the failures of
-/// others.
+/// Maximum number of log lines per host in one window, so that a flood from one host does not hide
+/// failures from other hosts.
 const HOST_LINES_MAX: u32 = 60;
 /// Maximum lines per window for all hosts. This also bounds the number of hosts in memory.
 const LINES_MAX: u32 = 300;
 
-/// Decides which authentication failures are logged, and counts the others. Its mutex is a leaf
-/// lock.
+/// Decides which authentication failures are logged, and counts the suppressed ones. No other lock
+/// is acquired while its mutex is held.
 #[derive(Debug, Default)]
 pub struct FailureLimiter(Mutex<State>);
 
@@ -67,7 +67,7 @@ mod tests {
     const START: Instant = Instant(1);
 
     #[test]
-    fn flood_from_one_host_is_counted_and_does_not_hide_other_hosts() {
+    fn flooding_host_is_suppressed_while_other_hosts_are_logged() {
         let (limiter, flooding) = (FailureLimiter::default(), "10.0.0.1".into());
         let logged = (0..1000).filter_map(|_| limiter.admit(START, &flooding));
         assert_eq!(logged.count(), 60);
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn many_hosts_cause_bounded_lines_and_memory() {
+    fn log_lines_and_memory_are_bounded_with_many_hosts() {
         let limiter = FailureLimiter::default();
         let logged = (0..10_000).filter_map(|host| limiter.admit(START, &host.to_string().into()));
         assert_eq!(logged.count(), 300);

@@ -7,10 +7,12 @@ use crate::server::{Authenticated, AuthenticationFailure, CredentialStore, Step}
 
 /// Builds the client's only message: an empty authorization ID, the user name and the password,
 /// separated by NUL bytes.
+// RENAME message encode_message
 pub(crate) fn message(user: &str, password: &str) -> Vec<u8> {
     format!("\0{user}\0{password}").into_bytes()
 }
 
+// RENAME check authenticate
 pub(crate) fn check(message: &[u8], users: &dyn CredentialStore) -> Step {
     let refuse = |reported: &str| Step::Failed(AuthenticationFailure::public(reported));
     let parts: Vec<&[u8]> = message.split(|byte| *byte == 0).take(4).collect();
@@ -113,3 +115,10 @@ mod tests {
         }
     }
 }
+// RENAME all refuse reject
+// RENAME all reported error_message
+// RENAME all act_as authorization_id
+// RENAME all answer response
+// RENAME all proven identity
+// RENAME all refusal failure
+// RENAME all why expected

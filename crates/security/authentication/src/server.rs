@@ -15,8 +15,8 @@ pub trait CredentialStore {
     /// Returns a user's stored SCRAM keys.
     fn scram_keys(&self, hash: Hash, user: &str) -> Option<ScramKeys>;
 
-    /// Returns the keys of a second valid password of `user`, derived with the salt and iteration
-    /// count of `first`.
+    /// Returns the keys for an alternative password of `user` that is also accepted, if there is
+    /// one. They are derived with the salt and iteration count of `first`.
     fn second_scram_keys(&self, _hash: Hash, _user: &str, _first: &ScramKeys) -> Option<ScramKeys> {
         None
     }
@@ -88,6 +88,7 @@ enum State {
     Plain,
     Scram(ScramServer),
     Oauth(OauthServer),
+    // RENAME Over Finished
     Over,
 }
 
@@ -130,3 +131,4 @@ impl SaslServer {
         step
     }
 }
+// RENAME all reported message

@@ -64,8 +64,8 @@ impl<'a> Access<'a> {
     /// Returns whether the requester has a permission, without recording a denial, like Kafka's
     /// `logIfDenied = false`.
     ///
-    /// Use it to filter a response or to try an alternative permission. To reject a request, use
-    /// [`Access::check`].
+    /// Use this method to filter a response or to try an alternative permission. To reject a
+    /// request, use [`Access::check`].
     #[must_use]
     pub fn may(self, operation: Operation, resource: Resource<'_>) -> bool {
         self.checked.is_none_or(|(authorizer, request)| {

@@ -11,7 +11,8 @@ pub const AUDIT: &str = "audit";
 /// Maximum number of bytes of one value before escaping.
 const VALUE_BYTES_MAX: usize = 1_024;
 
-/// One audit event. It never contains a value that a request sets, because that may be a secret.
+/// One audit event. It never contains values from the request, such as config values, because they
+/// may be secrets.
 pub struct AuditLine<'a> {
     /// The event type, such as `denied`.
     pub event: &'static str,
@@ -63,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn client_text_cannot_break_out_of_line_or_string() {
+    fn quotes_and_newlines_in_client_text_are_escaped() {
         let client = Client {
             principal: Arc::new(Principal::user("a\"b\\")),
             host: "10.0.0.1".into(),

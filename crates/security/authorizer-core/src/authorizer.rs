@@ -81,8 +81,8 @@ impl<'s> Authorizer<'s> {
         }
     }
 
-    /// Returns an authorizer for use before the ACLs are loaded. It never allows access because a
-    /// resource has no ACLs.
+    /// Returns an authorizer for use before the ACLs are loaded. It ignores
+    /// `allow.everyone.if.no.acl.found`, because every resource would appear to have no ACLs.
     #[must_use]
     pub fn without_entries(self) -> Self {
         Self {
@@ -174,6 +174,7 @@ impl<'s> Authorizer<'s> {
 }
 
 /// Returns the entries of a pattern that match the client's principal and host.
+// RENAME local own exact
 fn entries_for_client<'a, 'c>(
     pattern: &'a EntriesByPrincipal,
     client: &'c Client,
@@ -188,6 +189,7 @@ fn entries_for_client<'a, 'c>(
 
 /// Returns the permission that an entry gives for `operation`, if it applies. Allowing READ, WRITE,
 /// DELETE or ALTER implies DESCRIBE, but denying them does not deny it.
+// RENAME local own entry_operation
 fn permission_for(entry: &AccessControlEntryRecord, operation: Operation) -> Option<Permission> {
     let permission = Permission::from_number(entry.permission_type)?;
     let own = Operation::from_number(entry.operation)?;
@@ -204,3 +206,9 @@ fn permission_for(entry: &AccessControlEntryRecord, operation: Operation) -> Opt
     let is_meant = own == Operation::All || own == operation || implies.contains(&own);
     is_meant.then_some(permission)
 }
+// RENAME all everybody wildcard
+// RENAME all is_meant applies
+// RENAME all beginnings prefixes
+// RENAME all beginning prefix
+// RENAME all is_everything is_wildcard
+// RENAME all unnamed placeholder

@@ -13,6 +13,7 @@ use crate::resource::{CLUSTER_NAME, Operation, PatternType, Permission, Resource
 /// Maximum number of ACLs that one request may delete.
 pub const DELETED_ACLS_MAX: usize = 10_000;
 /// First `metadata.version` level that allows address ranges as hosts.
+// RENAME RANGES_LEVEL ADDRESS_RANGES_MIN_LEVEL
 const RANGES_LEVEL: i16 = 32;
 
 /// The reason why an ACL cannot be created.
@@ -89,6 +90,7 @@ pub fn decide_create_acls(
 }
 
 /// Returns all fields except the ID.
+// RENAME content fields_without_id
 fn content(entry: &AccessControlEntryRecord) -> (i8, i8, i8, i8, &str, &str, &str) {
     (
         entry.resource_type,
@@ -101,6 +103,7 @@ fn content(entry: &AccessControlEntryRecord) -> (i8, i8, i8, i8, &str, &str, &st
     )
 }
 
+// RENAME check validate_entry
 fn check(image: &Image, entry: &AccessControlEntryRecord) -> Result<(), CreateAclError> {
     let resource_type = ResourceType::from_number(entry.resource_type)
         .ok_or(CreateAclError::ResourceType(entry.resource_type))?;
@@ -166,3 +169,6 @@ pub fn decide_delete_acls(
         .map(|id| RemoveAccessControlEntryRecord { id }.into());
     Ok((records.collect(), outcome))
 }
+// RENAME all known existing
+// RENAME all why error
+// RENAME all outcome results

@@ -52,6 +52,7 @@ impl<'a> AclFilter<'a> {
         (resource_type, pattern_type): (i8, i8),
         (operation, permission): (i8, i8),
     ) -> Result<Self, UnknownFilter> {
+        // RENAME read parse_code
         fn read<T>(
             number: i8,
             from: fn(i8) -> Option<T>,
@@ -101,6 +102,7 @@ impl<'a> AclFilter<'a> {
 
     #[must_use]
     pub fn matches(&self, entry: &AccessControlEntryRecord) -> bool {
+        // RENAME same matches_field
         fn same<T: PartialEq + ?Sized>(wanted: Option<&T>, is: &T) -> bool {
             wanted.is_none_or(|wanted| wanted == is)
         }
@@ -180,3 +182,7 @@ mod tests {
         assert_eq!(unknown, Err(UnknownFilter::Entry));
     }
 }
+// RENAME all wanted expected
+// RENAME all is actual
+// RENAME all own entry_name
+// RENAME all passed matching

@@ -58,8 +58,8 @@ impl Requester {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CheckedRequest {
     pub origin: Origin,
-    /// The denials recorded so far. Handlers check a topic once per partition, and again after a
-    /// wait.
+    /// The denials recorded so far, to avoid duplicates. Handlers check a topic once per partition,
+    /// and again when a delayed request resumes.
     denied: RefCell<BTreeSet<(Operation, ResourceType, String)>>,
 }
 

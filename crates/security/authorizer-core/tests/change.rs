@@ -103,3 +103,5 @@ fn invalid_acl_is_rejected_with_reason() {
     let range = refused(31, |it| it.host = "10.0.0.0/8".into());
     assert_eq!(range, CreateAclError::RangesNeedLevel(31));
 }
+// RENAME all refused error_for
+// RENAME all outcome results

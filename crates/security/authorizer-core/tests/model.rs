@@ -18,6 +18,7 @@ fn super_users() -> BTreeSet<Principal> {
 struct Rng(u64);
 
 impl Rng {
+    // RENAME roll below
     fn roll(&mut self, sides: usize) -> usize {
         self.0 = self
             .0
@@ -202,7 +203,7 @@ fn super_users_bypass_deny_acls() {
 }
 
 #[test]
-fn allows_any_needs_one_allowed_topic_that_is_not_denied() {
+fn allows_any_is_true_only_if_some_topic_is_allowed_and_not_denied() {
     let client = Client {
         principal: Arc::new(Principal::user("a")),
         host: "10.0.0.1".into(),
@@ -235,3 +236,11 @@ fn allows_any_needs_one_allowed_topic_that_is_not_denied() {
         rule("User:*", Operation::All, Permission::Deny, "ab")
     ]));
 }
+// RENAME all dice rng
+// RENAME all about applicable
+// RENAME all own entry_value
+// RENAME all is_named name_matches
+// RENAME all is_meant matches_client
+// RENAME all says has_entry
+// RENAME all named has_operation
+// RENAME all may allows_any

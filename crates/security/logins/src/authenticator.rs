@@ -37,7 +37,8 @@ impl AuthContext<'_> {
     }
 }
 
-/// The SASL exchanges in progress. Its mutex is a leaf lock that only authentication takes.
+/// The SASL exchanges in progress. Only authentication takes its mutex, and no other lock is
+/// acquired while it is held.
 pub(crate) struct Authenticator {
     entropy: Arc<dyn Entropy>,
     exchanges: Mutex<BTreeMap<ConnectionId, SaslExchange>>,
@@ -84,6 +85,7 @@ impl Authenticator {
     }
 
     /// Discards the exchange of a closed connection.
+    // RENAME forget remove_exchange
     pub(crate) fn forget(&self, connection: ConnectionId) {
         self.lock().remove(&connection);
     }
@@ -119,6 +121,7 @@ impl Authenticator {
     }
 
     /// Handles SaslHandshake, in which the client selects a mechanism.
+    // RENAME begin handle_handshake
     fn begin(&self, context: &AuthContext<'_>, request: Bytes) -> Reply {
         let (header, reader) = match decode_request_header(request) {
             Ok(decoded) => decoded,
@@ -138,3 +141,5 @@ impl Authenticator {
         reply
     }
 }
+// RENAME all refusal error
+// RENAME all open exchange

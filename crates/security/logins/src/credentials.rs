@@ -17,6 +17,7 @@ use crate::node_user;
 use crate::provisional::{Credential, ProvisionalLogin};
 
 /// Maximum number of entries in the SCRAM key cache.
+// RENAME KEYS_MAX CACHED_KEYS_MAX
 const KEYS_MAX: usize = 10_000;
 
 /// A listener's credentials. PLAIN users are in the configuration. SCRAM users are in the metadata,
@@ -41,7 +42,9 @@ impl<'a> ListenerCredentials<'a> {
         }
     }
 
-    /// Makes the authentication provisional if the metadata may be stale.
+    /// Records which credential was used if the metadata may be stale, so that it is verified again
+    /// after catching up. See [`crate::provisional`].
+    // RENAME note_use mark_provisional_if_stale
     fn note_use(&self, credential: Credential) {
         if self.is_stale {
             let image = self.image.clone();
@@ -188,3 +191,6 @@ impl ScramKeyCache {
         keys
     }
 }
+// RENAME all why reason
+// RENAME all known cached_password
+// RENAME all computed entries

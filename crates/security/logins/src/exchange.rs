@@ -256,3 +256,16 @@ fn encode<M: Message>(header: &RequestHeader, response: &M) -> Result<Frame, Rep
     encode_response(api, header.api_version, header.correlation_id, response)
         .map_err(|error| Reply::Close(format!("cannot encode a SASL response: {error}")))
 }
+// RENAME all named requested
+// RENAME all known supported
+// RENAME all why reason
+// RENAME all answer bytes
+// RENAME all proven identity
+// RENAME all refusal failure
+// RENAME all refuse reject
+// RENAME all reported error_message
+// RENAME all registered credentials
+// RENAME all what phase
+// RENAME all left remaining
+// RENAME all open exchange
+// RENAME all before previous_login

@@ -16,6 +16,7 @@ const REASON_BYTES_MAX: usize = 768;
 pub(crate) struct Failure {
     pub(crate) from: ConnectionInfo,
     pub(crate) mechanism: String,
+    // RENAME refusal error
     pub(crate) refusal: AuthenticationFailure,
 }
 
@@ -85,3 +86,4 @@ impl FailureReporter {
         }
     }
 }
+// RENAME all named claimed

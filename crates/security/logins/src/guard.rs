@@ -54,12 +54,14 @@ pub enum Readiness {
     /// From the start, like a controller.
     Immediate,
     /// Once it emits [`Output::Ready`], like a broker.
+    // RENAME Announced OnReadyOutput
     Announced,
 }
 
 /// A [`Node`] wrapper that requires authentication on SASL listeners.
 pub struct SaslGuard {
     node: Arc<dyn Node>,
+    // RENAME logins authenticator
     logins: Authenticator,
     keys: ScramKeyCache,
     failures: FailureReporter,
@@ -129,7 +131,8 @@ impl SaslGuard {
         self.logins.admit(&self.context(now, from), request)
     }
 
-    /// Confirms a provisional authentication, or closes its connection.
+    /// Checks a provisional authentication against the current metadata. Returns a reply that
+    /// closes the connection if the credential has changed.
     fn verify(
         &self,
         now: Now,
@@ -149,7 +152,7 @@ impl SaslGuard {
         Err(Reply::Close(why.to_owned()))
     }
 
-    /// Handles a request that was held.
+    /// Handles a request that was deferred until the node was ready or had caught up.
     fn resume(&self, now: Now, (from, id, request): HeldRequest, out: &mut Vec<Output>) {
         let reply = match self.admit(now, &from, id, request) {
             Ok(request) => self.node.handle(now, &from, id, request, out),
@@ -160,7 +163,7 @@ impl SaslGuard {
         }
     }
 
-    /// Holds a request until the node is ready. Returns it if it need not wait.
+    /// Defers a request until the node is ready. Returns the request if it can be handled now.
     fn hold_until_ready(
         &self,
         from: &ConnectionInfo,
@@ -258,3 +261,6 @@ impl Node for SaslGuard {
         self.call_node(now, out, |node, out| node.tick(now, out));
     }
 }
+// RENAME all knows source
+// RENAME all why reason
+// RENAME all enter call

@@ -26,8 +26,8 @@ pub(crate) fn password<'a>(listener: &'a SaslConfig, user: &str, hash: Hash) -> 
 /// Returns the error response for a request that deletes the credentials of a node user in
 /// `config`, or `None` for any other request.
 ///
-/// The whole request is rejected. Both the forwarding broker and the controller check it, since
-/// their users may differ.
+/// The whole request is rejected. Both the forwarding broker and the controller run this check,
+/// since they may be configured with different node users.
 #[must_use]
 pub fn reject_node_user_deletion(
     config: &BrokerConfig,

@@ -33,7 +33,10 @@ pub(crate) struct ProvisionalLogin {
 }
 
 impl ProvisionalLogin {
-    /// Returns whether the credential is still valid in `current`.
+    /// Returns whether the credential has not been revoked in `current`: a user's keys are
+    /// unchanged, or a token still exists and its expiration time has not been moved earlier. Does
+    /// not compare the expiration time with the clock.
+    // RENAME is_valid_in is_unrevoked_in
     pub(crate) fn is_valid_in(&self, current: &Image) -> bool {
         let (old, new) = (
             self.image.security_and_quotas(),
@@ -86,9 +89,9 @@ struct Connection {
     held: Vec<HeldRequest>,
 }
 
-/// The provisionally authenticated connections. Its mutex is a leaf lock.
+/// The provisionally authenticated connections. No other lock is acquired while its mutex is held.
 pub(crate) struct ProvisionalLogins {
-    /// Changes only once, under the lock.
+    /// Changes only once, from `false` to `true`, while `connections` is locked.
     is_caught_up: AtomicBool,
     connections: Mutex<BTreeMap<ConnectionId, Connection>>,
     /// False if the node was caught up from the start, so that its requests take no lock.

@@ -160,6 +160,7 @@ struct Fixture {
 #[derive(Debug, PartialEq)]
 enum Outcome {
     Response(Bytes),
+    // RENAME Refused Rejected
     Refused(Bytes, String),
     Closed(String),
 }
@@ -556,3 +557,13 @@ fn authentication_waits_until_broker_is_ready() {
         .expect("let in");
     assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
 }
+// RENAME all bench fixture
+// RENAME all knows source
+// RENAME all why reason
+// RENAME all answer response
+// RENAME all refused rejected
+// RENAME all reported error
+// RENAME all is_refused is_rejected
+// RENAME all answered output
+// RENAME all attempt client
+// RENAME all failed failure

@@ -172,3 +172,10 @@ fn record(entity: &QuotaEntity, key: &Arc<str>, value: Option<f64>) -> Record {
     }
     .into()
 }
+// RENAME all answers results
+// RENAME all answer result
+// RENAME all places indexes
+// RENAME all place index
+// RENAME all refusal error
+// RENAME all refused rejected
+// RENAME all known current

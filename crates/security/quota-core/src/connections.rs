@@ -57,6 +57,7 @@ impl ConnectionQuota {
         delay.min(windows.span)
     }
 
+    // RENAME count record_connections
     fn count(&mut self, listener: &str, is_for_brokers: bool, value: f64, now: Instant) {
         if !is_for_brokers && self.limits.all.is_some() {
             self.all.record(self.windows, value, now);
@@ -94,3 +95,6 @@ impl ConnectionQuota {
         Some(time.min(windows.span))
     }
 }
+// RENAME all of_all node_delay
+// RENAME all own listener_delay
+// RENAME all is_for_brokers is_inter_broker

@@ -108,3 +108,5 @@ impl QuotaFilter {
         })
     }
 }
+// RENAME all known entity_type
+// RENAME all wanted condition

@@ -131,12 +131,12 @@ impl ClientLimits {
     }
 }
 
-/// Maximum new connections per second and IP address.
+/// Maximum number of new connections per second from each IP address.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct AddressLimits {
     /// Limits of specific addresses.
     pub addresses: BTreeMap<IpAddr, f64>,
-    /// Limit of each other address. `None` means unlimited.
+    /// The limit for every address that is not in `addresses`. `None` means unlimited.
     pub default: Option<f64>,
 }
 
@@ -168,3 +168,4 @@ impl AddressLimits {
         self.addresses.get(&address).copied().or(self.default)
     }
 }
+// RENAME all known quota_key

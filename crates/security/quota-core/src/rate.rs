@@ -41,6 +41,7 @@ impl Windows {
 /// Usage within one window.
 #[derive(Clone, Copy, Debug)]
 struct Window {
+    // RENAME began started_at
     began: Instant,
     last_use: Instant,
     sum: f64,
@@ -112,6 +113,7 @@ impl Rate {
         self.sum() / self.elapsed(now).max(windows.span).as_secs_f64()
     }
 
+    // RENAME measured_over measurement_period
     fn measured_over(&self, windows: Windows, now: Instant) -> Duration {
         let elapsed = self.elapsed(now);
         let whole = elapsed.as_nanos() / windows.span.as_nanos().max(1);
@@ -151,8 +153,11 @@ impl Rate {
 }
 
 /// Rounds to whole milliseconds, clamped to the protocol's range of 0 to `i32::MAX`.
+// RENAME milliseconds round_to_milliseconds
 pub(crate) fn milliseconds(seconds: f64) -> Duration {
     let longest = f64::from(i32::MAX);
     let rounded = (seconds * 1000.0).round().clamp(0.0, longest);
     Duration::from_secs_f64(rounded / 1000.0)
 }
+// RENAME all known retained
+// RENAME all whole full_windows

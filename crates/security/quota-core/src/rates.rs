@@ -105,3 +105,5 @@ impl RateQuota {
         })
     }
 }
+// RENAME all used meter
+// RENAME all whole full_windows

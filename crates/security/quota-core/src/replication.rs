@@ -81,3 +81,6 @@ impl ReplicationQuota {
             .simple_throttle_time(self.windows, self.limit, now)
     }
 }
+// RENAME all of broker_id
+// RENAME all is_here is_local
+// RENAME all of_topic topic_replicas

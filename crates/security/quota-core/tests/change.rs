@@ -80,6 +80,7 @@ fn quotas_are_set_changed_and_removed() {
 
 #[test]
 fn invalid_values_are_rejected() {
+    // RENAME Refusal ErrorConstructor
     type Refusal = fn(Arc<str>) -> AlterQuotaError;
     let cases: [(&str, f64, Refusal); 9] = [
         ("producer_byte_rate", f64::NAN, AlterQuotaError::NotFinite),
@@ -234,3 +235,8 @@ fn invalid_filters_are_rejected() {
     assert_eq!(filter.add("ip", 2, None), Ok(()));
     assert_eq!(filter.check(), Err(QuotaFilterError::AddressWithClient));
 }
+// RENAME all answers results
+// RENAME all answer result
+// RENAME all refusal error
+// RENAME all refused rejected
+// RENAME all left remaining

@@ -104,7 +104,8 @@ fn client_over_quota_is_throttled_until_rate_meets_limit() {
     let (alice, bob) = (client("alice", "app"), client("bob", "app"));
     assert_eq!(quota.value_max(alice), Some(1000.0));
     assert_eq!(quota.record(alice, 1000.0, at(0.0)), Duration::ZERO);
-    // 1500 bytes take 15 s at the limit, of which 10 s count as already elapsed.
+    // At the limit, 1500 bytes take 15 s. The rate is averaged over 10 s, so the throttle time is 5
+    // s.
     assert_eq!(quota.record(alice, 500.0, at(0.0)), Duration::from_secs(5));
     assert_eq!(quota.record(bob, 1000.0, at(0.0)), Duration::ZERO);
     quota.unrecord(alice, 500.0, at(0.0));
@@ -194,7 +195,7 @@ fn listener_quota_delays_connections_and_ip_quota_closes_them() {
     let delays: Vec<_> = (0..22)
         .map(|_| quota.delay("PLAINTEXT", false, at(0.0)))
         .collect();
-    // The first 10 s count as already elapsed.
+    // The rate is averaged over 10 s, so the first 20 connections are not delayed.
     assert!(delays[..20].iter().all(Duration::is_zero));
     assert_eq!(
         delays[20..],
@@ -242,3 +243,5 @@ fn throttled_replicas_share_one_quota_per_broker() {
     quota.record(1_000_000, at(4.0));
     assert_eq!(quota.throttle_time(at(4.0)), Duration::from_secs(11));
 }
+// RENAME all found limit
+// RENAME all refusal close_delay

@@ -100,6 +100,7 @@ fn adapt_extensions(field: &Any, is_end_entity: bool) -> der::Result<Any> {
 }
 
 /// Verifies the signature of an adapted certificate against the original content.
+// RENAME OriginalContent OriginalContentVerifier
 pub(crate) struct OriginalContent<'a> {
     pub(crate) algorithm: &'static dyn SignatureVerificationAlgorithm,
     /// The end entity comes first, so it is never verified against the content of another

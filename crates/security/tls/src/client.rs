@@ -44,7 +44,8 @@ pub fn client_config(tls: ClientTls) -> Result<Arc<ClientConfig>, String> {
         Some(identity) => builder.with_client_cert_resolver(keys::resolver(identity)?),
         None => builder.with_no_client_auth(),
     };
-    // A resumed session skips certificate verification, so it would outlive the expiry of a list.
+    // A resumed session skips certificate verification, so it could be used after a revocation list
+    // has expired.
     if checks_revocation {
         config.resumption = Resumption::disabled();
     }

@@ -37,6 +37,7 @@ fn explain_rejection(peer: &str, error: &CertificateError) -> String {
     }
 }
 
+// RENAME cause tls_error
 fn cause(error: &io::Error) -> Option<&Error> {
     error.get_ref().and_then(|cause| cause.downcast_ref())
 }

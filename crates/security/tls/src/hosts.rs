@@ -74,6 +74,7 @@ pub fn alternative_names(certificate: &CertificateDer<'_>) -> Vec<String> {
         .collect()
 }
 
+// RENAME address format_ip_address
 fn address(bytes: &[u8]) -> Option<String> {
     let v4 = <[u8; 4]>::try_from(bytes).map(std::net::IpAddr::from);
     let address = v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(std::net::IpAddr::from));

@@ -11,8 +11,8 @@ use rustls::{Error, SignatureAlgorithm, SignatureScheme};
 
 use crate::{Identity, algorithms, certificate};
 
-/// Pairs the key with its chain. rustls would do so too, but only for the certificates that
-/// `webpki` parses.
+/// Pairs the private key with its certificate chain. The rustls constructor is not used, because it
+/// accepts only certificates that `webpki` can parse.
 pub(crate) fn resolver(identity: Identity) -> Result<Arc<SingleCertAndKey>, String> {
     let own = identity
         .chain
@@ -50,12 +50,13 @@ fn signing_key(key: &PrivateKeyDer<'_>) -> Option<Arc<dyn SigningKey>> {
 
 /// `ring` requires the public key inside an EC private key, and Java omits it. Encoding the key
 /// again adds it.
+// RENAME reencoded load_reencoded_key
 fn reencoded(key: &impl EncodePrivateKey) -> Option<Arc<dyn SigningKey>> {
     let document = key.to_pkcs8_der().ok()?;
     any_supported_type(&PrivateKeyDer::Pkcs8(document.as_bytes().into())).ok()
 }
 
-/// A key on the curve that `ring` lacks.
+/// A signing key on P-521, which `ring` does not support.
 #[derive(Clone, Debug)]
 struct P521Key(p521::ecdsa::SigningKey);
 
@@ -89,3 +90,4 @@ impl Signer for P521Key {
         SignatureScheme::ECDSA_NISTP521_SHA512
     }
 }
+// RENAME all own leaf

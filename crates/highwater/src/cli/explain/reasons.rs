@@ -298,6 +298,7 @@ fn unresponsive_isr_member(facts: &Facts, broker: i32) -> Option<String> {
     is_led.then(|| format!("Replica {broker} counts as in sync, but {reason}."))
 }
 
+// RENAME records format_record_count
 pub(crate) fn records(count: i64) -> String {
     humanize::count(usize::try_from(count).unwrap_or(0), "record")
 }

@@ -266,8 +266,8 @@ pub(super) fn render(set: &ClassUnicode) -> String {
     if set.ranges().is_empty() {
         return r"[^\x{0}-\x{10ffff}]".to_owned();
     }
-    // `fancy_regex` unescapes a hyphen inside a class, where it is only a literal in the last
-    // position.
+    // `fancy_regex` turns an escaped hyphen inside a class into a plain one, which is a literal
+    // only in the last position. So the hyphen is written last.
     let mut others = set.clone();
     others.difference(&ClassUnicode::new([ClassUnicodeRange::new('-', '-')]));
     let hyphen = if others == *set { "" } else { "-" };

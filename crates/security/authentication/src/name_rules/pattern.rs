@@ -38,8 +38,8 @@ impl Groups {
     }
 }
 
-/// Splits a group number from `text`. Digits after the first belong to it only while it is at most
-/// `count`.
+/// Splits a leading group number from `text`. The first digit is always taken; further digits are
+/// taken only while the number does not exceed `count`.
 pub(super) fn take_group_number(text: &str, count: usize) -> Option<(usize, &str)> {
     let mut digits = text.chars().map_while(|digit| digit.to_digit(10));
     let (mut number, mut length) = (digits.next()? as usize, 1);
@@ -261,3 +261,4 @@ impl Translator<'_> {
         }
     }
 }
+// RENAME all found matched

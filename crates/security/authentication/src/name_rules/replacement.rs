@@ -44,6 +44,7 @@ impl Replacement {
 }
 
 /// Parses the text after a `$`, and returns the part with the remaining text.
+// RENAME reference parse_group_reference
 fn reference<'a>(text: &'a str, pattern: &JavaPattern) -> Result<(Part, &'a str), String> {
     if let Some((name, rest)) = text.strip_prefix('{').and_then(|it| it.split_once('}')) {
         let group = pattern.groups.index_of(name)?;

@@ -4,6 +4,7 @@ use super::*;
 
 /// Lines of rules, a subject and Kafka's result, separated by tabs. `¶` stands for a line feed in a
 /// subject or a result.
+// RENAME KAFKA KAFKA_RESULTS
 const KAFKA: &str = include_str!("kafka-3.9.1.txt");
 
 #[test]
@@ -26,7 +27,7 @@ fn rules_produce_same_names_as_kafka() {
 }
 
 #[test]
-fn blank_rules_and_posix_brackets_of_earlier_releases_still_work() {
+fn blank_rules_and_posix_brackets_stay_supported() {
     for (rules, name) in [(" ", "CN=a1"), ("RULE:CN=(?P<n>[[:alnum:]]+)/$1/", "a1")] {
         let rules = NameRules::parse(rules).expect(rules);
         assert_eq!(rules.apply("CN=a1").as_deref(), Ok(name));

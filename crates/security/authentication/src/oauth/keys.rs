@@ -21,12 +21,13 @@ struct Key {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Material KeyMaterial
 enum Material {
     Rsa {
         modulus: Vec<u8>,
         exponent: Vec<u8>,
     },
-    /// An uncompressed point, as are the next two.
+    /// An uncompressed curve point, as for `P384` and `P521`.
     P256(Vec<u8>),
     P384(Vec<u8>),
     P521(Vec<u8>),

@@ -12,15 +12,17 @@ pub use keys::{KeySet, KeySetError};
 pub use token::{Bearer, TokenRules, token_expiry};
 
 /// The challenge for a rejected token. The client must acknowledge it before the exchange ends.
+// RENAME INVALID INVALID_TOKEN_CHALLENGE
 const INVALID: &str = "{\"status\":\"invalid_token\"}";
 
 #[derive(Debug, Default)]
 pub(crate) struct OauthServer {
-    /// Set from the rejection of the token until the client acknowledges it.
+    /// The failure to report once the client has acknowledged the rejection of its token.
     pub(crate) pending_failure: Option<AuthenticationFailure>,
 }
 
 impl OauthServer {
+    // RENAME next handle_message
     pub(crate) fn next(&mut self, message: &[u8], users: &dyn CredentialStore) -> Step {
         if let Some(refusal) = self.pending_failure.take() {
             return Step::Failed(refusal);
@@ -60,6 +62,7 @@ impl OauthServer {
 }
 
 /// Builds the client's initial message.
+// RENAME message encode_message
 pub(crate) fn message(token: &str) -> Vec<u8> {
     format!("n,,\u{1}auth=Bearer {token}\u{1}\u{1}").into_bytes()
 }
@@ -84,3 +87,6 @@ fn parse_message(message: &[u8]) -> Option<(&str, &str)> {
 
 #[cfg(test)]
 mod tests;
+// RENAME all refusal failure
+// RENAME all act_as authorization_id
+// RENAME all why reason

@@ -11,6 +11,7 @@ use types::Timestamp;
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 const CLAIMS: &str = r#"{"sub":"alice","iss":"https://login","aud":["kafka","other"],"iat":1699999990,"exp":1700000060}"#;
 
+// RENAME Server AuthorizationServer
 struct Server(EcdsaKeyPair);
 
 impl Server {
@@ -50,7 +51,7 @@ fn rules() -> TokenRules {
 const HEADER: &str = r#"{"alg":"ES256","kid":"one"}"#;
 
 #[test]
-fn token_needs_known_key_and_valid_claims() {
+fn token_with_unknown_key_or_invalid_claims_is_rejected() {
     let server = Server::new();
     let keys = KeySet::parse(server.keys().as_bytes()).expect("a set of keys");
     let check = |token: &str| rules().check(token, &keys, NOW);
@@ -118,7 +119,7 @@ fn token_without_valid_signature_is_rejected() {
 /// Keys in the forms that identity providers publish, with one token for each. OpenSSL generated
 /// the keys and signatures.
 #[test]
-fn published_key_forms_verify_their_tokens_except_for_encryption_keys() {
+fn provider_key_formats_verify_tokens_but_encryption_keys_do_not() {
     let keys = KeySet::parse(include_bytes!("published-keys.json")).expect("a key set");
     let forged_claims = Base64UrlUnpadded::encode_string(CLAIMS.as_bytes());
     let mut rejected = Vec::new();
@@ -135,7 +136,7 @@ fn published_key_forms_verify_their_tokens_except_for_encryption_keys() {
 }
 
 #[test]
-fn algorithm_in_a_rejection_is_escaped_and_truncated() {
+fn algorithm_name_in_error_is_escaped_and_truncated() {
     let server = Server::new();
     let keys = KeySet::parse(server.keys().as_bytes()).expect("a key set");
     let header = format!(r#"{{"alg":"x\n{}"}}"#, "y".repeat(100_000));
@@ -148,6 +149,7 @@ fn algorithm_in_a_rejection_is_escaped_and_truncated() {
     );
 }
 
+// RENAME OneToken SingleTokenStore
 struct OneToken;
 
 impl CredentialStore for OneToken {
@@ -225,3 +227,10 @@ fn client_authenticates_with_valid_token_and_acknowledges_rejection() {
         assert!(matches!(step, Step::Failed(_)), "{step:?}");
     }
 }
+// RENAME all was original
+// RENAME all is replacement
+// RENAME all why expected
+// RENAME all refused result
+// RENAME all proven identity
+// RENAME all answer challenge
+// RENAME all is_meant is_expected

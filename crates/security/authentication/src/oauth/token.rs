@@ -28,8 +28,8 @@ pub struct TokenRules {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Bearer {
     pub name: String,
-    /// When the token expires. If it is accepted only because of the clock skew allowance, when
-    /// that allowance ends.
+    /// The token's expiration time. For a token that is accepted only within the allowed clock
+    /// skew, this is the expiration time plus the skew.
     pub expires: Timestamp,
 }
 
@@ -130,3 +130,6 @@ impl TokenRules {
         })
     }
 }
+// RENAME all is_meant is_expected
+// RENAME all known expected
+// RENAME all begins not_before

@@ -19,6 +19,7 @@ pub(crate) struct ScramClient {
     /// The client-first message without its GS2 header, as it is signed.
     first: String,
     /// The expected server signature, once the proof has been sent.
+    // RENAME expected expected_signature
     expected: Option<Vec<u8>>,
 }
 
@@ -44,6 +45,7 @@ impl ScramClient {
     }
 
     /// Returns the next message, or `None` once the server's signature is verified.
+    // RENAME next handle_message
     pub(crate) fn next(&mut self, message: &[u8]) -> Result<Option<Vec<u8>>, SaslClientError> {
         let message = std::str::from_utf8(message)
             .map_err(|_| SaslClientError("the server does not speak SCRAM".to_owned()))?;
@@ -62,6 +64,7 @@ impl ScramClient {
         }
     }
 
+    // RENAME prove build_proof_message
     fn prove(&mut self, message: &str) -> Result<Vec<u8>, SaslClientError> {
         let Some(server) = ServerFirst::read(message) else {
             return Err(SaslClientError(
@@ -96,3 +99,4 @@ impl ScramClient {
         Ok(format!("{without_proof},p={}", base64(&proof)).into_bytes())
     }
 }
+// RENAME all is_ours nonce_matches

@@ -39,6 +39,7 @@ pub(super) fn base64(bytes: &[u8]) -> String {
     Base64::encode_string(bytes)
 }
 
+// RENAME nonce parse_nonce
 fn nonce(part: &str) -> Option<&str> {
     let nonce = part.strip_prefix("r=")?;
     let is_printable = nonce.bytes().all(|byte| byte.is_ascii_graphic());
@@ -131,6 +132,7 @@ impl<'a> ClientFinal<'a> {
 }
 
 /// Parses the server-final message into its signature or its error.
+// RENAME server_signature parse_server_signature
 pub(super) fn server_signature(message: &str) -> Result<Vec<u8>, String> {
     let first = message.split(',').next().unwrap_or_default();
     if let Some(error) = first.strip_prefix("e=") {
@@ -206,3 +208,4 @@ mod tests {
         assert_eq!(server_signature("v=YQ==,x=1"), Ok(b"a".to_vec()));
     }
 }
+// RENAME all act_as authorization_id

@@ -45,6 +45,7 @@ impl ScramServer {
         }
     }
 
+    // RENAME next handle_message
     pub(crate) fn next(&mut self, message: &[u8], users: &dyn CredentialStore) -> Step {
         let step = match (std::str::from_utf8(message), &self.challenge) {
             (Err(_), _) => Err(invalid_credentials("the SCRAM message is not UTF-8")),
@@ -61,7 +62,9 @@ impl ScramServer {
         step.unwrap_or_else(Step::Failed)
     }
 
-    /// As in Kafka, an unknown user is rejected here, without a challenge.
+    /// Handles the client-first message and returns the challenge. As in Kafka, an unknown user is
+    /// rejected at this point, without a challenge.
+    // RENAME first handle_client_first
     fn first(
         &mut self,
         message: &str,
@@ -122,6 +125,7 @@ impl ScramServer {
 
     /// Looks up the keys and identity of a user or delegation token. A token authenticates its
     /// owner until it expires.
+    // RENAME find find_credentials
     fn find(
         &self,
         name: &str,
@@ -178,3 +182,8 @@ fn invalid_credentials(why: &str) -> AuthenticationFailure {
         ..AuthenticationFailure::public(why)
     }
 }
+// RENAME all why reason
+// RENAME all shown display_name
+// RENAME all refusal failure
+// RENAME all proven authenticated
+// RENAME all last client_final

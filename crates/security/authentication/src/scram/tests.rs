@@ -243,7 +243,7 @@ fn debug_output_hides_secrets() {
 }
 
 #[test]
-fn repeated_nonce_of_old_librdkafka_is_accepted_with_correct_password() {
+fn old_librdkafka_duplicated_nonce_is_accepted_if_password_is_correct() {
     let users = single_user("alice", Hash::Sha256, "secret");
     let is_accepted = |nonce: &str, password: &str| {
         let mut server = SaslServer::new(Mechanism::Scram(Hash::Sha256), "server".to_owned());
@@ -267,3 +267,10 @@ fn repeated_nonce_of_old_librdkafka_is_accepted_with_correct_password() {
     assert!(!is_accepted("otherclientserver", "secret"));
     assert!(!is_accepted("clientclient", "secret"));
 }
+// RENAME all answer response
+// RENAME all proven identity
+// RENAME all refusal failure
+// RENAME all said to_text
+// RENAME all known valid
+// RENAME all why expected
+// RENAME all shown debug_output

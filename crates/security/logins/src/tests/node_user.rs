@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// A node whose listener CLIENTS has a login module with the user `node`, but which connects
-/// through other listeners.
+/// Returns a node whose CLIENTS listener has a login module with the user `node`. Its inter-broker
+/// connections use another listener.
 pub(super) fn node(controller_listeners: &str) -> Fixture {
     let module = "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
                   required username=\"node\" password=\"secret\";";
@@ -49,3 +49,4 @@ fn metadata_credentials_replace_configured_password() {
     let new = credentials(SCRAM, "node", "new");
     bench.log_in(&new).expect("authenticated");
 }
+// RENAME all bench fixture

@@ -51,7 +51,7 @@ fn removal(user: &str) -> Record {
 }
 
 #[test]
-fn snapshot_user_may_vote_but_other_requests_await_verification() {
+fn user_from_snapshot_may_vote_but_other_requests_are_deferred() {
     for (change, is_valid) in [
         (scram_user("bob", "unrelated"), true),
         (scram_user("alice", "changed"), false),
@@ -111,7 +111,7 @@ fn token_expired_since_snapshot_allows_no_requests() {
 }
 
 #[test]
-fn configured_password_overrides_snapshot_and_survives_catch_up() {
+fn configured_password_is_accepted_before_and_after_catch_up() {
     let mut bench = restarted_controller(&[scram_user("node", "stale")]);
     let with = |password| credentials(SCRAM, "node", password);
     assert!(bench.log_in(&with("stale")).is_err());
@@ -122,3 +122,4 @@ fn configured_password_overrides_snapshot_and_survives_catch_up() {
     bench.log_in(&with("new")).expect("in the metadata");
     assert!(bench.log_in(&with("stale")).is_err());
 }
+// RENAME all bench fixture

@@ -126,3 +126,5 @@ fn suppressed_failures_are_reported_at_window_end_and_shutdown() {
         assert!(matches!(&reports[..], [last] if last.ends_with("[39 suppressed]")));
     }
 }
+// RENAME all bench fixture
+// RENAME all why reason
