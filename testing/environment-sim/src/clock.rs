@@ -19,6 +19,7 @@ pub(crate) fn wall(simulation: Instant) -> Timestamp {
 
 /// A clock's drift, and the simulation time and local time at which it took effect.
 #[derive(Clone, Copy, Default, Debug)]
+// RENAME Rate ClockRate
 struct Rate {
     simulation: u64,
     local: u64,
@@ -34,6 +35,7 @@ pub struct SimClock {
 }
 
 impl Rate {
+    // RENAME local to_local_time
     fn local(self, simulation: u64) -> u64 {
         let since = i128::from(simulation) - i128::from(self.simulation);
         let elapsed = since * i128::from(1_000_000 + self.drift_per_million) / 1_000_000;
@@ -71,11 +73,13 @@ impl SimClock {
     }
 
     /// Converts a simulation time to this process's monotonic time.
+    // RENAME local to_local_time
     pub(crate) fn local(&self, simulation: Instant) -> Instant {
         Instant(self.rate().local(simulation.0))
     }
 
     /// Returns the earliest simulation time at which the monotonic clock has reached `local`.
+    // RENAME simulation to_simulation_time
     pub(crate) fn simulation(&self, local: Instant) -> Instant {
         let rate = self.rate();
         if local == Instant::NEVER || (rate.drift_per_million == 0 && rate.local == rate.simulation)

@@ -41,6 +41,7 @@ struct Lookup {
 
 /// The name servers and name caches of all processes.
 #[derive(Debug, Default)]
+// RENAME Names NameResolver
 pub(crate) struct Names {
     servers: BTreeMap<ProcessId, NameServer>,
     /// The last lookup by process, run and host. A restart empties the cache.
@@ -52,8 +53,8 @@ impl Names {
         self.servers.insert(process, server);
     }
 
-    /// Starts a lookup or joins the one in flight. Returns when a dial can continue, and with which
-    /// address.
+    /// Starts a name lookup, or joins the one in flight. Returns the time at which the connection
+    /// attempt can continue, and the address that it uses.
     pub(crate) fn resolve(&mut self, now: Instant, node: NodeId, host: &str) -> (Instant, Address) {
         let server = self.servers.get(&node.process).copied().unwrap_or_default();
         let key = (node.process, node.run, host.to_owned());
@@ -97,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_first_dial_waits_for_a_slow_name_server() {
+    fn only_first_connection_attempt_waits_for_slow_name_server() {
         let mut names = Names::default();
         names.set_server(NODE.process, server(5_000, false));
         let mut resolve = |millis| names.resolve(at(millis), NODE, "a");

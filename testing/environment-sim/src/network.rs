@@ -27,7 +27,7 @@ pub struct NetworkSettings {
     /// Probability that a send breaks its connection. The data in flight is either lost, or
     /// delivered even though the sender sees the connection close.
     pub break_per_million: u32,
-    /// Probability that a send permanently silences that direction of the connection.
+    /// Probability that a send makes that direction of the connection drop all further data.
     pub stall_per_million: u32,
     /// Probability that a dial is refused even though the listener is up.
     pub refuse_per_million: u32,
@@ -85,6 +85,7 @@ pub(crate) enum Packet {
 
 /// The end of a connection that data travels to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Toward Destination
 pub(crate) enum Toward {
     Server,
     Client,
@@ -95,6 +96,7 @@ pub(crate) enum Toward {
 pub(crate) struct Direction {
     last_arrival: Instant,
     /// Packets held back by a network partition.
+    // RENAME held held_packets
     pub(crate) held: VecDeque<Packet>,
     /// Whether this direction drops everything from now on.
     pub(crate) is_silent: bool,
@@ -118,7 +120,8 @@ impl Direction {
         self.last_arrival = self.last_arrival.min(now);
     }
 
-    /// Delays everything that is sent from now on by the time that a transmission takes.
+    /// Occupies this direction for `duration`, the time to transmit a packet, which delays all
+    /// later packets.
     pub(crate) fn occupy(&mut self, now: Instant, duration: Duration) {
         self.last_arrival = self.last_arrival.max(now) + duration;
     }

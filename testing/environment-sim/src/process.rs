@@ -65,6 +65,7 @@ pub(crate) struct RunningNode {
     pub(crate) name: Arc<str>,
     pub(crate) node: Arc<dyn Node>,
     pub(crate) listeners: Vec<SimListener>,
+    // RENAME due next_tick_at
     pub(crate) due: Instant,
     /// The time of the last tick, and how many times it has repeated at that time.
     pub(crate) last_tick: (Instant, u32),
@@ -77,7 +78,8 @@ pub(crate) struct RunningNode {
 pub(crate) struct OutgoingConnection {
     pub(crate) machine: Peer,
     pub(crate) link: Option<LinkId>,
-    /// Numbers the dials, so that the result of an abandoned dial is ignored.
+    /// The number of the latest connection attempt, so that the result of an abandoned one is
+    /// ignored.
     pub(crate) dial: u64,
     /// The address of the last dial.
     pub(crate) address: Address,
@@ -104,7 +106,7 @@ pub(crate) struct Process {
     pub(crate) slowness: Duration,
     pub(crate) budget: Arc<Budget>,
     pub(crate) exited: Option<String>,
-    /// The credentials with which it authenticates to other processes.
+    /// The credentials with which this process authenticates to other processes.
     pub(crate) credentials: NodeCredentials,
 }
 

@@ -38,9 +38,11 @@ impl Random {
         self.below(1_000_000) < u64::from(per_million)
     }
 
-    /// Returns a duration in `least..most`.
+    /// Returns a duration in `min..max`.
     pub fn between(&mut self, least: Duration, most: Duration) -> Duration {
         let width = most.saturating_sub(least).as_nanos();
         least + Duration::from_nanos(self.below(u64::try_from(width).unwrap_or(u64::MAX)))
     }
 }
+// RENAME all least min
+// RENAME all most max

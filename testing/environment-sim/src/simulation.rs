@@ -75,11 +75,11 @@ pub(crate) enum SimEvent {
     Tick(NodeId),
     /// A flush or another job is due to complete.
     DiskWorkDone(NodeId, JobId, DiskWork),
-    /// The disk operations of the wait with this number have completed.
+    /// A disk wait, identified by its number, has ended.
     DiskWaitEnded(ProcessId, u64),
     /// An event that has waited for a disk or for its thread.
     Deliver(NodeId, Thread, Trigger, Event),
-    /// The outputs of a call that has waited for its disk.
+    /// The outputs of a call into a node, which were delayed until its disk operations completed.
     Execute(NodeId, Vec<Output>),
     /// A connection attempt reaches its destination.
     DialArrived(NodeId, PeerKey, u64),
@@ -99,6 +99,7 @@ pub(crate) enum SimEvent {
     FromZookeeper(NodeId, ZookeeperEvent),
 }
 
+// RENAME Scheduled ScheduledEvent
 struct Scheduled {
     at: Instant,
     /// The insertion order, which breaks ties.
@@ -155,6 +156,7 @@ pub struct Simulation {
 }
 
 /// A node that ticks this many times without time advancing is considered to be in a busy loop.
+// RENAME TICKS_AT_ONCE_MAX TICKS_PER_INSTANT_MAX
 const TICKS_AT_ONCE_MAX: u32 = 10_000;
 
 const START: Instant = Instant(1_000_000_000);
@@ -418,6 +420,7 @@ impl Simulation {
     }
 
     /// Returns the monotonic time of a process.
+    // RENAME instant_of local_instant
     fn instant_of(&self, id: ProcessId) -> Instant {
         self.process(id).clock.local(self.now)
     }
@@ -531,3 +534,9 @@ impl Simulation {
 
 #[cfg(test)]
 mod tests;
+// RENAME all what text
+// RENAME all happening event
+// RENAME all parcel packet
+// RENAME all stirred connection
+// RENAME all again repeats
+// RENAME all id_of_job job_id

@@ -81,3 +81,4 @@ pub(crate) fn digest(start: u64, bytes: &[u8]) -> u64 {
         .fold(digest, |digest, &byte| mix(digest, u64::from(byte)));
     mix(digest, bytes.len() as u64)
 }
+// RENAME all what text

@@ -13,7 +13,6 @@ use crate::resource::{CLUSTER_NAME, Operation, PatternType, Permission, Resource
 /// Maximum number of ACLs that one request may delete.
 pub const DELETED_ACLS_MAX: usize = 10_000;
 /// First `metadata.version` level that allows address ranges as hosts.
-// RENAME RANGES_LEVEL ADDRESS_RANGES_MIN_LEVEL
 const RANGES_LEVEL: i16 = 32;
 
 /// The reason why an ACL cannot be created.

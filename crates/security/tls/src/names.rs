@@ -31,6 +31,7 @@ pub fn subject(certificate: &CertificateDer<'_>) -> Option<String> {
 
 /// Quotes, truncates and escapes a name for a message, because an unauthenticated peer may have
 /// chosen it.
+// RENAME quoted quote_name
 pub(crate) fn quoted(name: &X509Name<'_>) -> String {
     let name = format!("{:.QUOTED_CHARS_MAX$}", distinguished_name(name));
     format!("\"{}\"", name.escape_debug())
@@ -47,6 +48,7 @@ pub(crate) fn relative_name(name: &RelativeDistinguishedName<'_>) -> String {
     values.join("+")
 }
 
+// RENAME value format_attribute
 fn value(attribute: &AttributeTypeAndValue<'_>) -> String {
     let number = attribute.attr_type().to_id_string();
     let keyword = KEYWORDS.iter().find(|(known, _)| *known == number);
@@ -62,6 +64,7 @@ fn value(attribute: &AttributeTypeAndValue<'_>) -> String {
 }
 
 /// Returns an attribute value as text, or `None` if it is not a string.
+// RENAME text attribute_text
 pub(crate) fn text(value: &Any<'_>) -> Option<String> {
     let is_text = value.class() == Class::Universal
         && matches!(
@@ -128,3 +131,7 @@ qr3AFHJSrqL4FAIgUJUPrtxoIAYpDOKn0UmgvruO7+Bnnmek8elQ+Qztc0Y=
         assert_eq!(subject(&CertificateDer::from(vec![1, 2])), None);
     }
 }
+// RENAME all known known_oid
+// RENAME all place index
+// RENAME all number oid
+// RENAME all lead leading

@@ -42,7 +42,8 @@ pub(crate) enum Rejection {
     NotYetValid,
     #[error("highwater.ssl.crl.location revokes it or a CA certificate in its chain")]
     Revoked,
-    /// Another trust store or other revocation lists might accept the chain.
+    /// The chain is rejected, but a different trust store or different revocation lists might
+    /// accept it.
     #[error("{0}")]
     Untrusted(String),
     /// The chain itself is unacceptable.
@@ -162,7 +163,7 @@ fn unsupported_extension(certificate: &X509Certificate<'_>) -> Option<Rejection>
     Some(invalid(certificate, &problem))
 }
 
-/// Searches the issuers that the chain names for the cause of a failure.
+/// Examines the issuers named in the chain to find the cause of a validation failure.
 fn check_issuers(chain: &[PeerCertificate<'_>], trust: &TrustStore) -> Result<(), Rejection> {
     let names: Vec<String> = chain
         .iter()

@@ -1,7 +1,8 @@
 //! Certificate revocation lists (CRLs).
 //!
-//! `webpki` has its own support, but it rejects lists of version 1, which `openssl ca -gencrl`
-//! writes without a CRL number, and it verifies the signature of a list again in every handshake.
+//! The CRL support in `webpki` is not used, for two reasons: it rejects version 1 lists, which
+//! `openssl ca -gencrl` writes if there is no CRL number, and it verifies a list's signature again
+//! in every handshake.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::OnceLock;
@@ -25,12 +26,13 @@ pub struct RevocationLists {
 }
 
 #[derive(Debug)]
+// RENAME List RevocationList
 struct List {
     /// The issuer's name, for messages.
     issuer: String,
     signed: SignedData,
-    /// The public key that has verified the signature. The issuer may be an intermediate CA that
-    /// only a handshake supplies.
+    /// The public key that verified the signature, cached on first use. It is not known at load
+    /// time, because the issuer may be an intermediate CA that is only presented in a handshake.
     signer: OnceLock<Vec<u8>>,
     next_update: Option<ASN1Time>,
     scope: Scope,
@@ -130,7 +132,8 @@ impl RevocationLists {
 }
 
 impl List {
-    /// The error text continues a sentence about the list.
+    /// Converts a parsed list. The error text is a predicate, to be appended to "the list of
+    /// ISSUER".
     fn new(list: &CertificateRevocationList<'_>) -> Result<Self, String> {
         let signed =
             SignedData::from_der(list.as_raw()).map_err(|error| format!("is corrupt: {error}"))?;
@@ -194,6 +197,7 @@ impl List {
     }
 }
 
+// RENAME unsupported unsupported_extension_message
 fn unsupported(extension: &x509_parser::prelude::X509Extension<'_>) -> String {
     format!(
         "has the unsupported extension {}. Use a complete list instead of a delta list, an \
@@ -237,3 +241,4 @@ fn point_names(point: &DistributionPointName<'_>) -> Vec<String> {
         }
     }
 }
+// RENAME all of_entries entry_extensions

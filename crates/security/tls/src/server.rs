@@ -50,7 +50,8 @@ pub fn server_config(tls: ServerTls) -> Result<Arc<ServerConfig>, String> {
         )))
     };
     let mut config = builder.with_cert_resolver(keys::resolver(tls.identity)?);
-    // A resumed session skips certificate verification, so it would outlive the expiry of a list.
+    // A resumed session skips certificate verification, so it could be used after a revocation list
+    // has expired.
     if checks_revocation {
         config.session_storage = Arc::new(NoServerSessionStorage {});
     }

@@ -69,3 +69,5 @@ impl EnabledProtocols {
         }
     }
 }
+// RENAME all wanted enabled
+// RENAME all is_wanted is_enabled

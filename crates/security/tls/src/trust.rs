@@ -74,7 +74,8 @@ pub fn anchors_for_host(
     trusted
 }
 
-/// Trusted certificates. Each one authenticates itself; only CAs authenticate others.
+/// The trusted certificates. A peer may present any of them as its own certificate, but only CAs
+/// can vouch for other certificates.
 #[derive(Debug)]
 pub(crate) struct TrustStore {
     trusted: Vec<CertificateDer<'static>>,
@@ -237,8 +238,10 @@ impl TrustStore {
             .try_for_each(|pair| lists.check(pair[0], pair[1], now))
     }
 
-    /// Checks that no list revokes a trusted certificate or a CA above it. Such a certificate does
-    /// not need a list. Its CAs are looked up in the trust store and in the presented chain.
+    /// Checks that no revocation list revokes a trusted certificate or one of its issuers. A
+    /// missing list is not an error for these certificates. The issuers are looked up in the trust
+    /// store and in the presented chain.
+    // RENAME check_not_listed check_not_revoked
     fn check_not_listed(
         &self,
         trusted: &X509Certificate<'_>,
@@ -310,3 +313,4 @@ impl ExtendedKeyUsageValidator for Role {
         }
     }
 }
+// RENAME all own leaf

@@ -15,6 +15,7 @@ const ADD_SIGNER: &str = "Add the certificate that signs it";
 
 /// Returns two pairs. In the first, the client presents `peer` to a server that trusts `trusted`.
 /// In the second, the roles are reversed.
+// RENAME pairs pairs_in_both_roles
 fn pairs(peer: &Identity, trusted: &[CertificateDer<'static>], tls_1_3: bool) -> [Pair; 2] {
     let pair = |mut client: tls::ClientTls, server| {
         client.offered = EnabledProtocols {
@@ -46,6 +47,7 @@ fn assert_accepted(peer: &Identity, trusted: &[CertificateDer<'static>]) {
 
 /// Returns why servers and clients reject a peer that presents `presented` and signs with
 /// `shared.key`, which need not match it.
+// RENAME rejections rejection_messages
 fn rejections(
     presented: &[CertificateDer<'static>],
     trusted: &[CertificateDer<'static>],
@@ -98,7 +100,7 @@ fn trusted_end_entity_authenticates_only_itself() {
 }
 
 #[test]
-fn end_entity_of_a_trusted_ca_cannot_sign() {
+fn certificate_signed_by_end_entity_is_rejected() {
     for name in ["by-v1", "by-no-cert-sign", "by-v1-named-root"] {
         assert_rejected(name, &chain("root"), "is not a CA");
     }
@@ -201,7 +203,7 @@ fn openssl_trust_attributes_are_not_reported_as_corruption() {
         tls::trusted(pem.as_bytes(), None)
     };
     assert_eq!(read(&[]), Ok(chain("root")));
-    // What `openssl x509 -addreject clientAuth` appends.
+    // The bytes that `openssl x509 -addreject clientAuth` appends.
     let rejects_clients = [0x30, 12, 0xa0, 10, 6, 8, 0x2b, 6, 1, 5, 5, 7, 3, 2];
     let why = read(&rejects_clients).expect_err("an error").to_string();
     assert!(why.contains("trust attributes"), "{why}");
@@ -251,7 +253,7 @@ fn overlong_chain_is_rejected() {
 }
 
 #[test]
-fn common_name_is_host_name_without_dns_names() {
+fn common_name_is_used_as_host_name_if_there_are_no_dns_names() {
     for (name, host, is_accepted) in [
         ("v1", "v1", true),
         ("v1", "other", false),
@@ -349,3 +351,4 @@ fn end_entity_is_trust_anchor_only_for_its_own_host() {
         [chain("root"), chain("ip-only")].concat()
     );
 }
+// RENAME all why message

@@ -57,7 +57,7 @@ fn listed_certificates_are_rejected() {
 }
 
 #[test]
-fn revoked_intermediate_ca_authenticates_no_peer() {
+fn peer_signed_by_revoked_intermediate_ca_is_rejected() {
     for trusted in [&["root"][..], &["root", "intermediate"], &["intermediate"]] {
         assert_outcome(
             "by-intermediate",
@@ -75,7 +75,7 @@ fn revoked_intermediate_ca_authenticates_no_peer() {
 }
 
 #[test]
-fn revoked_ca_above_a_trusted_certificate_authenticates_no_peer() {
+fn peer_is_rejected_if_issuer_of_trusted_certificate_is_revoked() {
     for trusted in [
         &["root", "intermediate", "issuing"][..],
         &["issuing"],
@@ -209,3 +209,4 @@ fn sessions_are_not_resumed_while_revocation_is_checked() {
         }
     }
 }
+// RENAME all why message

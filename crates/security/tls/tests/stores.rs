@@ -140,3 +140,10 @@ fn requiring_client_certificates_needs_trust_store() {
     let why = config.expect_err("refused");
     assert!(why.contains("none is trusted"), "{why}");
 }
+// RENAME all folder dir
+// RENAME all found loaded
+// RENAME all own leaf
+// RENAME all refused error_for
+// RENAME all whole content
+// RENAME all cut position
+// RENAME all why message

@@ -61,6 +61,7 @@ fn write_page(bytes: &mut Vec<u8>, page: usize, content: &[u8]) {
 }
 
 /// Replaces the corruption records in a byte range with those from `new`.
+// RENAME local place range
 fn replace_originals(meant: &mut OriginalBytes, place: Range<usize>, new: &OriginalBytes) {
     meant.retain(|byte, _| !place.contains(byte));
     meant.extend(new.range(place).map(|(byte, it)| (*byte, *it)));
@@ -109,6 +110,7 @@ impl Content {
         self.originals.retain(|place, _| *place < len);
     }
 
+    // RENAME touch mark_dirty
     fn touch(&mut self, start: usize, end: usize) {
         self.version += 1;
         self.changed_from = self.changed_from.min(start);
@@ -222,6 +224,7 @@ impl Content {
 
     /// Returns the lowest position that may have changed since the last call, and the content
     /// without injected corruption.
+    // RENAME local meant original
     pub(crate) fn changes(&mut self) -> (usize, Cow<'_, [u8]>) {
         let from = std::mem::replace(&mut self.changed_from, usize::MAX);
         if self.originals.is_empty() {
@@ -262,6 +265,7 @@ impl Content {
     }
 }
 
+// RENAME local place offset
 fn corrupt_bytes(there: &mut [u8], meant: &mut OriginalBytes, start: usize, bytes: &[u8]) {
     for ((place, there), &byte) in there.iter_mut().enumerate().skip(start).zip(bytes) {
         let written = *meant.entry(place).or_insert(*there);
@@ -271,3 +275,8 @@ fn corrupt_bytes(there: &mut [u8], meant: &mut OriginalBytes, start: usize, byte
         *there = byte;
     }
 }
+// RENAME all meant originals
+// RENAME all place index
+// RENAME all left surviving
+// RENAME all wanted new_len
+// RENAME all there target

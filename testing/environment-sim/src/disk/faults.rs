@@ -211,3 +211,6 @@ impl SimDisk {
         });
     }
 }
+// RENAME all place index
+// RENAME all damage corruption
+// RENAME all damaged corrupted

@@ -166,3 +166,6 @@ impl File for SimFile {
         self
     }
 }
+// RENAME all left remaining
+// RENAME all some prefix
+// RENAME all more growth

@@ -59,6 +59,7 @@ pub struct DiskFault {
 
 /// The synchronous operations that [`SimDisk::observe`] has seen.
 #[derive(Debug, Default)]
+// RENAME Activity DiskActivity
 pub(crate) struct Activity {
     pub(crate) writes: usize,
     /// The paths of the flushed files and directories.
@@ -150,6 +151,7 @@ fn path_components(path: &Path) -> Vec<String> {
 /// The default capacity, 1 TiB.
 const CAPACITY: u64 = 1 << 40;
 
+// RENAME text path_to_string
 fn text(path: &Path) -> String {
     path.to_string_lossy().into_owned()
 }
@@ -225,7 +227,8 @@ impl SimDisk {
             .collect()
     }
 
-    /// Calls `look` with the current content of a file. Returns `None` if the file does not exist.
+    /// Calls `inspector` with the current content of a file. Returns `None` if the file does not
+    /// exist.
     pub fn inspect<T>(&self, path: &Path, look: impl FnOnce(&[u8]) -> T) -> Option<T> {
         let state = self.state();
         let file = state.tree.file(&path_components(path)).ok()?;
@@ -424,3 +427,5 @@ impl Drop for Lock {
 
 #[cfg(test)]
 mod tests;
+// RENAME all look inspector
+// RENAME all place index

@@ -11,17 +11,17 @@ fn path(text: &str) -> &Path {
 #[test]
 fn process_crash_keeps_all_data_and_releases_lock() {
     let disk = SimDisk::new();
-    disk.create_dir_all(path("/d")).expect("made");
+    disk.create_dir_all(path("/d")).expect("created");
     let held = disk.lock(path("/d/.lock")).expect("free");
     assert!(disk.lock(path("/d/.lock")).is_err());
-    let boot = disk.boot_and_mount_id(path("/d")).expect("known");
+    let boot = disk.boot_and_mount_id(path("/d")).expect("a boot and mount ID");
     disk.open(path("/d/f"), OpenMode::Create)
-        .expect("made")
+        .expect("created")
         .write_all_at(&[b"abc"], 2)
         .expect("written");
     disk.crash(Crash::Process, &mut Random::new(1));
-    assert_eq!(disk.read(path("/d/f")).expect("there"), b"\0\0abc");
-    assert_eq!(disk.boot_and_mount_id(path("/d")).expect("known"), boot);
+    assert_eq!(disk.read(path("/d/f")).expect("the file exists"), b"\0\0abc");
+    assert_eq!(disk.boot_and_mount_id(path("/d")).expect("a boot and mount ID"), boot);
     let _again = disk.lock(path("/d/.lock")).expect("free again");
     drop(held);
 }
@@ -32,8 +32,8 @@ fn machine_crash_keeps_flushed_data_and_random_part_of_rest() {
     let mut missing = 0;
     for seed in 0..300 {
         let disk = SimDisk::new();
-        disk.create_dir_all(path("/d")).expect("made");
-        let file = disk.open(path("/d/f"), OpenMode::Create).expect("made");
+        disk.create_dir_all(path("/d")).expect("created");
+        let file = disk.open(path("/d/f"), OpenMode::Create).expect("created");
         file.write_all_at(&[&[1; 6000]], 0).expect("written");
         file.sync_data().expect("flushed");
         if seed % 2 == 0 {
@@ -68,7 +68,7 @@ fn unflushed_rename_leaves_old_or_new_content() {
     for seed in 0..50 {
         let disk = SimDisk::new();
         disk.write_atomically(path("/f"), b"old").expect("written");
-        let file = disk.open(path("/f.tmp"), OpenMode::Truncate).expect("made");
+        let file = disk.open(path("/f.tmp"), OpenMode::Truncate).expect("created");
         file.write_all_at(&[b"new"], 0).expect("written");
         file.sync_data().expect("flushed");
         disk.rename(path("/f.tmp"), path("/f")).expect("renamed");
@@ -81,7 +81,7 @@ fn unflushed_rename_leaves_old_or_new_content() {
 #[test]
 fn flush_covers_only_writes_made_before_it_started() {
     let disk = SimDisk::new();
-    let file = disk.open(path("/f"), OpenMode::Create).expect("made");
+    let file = disk.open(path("/f"), OpenMode::Create).expect("created");
     disk.sync_dir(path("/")).expect("flushed");
     file.write_all_at(&[&[1; 100]], 0).expect("written");
     let file = file.as_any().downcast_ref::<SimFile>().expect("simulated");
@@ -103,7 +103,7 @@ fn flush_covers_only_writes_made_before_it_started() {
         };
         drop(state);
         copy.crash(Crash::Machine, &mut Random::new(seed));
-        let content = copy.read(path("/f")).expect("there");
+        let content = copy.read(path("/f")).expect("the file exists");
         assert!(content[..50].iter().all(|&b| b == 1) && content.len() >= 100);
         late.insert(content[50]);
     }
@@ -113,7 +113,7 @@ fn flush_covers_only_writes_made_before_it_started() {
 #[test]
 fn failed_flush_can_lose_data_and_full_disk_rejects_writes() {
     let disk = SimDisk::new();
-    let file = disk.open(path("/f"), OpenMode::Create).expect("made");
+    let file = disk.open(path("/f"), OpenMode::Create).expect("created");
     let fault = DiskFault {
         operation: DiskOperation::Flush,
         path_contains: "f".into(),
@@ -129,7 +129,7 @@ fn failed_flush_can_lose_data_and_full_disk_rejects_writes() {
     let lost = (0..20).any(|seed| {
         let before = disk.state().contents.clone();
         disk.crash(Crash::Machine, &mut Random::new(seed));
-        let lost = disk.read(path("/f")).expect("there") != b"abc";
+        let lost = disk.read(path("/f")).expect("the file exists") != b"abc";
         disk.state().contents = before;
         lost
     });
@@ -144,11 +144,11 @@ fn failed_flush_can_lose_data_and_full_disk_rejects_writes() {
 #[test]
 fn failed_write_leaves_random_prefix() {
     let disk = SimDisk::with_random(Random::new(3));
-    let file = disk.open(path("/f"), OpenMode::Create).expect("made");
-    let content = || disk.read(path("/f")).expect("there");
+    let file = disk.open(path("/f"), OpenMode::Create).expect("created");
+    let content = || disk.read(path("/f")).expect("the file exists");
     let mut torn = BTreeSet::new();
     for _ in 0..20 {
-        file.set_len(0).expect("cut");
+        file.set_len(0).expect("truncated");
         disk.inject(DiskFault {
             operation: DiskOperation::Write,
             path_contains: "f".into(),
@@ -168,13 +168,13 @@ fn remount_loses_unflushed_data_and_changes_only_the_mount_id() {
     for seed in 0..20 {
         let disk = SimDisk::new();
         disk.write_atomically(path("/f"), b"old").expect("written");
-        let file = disk.open(path("/f"), OpenMode::ReadWrite).expect("there");
+        let file = disk.open(path("/f"), OpenMode::ReadWrite).expect("the file exists");
         file.write_all_at(&[b"new"], 3).expect("written");
         disk.remount(&mut Random::new(seed));
-        let content = disk.read(path("/f")).expect("there");
+        let content = disk.read(path("/f")).expect("the file exists");
         assert!(content.starts_with(b"old"));
         is_any_lost |= content != b"oldnew";
-        let id = disk.boot_and_mount_id(path("/")).expect("known");
+        let id = disk.boot_and_mount_id(path("/")).expect("a boot and mount ID");
         assert_eq!(id, "boot-1 mount-2");
     }
     assert!(is_any_lost);
@@ -186,15 +186,15 @@ fn restore_reverts_disk_and_wipe_empties_it() {
     disk.write_atomically(path("/f"), b"old").expect("written");
     let (copy, boot) = (
         disk.copy(),
-        disk.boot_and_mount_id(path("/")).expect("known"),
+        disk.boot_and_mount_id(path("/")).expect("a boot and mount ID"),
     );
     disk.write_atomically(path("/f"), b"new").expect("written");
     disk.write_atomically(path("/g"), b"more").expect("written");
     assert_eq!(disk.files_below(path("")), ["/f", "/g"]);
     disk.restore(&copy);
-    assert_eq!(disk.read(path("/f")).expect("there"), b"old");
+    assert_eq!(disk.read(path("/f")).expect("the file exists"), b"old");
     assert_eq!(disk.files_below(path("")), ["/f"]);
-    assert_ne!(disk.boot_and_mount_id(path("/")).expect("known"), boot);
+    assert_ne!(disk.boot_and_mount_id(path("/")).expect("a boot and mount ID"), boot);
     disk.wipe();
     assert!(disk.list(path("/")).expect("a root").is_empty());
 }
@@ -213,7 +213,7 @@ fn corruption_is_tracked_until_overwritten_or_truncated() {
         let seen = disk.inspect_changes(path("/f"), |_, bytes| bytes.to_vec());
         seen.expect("there is such a file")
     };
-    let read = || disk.read(path("/f")).expect("there");
+    let read = || disk.read(path("/f")).expect("the file exists");
     damage(DiskCorruption::BitFlip {
         position: 3,
         bit: 7,
@@ -233,12 +233,12 @@ fn corruption_is_tracked_until_overwritten_or_truncated() {
     // The corruption survives a machine crash.
     disk.crash(Crash::Machine, &mut Random::new(1));
     assert_eq!((seen(), read()[3]), (written.clone(), 3 | 128));
-    let file = disk.open(path("/f"), OpenMode::ReadWrite).expect("there");
+    let file = disk.open(path("/f"), OpenMode::ReadWrite).expect("the file exists");
     file.write_all_at(&[&written[..40]], 0).expect("written");
     assert_eq!(disk.corrupted_files(), [("/f".to_owned(), 50)]);
-    file.set_len(55).expect("cut");
+    file.set_len(55).expect("truncated");
     assert_eq!(seen(), written[..55]);
-    file.set_len(50).expect("cut");
+    file.set_len(50).expect("truncated");
     assert_eq!(disk.corrupted_files(), []);
     assert_eq!(seen(), written[..50]);
 }
@@ -250,7 +250,7 @@ fn crash_can_restore_corruption_until_overwrite_is_flushed() {
         let disk = SimDisk::new();
         disk.write_atomically(path("/f"), &written)
             .expect("written");
-        let file = disk.open(path("/f"), OpenMode::ReadWrite).expect("there");
+        let file = disk.open(path("/f"), OpenMode::ReadWrite).expect("the file exists");
         disk.corrupt(path("/f"), &DiskCorruption::LostWrite(1000..3000))
             .expect("damaged");
         file.write_all_at(&[b"more"], 6000).expect("written");
@@ -263,7 +263,7 @@ fn crash_can_restore_corruption_until_overwrite_is_flushed() {
         disk.crash(Crash::Machine, &mut Random::new(seed));
         let seen = disk.inspect_changes(path("/f"), |_, bytes| bytes[..6000].to_vec());
         assert_eq!(seen.as_ref(), Some(&written), "seed {seed}");
-        let is_as_read = disk.read(path("/f")).expect("there")[..6000] == written;
+        let is_as_read = disk.read(path("/f")).expect("the file exists")[..6000] == written;
         assert_eq!(disk.corrupted_files().is_empty(), is_as_read, "seed {seed}");
         is_as_read
     };
@@ -271,3 +271,7 @@ fn crash_can_restore_corruption_until_overwrite_is_flushed() {
     assert!((1..40).contains(&back), "{back}");
     assert!((0..40).all(|seed| after(true, seed)));
 }
+// RENAME all held lock
+// RENAME all damage corrupt
+// RENAME all back still_corrupt
+// RENAME all is_as_read is_intact

@@ -191,3 +191,6 @@ impl Tree {
             .collect()
     }
 }
+// RENAME all there existing
+// RENAME all place index
+// RENAME all found paths

@@ -15,6 +15,7 @@ use crate::network::Toward;
 use crate::process::{LinkId, NodeId, OutgoingConnection};
 
 /// Formats the outcome of a call for the trace.
+// RENAME summary format_outcome
 fn summary(outcome: &Result<Response, CallError>) -> String {
     match outcome {
         Ok(response) => {
@@ -27,6 +28,7 @@ fn summary(outcome: &Result<Response, CallError>) -> String {
 
 /// Takes the next chunk of pending data, so the caller must repeat it until the writer is empty.
 /// Returns `None` if a file range cannot be read.
+// RENAME drain take_next_chunk
 pub(super) fn drain(writer: &FrameWriter, mut advance: impl FnMut(u64)) -> Option<Bytes> {
     let mut all = Vec::new();
     let mut slices = [IoSlice::new(&[]); 64];
@@ -170,6 +172,7 @@ impl Simulation {
         }
     }
 
+    // RENAME prefetch prefetch_address
     pub(super) fn prefetch(&mut self, id: NodeId, host: &str) {
         self.names.resolve(self.now, id, host);
     }
@@ -349,3 +352,8 @@ impl Simulation {
             .push_back(ReadyConnection::Peer(client, key.clone()));
     }
 }
+// RENAME all happening event
+// RENAME all there server
+// RENAME all is_cut is_partitioned
+// RENAME all place index
+// RENAME all logins credentials

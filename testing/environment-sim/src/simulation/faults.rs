@@ -85,8 +85,8 @@ impl Simulation {
             .limit_bandwidth(from, to, bytes_per_second);
     }
 
-    /// Drops large messages to a process until [`Self::heal`], as an MTU black hole does. Each one
-    /// silences its connection.
+    /// Drops large messages to a process until [`Self::heal`], as an MTU black hole does. A
+    /// connection that drops a message delivers nothing more in that direction.
     pub fn drop_large_messages(&mut self, to: ProcessId, bytes_max: usize) {
         self.trace.line(
             self.now,
@@ -95,8 +95,8 @@ impl Simulation {
         self.route_faults.limit_size(to, bytes_max);
     }
 
-    /// Silences the open connections between a process and all others for good, as a router that
-    /// loses its state does. New connections work.
+    /// Makes the open connections between a process and all other processes drop their data
+    /// permanently, as when a router loses its state. New connections work.
     pub fn silence_connections(&mut self, id: ProcessId) {
         self.trace
             .line(self.now, &format_args!("connections of {id} go silent"));
@@ -252,3 +252,5 @@ impl Simulation {
         environment::Disk::remove_file(&self.process(id).disk, path)
     }
 }
+// RENAME all damage corruption
+// RENAME all waits has_queued_events

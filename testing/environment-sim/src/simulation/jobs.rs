@@ -113,3 +113,8 @@ impl Simulation {
         }
     }
 }
+// RENAME all begun pending
+// RENAME all least min
+// RENAME all most max
+// RENAME all slower extra_delay
+// RENAME all went suffix

@@ -123,6 +123,8 @@ impl Simulation {
     }
 
     /// Schedules the delivery of a packet, splitting it further if the bandwidth is limited.
+    // RENAME local packet chunk
+    // RENAME local parcel payload
     pub(super) fn dispatch(&mut self, id: LinkId, toward: Toward, parcel: Packet) {
         match (self.time_per_byte(id, toward), parcel) {
             (Some(time_per_byte), Packet::Bytes(mut bytes)) => {
@@ -141,8 +143,8 @@ impl Simulation {
 
     /// Returns the transmission time of one byte, or `None` if the bandwidth is not limited.
     ///
-    /// A message gets an equal share with the connections that are busy on its route when it is
-    /// sent, and keeps that share.
+    /// The bandwidth is divided equally among the connections that are busy on the route when a
+    /// message is sent. The message keeps its share until it is delivered.
     fn time_per_byte(&self, id: LinkId, toward: Toward) -> Option<Duration> {
         let route = self.links.get(&id)?.route(toward);
         let bytes_per_second = self.route_faults.bandwidth(route)?;
@@ -158,7 +160,8 @@ impl Simulation {
         Some(Duration::from_secs(1) * shares / bytes_per_second.get())
     }
 
-    /// Delivers the packets in flight on routes with limited bandwidth now, in their order.
+    /// Immediately delivers, in order, the packets that are in flight on routes with limited
+    /// bandwidth.
     pub(super) fn expedite_limited_routes(&mut self) {
         let mut scheduled = std::mem::take(&mut self.heap).into_vec();
         for std::cmp::Reverse(next) in &mut scheduled {
@@ -224,6 +227,7 @@ impl Simulation {
 
     /// Handles the crash of one end of a link. The other end is notified unless the whole machine
     /// has crashed.
+    // RENAME drop_end on_endpoint_crash
     pub(super) fn drop_end(&mut self, id: LinkId, dead: ProcessId, crash: Crash) {
         let Some(link) = self.links.get(&id) else {
             return;
@@ -455,3 +459,7 @@ impl Simulation {
         any
     }
 }
+// RENAME all parcel packet
+// RENAME all parcels packets
+// RENAME all happening event
+// RENAME all is_cut is_partitioned

@@ -149,3 +149,5 @@ impl Simulation {
             .is_none_or(|node| node.stopped)
     }
 }
+// RENAME all firsts initial_outputs
+// RENAME all first outputs

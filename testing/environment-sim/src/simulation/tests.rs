@@ -25,6 +25,7 @@ type PendingResponses = (u64, BTreeMap<u64, (RequestId, Bytes)>);
 
 /// Appends eight bytes of each request to a file. Responds after a flush, or immediately if
 /// `flushes` is false.
+// RENAME Register NumberStore
 struct Register {
     disk: SimDisk,
     flushes: bool,
@@ -184,6 +185,7 @@ fn start_register(simulation: &mut Simulation, register: ProcessId, flushes: boo
     );
 }
 
+// RENAME history run_history
 fn history(seed: u64, flushes: bool, crash: Crash) -> History {
     let network = NetworkSettings {
         slow_per_million: 10_000,
@@ -236,12 +238,13 @@ fn history(seed: u64, flushes: bool, crash: Crash) -> History {
 }
 
 impl History {
+    // RENAME lost lost_writes
     fn lost(&self) -> Vec<u64> {
         let content = self
             .simulation
             .disk(self.register)
             .read(Path::new(PATH))
-            .expect("there");
+            .expect("the file exists");
         let kept: BTreeSet<u64> = content
             .chunks_exact(8)
             .map(|n| u64::from_be_bytes(n.try_into().expect("eight")))
@@ -457,7 +460,7 @@ fn one_way_partition_holds_responses_until_healed() {
                 let content = simulation
                     .disk(register)
                     .inspect(Path::new(PATH), <[u8]>::len);
-                content.expect("there")
+                content.expect("the file exists")
             };
             let before = size(simulation);
             simulation.run_for(Duration::from_millis(500));
@@ -512,7 +515,7 @@ fn broken_connections_reorder_but_never_duplicate_requests() {
         let content = simulation
             .disk(register)
             .read(Path::new(PATH))
-            .expect("there");
+            .expect("the file exists");
         let mut numbers: Vec<u64> = content
             .chunks_exact(8)
             .map(|n| u64::from_be_bytes(n.try_into().expect("eight")))
@@ -536,3 +539,9 @@ fn broken_connections_reorder_but_never_duplicate_requests() {
         "{seen:?}"
     );
 }
+// RENAME all answer response
+// RENAME all ticket job
+// RENAME all seen outcomes
+// RENAME all held_up slowed
+// RENAME all unknown stored_counts
+// RENAME all written stats

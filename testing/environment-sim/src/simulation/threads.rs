@@ -88,7 +88,8 @@ pub enum Trigger {
     Stop,
 }
 
-/// The synchronous flushes of one call into a node that is neither stopping nor exiting.
+/// The synchronous flushes made during one call into a node. Calls into a node that is stopping or
+/// exiting are not recorded.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct BlockingFlush {
     /// The name of the process and the node.
@@ -164,13 +165,15 @@ impl Simulation {
         }
     }
 
-    /// Returns the distinct calls that have flushed so far, at any latency.
+    /// Returns the distinct calls into nodes that have flushed synchronously so far, regardless of
+    /// the disk latency.
     #[must_use]
     pub fn blocking_flushes(&self) -> &BTreeSet<BlockingFlush> {
         &self.blocking_flushes
     }
 
-    /// Returns the thread on which a node does the work that a broker does on `thread`.
+    /// Maps a broker thread to the thread that does the same work in this node. A controller does
+    /// everything on the control thread.
     fn thread_of(&self, id: NodeId, thread: Thread) -> Thread {
         let node = self.process(id.process).nodes.get(id.node);
         match node.and_then(|node| node.name.rsplit('/').next()) {
@@ -317,6 +320,7 @@ impl Simulation {
         }
     }
 
+    // RENAME takes_time has_disk_latency
     pub(super) fn takes_time(&self, id: NodeId, operations: OperationCounts) -> bool {
         let latency = self.process(id.process).threads.latency;
         !latency.total(operations).is_zero()
@@ -372,3 +376,6 @@ fn lane_thread(lane: Lane) -> Thread {
 
 #[cfg(test)]
 mod tests;
+// RENAME all stirred connection
+// RENAME all happening event
+// RENAME all waited operations

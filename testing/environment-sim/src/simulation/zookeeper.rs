@@ -32,7 +32,7 @@ impl Simulation {
         self.zookeeper.as_ref().map(|attached| &attached.ensemble)
     }
 
-    /// Calls `act` on the ZooKeeper model and schedules the resulting events. Panics if the
+    /// Calls `action` on the ZooKeeper model and schedules the resulting events. Panics if the
     /// simulation has no ZooKeeper.
     pub fn with_zookeeper<T>(&mut self, act: impl FnOnce(&mut SimZookeeper, Instant) -> T) -> T {
         let now = self.now;
@@ -119,6 +119,7 @@ impl Simulation {
     }
 }
 
+// RENAME summary format_event
 fn summary(event: &ZookeeperEvent) -> String {
     match event {
         ZookeeperEvent::Session(number, state) => format!("session {} {state:?}", number.0),
@@ -129,3 +130,8 @@ fn summary(event: &ZookeeperEvent) -> String {
         ZookeeperEvent::Changed(_, path, change) => format!("{path} {change:?}"),
     }
 }
+// RENAME all act action
+// RENAME all attached zookeeper
+// RENAME all of_process process_nodes
+// RENAME all reported events
+// RENAME all model settings

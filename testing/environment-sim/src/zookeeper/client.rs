@@ -242,3 +242,6 @@ impl SimZookeeper {
         }
     }
 }
+// RENAME all cut_until partition_end
+// RENAME all known session_id
+// RENAME all wished requested_timeout

@@ -81,6 +81,7 @@ enum ModelEvent {
     SessionTimeout(i64),
 }
 
+// RENAME Scheduled ScheduledEvent
 struct Scheduled {
     at: Instant,
     order: u64,
@@ -316,3 +317,7 @@ impl SimZookeeper {
         Ok(())
     }
 }
+// RENAME all happening event
+// RENAME all gone crashed
+// RENAME all of recipient
+// RENAME all steps changes

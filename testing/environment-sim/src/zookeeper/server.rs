@@ -485,3 +485,8 @@ fn next_tick(at: Instant, tick: Duration) -> Instant {
     let tick = u64::try_from(tick.as_nanos()).unwrap_or(u64::MAX).max(1);
     Instant(at.0.div_ceil(tick).saturating_mul(tick))
 }
+// RENAME all answer response
+// RENAME all known session_id
+// RENAME all wished requested_timeout
+// RENAME all reported notifications
+// RENAME all needs required_zxid

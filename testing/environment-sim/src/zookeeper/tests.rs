@@ -110,6 +110,7 @@ impl Fixture {
 }
 
 #[test]
+// RENAME local made result
 fn multi_write_is_atomic() {
     let mut fixture = Fixture::new(SimZookeeperSettings::default());
     fixture.open(A, 1);
@@ -163,7 +164,7 @@ fn errors_match_zookeeper() {
             A,
             Operation::Write(vec![create("/a", false), create("/a/b", true)]),
         )
-        .expect("made");
+        .expect("created");
     let mut error = |write: Write| match fixture.execute(A, Operation::Write(vec![write])) {
         Err(ZookeeperError::WriteFailed { index: 0, error }) => *error,
         other => panic!("{other:?}"),
@@ -189,7 +190,7 @@ fn ephemeral_znode_is_deleted_only_after_session_timeout() {
     fixture.open(A, 1);
     fixture
         .execute(A, Operation::Write(vec![create("/e", true)]))
-        .expect("made");
+        .expect("created");
     let gone_at = fixture.now;
     fixture.ensemble.crash_client(fixture.now, A);
     fixture.run_for(Duration::from_secs(5));
@@ -208,7 +209,7 @@ fn closing_session_deletes_ephemeral_znodes_immediately() {
     fixture.open(A, 1);
     fixture
         .execute(A, Operation::Write(vec![create("/e", true)]))
-        .expect("made");
+        .expect("created");
     fixture
         .ensemble
         .request(fixture.now, A, ZookeeperRequest::Close(SessionNumber(1)));
@@ -271,7 +272,7 @@ fn reads_can_be_stale_until_sync() {
         fixture.open(B, 1);
         fixture
             .execute(A, Operation::Write(vec![create("/a", false)]))
-            .expect("made");
+            .expect("created");
         let early = fixture.send(B, Operation::Get("/a".to_owned()));
         let sync = fixture.send(B, Operation::Sync);
         let late = fixture.send(B, Operation::Get("/a".to_owned()));
@@ -284,6 +285,7 @@ fn reads_can_be_stale_until_sync() {
 }
 
 #[test]
+// RENAME local made applied
 fn outcome_of_lost_write_is_final_after_reconnect() {
     let (mut made, mut not) = (0, 0);
     for seed in 0..200 {
@@ -330,7 +332,7 @@ fn partitioned_client_learns_of_expiry_after_reconnecting() {
     fixture.open(A, 1);
     fixture
         .execute(A, Operation::Write(vec![create("/e", true)]))
-        .expect("made");
+        .expect("created");
     let cut_at = fixture.now;
     fixture
         .ensemble
@@ -352,7 +354,7 @@ fn without_quorum_writes_fail_and_sessions_do_not_expire() {
     fixture.open(A, 1);
     fixture
         .execute(A, Operation::Write(vec![create("/e", true)]))
-        .expect("made");
+        .expect("created");
     fixture.ensemble.set_majority(fixture.now, false);
     fixture.run_for(Duration::from_secs(60));
     assert!(fixture.ensemble.get("/e").is_some());
@@ -385,7 +387,7 @@ fn watch_is_removed_on_disconnect() {
     fixture.run_for(Duration::from_secs(1));
     fixture
         .execute(A, Operation::Write(vec![create("/a", false)]))
-        .expect("made");
+        .expect("created");
     fixture.run_for(Duration::from_secs(1));
     let changes = fixture
         .events
@@ -393,3 +395,11 @@ fn watch_is_removed_on_disconnect() {
         .filter(|(_, event)| matches!(event, ZookeeperEvent::Changed(..)));
     assert_eq!(changes.count(), 0);
 }
+// RENAME all of recipient
+// RENAME all refused rejected
+// RENAME all place position
+// RENAME all wanted predicate
+// RENAME all answer response
+// RENAME all cut_at partitioned_at
+// RENAME all not not_applied
+// RENAME all behind stale_reads

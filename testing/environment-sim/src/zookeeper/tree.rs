@@ -223,6 +223,7 @@ impl Overlay<'_> {
         Ok((Some(change), Some(stat)))
     }
 
+    // RENAME at_version check_version
     fn at_version(
         &self,
         path: &str,
@@ -287,3 +288,6 @@ impl Overlay<'_> {
         }
     }
 }
+// RENAME all refused write_failed
+// RENAME all seen events
+// RENAME all reported new_stat

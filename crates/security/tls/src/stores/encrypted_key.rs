@@ -73,6 +73,7 @@ fn decrypt_3des(
         .map_err(|_| StoreError::PasswordWrong)
 }
 
+// RENAME corrupt corrupt_key_error
 fn corrupt(error: impl std::fmt::Display) -> StoreError {
     StoreError::Corrupt(format!("the encrypted private key: {error}"))
 }

@@ -50,6 +50,7 @@ impl<'a> Cursor<'a> {
             .fold(0, |number, byte| number << 8 | u32::from(*byte)))
     }
 
+    // RENAME text read_string
     fn text(&mut self) -> Result<&'a [u8], StoreError> {
         let bytes = self.take(2)?;
         let len = bytes
@@ -58,11 +59,13 @@ impl<'a> Cursor<'a> {
         self.take(len)
     }
 
+    // RENAME bytes read_bytes
     fn bytes(&mut self) -> Result<&'a [u8], StoreError> {
         let len = self.read_u32()? as usize;
         self.take(len)
     }
 
+    // RENAME certificate read_certificate
     fn certificate(&mut self, version: u32) -> Result<&'a [u8], StoreError> {
         if version > 1 {
             self.text()?;
@@ -75,6 +78,7 @@ fn utf16(password: &str) -> Vec<u8> {
     password.encode_utf16().flat_map(u16::to_be_bytes).collect()
 }
 
+// RENAME read read_entries
 fn read<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Entries<'a>, StoreError> {
     let short = || StoreError::Corrupt("the file is truncated".to_owned());
     let end = bytes.len().checked_sub(DIGEST_BYTES).ok_or_else(short)?;
@@ -193,3 +197,11 @@ pub(crate) fn trusted(
     let all = entries.trusted.iter().chain(own);
     Ok(all.map(|der| der.to_vec().into()).collect())
 }
+// RENAME all damaged corrupt
+// RENAME all why reason
+// RENAME all hidden ciphertext
+// RENAME all clear plaintext
+// RENAME all check checksum
+// RENAME all found entry
+// RENAME all own leaves
+// RENAME all short truncated

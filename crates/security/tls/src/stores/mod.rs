@@ -118,3 +118,5 @@ pub(crate) fn revocation_lists(bytes: &[u8]) -> Result<Vec<u8>, StoreError> {
         false => Ok(bytes.to_vec()),
     }
 }
+// RENAME all of_key effective_key_password
+// RENAME all found certificates

@@ -24,6 +24,7 @@ pub(crate) fn is_pem(bytes: &[u8]) -> bool {
 /// A section's label and decoded content.
 type Section = (String, Vec<u8>);
 
+// RENAME sections parse_sections
 fn sections(bytes: &[u8]) -> Result<Vec<Section>, StoreError> {
     let text = String::from_utf8_lossy(bytes);
     let damaged = |why: String| StoreError::Corrupt(why);
@@ -67,7 +68,7 @@ pub(crate) fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>,
     Ok(found.into_iter().map(|(_, der)| der.into()).collect())
 }
 
-/// OpenSSL appends the attributes to the encoded certificate.
+/// Returns whether a section has OpenSSL trust attributes, which follow the encoded certificate.
 fn has_trust_attributes((name, der): &Section) -> bool {
     name == "TRUSTED CERTIFICATE"
         && X509Certificate::from_der(der).is_ok_and(|(rest, _)| !rest.is_empty())
@@ -110,3 +111,7 @@ pub(crate) fn revocation_lists(bytes: &[u8]) -> Result<Vec<u8>, StoreError> {
         .filter(|(name, _)| name == "X509 CRL");
     Ok(lists.flat_map(|(_, der)| der).collect())
 }
+// RENAME all damaged corrupt
+// RENAME all why reason
+// RENAME all found parsed
+// RENAME all named header

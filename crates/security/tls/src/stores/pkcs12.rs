@@ -16,6 +16,7 @@ fn to_store_error(error: Error, password: Option<&str>) -> StoreError {
     }
 }
 
+// RENAME owned to_certificate_der
 fn owned(certificate: &Certificate) -> CertificateDer<'static> {
     certificate.as_der().to_vec().into()
 }
@@ -69,3 +70,6 @@ pub(crate) fn trusted(
         .filter(|bag| bag.trusted || of_keys(bag));
     Ok(trusted.map(|bag| owned(&bag.cert)).collect())
 }
+// RENAME all found key_chain
+// RENAME all of_keys belongs_to_key
+// RENAME all own key_id

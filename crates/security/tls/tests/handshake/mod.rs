@@ -11,7 +11,8 @@ use tls::rustls::{
 };
 use tls::{ClientTls, EnabledProtocols, Identity, ServerTls, client_config, server_config};
 
-/// A time in 2065, when only the files that were issued for one day have expired.
+/// A time in 2065. By then, only the test certificates and lists with one day of validity have
+/// expired.
 pub(crate) const NOW: UnixTime = UnixTime::since_unix_epoch(Duration::from_secs(3_000_000_000));
 
 #[derive(Debug)]
@@ -113,3 +114,4 @@ fn transfer(from: &mut Connection, to: &mut Connection) -> io::Result<()> {
     }
     Ok(())
 }
+// RENAME all own key_file

@@ -92,7 +92,7 @@ fn connections_share_a_limited_bandwidth() {
 }
 
 #[test]
-fn first_dial_depends_on_the_name_server() {
+fn first_connection_waits_for_name_lookup_and_fails_with_it() {
     let with_name_server = |fails| {
         completions(u64::MAX, &[100], |simulation, _, client| {
             let delay = 2 * SECOND;
@@ -104,7 +104,7 @@ fn first_dial_depends_on_the_name_server() {
 }
 
 #[test]
-fn block_affects_only_the_connections_that_one_side_opens() {
+fn blocking_connections_affects_only_those_opened_by_one_side() {
     let outgoing = completions(u64::MAX, &[100], |simulation, register, client| {
         simulation.block_connections(client, register);
     });

@@ -14,7 +14,7 @@ const DEFERRED: JobId = JobId(1);
 const FLUSH: JobId = JobId(2);
 const JOB: JobId = JobId(3);
 const SECOND_JOB: JobId = JobId(4);
-/// Deferred by the tick that flushes.
+/// The job that the node's tick defers after it has flushed.
 const AFTER_TICK: JobId = JobId(5);
 
 #[derive(Debug)]
@@ -99,7 +99,7 @@ const LATENCY: DiskLatency = DiskLatency {
 };
 
 #[test]
-fn disk_calls_delay_only_their_own_outputs_and_thread() {
+fn disk_latency_delays_only_calling_thread_and_its_outputs() {
     let (_, _, node) = start("broker", LATENCY);
     assert_eq!(completed(&node, DEFERRED), Some(0));
     assert_eq!(completed(&node, FLUSH), Some(3));
@@ -138,7 +138,7 @@ fn crash_discards_the_work_that_waits_for_the_disk() {
 }
 
 #[test]
-fn only_flushes_inside_a_node_are_recorded() {
+fn only_synchronous_flushes_in_node_calls_are_recorded() {
     let (simulation, _, _) = start("broker", DiskLatency::default());
     let expected = BlockingFlush {
         node: "host/broker".into(),
